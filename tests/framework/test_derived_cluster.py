@@ -57,7 +57,7 @@ def test_derived_cluster_equals_fresh_after_time_change():
 
 @pytest.mark.parametrize("seed", range(6))
 def test_derived_classes_equal_fresh_after_pod_churn(seed):
-    """Some pods of the first round are gone, in another order, and some of another round have come."""
+    """Some pods are removed, pods of another round are added, and their order is shuffled."""
     snapshot, other, rng = small_mixed(seed), small_mixed(seed + 100), Random(seed)
     existing_keys = {pod.key for pod in snapshot.pods}
     pods = [pod for pod in snapshot.pods if rng.random() < 0.8]
@@ -74,7 +74,7 @@ def test_derived_classes_equal_fresh_after_pod_churn(seed):
 @pytest.mark.parametrize("name", ["guarded-service", "stockout-falls-back", "a-driver-prepares-a-claim"])
 @retry_until_applicable
 def test_derived_cluster_equals_fresh_in_each_simulation_round(name, monkeypatch):
-    """Pods come, are bound, written to and go, time passes, and constraints fall back."""
+    """Pods are added, bound, updated and deleted, time passes, and constraints fall back."""
     last, rounds = None, 0
 
     def solve(snapshot, options, after=None):

@@ -10,7 +10,7 @@ from support.generators.rounds import Size, generate
 from support.paths import DATA
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.cycle import load_cache as loads
+from kubestow.framework.cycle import load_cache
 from kubestow.framework.cycle.class_view import ClassViews
 from kubestow.framework.cycle.cycle import apply, complete, find_node, schedule_one
 from kubestow.framework.cycle.load_cache import LoadCache
@@ -23,7 +23,7 @@ from kubestow.instances.manifests import load_snapshot
 
 SAMPLE = DATA / "conformance"
 INSTANCES = sorted(SAMPLE.glob("[adeh]*/*.instance.json.gz"))
-WIDE = Size(nodes=(20, 40), running=(30, 60), pending=(10, 20), apps=3, cores=6)
+MANY_NODES = Size(nodes=(20, 40), running=(30, 60), pending=(10, 20), apps=3, cores=6)
 
 
 def uncached_result(cluster_index, state, i, within=None):
@@ -75,9 +75,9 @@ def test_cached_cycles_match_uncached_on_recorded_instance(path):
 @pytest.mark.parametrize("seed", range(15))
 def test_cached_cycles_match_uncached_after_random_changes(seed):
     rng = Random(seed)
-    cluster_index = build_cluster(generate(rng, WIDE, f"wide-{seed}"))
+    cluster_index = build_cluster(generate(rng, MANY_NODES, f"wide-{seed}"))
     state = State.initial(cluster_index, nominations=True)
-    free = list(cluster_index.pending)
+    pending_pods = list(cluster_index.pending)
     compared = 0
     for _ in range(60):
         i = rng.choice(cluster_index.pending)
@@ -97,7 +97,7 @@ def test_cached_cycles_match_uncached_after_random_changes(seed):
             case "mark" if state.node_of[j] >= 0:
                 state.mark(j)
             case "nominate":
-                k = rng.choice(free)
+                k = rng.choice(pending_pods)
                 if state.node_of[k] < 0:
                     state.nominate(k, rng.randrange(cluster_index.n_nodes))
             case "copy":
@@ -189,7 +189,7 @@ def test_completing_brief_cycle_fills_in_filter_codes():
     assert cycle.result.codes.tolist() == [0, 2, 2]
 
 
-class TestLoads:
+class TestLoadCache:
     """Three nodes, two of them equivalent, and one pod class."""
 
     def setup_method(self):
@@ -199,54 +199,50 @@ class TestLoads:
         self.loads = LoadCache()
         self.queries = []
 
-    def ask(self, nodes):
+    def compute(self, nodes):
         """Compute results from the nodes' requested resources, and record the query."""
         self.queries.append(nodes.tolist())
         requested = self.state.requested[0, nodes]
         return requested < 2000, self.cluster_index.allocatable[0, nodes] - requested
 
-    def answers(self, *nodes, cls=0):
-        cached_points = self.loads.points(cls, self.state, nodes, self.ask)
-        passes, points = self.ask(np.array(nodes))
+    def lookup_queries(self, *nodes, cls=0):
+        """Look the nodes up in the cache, check the scores, and return the queries that this caused."""
+        cached_points = self.loads.points(cls, self.state, nodes, self.compute)
+        passes, points = self.compute(np.array(nodes))
         self.queries.pop()
         assert cached_points == [
-            sum_ if passed else None for passed, sum_ in zip(passes.tolist(), points.tolist(), strict=True)
+            total if passed else None for passed, total in zip(passes.tolist(), points.tolist(), strict=True)
         ]
         queries, self.queries = self.queries, []
         return queries
 
     def test_known_load_is_served_from_cache(self):
-        assert self.answers(0) == [[0]]
-        assert self.answers(0, 1) == []  # b is as a
+        assert self.lookup_queries(0) == [[0]]
+        assert self.lookup_queries(0, 1) == []  # b has the same load as a
         self.state.place(0, 0)
-        assert self.answers(0, 1, 2) == [[0, 2]]
+        assert self.lookup_queries(0, 1, 2) == [[0, 2]]
         self.state.place(1, 1)
-        assert self.answers(0, 1, 2) == []
+        assert self.lookup_queries(0, 1, 2) == []
         self.state.remove(0)
-        assert self.answers(0) == []
+        assert self.lookup_queries(0) == []
 
     def test_load_cache_is_separate_per_class(self):
-        self.answers(0)
-        assert self.answers(0, cls=1) == [[0]]
+        self.lookup_queries(0)
+        assert self.lookup_queries(0, cls=1) == [[0]]
 
     def test_full_load_cache_is_cleared(self, monkeypatch):
-        monkeypatch.setattr(loads, "_MAX_ENTRIES", 2)
-        self.answers(0, 2)
+        monkeypatch.setattr(load_cache, "_MAX_ENTRIES", 2)
+        self.lookup_queries(0, 2)
         self.state.place(0, 0)
-        assert self.answers(0, 1) == [[0, 1]]
+        assert self.lookup_queries(0, 1) == [[0, 1]]
         assert len(self.loads) == 2
 
 
 def test_fit_is_not_cached_by_load_for_device_backed_resource():
     gpu_pod = pod("p").req(cpu="1", **{"example.com/gpu": "1"})
-    served = device_class("gpu", serves="example.com/gpu")
-    cluster_index = build_cluster(cluster(node("a"), slice_on("a", gpu("gpu-0")), served, gpu_pod))
+    serving_class = device_class("gpu", serves="example.com/gpu")
+    cluster_index = build_cluster(cluster(node("a"), slice_on("a", gpu("gpu-0")), serving_class, gpu_pod))
     [i] = cluster_index.pending
-    [(plugin, data)] = [
-        (plugin, data)
-        for plugin, data in framework_for(cluster_index, i)
-        .pre_filter(State.initial(cluster_index), i)
-        .entries
-        if plugin.name == "NodeResourcesFit"
-    ]
+    entries = framework_for(cluster_index, i).pre_filter(State.initial(cluster_index), i).entries
+    [(plugin, data)] = [(plugin, data) for plugin, data in entries if plugin.name == "NodeResourcesFit"]
     assert not plugin.by_load(data)

@@ -37,40 +37,41 @@ class Attempt:
         self.result = self.framework.filter_all(state, i, nominated=True)
         self.potential = np.flatnonzero(self.result.codes == Code.UNSCHEDULABLE).astype(np.int64)
 
-    def each(self, n):
+    def dry_run_on(self, n):
         return dry_run(self.framework, self.state, self.i, n, self.result, self.pdb_tracker)
 
-    def one_by_one(self):
-        """Best candidate and message by the dry run of every node."""
-        dry_runs = {n: self.each(n) for n in self.potential.tolist()}
-        candidates = [one for one in dry_runs.values() if isinstance(one, Candidate)]
+    def sequential_choice(self):
+        """Return the best candidate and the message, from a separate dry run of every node."""
+        dry_runs = {n: self.dry_run_on(n) for n in self.potential.tolist()}
+        candidates = [run for run in dry_runs.values() if isinstance(run, Candidate)]
         if candidates:
-            return min(candidates, key=lambda one: cost_of(self.cluster_index, one)), ""
+            return min(candidates, key=lambda candidate: cost_of(self.cluster_index, candidate)), ""
         size = self.cluster_index.n_nodes
         return None, f"preemption: {fit_error(size, (dry_runs.get(n, NOT_HELPFUL) for n in range(size)))}"
 
-    def at_once(self):
+    def batched_choice(self):
+        """Return the best candidate and the message of `preempt`, which batches the dry runs."""
         preemption = preempt(self.framework, self.state, self.i, self.result, self.pdb_tracker)
         return preemption.best, preemption.message(self.cluster_index.n_nodes)
 
-    def together(self):
+    def batched_runs(self):
         return DryRuns(self.framework, self.state, self.i, self.result, self.pdb_tracker, self.potential)
 
-    def agree(self):
+    def check_agreement(self):
         """Compare each node and the final choice; return the number of batched candidates."""
         assert self.result.status_counts() == Counter(map(self.result.status, self.result.rejected(None)))
         if not len(self.potential):
             return 0
-        runs = self.together()
-        for place, n in enumerate(self.potential.tolist()):
-            if runs.decided[place]:
-                single_result = self.each(n)
-                assert runs.helps[place] == isinstance(single_result, Candidate)
-                if runs.helps[place]:
-                    assert runs.cheapest([place]) == (cost_of(self.cluster_index, single_result), place)
-                    assert runs.violations[place] == single_result.violations
+        runs = self.batched_runs()
+        for position, n in enumerate(self.potential.tolist()):
+            if runs.decided[position]:
+                single_result = self.dry_run_on(n)
+                assert runs.helps[position] == isinstance(single_result, Candidate)
+                if runs.helps[position]:
+                    assert runs.cheapest([position]) == (cost_of(self.cluster_index, single_result), position)
+                    assert runs.violations[position] == single_result.violations
         if self.cluster_index.pods[self.i].preempts and self.i not in self.state.nominated:
-            assert self.at_once() == self.one_by_one()
+            assert self.batched_choice() == self.sequential_choice()
         return runs.helps.sum()
 
 
@@ -81,7 +82,7 @@ def test_batched_dry_runs_match_on_recorded_instance(path):
     for i in cluster_index.pending:
         attempt = Attempt(cluster_index, state, i, pdb_tracker)
         if not attempt.result.error():
-            attempt.agree()
+            attempt.check_agreement()
         apply(state, schedule_one(attempt.framework, state, i, pdb_tracker), pdb_tracker)
 
 
@@ -105,7 +106,7 @@ def test_batched_dry_runs_match_on_random_rounds():
         pdb_tracker.charge(rng.sample(range(len(cluster_index.pods)), 2))
         for i in cluster_index.pending:
             if state.node_of[i] < 0:
-                candidates += Attempt(cluster_index, state, i, pdb_tracker).agree()
+                candidates += Attempt(cluster_index, state, i, pdb_tracker).check_agreement()
     assert candidates > 200
 
 
@@ -117,12 +118,12 @@ def test_cached_dry_runs_follow_state_changes(seed):
     state, pdb_tracker = State.initial(cluster_index), PdbTracker(cluster_index)
     for i in cluster_index.pending:
         attempt = Attempt(cluster_index, state, i, pdb_tracker)
-        attempt.agree()
+        attempt.check_agreement()
         apply(state, schedule_one(attempt.framework, state, i, pdb_tracker), pdb_tracker)
-        match rng.choice(("mark", "pay", "nominate", "withdraw", "none", "none")):
+        match rng.choice(("mark", "charge", "nominate", "withdraw", "none", "none")):
             case "mark":
                 state.mark(int(rng.choice(np.flatnonzero(state.node_of >= 0))))
-            case "pay":
+            case "charge":
                 pdb_tracker.charge([rng.randrange(len(cluster_index.pods))])
             case "nominate" if state.node_of[i] < 0:
                 state.nominate(i, rng.randrange(cluster_index.n_nodes))
@@ -130,7 +131,7 @@ def test_cached_dry_runs_follow_state_changes(seed):
                 state.withdraw(rng.choice(list(state.nominated)))
         for j in cluster_index.pending:
             if state.node_of[j] < 0 and cluster_index.pods[j].cls == cluster_index.pods[i].cls:
-                Attempt(cluster_index, state, j, pdb_tracker).agree()
+                Attempt(cluster_index, state, j, pdb_tracker).check_agreement()
                 break
 
 
@@ -141,16 +142,16 @@ def interacting_cluster(rng):
     objects += [csi_node(name, volumes=rng.choice((1, 2))) for name in names]
     objects.append(budget("b", app="x", allowed=rng.choice((0, 1))))
 
-    def made(name, cpu):
-        one = pod(name).req(cpu=cpu).label(app=rng.choice("xyz"))
+    def random_pod(name, cpu):
+        base = pod(name).req(cpu=cpu).label(app=rng.choice("xyz"))
         key, app = rng.choice(("hostname", "zone")), {"app": rng.choice("xyz")}
         objects.append(bound(name))
-        rules = (one.host_port(80), one.anti(key, app), one.affinity(key, app), one.spread(key))
-        return rng.choice((one, one, one.claim(name), *rules))
+        rules = (base.host_port(80), base.anti(key, app), base.affinity(key, app), base.spread(key))
+        return rng.choice((base, base, base.claim(name), *rules))
 
-    running = [made(f"{name}-{k}", "1").priority(rng.choice((0, 1, 9))).on(name)
+    running = [random_pod(f"{name}-{k}", "1").priority(rng.choice((0, 1, 9))).on(name)
                for name in names for k in range(rng.choice((3, 4)))]  # fmt: skip
-    pending = [made(f"p{k}", rng.choice("12")).priority(rng.choice((1, 5))).times(2) for k in range(8)]
+    pending = [random_pod(f"p{k}", rng.choice("12")).priority(rng.choice((1, 5))).times(2) for k in range(8)]
     return build_cluster(cluster(objects, running, pending))
 
 
@@ -161,7 +162,7 @@ def test_classes_with_equal_requests_share_results_but_not_forced_victims(seed):
     state, pdb_tracker = State.initial(cluster_index), PdbTracker(cluster_index)
     for i in rng.sample(cluster_index.pending, len(cluster_index.pending)):
         attempt = Attempt(cluster_index, state, i, pdb_tracker)
-        attempt.agree()
+        attempt.check_agreement()
         if rng.random() < 0.3:
             state.nominate(i, rng.randrange(cluster_index.n_nodes))
         elif rng.random() < 0.5:
@@ -180,14 +181,14 @@ def test_a_change_on_another_node_changes_which_victim_is_forced():
     first = attempt_for(*nodes, *running, pod("r").label(app="x").priority(20), spread)
     cluster_index, state = first.cluster_index, first.state
 
-    def highest():
+    def highest_victim_priority():
         attempt = Attempt(cluster_index, state, first.i, first.pdb_tracker)
-        attempt.agree()
-        return attempt.together().cheapest([0])[0].highest
+        attempt.check_agreement()
+        return attempt.batched_runs().cheapest([0])[0].highest
 
-    assert highest() == 2
+    assert highest_victim_priority() == 2
     state.place(cluster_index.pod_index["default/r"], 1)
-    assert highest() == 0
+    assert highest_victim_priority() == 0
 
 
 def attempt_for(*objects, name="p"):
@@ -201,80 +202,93 @@ def victim(name, **labels):
     return pod(name).req(cpu="1").label(labels).on("n")
 
 
-BIG = pod("p").req(cpu="2").priority(10)
+PREEMPTOR = pod("p").req(cpu="2").priority(10)
 TWO_CPU_NODE = node("n", cpu="2")
-ZONED = node("n", cpu="2", zone="a")
+ZONED_NODE = node("n", cpu="2", zone="a")
 NOMINATED = pod("r").priority(20).label(app="x").nominated("n")
-ELSEWHERE = [
+OTHER_NODES = [
     node("full", zone="a").cordoned(),
     node("free", zone="b").cordoned(),
     pod("r").label(app="x").on("full").times(2),
 ]
-ANTI = pod("w").req(cpu="1").on("n").label(app="x").anti("hostname", {"app": "y"})
+ANTI_AFFINE_VICTIM = pod("w").req(cpu="1").on("n").label(app="x").anti("hostname", {"app": "y"})
 
 
 @pytest.mark.parametrize(
     "objects, decided",
     [
-        pytest.param([TWO_CPU_NODE, victim("v"), victim("w"), BIG], True, id="only resource requests"),
+        pytest.param([TWO_CPU_NODE, victim("v"), victim("w"), PREEMPTOR], True, id="only resource requests"),
         pytest.param(
-            [TWO_CPU_NODE, victim("v"), victim("w"), BIG.label(app="x").spread("hostname")],
+            [TWO_CPU_NODE, victim("v"), victim("w"), PREEMPTOR.label(app="x").spread("hostname")],
             True,
             id="spread constraint matches no pod on the node",
         ),
         pytest.param(
-            [TWO_CPU_NODE, victim("v", app="x"), victim("w"), BIG.label(app="x").spread("hostname")],
+            [TWO_CPU_NODE, victim("v", app="x"), victim("w"), PREEMPTOR.label(app="x").spread("hostname")],
             True,
             id="spread constraint matches one possible victim",
         ),
         pytest.param(
-            [TWO_CPU_NODE, victim("v", app="x"), victim("w", app="x"), BIG.label(app="x").spread("hostname")],
+            [
+                TWO_CPU_NODE,
+                victim("v", app="x"),
+                victim("w", app="x"),
+                PREEMPTOR.label(app="x").spread("hostname"),
+            ],
             False,
             id="spread constraint matches two possible victims",
         ),
         pytest.param(
-            [TWO_CPU_NODE, victim("v"), ANTI, BIG.label(app="y")],
+            [TWO_CPU_NODE, victim("v"), ANTI_AFFINE_VICTIM, PREEMPTOR.label(app="y")],
             True,
             id="victim's anti-affinity rejects the preemptor",
         ),
         pytest.param(
-            [TWO_CPU_NODE, victim("v").host_port(80), victim("w"), BIG.host_port(80)],
+            [TWO_CPU_NODE, victim("v").host_port(80), victim("w"), PREEMPTOR.host_port(80)],
             True,
             id="conflicting host port",
         ),
         pytest.param(
-            [TWO_CPU_NODE, victim("v").host_port(80), victim("w"), BIG.host_port(90)],
+            [TWO_CPU_NODE, victim("v").host_port(80), victim("w"), PREEMPTOR.host_port(90)],
             True,
             id="different host port",
         ),
         pytest.param(
-            [ZONED, victim("v", app="x"), victim("w"), *ELSEWHERE, BIG.label(app="x").spread("zone")],
+            [
+                ZONED_NODE,
+                victim("v", app="x"),
+                victim("w"),
+                *OTHER_NODES,
+                PREEMPTOR.label(app="x").spread("zone"),
+            ],
             True,
             id="spread constraint fails for any victims",
         ),
         pytest.param(
-            [TWO_CPU_NODE, victim("v"), victim("w"), NOMINATED, BIG.label(app="x").spread("hostname")],
+            [TWO_CPU_NODE, victim("v"), victim("w"), NOMINATED, PREEMPTOR.label(app="x").spread("hostname")],
             True,
             id="spread constraint matches a nominated pod",
         ),
         pytest.param(
-            [TWO_CPU_NODE, victim("v"), victim("w"), NOMINATED, BIG.anti("hostname", {"app": "x"})],
+            [TWO_CPU_NODE, victim("v"), victim("w"), NOMINATED, PREEMPTOR.anti("hostname", {"app": "x"})],
             True,
             id="anti-affinity matches a nominated pod",
         ),
         pytest.param(
-            [TWO_CPU_NODE, victim("v"), victim("w"), NOMINATED, BIG.host_port(80)],
+            [TWO_CPU_NODE, victim("v"), victim("w"), NOMINATED, PREEMPTOR.host_port(80)],
             True,
             id="nominated pod does not conflict",
         ),
-        pytest.param([TWO_CPU_NODE, victim("v").guard(100), victim("w"), BIG], True, id="a guarded pod"),
         pytest.param(
-            [TWO_CPU_NODE, victim("v").guard(5), victim("w"), BIG],
+            [TWO_CPU_NODE, victim("v").guard(100), victim("w"), PREEMPTOR], True, id="a guarded pod"
+        ),
+        pytest.param(
+            [TWO_CPU_NODE, victim("v").guard(5), victim("w"), PREEMPTOR],
             True,
             id="preemptor's priority is above the guard",
         ),
         pytest.param(
-            [TWO_CPU_NODE, victim("v", app="x"), victim("w"), budget("b", app="x", allowed=0), BIG],
+            [TWO_CPU_NODE, victim("v", app="x"), victim("w"), budget("b", app="x", allowed=0), PREEMPTOR],
             True,
             id="one budget",
         ),
@@ -284,7 +298,7 @@ ANTI = pod("w").req(cpu="1").on("n").label(app="x").anti("hostname", {"app": "y"
                 victim("v", app="x"),
                 victim("w"),
                 *(budget(b, app="x", allowed=0) for b in ("b", "c")),
-                BIG,
+                PREEMPTOR,
             ],
             True,
             id="two budgets over one pod",
@@ -293,8 +307,8 @@ ANTI = pod("w").req(cpu="1").on("n").label(app="x").anti("hostname", {"app": "y"
 )
 def test_batched_dry_run_decides_capacity_only_cases(objects, decided):
     attempt = attempt_for(*objects)
-    assert attempt.together().decided.tolist() == [decided]
-    attempt.agree()
+    assert attempt.batched_runs().decided.tolist() == [decided]
+    attempt.check_agreement()
 
 
 def test_relevant_pods_cache_is_per_class_and_bounded(monkeypatch):
@@ -302,17 +316,21 @@ def test_relevant_pods_cache_is_per_class_and_bounded(monkeypatch):
     cluster_index = build_cluster(cluster(TWO_CPU_NODE, [pod(f"p{port}").host_port(port) for port in ports]))
     state, framework = State.initial(cluster_index), framework_for(cluster_index, 0)
 
-    def matters(i):
+    def relevant_pods(i):
         return framework.relevant_pods(framework.pre_filter(state, i))
 
     monkeypatch.setattr(runtime, "_MAX_RELEVANT_PODS", 1)
-    first = matters(0)
-    assert (matters(1).pods.tolist(), matters(0) is first) == ([1], True)
-    assert (matters(2).pods.tolist(), matters(0) is first, matters(0).pods.tolist()) == ([2], False, [0])
+    first = relevant_pods(0)
+    assert (relevant_pods(1).pods.tolist(), relevant_pods(0) is first) == ([1], True)
+    assert (relevant_pods(2).pods.tolist(), relevant_pods(0) is first, relevant_pods(0).pods.tolist()) == (
+        [2],
+        False,
+        [0],
+    )
 
 
 def test_candidate_limit_counts_nodes_in_input_order():
-    """With one candidate wanted, the first node that costs no violation is taken, not the best one."""
+    """With a limit of one candidate, the first node without a PDB violation wins, not the best node."""
     nodes = [node(name, cpu="2") for name in ("a", "b", "c")]
     running = [pod(f"v-{name}").req(cpu="2").priority(k).on(name).label(app=name)
                for k, name in ((3, "a"), (2, "b"), (1, "c"))]  # fmt: skip
@@ -329,7 +347,7 @@ def test_candidate_limit_counts_nodes_in_input_order():
         ]
     }
     cluster_index = build_cluster(
-        cluster(nodes, running, budget("b", app="a", allowed=0), BIG, configuration=configuration)
+        cluster(nodes, running, budget("b", app="a", allowed=0), PREEMPTOR, configuration=configuration)
     )
     attempt = Attempt(
         cluster_index,
@@ -337,5 +355,5 @@ def test_candidate_limit_counts_nodes_in_input_order():
         cluster_index.pod_index["default/p"],
         PdbTracker(cluster_index),
     )
-    best, _ = attempt.at_once()
+    best, _ = attempt.batched_choice()
     assert (cluster_index.node_names[best.node], best.violations) == ("b", 0)

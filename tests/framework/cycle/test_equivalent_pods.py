@@ -11,16 +11,16 @@ from kubestow.framework.runs.greedy import run_to_quiescence
 from kubestow.framework.state.state import State
 
 P, Q = user("p", "c"), user("q", "d")
-TWO = request("r", count=2)
+TWO_DEVICES = request("r", count=2)
 ROWS = [
-    ([P, Q, claim("c"), claim("d")], True, "claims ask for the same"),
-    ([P, Q, claim("c"), claim("d", TWO)], False, "claims ask for something else"),
+    ([P, Q, claim("c"), claim("d")], True, "claims have equal requests"),
+    ([P, Q, claim("c"), claim("d", TWO_DEVICES)], False, "claims have different requests"),
     ([P, Q.priority(1), claim("c"), claim("d")], False, "pods differ in more than claims"),
     ([P, Q, claim("c"), claim("d", users=["q"])], False, "a claim is reserved"),
     ([P, Q, claim("c"), claim("d", has=[("r", "a", "g0")], at="a")], False, "a claim has devices"),
     ([user("p", "c"), user("q", "c"), claim("c")], True, "pods share a claim"),
     ([user("p", "c", "d"), Q, claim("c"), claim("d")], False, "a pod has one claim more"),
-    ([P, Q.req(cpu="1"), claim("c"), claim("d")], False, "a pod asks for a resource"),
+    ([P, Q.req(cpu="1"), claim("c"), claim("d")], False, "only one pod requests CPU"),
 ]
 
 
@@ -28,12 +28,12 @@ def index_with(objects):
     return build_cluster(cluster(node("a"), device_class(), slice_on("a", gpu("g0")), *objects))
 
 
-@pytest.mark.parametrize("objects, same, why", ROWS, ids=[why for *_, why in ROWS])
-def test_pod_equivalence_depends_on_spec_and_claims(objects, same, why):
+@pytest.mark.parametrize("objects, equivalent, title", ROWS, ids=[title for *_, title in ROWS])
+def test_pod_equivalence_depends_on_spec_and_claims(objects, equivalent, title):
     cluster_index = index_with(objects)
     state = State.initial(cluster_index)
     kinds = {kind_of(cluster_index, state, i) for i in (0, 1)}
-    assert (len(kinds) == 1) == same
+    assert (len(kinds) == 1) == equivalent
 
 
 def test_allocating_claim_changes_pod_kind():

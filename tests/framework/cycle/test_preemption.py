@@ -7,7 +7,7 @@ from support.runners.filters import PodProbe, profile, run_pass
 from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.rules.budgets import budgets_of
 
-BIG = pod("p").req(cpu="2").priority(500)
+PREEMPTOR = pod("p").req(cpu="2").priority(500)
 """Fills a node of two cores."""
 
 
@@ -20,7 +20,7 @@ def small(name, *, on="n", priority=100, app="low"):
 
 
 def outcome(cycle):
-    """Write a cycle's result: `n: v, w (1 violates)`, or why there is none."""
+    """Format a cycle as `node: victims (1 violate)`, or return its message if it nominated no node."""
     if cycle["result"] != "nominated":
         return cycle.get("message", cycle["result"])
     victims = ", ".join(key.partition("/")[2] for key in cycle["victims"])
@@ -39,29 +39,29 @@ def preemption_failure(n, *reasons):
 
 NOT_HELPFUL = "Preemption is not helpful for scheduling"
 NO_VICTIMS = "No preemption victims found for incoming pod"
-ONE_SHORT = "1 Insufficient cpu"
+INSUFFICIENT_CPU = "1 Insufficient cpu"
 
 
 @pytest.mark.parametrize(
     "objects, expected",
     [
         pytest.param(
-            [two_cpu_node(), small("v"), small("w"), BIG],
+            [two_cpu_node(), small("v"), small("w"), PREEMPTOR],
             "n: v, w",
             id="all lower-priority pods are evicted if necessary",
         ),
         pytest.param(
-            [two_cpu_node(), small("v", priority=1), small("w", priority=2), BIG.req(cpu="1")],
+            [two_cpu_node(), small("v", priority=1), small("w", priority=2), PREEMPTOR.req(cpu="1")],
             "n: v",
             id="higher-priority pod is reprieved first",
         ),
         pytest.param(
-            [two_cpu_node(), small("v").started(5), small("w").started(50), BIG.req(cpu="1")],
+            [two_cpu_node(), small("v").started(5), small("w").started(50), PREEMPTOR.req(cpu="1")],
             "n: v",
             id="at equal priority the earlier start is more important",
         ),
         pytest.param(
-            [two_cpu_node(), small("v"), small("w").started(1), BIG.req(cpu="1")],
+            [two_cpu_node(), small("v"), small("w").started(1), PREEMPTOR.req(cpu="1")],
             "n: v",
             id="a pod without a start time counts as started now",
         ),
@@ -70,40 +70,40 @@ ONE_SHORT = "1 Insufficient cpu"
                 node("n", cpu="4"),
                 small("v").req(cpu="1"),
                 small("w", priority=200).req(cpu="3"),
-                BIG.req(cpu="1"),
+                PREEMPTOR.req(cpu="1"),
             ],
             "n: v",
             id="reprieving a large pod evicts smaller ones",
         ),
         pytest.param(
-            [two_cpu_node(), small("v", priority=500), small("w", priority=500), BIG],
-            unschedulable_message(1, ONE_SHORT, preemption_failure(1, f"1 {NO_VICTIMS}")),
-            id="pods of equal priority are no victims",
+            [two_cpu_node(), small("v", priority=500), small("w", priority=500), PREEMPTOR],
+            unschedulable_message(1, INSUFFICIENT_CPU, preemption_failure(1, f"1 {NO_VICTIMS}")),
+            id="pods of equal priority are not victims",
         ),
         pytest.param(
-            [two_cpu_node(), small("v"), small("w", priority=900), BIG],
-            unschedulable_message(1, ONE_SHORT, preemption_failure(1, ONE_SHORT)),
+            [two_cpu_node(), small("v"), small("w", priority=900), PREEMPTOR],
+            unschedulable_message(1, INSUFFICIENT_CPU, preemption_failure(1, INSUFFICIENT_CPU)),
             id="the filter's reason is reported if eviction does not help",
         ),
         pytest.param(
-            [two_cpu_node(), small("v"), small("w"), BIG.never()],
-            unschedulable_message(1, ONE_SHORT, "not eligible due to preemptionPolicy=Never."),
+            [two_cpu_node(), small("v"), small("w"), PREEMPTOR.never()],
+            unschedulable_message(1, INSUFFICIENT_CPU, "not eligible due to preemptionPolicy=Never."),
             id="preemptionPolicy Never selects no victims",
         ),
         pytest.param(
-            [two_cpu_node(), two_cpu_node("m").taint("x"), small("v"), small("w"), BIG],
+            [two_cpu_node(), two_cpu_node("m").taint("x"), small("v"), small("w"), PREEMPTOR],
             "n: v, w",
-            id="a node that no eviction can help is no candidate",
+            id="a node that no eviction can help is not a candidate",
         ),
         pytest.param(
-            [two_cpu_node("a").taint("x"), two_cpu_node("b").taint("x"), BIG],
+            [two_cpu_node("a").taint("x"), two_cpu_node("b").taint("x"), PREEMPTOR],
             unschedulable_message(
                 2, "2 node(s) had untolerated taint(s)", preemption_failure(2, f"2 {NOT_HELPFUL}")
             ),
             id="no candidate at all",
         ),
         pytest.param(
-            [two_cpu_node("a"), two_cpu_node("b").taint("x"), BIG, small("v", on="a", priority=500)],
+            [two_cpu_node("a"), two_cpu_node("b").taint("x"), PREEMPTOR, small("v", on="a", priority=500)],
             unschedulable_message(
                 2,
                 "1 Insufficient cpu, 1 node(s) had untolerated taint(s)",
@@ -112,7 +112,7 @@ ONE_SHORT = "1 Insufficient cpu"
             id="both kinds of nodes in one message, sorted as text",
         ),
         pytest.param(
-            [two_cpu_node(), small("v").terminating(), small("w"), BIG],
+            [two_cpu_node(), small("v").terminating(), small("w"), PREEMPTOR],
             "n: v, w",
             id="a terminating pod can be a victim",
         ),
@@ -163,7 +163,7 @@ def test_preemption_selects_victims_or_reports_reason(objects, expected):
     ],
 )
 def test_preemption_ranks_candidate_nodes(objects, expected):
-    assert outcome(run_pass(two_cpu_node("a"), two_cpu_node("b"), objects, BIG)["p"]) == expected
+    assert outcome(run_pass(two_cpu_node("a"), two_cpu_node("b"), objects, PREEMPTOR)["p"]) == expected
 
 
 def pods_by_importance():
@@ -211,7 +211,8 @@ def pods_by_importance():
 )
 def test_preemption_minimises_pdb_violations(pdbs, expected):
     assert (
-        outcome(run_pass(node("n", cpu="3"), pods_by_importance(), pdbs, BIG.req(cpu="1"))["p"]) == expected
+        outcome(run_pass(node("n", cpu="3"), pods_by_importance(), pdbs, PREEMPTOR.req(cpu="1"))["p"])
+        == expected
     )
 
 
@@ -229,7 +230,7 @@ def test_pod_without_labels_matches_no_pdb():
     assert [b.key for b in budgets_of(probe.cluster, w)] == ["default/k"]
 
 
-# -- KEP-4664, the worked examples of the proposal: class `guarded_pod` has priority 100 and the guard 1000 --
+# -- KEP-4664, the worked examples of the proposal: a guarded pod has priority 100 and the guard 1000 --
 
 
 def guarded_pod(name, *, on="n"):
@@ -238,19 +239,19 @@ def guarded_pod(name, *, on="n"):
 
 EXHAUSTED_PDB = budget("k", allowed=0, app="low")
 GUARDED = "1 node(s) had pods guarded by allowDisruptionByPriorityGreaterThanOrEqual: {}"
-GUARDED_MESSAGE = unschedulable_message(1, ONE_SHORT, preemption_failure(1, GUARDED.format(1000)))
+GUARDED_MESSAGE = unschedulable_message(1, INSUFFICIENT_CPU, preemption_failure(1, GUARDED.format(1000)))
 
 
 @pytest.mark.parametrize(
     "objects, expected",
     [
         pytest.param(
-            [two_cpu_node(), guarded_pod("v"), guarded_pod("w"), EXHAUSTED_PDB, BIG],
+            [two_cpu_node(), guarded_pod("v"), guarded_pod("w"), EXHAUSTED_PDB, PREEMPTOR],
             GUARDED_MESSAGE,
             id="1: guarded pods with an exhausted PDB stay",
         ),
         pytest.param(
-            [two_cpu_node(), guarded_pod("v"), guarded_pod("w"), EXHAUSTED_PDB, BIG.priority(1000)],
+            [two_cpu_node(), guarded_pod("v"), guarded_pod("w"), EXHAUSTED_PDB, PREEMPTOR.priority(1000)],
             "n: v, w (2 violate)",
             id="2: a preemptor of the guard's priority may break the budget",
         ),
@@ -260,13 +261,19 @@ GUARDED_MESSAGE = unschedulable_message(1, ONE_SHORT, preemption_failure(1, GUAR
                 guarded_pod("v").started(1),
                 guarded_pod("w").started(9),
                 budget("k", allowed=1, app="low"),
-                BIG.req(cpu="1"),
+                PREEMPTOR.req(cpu="1"),
             ],
             "n: v",
             id="3: lower-priority pod uses the last disruption",
         ),
         pytest.param(
-            [two_cpu_node(), guarded_pod("v"), guarded_pod("w"), budget("k", allowed=1, app="low"), BIG],
+            [
+                two_cpu_node(),
+                guarded_pod("v"),
+                guarded_pod("w"),
+                budget("k", allowed=1, app="low"),
+                PREEMPTOR,
+            ],
             GUARDED_MESSAGE,
             id="4: second eviction would violate the PDB",
         ),
@@ -279,7 +286,7 @@ GUARDED_MESSAGE = unschedulable_message(1, ONE_SHORT, preemption_failure(1, GUAR
                 EXHAUSTED_PDB,
                 small("x", on="m", app="batch").req(cpu="2"),
                 budget("b", allowed=0, app="batch"),
-                BIG,
+                PREEMPTOR,
             ],
             "m: x (1 violate)",
             id="5: unguarded pod is evicted despite its exhausted PDB",
@@ -289,9 +296,9 @@ GUARDED_MESSAGE = unschedulable_message(1, ONE_SHORT, preemption_failure(1, GUAR
                 two_cpu_node(),
                 small("v").guard(2_000_000_000).req(cpu="2"),
                 EXHAUSTED_PDB,
-                BIG.priority(1_999_999_999),
+                PREEMPTOR.priority(1_999_999_999),
             ],
-            unschedulable_message(1, ONE_SHORT, preemption_failure(1, GUARDED.format(2_000_000_000))),
+            unschedulable_message(1, INSUFFICIENT_CPU, preemption_failure(1, GUARDED.format(2_000_000_000))),
             id="7: highest guard resists the highest user priority",
         ),
         pytest.param(
@@ -299,18 +306,18 @@ GUARDED_MESSAGE = unschedulable_message(1, ONE_SHORT, preemption_failure(1, GUAR
                 two_cpu_node(),
                 small("v").guard(2_000_000_000).req(cpu="2"),
                 EXHAUSTED_PDB,
-                BIG.priority(2_000_000_000),
+                PREEMPTOR.priority(2_000_000_000),
             ],
             "n: v (1 violate)",
             id="7: system priority overrides the highest guard",
         ),
         pytest.param(
-            [two_cpu_node(), small("v").guard(101).req(cpu="2"), EXHAUSTED_PDB, BIG.priority(101)],
+            [two_cpu_node(), small("v").guard(101).req(cpu="2"), EXHAUSTED_PDB, PREEMPTOR.priority(101)],
             "n: v (1 violate)",
             id="8: guard just above the pod's priority has no effect",
         ),
         pytest.param(
-            [two_cpu_node(), guarded_pod("v"), guarded_pod("w"), BIG],
+            [two_cpu_node(), guarded_pod("v"), guarded_pod("w"), PREEMPTOR],
             "n: v, w",
             id="without a budget nothing is guarded",
         ),
@@ -320,7 +327,7 @@ GUARDED_MESSAGE = unschedulable_message(1, ONE_SHORT, preemption_failure(1, GUAR
                 guarded_pod("v").started(9),
                 guarded_pod("w").started(1).terminating(),
                 budget("k", allowed=1, app="low"),
-                BIG,
+                PREEMPTOR,
             ],
             "n: v, w (1 violate)",
             id="a terminating pod does not consume the PDB",
@@ -331,7 +338,7 @@ GUARDED_MESSAGE = unschedulable_message(1, ONE_SHORT, preemption_failure(1, GUAR
                 guarded_pod("v").terminating(),
                 guarded_pod("w").terminating(),
                 EXHAUSTED_PDB,
-                BIG,
+                PREEMPTOR,
             ],
             "n: v, w (2 violate)",
             id="a terminating pod is not evicted again",
@@ -343,7 +350,7 @@ GUARDED_MESSAGE = unschedulable_message(1, ONE_SHORT, preemption_failure(1, GUAR
                 small("w", priority=9),
                 small("x", priority=9),
                 budget("k", allowed=1, app="low"),
-                BIG.req(cpu="3"),
+                PREEMPTOR.req(cpu="3"),
             ],
             "n: w, x, v (2 violate)",
             id="guarded victim uses the allowance and others violate",
@@ -354,7 +361,7 @@ GUARDED_MESSAGE = unschedulable_message(1, ONE_SHORT, preemption_failure(1, GUAR
                 guarded_pod("v").priority(50),
                 small("w", priority=5),
                 budget("k", allowed=1, app="low"),
-                BIG,
+                PREEMPTOR,
             ],
             GUARDED_MESSAGE,
             id="lower-priority unguarded pod may use the allowance first",
@@ -366,25 +373,31 @@ def test_guard_prevents_pdb_violation(objects, expected):
 
 
 def test_guards_are_ignored_without_the_gate():
-    objects = [two_cpu_node(), guarded_pod("v"), guarded_pod("w"), EXHAUSTED_PDB, BIG]
+    objects = [two_cpu_node(), guarded_pod("v"), guarded_pod("w"), EXHAUSTED_PDB, PREEMPTOR]
     disabled = run_pass(*objects, gates="DisruptionPolicyInPriorityClass=false")["p"]
     assert outcome(disabled) == "n: v, w (2 violate)"
 
 
 def test_guarded_victims_consume_pdb_immediately():
-    # 6: what the first preemptor took is gone for the second; an unguarded victim is taken anyway.
-    objects = [two_cpu_node("a"), two_cpu_node("b"), budget("k", allowed=1, app="low"), BIG, BIG.named("q")]
+    # Example 6: the first preemptor uses up the PDB. That protects the second victim only if guarded.
+    objects = [
+        two_cpu_node("a"),
+        two_cpu_node("b"),
+        budget("k", allowed=1, app="low"),
+        PREEMPTOR,
+        PREEMPTOR.named("q"),
+    ]
     victims = [small("v", on="a").req(cpu="2"), small("w", on="b").req(cpu="2")]
     guarded = run_pass(*objects, [victim.guard(1000) for victim in victims])
     assert outcome(guarded["p"]) == "a: v"
     assert guarded["q"]["result"] == "unschedulable"
-    plain = run_pass(*objects, victims)
-    assert [outcome(cycle) for cycle in plain.values()] == ["a: v", "b: w"]
+    unguarded = run_pass(*objects, victims)
+    assert [outcome(cycle) for cycle in unguarded.values()] == ["a: v", "b: w"]
 
 
 def test_pdb_tracker_charges_victim_once_and_stops_at_zero():
     probe = PodProbe(
-        two_cpu_node(), guarded_pod("v"), guarded_pod("w"), BIG, budget("k", allowed=1, app="low")
+        two_cpu_node(), guarded_pod("v"), guarded_pod("w"), PREEMPTOR, budget("k", allowed=1, app="low")
     )
     pdb_tracker = PdbTracker(probe.cluster)
     v, w = (probe.cluster.pod_index[f"default/{name}"] for name in "vw")
@@ -398,12 +411,20 @@ def test_pdb_tracker_charges_victim_once_and_stops_at_zero():
 
 
 def test_nomination_blocks_pods_of_equal_or_lower_priority():
-    objects = [two_cpu_node(), small("v").req(cpu="2"), BIG, BIG.named("q"), BIG.named("z").priority(50)]
+    objects = [
+        two_cpu_node(),
+        small("v").req(cpu="2"),
+        PREEMPTOR,
+        PREEMPTOR.named("q"),
+        PREEMPTOR.named("z").priority(50),
+    ]
     cycles = run_pass(*objects)
     assert outcome(cycles["p"]) == "n: v"
-    assert outcome(cycles["q"]) == unschedulable_message(1, ONE_SHORT, preemption_failure(1, ONE_SHORT))
+    assert outcome(cycles["q"]) == unschedulable_message(
+        1, INSUFFICIENT_CPU, preemption_failure(1, INSUFFICIENT_CPU)
+    )
     assert outcome(cycles["z"]) == unschedulable_message(
-        1, ONE_SHORT, preemption_failure(1, f"1 {NO_VICTIMS}")
+        1, INSUFFICIENT_CPU, preemption_failure(1, f"1 {NO_VICTIMS}")
     )
 
 
@@ -419,7 +440,7 @@ def test_preemptor_with_terminating_victims_is_not_eligible():
         two_cpu_node("m"),
         terminating_victim,
         small("w", on="m").req(cpu="2"),
-        BIG.nominated("n"),
+        PREEMPTOR.nominated("n"),
     )["p"]
     assert outcome(cycle) == unschedulable_message(
         2, "2 Insufficient cpu", "not eligible due to a terminating pod on the nominated node."
@@ -432,7 +453,7 @@ def test_a_pod_that_terminates_for_another_reason_does_not_block():
         two_cpu_node("m"),
         small("v").req(cpu="2").terminating(),
         small("w", on="m", priority=1).req(cpu="2"),
-        BIG.nominated("n"),
+        PREEMPTOR.nominated("n"),
     )["p"]
     assert outcome(cycle) == "m: w"
 
@@ -449,20 +470,20 @@ def test_unresolvable_nominated_node_does_not_block_preemption():
         two_cpu_node("m"),
         terminating_victim,
         small("w", on="m").req(cpu="2"),
-        BIG.nominated("n"),
+        PREEMPTOR.nominated("n"),
     )["p"]
     assert outcome(cycle) == "m: w"
 
 
 def test_nominated_node_is_tried_first_without_scoring():
-    cycle = run_pass(two_cpu_node("a"), two_cpu_node("b"), BIG.nominated("b"))["p"]
+    cycle = run_pass(two_cpu_node("a"), two_cpu_node("b"), PREEMPTOR.nominated("b"))["p"]
     assert (cycle["node"], cycle["feasible"], cycle["filter"]) == ("b", ["b"], {})
     assert "scores" not in cycle
 
 
 def test_preemptor_clears_lower_priority_nominations():
     cycles = run_pass(
-        two_cpu_node(), small("v").req(cpu="2"), BIG, BIG.named("q").priority(200).nominated("n")
+        two_cpu_node(), small("v").req(cpu="2"), PREEMPTOR, PREEMPTOR.named("q").priority(200).nominated("n")
     )
     assert cycles["p"]["clearedNominations"] == ["default/q"]
 
@@ -471,8 +492,8 @@ def test_nominations_survive_if_all_victims_were_terminating():
     cycles = run_pass(
         two_cpu_node(),
         small("v").req(cpu="2").terminating(),
-        BIG,
-        BIG.named("q").priority(200).nominated("n"),
+        PREEMPTOR,
+        PREEMPTOR.named("q").priority(200).nominated("n"),
     )
     assert outcome(cycles["p"]) == "n: v"
     assert "clearedNominations" not in cycles["p"]
@@ -480,12 +501,12 @@ def test_nominations_survive_if_all_victims_were_terminating():
 
 def test_profile_can_disable_preemption():
     disabled = profile(postFilter={"disabled": [{"name": "DefaultPreemption"}]})
-    cycle = run_pass(two_cpu_node(), small("v").req(cpu="2"), BIG, configuration=disabled)["p"]
+    cycle = run_pass(two_cpu_node(), small("v").req(cpu="2"), PREEMPTOR, configuration=disabled)["p"]
     assert cycle["message"] == "0/1 nodes are available: 1 Insufficient cpu. no new claims to deallocate"
 
 
 def test_preemption_stops_at_candidate_limit():
-    few = profile(
+    one_candidate = profile(
         args={"DefaultPreemption": {"minCandidateNodesPercentage": 0, "minCandidateNodesAbsolute": 1}}
     )
     objects = [
@@ -493,7 +514,7 @@ def test_preemption_stops_at_candidate_limit():
         two_cpu_node("b"),
         small("v", on="a").req(cpu="2"),
         small("w", on="b", priority=1).req(cpu="2"),
-        BIG,
+        PREEMPTOR,
     ]
     assert outcome(run_pass(*objects)["p"]) == "b: w"
-    assert outcome(run_pass(*objects, configuration=few)["p"]) == "a: v"
+    assert outcome(run_pass(*objects, configuration=one_candidate)["p"]) == "a: v"

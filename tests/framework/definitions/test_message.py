@@ -9,15 +9,15 @@ from kubestow.framework.definitions.status import Code, Status
 from kubestow.framework.runs.trace import trace
 
 
-def filter_message(short, tainted):
-    nodes = [node(f"s{k}", cpu="1") for k in range(short)] + [
+def filter_message(too_small, tainted):
+    nodes = [node(f"s{k}", cpu="1") for k in range(too_small)] + [
         node(f"t{k}").taint("x", "y") for k in range(tainted)
     ]
     return run_pass(*nodes, pod("p").req(cpu="2").never())["p"]["message"].partition(". ")[0]
 
 
 @pytest.mark.parametrize(
-    "short, tainted, body",
+    "too_small, tainted, body",
     [
         pytest.param(
             10,
@@ -36,8 +36,8 @@ def filter_message(short, tainted):
         ),
     ],
 )
-def test_reasons_are_counted_and_sorted(short, tainted, body):
-    assert filter_message(short, tainted) == f"0/{short + tainted} nodes are available: {body}"
+def test_reasons_are_counted_and_sorted(too_small, tainted, body):
+    assert filter_message(too_small, tainted) == f"0/{too_small + tainted} nodes are available: {body}"
 
 
 def test_each_reason_of_a_node_is_counted():

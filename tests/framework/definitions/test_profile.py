@@ -1,3 +1,5 @@
+"""Expanding a scheduler profile into plugins, their order and their weights."""
+
 import pytest
 from support.builders.core import node, pod
 from support.runners.filters import PodProbe, profile, run_pass
@@ -154,7 +156,9 @@ def test_profile_determines_plugin_order(plugins, point, expected):
             {"score": {"enabled": [{"name": "TaintToleration"}]}}, 1, id="missing weight defaults to 1"
         ),
         pytest.param(
-            {"multiPoint": {"enabled": [{"name": "TaintToleration", "weight": 5}]}}, 5, id="multiPoint's"
+            {"multiPoint": {"enabled": [{"name": "TaintToleration", "weight": 5}]}},
+            5,
+            id="weight set at multiPoint",
         ),
         pytest.param(
             {

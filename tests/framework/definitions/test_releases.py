@@ -17,8 +17,8 @@ def test_release_page_is_current():
 
 
 def test_every_release_rule_has_table_row():
-    plain = {"version", "absent", "absent_points", "gates"}
-    assert set(RULES) == {item.name for item in fields(Release)} - plain
+    fields_without_row = {"version", "absent", "absent_points", "gates"}
+    assert set(RULES) == {item.name for item in fields(Release)} - fields_without_row
 
 
 def test_every_gate_has_a_default_or_is_a_proposal():
@@ -31,9 +31,11 @@ def test_every_gate_has_a_default_or_is_a_proposal():
 def test_a_release_has_no_gate_that_came_later():
     for version, release in RELEASES.items():
         gates = FeatureGates().known_to(version)
-        assert all(
-            name in release.gates if gates.enabled(name) else not release.gates.get(name) for name in SINCE
-        )
+        for name in SINCE:
+            if gates.enabled(name):
+                assert name in release.gates
+            else:
+                assert not release.gates.get(name)
 
 
 def test_absent_plugins_and_points_are_registered():

@@ -13,7 +13,7 @@ NAMES = ["a", "b", "c"]
 ZONES = ["z1", "z2"]
 
 
-def named(*names):
+def name_requirement(*names):
     return {"key": "metadata.name", "operator": "In", "values": list(names)}
 
 
@@ -24,7 +24,7 @@ def selectors(draw):
     for _ in range(draw(st.integers(1, 2))):
         term = {}
         if draw(st.booleans()):
-            term["matchFields"] = [named(draw(st.sampled_from([*NAMES, "gone"])))]
+            term["matchFields"] = [name_requirement(draw(st.sampled_from([*NAMES, "gone"])))]
         if draw(st.booleans()) or not term:
             values = [draw(st.sampled_from(ZONES))]
             operator = draw(st.sampled_from(["In", "NotIn"]))
@@ -36,7 +36,7 @@ def selectors(draw):
 
 @st.composite
 def slice_locations(draw):
-    """Where a slice says that its devices are."""
+    """Draw the fields of a slice that say which nodes can access its devices."""
     return draw(
         st.one_of(
             st.sampled_from([*NAMES, "gone"]).map(lambda name: {"nodeName": name}),
@@ -57,26 +57,30 @@ def snapshots(draw):
 
 @pytest.mark.slow
 @given(snapshots(), selectors())
-def test_node_access_matches_scan_of_all_nodes(snapshot, raw):
-    access = NodeAccess({each.name: each for each in snapshot.nodes})
-    selector = NodeSelector.model_validate(raw)
-    selected = {each.name for each in snapshot.nodes if selector.matches(each.metadata.labels, each.name)}
+def test_node_access_matches_scan_of_all_nodes(snapshot, selector_document):
+    access = NodeAccess({snapshot_node.name: snapshot_node for snapshot_node in snapshot.nodes})
+    selector = NodeSelector.model_validate(selector_document)
+    selected = {
+        snapshot_node.name
+        for snapshot_node in snapshot.nodes
+        if selector.matches(snapshot_node.metadata.labels, snapshot_node.name)
+    }
     assert access.selected(selector) == selected
     assert access.in_order(selected) == [name for name in NAMES if name in selected]
     devices = PublishedDevices(snapshot)
-    for each in snapshot.nodes:
-        for served in devices.accessible(each).values():
-            serving = {n.name for n in snapshot.nodes if served.accessible_from(n)}
-            assert access.with_access(served) == serving
+    for snapshot_node in snapshot.nodes:
+        for device in devices.accessible(snapshot_node).values():
+            with_access = {n.name for n in snapshot.nodes if device.accessible_from(n)}
+            assert access.with_access(device) == with_access
 
 
 @pytest.mark.slow
 @given(snapshots())
 def test_node_sees_pool_if_it_sees_any_slice(snapshot):
     devices = PublishedDevices(snapshot)
-    for each in snapshot.nodes:
-        pools = [pool.name[1] for pool in devices.pools(each)]
-        visible_pools = {item.spec.pool.name for item in devices.slices if _sees(each, item)}
+    for snapshot_node in snapshot.nodes:
+        pools = [pool.name[1] for pool in devices.pools(snapshot_node)]
+        visible_pools = {item.spec.pool.name for item in devices.slices if _sees(snapshot_node, item)}
         assert pools == [
             name for name in dict.fromkeys(s.spec.pool.name for s in devices.slices) if name in visible_pools
         ]
@@ -85,5 +89,7 @@ def test_node_sees_pool_if_it_sees_any_slice(snapshot):
 @pytest.mark.parametrize("selector", [None, NodeSelector()])
 def test_missing_selector_matches_all_and_empty_one_matches_none(selector):
     snapshot = cluster(*(node(name) for name in NAMES))
-    selected = NodeAccess({each.name: each for each in snapshot.nodes}).selected(selector)
+    selected = NodeAccess({snapshot_node.name: snapshot_node for snapshot_node in snapshot.nodes}).selected(
+        selector
+    )
     assert selected == (frozenset(NAMES) if selector is None else frozenset())

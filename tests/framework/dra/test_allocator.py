@@ -17,7 +17,7 @@ from support.builders.devices import (
     zone,
 )
 
-NONE = "UAU DynamicResources: cannot allocate all claims"
+CANNOT_ALLOCATE = "UAU DynamicResources: cannot allocate all claims"
 A, B = gpu("g0", model="a"), gpu("g1", model="b")
 NUMA = (gpu("g0", numa=0), gpu("g1", numa=1), gpu("g2", numa=1))
 
@@ -37,7 +37,7 @@ def reverse_constraints(item):
     return item.model_copy(update={"spec": item.spec.model_copy(update={"devices": reordered})})
 
 
-HELD = claim("held", has=[("r", "a", "g0")], at="a", users=["q"])
+OTHER_CLAIM = claim("held", has=[("r", "a", "g0")], at="a", users=["q"])
 """Another pod's claim, allocated device g0."""
 
 ROWS = [
@@ -49,7 +49,7 @@ ROWS = [
     ),
     pytest.param(
         [on_a(A, B), *pod_with(claim("c", request("r", count=2), match="model"))],
-        NONE,
+        CANNOT_ALLOCATE,
         id="two devices of different models match no constraint",
     ),
     pytest.param(
@@ -68,8 +68,8 @@ ROWS = [
         id="second alternative is used if first fails",
     ),
     pytest.param(
-        [on_a(A, B, gpu("g2")), HELD, *pod_with(claim("c", request("r", mode="All")))],
-        NONE,
+        [on_a(A, B, gpu("g2")), OTHER_CLAIM, *pod_with(claim("c", request("r", mode="All")))],
+        CANNOT_ALLOCATE,
         id="mode All fails if a device is in use",
     ),
     pytest.param(
@@ -113,36 +113,38 @@ ROWS = [
         id="claims are allocated in pod order",
     ),
     # device ownership
-    pytest.param([on_a(A), HELD, *pod_with(claim("c"))], NONE, id="a device belongs to one claim"),
+    pytest.param(
+        [on_a(A), OTHER_CLAIM, *pod_with(claim("c"))], CANNOT_ALLOCATE, id="a device belongs to one claim"
+    ),
     pytest.param(
         [on_a(A, B), *pod_with(claim("c"), claim("d", request("r", count=2)))],
-        NONE,
+        CANNOT_ALLOCATE,
         id="claims of one pod do not share devices",
     ),
     pytest.param(
-        [on_a(A), HELD, *pod_with(claim("c", request("r", admin=True)))],
+        [on_a(A), OTHER_CLAIM, *pod_with(claim("c", request("r", admin=True)))],
         {"c": ["r=g0"]},
         id="adminAccess ignores other claims",
     ),
     pytest.param(
         [on_a(A), *pod_with(claim("c", request("r", admin=True, count=2)))],
-        NONE,
+        CANNOT_ALLOCATE,
         id="adminAccess cannot use one device twice",
     ),
     pytest.param(
         [on_a(A), *pod_with(claim("c", request("r", admin=True)), claim("d"))],
-        NONE,
+        CANNOT_ALLOCATE,
         id="device used with adminAccess is unavailable to the next claim",
     ),
     pytest.param(
         [
             on_a(A),
             claim("watched", request("r", admin=True)).model_copy(
-                update={"status": HELD.status.model_copy(update={"reserved_for": ()})}
+                update={"status": OTHER_CLAIM.status.model_copy(update={"reserved_for": ()})}
             ),
             *pod_with(claim("c")),
         ],
-        NONE,
+        CANNOT_ALLOCATE,
         id="allocation without adminAccess holds its device",
     ),
     # constraints
@@ -158,7 +160,7 @@ ROWS = [
     ),
     pytest.param(
         [on_a(*NUMA), *pod_with(claim("c", request("r", count=3), distinct="numa"))],
-        NONE,
+        CANNOT_ALLOCATE,
         id="three devices cannot differ in two values",
     ),
     pytest.param(
@@ -168,7 +170,7 @@ ROWS = [
     ),
     pytest.param(
         [on_a(gpu("g0", x=1), gpu("g1", x=True)), *pod_with(claim("c", request("r", count=2), match="x"))],
-        NONE,
+        CANNOT_ALLOCATE,
         id="values of different types never match",
     ),
     pytest.param(
@@ -209,7 +211,7 @@ ROWS = [
         {"c": ["r=g0", "r=g2"]},
         id="rejected device does not affect another constraint",
     ),
-    # all
+    # allocation mode All
     pytest.param(
         [on_a(A, B), *pod_with(claim("c", request("r", model("b"), mode="All")))],
         {"c": ["r=g1"]},
@@ -217,7 +219,7 @@ ROWS = [
     ),
     pytest.param(
         [on_a(A), *pod_with(claim("c", request("r", model("b"), mode="All")))],
-        NONE,
+        CANNOT_ALLOCATE,
         id="mode All requires at least one device",
     ),
     pytest.param(
@@ -250,7 +252,7 @@ ROWS = [
         {"c": ["r=x"]},
         id="an invalid pool is ignored if an earlier pool suffices",
     ),
-    # how many
+    # device limit of a claim
     pytest.param(
         [
             on_a(*(gpu(f"g{k}") for k in range(34))),
@@ -273,9 +275,11 @@ ROWS = [
         {"c": [f"r/few=g{k:02}" for k in range(10)] + [f"s=g{k:02}" for k in range(10, 30)]},
         id="alternative above the device limit is skipped",
     ),
-    # where
+    # node access
     pytest.param(
-        [slice_on("b", A), *pod_with(claim("c"))], NONE, id="a node does not reach another node's devices"
+        [slice_on("b", A), *pod_with(claim("c"))],
+        CANNOT_ALLOCATE,
+        id="a node does not reach another node's devices",
     ),
     pytest.param(
         [slice_("net", A, nodeSelector=zone("z1")), *pod_with(claim("c"))],
@@ -284,7 +288,7 @@ ROWS = [
     ),
     pytest.param(
         [slice_("net", A, nodeSelector=zone("z2")), *pod_with(claim("c"))],
-        NONE,
+        CANNOT_ALLOCATE,
         id="a network pool is inaccessible from other nodes",
     ),
     pytest.param(
@@ -342,7 +346,7 @@ ROWS = [
     pytest.param(
         [
             on_a(gpu("g0"), gpu("g1", model="a")),
-            HELD,
+            OTHER_CLAIM,
             *pod_with(claim("c", request("r", model("a")))),
         ],
         {"c": ["r=g1"]},

@@ -8,14 +8,19 @@ from support.runners.filters import run_pass
 
 from kubestow.models.kubernetes.resource_api import ResourceClaim
 
-ELSEWHERE = "UAU DynamicResources: resourceclaim not available on the node"
+NOT_AVAILABLE = "UAU DynamicResources: resourceclaim not available on the node"
 READY, BROKEN = "example.com/ready", "example.com/broken"
 BINDING = gpu("g0", extra={"bindingConditions": [READY], "bindingFailureConditions": [BROKEN]})
 
 
-def allocated_claim(*conditions, minutes=1, users=(), named=True):
-    """Return a claim that was allocated g0 `minutes` ago, with these conditions true."""
-    binding_fields = {"bindingConditions": [READY], "bindingFailureConditions": [BROKEN]} if named else {}
+def allocated_claim(*conditions, minutes=1, users=(), has_binding_fields=True):
+    """Return a claim that was allocated g0 `minutes` ago, with these conditions true.
+
+    If `has_binding_fields` is false, the allocation lists no binding or failure conditions.
+    """
+    binding_fields = (
+        {"bindingConditions": [READY], "bindingFailureConditions": [BROKEN]} if has_binding_fields else {}
+    )
     item = claim("c", has=[("r", "a", "g0", binding_fields)], at="a", users=users)
     document = item.model_dump(by_alias=True, mode="json", exclude_none=True)
     document["status"]["allocation"]["allocationTimestamp"] = ago(minutes)
@@ -42,14 +47,16 @@ BASE_OBJECTS = [node("a"), device_class(), slice_on("a", BINDING, gpu("g1"))]
         pytest.param(allocated_claim(READY, minutes=11), False, id="ready after any delay"),
         pytest.param(allocated_claim(READY, BROKEN), True, id="failure condition overrides readiness"),
         pytest.param(
-            allocated_claim(BROKEN, named=False), False, id="conditions that the allocation does not name"
+            allocated_claim(BROKEN, has_binding_fields=False),
+            False,
+            id="conditions that the allocation does not name",
         ),
     ],
 )
 def test_failed_or_timed_out_binding_rejects_node(item, fails):
-    assert allocated(*BASE_OBJECTS, user("p", "c"), item) == (ELSEWHERE if fails else {})
-    off = allocated(*BASE_OBJECTS, user("p", "c"), item, gates="DRADeviceBindingConditions=false")
-    assert off == {}
+    assert allocated(*BASE_OBJECTS, user("p", "c"), item) == (NOT_AVAILABLE if fails else {})
+    without_gate = allocated(*BASE_OBJECTS, user("p", "c"), item, gates="DRADeviceBindingConditions=false")
+    assert without_gate == {}
 
 
 def test_failed_claim_is_deallocated():
@@ -66,13 +73,13 @@ def test_failed_claim_of_running_pod_stays_allocated():
 
 
 @pytest.mark.parametrize(
-    "wanted, on, off",
+    "request_options, with_gate, without_gate",
     [
         pytest.param({}, ["r=g0"], ["r=g1"], id="one device"),
         pytest.param({"mode": "All"}, ["r=g0", "r=g1"], ["r=g1"], id="all devices"),
     ],
 )
-def test_devices_with_conditions_are_ignored_without_gate(wanted, on, off):
-    objects = [*BASE_OBJECTS, user("p", "c"), claim("c", request("r", **wanted))]
-    assert allocated(*objects) == {"c": on}
-    assert allocated(*objects, gates="DRADeviceBindingConditions=false") == {"c": off}
+def test_devices_with_conditions_are_ignored_without_gate(request_options, with_gate, without_gate):
+    objects = [*BASE_OBJECTS, user("p", "c"), claim("c", request("r", **request_options))]
+    assert allocated(*objects) == {"c": with_gate}
+    assert allocated(*objects, gates="DRADeviceBindingConditions=false") == {"c": without_gate}

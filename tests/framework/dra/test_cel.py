@@ -17,7 +17,7 @@ DEVICE = device_values(
 )
 ATTRS = 'device.attributes["d.io"]'
 MEMORY = 'device.capacity["d.io"].memory'
-MANY = str(list(range(30)))
+LONG_LIST = str(list(range(30)))
 
 
 def matches_device(expression):
@@ -71,7 +71,7 @@ def matches_device(expression):
         "[1, 2].sum() == 3 && [3, 1].min() == 1 && [3, 1].max() == 3",
         "sets.contains([1, 2], [2]) && sets.intersects([1], [1, 2]) && sets.equivalent([1, 1], [1])",
         '"a1b22".find("[0-9]+") == "1" && "a1b22".findAll("[0-9]+", 1) == ["1"] && "ab".find("x") == ""',
-        f'"{40 * "a"}".find("(a*)*(a*)*b") == ""',  # takes ages where an engine tries one way after another
+        f'"{40 * "a"}".find("(a*)*(a*)*b") == ""',  # very slow in a backtracking engine
         '"baaab".findAll("a*") == ["", "aaa", ""] && "é1".findAll("") == ["", "", ""]',
         '"abab".findAll("a|b", -1).size() == 4 && "ab".findAll("a|b", 0).size() == 0',
         r'"a1".find("[[:alpha:]]\\pN\\z") == "a1"',
@@ -111,7 +111,9 @@ def test_true_expression_matches_device(expression):
         pytest.param(f"{ATTRS}.model > 3", "no such overload", id="a comparison of different types"),
         pytest.param(f"{ATTRS}.slots / 0 == 1", "division by zero", id="a division by zero"),
         pytest.param(
-            f"{ATTRS}.model", "CEL result of type string could not be converted to bool", id="no bool"
+            f"{ATTRS}.model",
+            "CEL result of type string could not be converted to bool",
+            id="result is not a bool",
         ),
         pytest.param('quantity("40GB") == quantity("1")', "'40GB' is not a quantity", id="invalid quantity"),
         pytest.param('semver("1") == semver("1.0.0")', "'1' is not a semantic version", id="invalid version"),
@@ -135,7 +137,7 @@ def test_true_expression_matches_device(expression):
         ),
         pytest.param('url("path").getPort() == ""', "URL parse error", id="URL is not absolute"),
         pytest.param(
-            f"{MANY}.all(x, {MANY}.all(y, {MANY}.all(z, x + y + z >= 0)))",
+            f"{LONG_LIST}.all(x, {LONG_LIST}.all(y, {LONG_LIST}.all(z, x + y + z >= 0)))",
             "Iteration budget exceeded",
             id="iteration limit exceeded",
         ),
@@ -151,7 +153,7 @@ def test_runtime_failure_raises_evaluation_error(expression, text):
 @pytest.mark.parametrize(
     "expression, text",
     [
-        pytest.param("", "Syntax error", id="nothing"),
+        pytest.param("", "Syntax error", id="empty expression"),
         pytest.param("device.driver ==", "column 17: Syntax error", id="incomplete comparison"),
         pytest.param("device.attributes[", "Syntax error", id="incomplete lookup"),
         pytest.param('devices.driver == "x"', "undeclared reference to 'devices", id="no such variable"),
@@ -165,7 +167,11 @@ def test_runtime_failure_raises_evaluation_error(expression, text):
             "no matching overload",
             id="a quantity is not a version",
         ),
-        pytest.param("device.driver", "must evaluate to bool or the unknown type, not string", id="no bool"),
+        pytest.param(
+            "device.driver",
+            "must evaluate to bool or the unknown type, not string",
+            id="result is not a bool",
+        ),
     ],
 )
 def test_invalid_expression_raises_one_line_compile_error(expression, text):
@@ -192,9 +198,9 @@ def test_deep_nesting_error_names_the_limit(expression):
     assert str(raised.value) == message
 
 
-@pytest.mark.parametrize("sign", ["&&", "||"])
-def test_long_condition_chain_compiles(sign):
-    assert Program(sign.join(["true"] * 300))
+@pytest.mark.parametrize("operator", ["&&", "||"])
+def test_long_condition_chain_compiles(operator):
+    assert Program(operator.join(["true"] * 300))
 
 
 @pytest.mark.parametrize(

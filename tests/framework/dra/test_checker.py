@@ -38,8 +38,8 @@ def share(name, amount, id_="1", **more):
     return result(name, share=id_, consumed=((f"{DRIVER}/mem", amount),), **more)
 
 
-def check(objects, resource_claim, *results, selector=ON_A, existing=None, gates="", release="1.36"):
-    """The faults of an allocation."""
+def violations(objects, resource_claim, *results, selector=ON_A, existing=None, gates="", release="1.36"):
+    """Return the checker's messages for allocating `results` to `resource_claim` on node `a`."""
     nodes = [node("a", zone="z1"), node("b", zone="z2"), device_class()]
     snapshot = cluster(*nodes, *objects, resource_claim, gates=gates, release=release)
     new = NewAllocation("default/c", resource_claim.spec.devices, Allocation(results, selector), "a")
@@ -49,16 +49,16 @@ def check(objects, resource_claim, *results, selector=ON_A, existing=None, gates
 SLICE = slice_on(
     "a", gpu("g0", model="a", numa=0), gpu("g1", model="b", numa=0), gpu("g2", model="a", numa=1)
 )
-PARTS = [gpu(f"h{k}", takes={"card": {"memory": "20Gi"}}) for k in range(3)]
+PARTITIONS = [gpu(f"h{k}", takes={"card": {"memory": "20Gi"}}) for k in range(3)]
 SHARED = gpu(
     "s", shared=True, capacity={"mem": ("40", {"default": "4", "validRange": {"min": "4", "step": "4"}})}
 )
-HELD = {"default/held": Allocation((result("g0"),), ON_A)}
+EXISTING_ALLOCATIONS = {"default/held": Allocation((result("g0"),), ON_A)}
 
 ROWS = [
     pytest.param([SLICE], claim("c"), [result("g0")], [], id="valid allocation"),
     pytest.param(
-        [SLICE], claim("c"), [], ["claim default/c: request r is allocated 0 times, not once"], id="nothing"
+        [SLICE], claim("c"), [], ["claim default/c: request r is allocated 0 times, not once"], id="no device"
     ),
     pytest.param(
         [SLICE],
@@ -221,7 +221,7 @@ ROWS = [
         id="one device twice",
     ),
     pytest.param(
-        [slice_on("a", *PARTS, counters=CARD)],
+        [slice_on("a", *PARTITIONS, counters=CARD)],
         claim("c", request("r", count=3)),
         [result(f"h{k}") for k in range(3)],
         [
@@ -231,7 +231,7 @@ ROWS = [
         id="counters in the devices' slice",
     ),
     pytest.param(
-        [slice_("counters", pool="a", of=2, counters=CARD), slice_on("a", *PARTS, of=2)],
+        [slice_("counters", pool="a", of=2, counters=CARD), slice_on("a", *PARTITIONS, of=2)],
         claim("c", request("r", mode="All")),
         [result(f"h{k}") for k in range(3)],
         ["counter gpu.example.com/a/1/card/memory: 60Gi consumed, but the capacity is 40Gi"],
@@ -301,23 +301,23 @@ ROWS = [
 
 @pytest.mark.parametrize("objects, resource_claim, results, expected", ROWS)
 def test_checker_reports_each_violation(objects, resource_claim, results, expected):
-    assert check(objects, resource_claim, *results) == expected
+    assert violations(objects, resource_claim, *results) == expected
 
 
 def test_1_34_allows_repeated_shares_and_incomplete_pools():
     twice = claim("c", request("r", count=2, capacity={"mem": "20"}))
     both = [share("s", 20), share("s", 20, "2")]
-    assert check([slice_on("a", SHARED)], twice, *both, release="1.34") == []
-    part = slice_on("a", gpu("g0"), of=2)
-    assert check([part], claim("c"), result("g0"), release="1.34") == []
+    assert violations([slice_on("a", SHARED)], twice, *both, release="1.34") == []
+    incomplete_pool = slice_on("a", gpu("g0"), of=2)
+    assert violations([incomplete_pool], claim("c"), result("g0"), release="1.34") == []
 
 
 def test_device_of_another_claim_needs_admin_access():
-    assert check([SLICE], claim("c"), result("g0"), existing=HELD) == [
+    assert violations([SLICE], claim("c"), result("g0"), existing=EXISTING_ALLOCATIONS) == [
         "device gpu.example.com/a/g0: belongs to 2 claims"
     ]
     admin_claim = claim("c", request("r", admin=True))
-    assert check([SLICE], admin_claim, result("g0", admin=True), existing=HELD) == []
+    assert violations([SLICE], admin_claim, result("g0", admin=True), existing=EXISTING_ALLOCATIONS) == []
 
 
 @pytest.mark.parametrize(
@@ -337,23 +337,23 @@ def test_exclusive_use_conflicts_with_later_share(device, before, after, expecte
     existing = {"default/held": Allocation((before,), ON_A)}
     amount = None if after.share == "" else {"mem": "20"}
     resource_claim = claim("c", request("r", capacity=amount))
-    assert check([slice_on("a", device)], resource_claim, after, existing=existing) == expected
+    assert violations([slice_on("a", device)], resource_claim, after, existing=existing) == expected
 
 
 def test_existing_violation_is_not_reported():
-    twice = {**HELD, "default/other": HELD["default/held"]}
-    assert check([SLICE], claim("c"), result("g1"), existing=twice) == []
+    twice = {**EXISTING_ALLOCATIONS, "default/other": EXISTING_ALLOCATIONS["default/held"]}
+    assert violations([SLICE], claim("c"), result("g1"), existing=twice) == []
 
 
 @pytest.mark.parametrize(
-    "where, selector, expected",
+    "location, selector, expected",
     [
-        pytest.param({"allNodes": True}, None, [], id="everywhere"),
+        pytest.param({"allNodes": True}, None, [], id="device accessible from all nodes"),
         pytest.param(
             {"nodeSelector": zone("z1")},
             None,
             ["claim default/c: node b is selected but cannot access gpu.example.com/net/g0"],
-            id="not everywhere",
+            id="no selector although the device is in one zone",
         ),
         pytest.param(
             {"nodeSelector": zone("z1")},
@@ -369,29 +369,33 @@ def test_existing_violation_is_not_reported():
         ),
     ],
 )
-def test_allocation_selector_must_match_device_access(where, selector, expected):
-    net = slice_("net", gpu("g0"), **where)
-    assert check([net], claim("c"), result("g0", pool="net"), selector=selector) == expected
+def test_allocation_selector_must_match_device_access(location, selector, expected):
+    net = slice_("net", gpu("g0"), **location)
+    assert violations([net], claim("c"), result("g0", pool="net"), selector=selector) == expected
 
 
 def test_node_bound_device_is_inaccessible_from_other_nodes():
     net = slice_("net", gpu("g0", extra={"bindsToNode": True}), allNodes=True)
-    assert check([net], claim("c"), result("g0", pool="net"), selector=None) == [
+    assert violations([net], claim("c"), result("g0", pool="net"), selector=None) == [
         "claim default/c: node b is selected but cannot access gpu.example.com/net/g0"
     ]
 
 
 def test_checker_follows_feature_gates():
-    parts = slice_on("a", *PARTS, counters=CARD)
-    off = check([parts], claim("c"), result("h0"), gates="DRAPartitionableDevices=false")
-    assert off == ["claim default/c: r has gpu.example.com/a/h0, which node a cannot access"]
-    apart = slice_on("a", PARTS[0])
-    off = check([apart], claim("c"), result("h0"), gates="DRAPartitionableDevices=false")
-    assert off == ["claim default/c: r has gpu.example.com/a/h0, which consumes counters"]
+    with_counters = slice_on("a", *PARTITIONS, counters=CARD)
+    without_gate = violations(
+        [with_counters], claim("c"), result("h0"), gates="DRAPartitionableDevices=false"
+    )
+    assert without_gate == ["claim default/c: r has gpu.example.com/a/h0, which node a cannot access"]
+    without_counters = slice_on("a", PARTITIONS[0])
+    without_gate = violations(
+        [without_counters], claim("c"), result("h0"), gates="DRAPartitionableDevices=false"
+    )
+    assert without_gate == ["claim default/c: r has gpu.example.com/a/h0, which consumes counters"]
     tainted = slice_on("a", gpu("g0", taints=[("bad", "NoSchedule")]))
-    assert check([tainted], claim("c"), result("g0"), gates="DRADeviceTaints=false") == []
+    assert violations([tainted], claim("c"), result("g0"), gates="DRADeviceTaints=false") == []
     shared = slice_on("a", SHARED)
-    assert check([shared], claim("c"), result("s"), gates="DRAConsumableCapacity=false") == []
+    assert violations([shared], claim("c"), result("s"), gates="DRAConsumableCapacity=false") == []
 
 
 def test_two_new_claims_cannot_share_exclusive_device():

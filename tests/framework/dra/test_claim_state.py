@@ -43,7 +43,7 @@ class Round:
             for key, consumers in self.state.claims.reserved.items()
         }
 
-    def holds(self, device):
+    def in_use(self, device):
         """Whether a device is in use."""
         identity = device_index(self.cluster).inventory.identify(DeviceId(DRIVER, "a", device))
         return self.state.claims.in_use(identity)
@@ -66,10 +66,10 @@ def test_the_last_pod_to_leave_frees_the_devices():
     r.place("q")
     r.state.remove(r.pod("p"))
     assert r.allocated == {"c": ["g0"]}
-    assert r.holds("g0")
+    assert r.in_use("g0")
     r.state.remove(r.pod("q"))
     assert r.allocated == r.reserved == {}
-    assert not r.holds("g0")
+    assert not r.in_use("g0")
 
 
 def test_input_reservation_keeps_claim_allocated():
@@ -102,7 +102,7 @@ def test_taking_back_undoes_placing():
     assert r.state.bindings() == between != before
     r.state.take_back(r.pod("p"))
     assert r.state.bindings() == before
-    assert not r.holds("g0")
+    assert not r.in_use("g0")
 
 
 def test_take_back_keeps_existing_allocation():
@@ -159,14 +159,17 @@ def test_a_cluster_without_devices_has_no_claims(objects):
 
 
 def test_allocation_is_cached_until_its_pools_change(monkeypatch):
-    """20 pods of one kind: the allocator is asked again only where a pod took something."""
-    from kubestow.framework.dra import allocation_cache as answers
+    """For 20 equivalent pods, the allocator runs again only on the node where a pod was just placed."""
+    from kubestow.framework.dra import allocation_cache
 
     allocator_calls = []
-    original = answers.allocate
-    monkeypatch.setattr(
-        answers, "allocate", lambda *args: allocator_calls.append(args[0].node) or original(*args)
-    )
+    original = allocation_cache.allocate
+
+    def recording_allocate(*args):
+        allocator_calls.append(args[0].node)
+        return original(*args)
+
+    monkeypatch.setattr(allocation_cache, "allocate", recording_allocate)
     nodes = [node(f"n{k}") for k in range(10)]
     slices = [slice_on(f"n{k}", gpu("g0"), gpu("g1")) for k in range(10)]
     pods = [user(f"p{k}", f"c{k}") for k in range(20)]
@@ -247,7 +250,7 @@ PENDING_MEMBER = user("p", "c").member("g")
             [claim_reserved_for(("podgroups", "g"))],
             "DRAWorkloadResourceClaims=false",
             False,
-            id="no claims",
+            id="feature gate off",
         ),
     ],
 )

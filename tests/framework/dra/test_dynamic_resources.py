@@ -64,18 +64,18 @@ def test_shared_claim_is_allocated_once_and_restricts_nodes():
 
 
 def test_allocation_failure_is_reported_before_inaccessible_claim():
-    elsewhere = claim("c", has=[("r", "b", "g1")], at="b")
-    probe = PodProbe(*CLUSTER, slice_on("b", gpu("g1")), user("p", "c", "d"), elsewhere, claim("d"))
+    claim_on_b = claim("c", has=[("r", "b", "g1")], at="b")
+    probe = PodProbe(*CLUSTER, slice_on("b", gpu("g1")), user("p", "c", "d"), claim_on_b, claim("d"))
     assert set(probe.rejected.values()) == {"UAU DynamicResources: cannot allocate all claims"}
 
 
-ELSEWHERE = claim("c", has=[("r", "b", "g1")], at="b")
+CLAIM_ON_B = claim("c", has=[("r", "b", "g1")], at="b")
 
 
 @pytest.mark.parametrize(
     "allocated_claim, message, freed",
     [
-        pytest.param(ELSEWHERE, "deallocation of ResourceClaim completed", ["default/c"], id="not reserved"),
+        pytest.param(CLAIM_ON_B, "deallocation of ResourceClaim completed", ["default/c"], id="not reserved"),
         pytest.param(
             claim("c", has=[("r", "b", "g1")], at="b", users=["p"]),
             "deallocation of ResourceClaim completed",
@@ -103,7 +103,7 @@ def test_deallocated_claim_is_reallocated_in_next_cycle():
     slices = [slice_on("a", gpu("g0")), slice_on("b", gpu("g1"))]
     full = pod("filler").req(cpu="4").on("b").priority(10)
     pods = [user("p", "c").req(cpu="1").priority(5), user("q", "c").req(cpu="1")]
-    results = cycles(*slices, full, *pods, ELSEWHERE)
+    results = cycles(*slices, full, *pods, CLAIM_ON_B)
     assert "deallocation of ResourceClaim completed" in results["p"]
     assert results["q"] == ("a", {"c": ["g0"]})
 
@@ -117,7 +117,7 @@ def test_first_of_two_blocking_claims_is_deallocated():
 
 def test_claim_that_blocked_no_node_stays_allocated():
     """An earlier filter rejects the node before its devices are checked."""
-    results = cycles(slice_on("b", gpu("g1")), user("p", "c").select(zone="z3"), ELSEWHERE)
+    results = cycles(slice_on("b", gpu("g1")), user("p", "c").select(zone="z3"), CLAIM_ON_B)
     assert ". still not schedulable, preemption" in results["p"]
 
 
@@ -134,13 +134,12 @@ def test_pod_with_missing_device_class_deallocates_nothing():
 
 
 def test_earlier_pre_filter_rejection_leaves_no_cycle_state():
-    def torn(doc):
-        terms = [{"matchFields": [{"key": "metadata.name", "operator": "In", "values": [n]}]} for n in ("a",)]
-        both = {"matchFields": [*terms[0]["matchFields"], {**terms[0]["matchFields"][0], "values": ["b"]}]}
+    def require_both_nodes(doc):
+        both = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": [n]} for n in "ab"]}
         affinity = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [both]}}
         doc["spec"]["affinity"] = {"nodeAffinity": affinity}
 
-    results = cycles(user("p", "c").changed(torn), claim("c"))["p"]
+    results = cycles(user("p", "c").changed(require_both_nodes), claim("c"))["p"]
     assert results == "0/2 nodes are available: pod affinity terms conflict. not found"
 
 
@@ -194,7 +193,7 @@ def test_search_over_step_limit_times_out(monkeypatch):
 
 
 def test_equivalent_devices_are_not_permuted():
-    """20 devices in two kinds for 10 requests, of which the last has none: upstream would go on for ages."""
+    """The last of 10 requests matches none of 20 devices. Upstream would try every permutation first."""
     devices = [gpu(f"g{k:02}", kind=k % 2) for k in range(20)]
     resource_claim = claim("c", *(request(f"r{k}", count=1) for k in range(9)), request("last", "false"))
     assert allocated(*CLUSTER, slice_on("a", *devices), user("p", "c"), resource_claim) == (

@@ -11,12 +11,12 @@ from kubestow.framework.state.state import State
 from kubestow.solver.api import SolveOptions, solve_both
 
 GPU = "example.com/gpu"
-SERVED = device_class("gpu", serves=GPU)
-TWO = slice_on("a", gpu("g0"), gpu("g1"))
+GPU_CLASS = device_class("gpu", serves=GPU)
+TWO_GPUS = slice_on("a", gpu("g0"), gpu("g1"))
 
 
 def pod_requesting(*containers, name="p"):
-    """A pod whose containers ask for these resources."""
+    """Return a pod with one container for each of these resource requests."""
     return pod(name).changed(
         lambda d: d["spec"].update(
             containers=[
@@ -31,34 +31,34 @@ def pod_requesting(*containers, name="p"):
     "objects, expected",
     [
         pytest.param(
-            [SERVED, TWO, pod_requesting({GPU: "2"})],
+            [GPU_CLASS, TWO_GPUS, pod_requesting({GPU: "2"})],
             {"p-extended-resources": ["container-0-request-0=g0", "container-0-request-0=g1"]},
             id="by the class's extended resource name",
         ),
         pytest.param(
-            [device_class(), TWO, pod_requesting({"deviceclass.resource.kubernetes.io/gpu": "1"})],
+            [device_class(), TWO_GPUS, pod_requesting({"deviceclass.resource.kubernetes.io/gpu": "1"})],
             {"p-extended-resources": ["container-0-request-0=g0"]},
             id="by the implicit class resource name",
         ),
         pytest.param(
-            [SERVED, TWO, pod_requesting({"cpu": "1", GPU: "1"}, {GPU: "1", "memory": "1Gi"})],
+            [GPU_CLASS, TWO_GPUS, pod_requesting({"cpu": "1", GPU: "1"}, {GPU: "1", "memory": "1Gi"})],
             {"p-extended-resources": ["container-0-request-1=g0", "container-1-request-0=g1"]},
             id="each container has its own request, numbered by resource name",
         ),
         pytest.param(
-            [SERVED, TWO, pod_requesting({GPU: "3"})],
+            [GPU_CLASS, TWO_GPUS, pod_requesting({GPU: "3"})],
             "UAU DynamicResources: cannot allocate all claims",
-            id="too many",
+            id="more devices than exist",
         ),
         pytest.param(
-            [device_class(), TWO, pod_requesting({GPU: "1"})],
+            [device_class(), TWO_GPUS, pod_requesting({GPU: "1"})],
             "UAU NodeResourcesFit: Insufficient example.com/gpu",
             id="a resource that no class serves",
         ),
         pytest.param(
             [
-                SERVED,
-                TWO,
+                GPU_CLASS,
+                TWO_GPUS,
                 claim("c", request("r")),
                 user("p", "c").req({GPU: "1"}),
             ],
@@ -77,8 +77,8 @@ def test_a_node_that_offers_the_resource_is_left_to_node_resources_fit():
         node("b").offer({GPU: "1"}),
         node("c").offer({GPU: "4"}),
         node("d"),
-        SERVED,
-        TWO,
+        GPU_CLASS,
+        TWO_GPUS,
         pod_requesting({GPU: "2"}),
     )
     assert probe.rejected == {
@@ -100,8 +100,8 @@ def test_zero_capacity_falls_back_to_devices_since_1_36(release, rejected):
         node("a").offer({GPU: "0"}),
         node("b"),
         node("c").offer({GPU: "0"}),
-        SERVED,
-        TWO,
+        GPU_CLASS,
+        TWO_GPUS,
         slice_on("b", gpu("g0"), gpu("g1")),
         pod_requesting({GPU: "1"}),
         release=release,
@@ -119,13 +119,13 @@ def test_zero_capacity_falls_back_to_devices_since_1_36(release, rejected):
 @pytest.mark.parametrize("copies", [2, 3, 5, 6])
 @pytest.mark.parametrize("release, capacity", [("1.34", 3), ("1.36", 5)])
 def test_both_schedulers_handle_zero_plugin_capacity(release, capacity, copies):
-    """Two devices on b and one of c's plugin; those on a are there for 1.36 alone."""
+    """Node b has two devices and c has one from a device plugin. Only 1.36 can use the two on a."""
     snapshot = cluster(
         node("a").offer({GPU: "0"}),
         node("b"),
         node("c").offer({GPU: "1"}),
-        SERVED,
-        TWO,
+        GPU_CLASS,
+        TWO_GPUS,
         slice_on("b", gpu("g0"), gpu("g1")),
         pod_requesting({GPU: "1"}).times(copies),
         release=release,
@@ -140,8 +140,8 @@ def test_gang_can_use_device_backed_resource():
     """The capacity check of a rack ignores resources that devices provide."""
     snapshot = cluster(
         [node(name).label(rack="r") for name in "ab"],
-        SERVED,
-        TWO,
+        GPU_CLASS,
+        TWO_GPUS,
         slice_on("b", gpu("h0")),
         group("g", "rack", gang=3),
         pod_requesting({GPU: "1"}).member("g").times(3),
@@ -151,20 +151,22 @@ def test_gang_can_use_device_backed_resource():
 
 
 def test_extended_resource_is_insufficient_without_gate():
-    result = allocated(node("a"), SERVED, TWO, pod_requesting({GPU: "1"}), gates="DRAExtendedResource=false")
+    result = allocated(
+        node("a"), GPU_CLASS, TWO_GPUS, pod_requesting({GPU: "1"}), gates="DRAExtendedResource=false"
+    )
     assert result == "UAU NodeResourcesFit: Insufficient example.com/gpu"
 
 
 def test_error_names_in_memory_claim():
     failing_class = device_class("odd", 'device.attributes["gpu.example.com"].nothing == 1', serves=GPU)
-    twice = slice_on("a", gpu("g0"), of=2), slice_on("a", gpu("g0"), name="other", of=2)
-    assert allocated(node("a"), SERVED, *twice, pod_requesting({GPU: "1"}), release="1.34") == (
+    duplicate_slices = slice_on("a", gpu("g0"), of=2), slice_on("a", gpu("g0"), name="other", of=2)
+    assert allocated(node("a"), GPU_CLASS, *duplicate_slices, pod_requesting({GPU: "1"}), release="1.34") == (
         "error: pool a is invalid: duplicate device name g0"
     )
-    assert allocated(node("a"), failing_class, TWO, pod_requesting({GPU: "1"})) == (
+    assert allocated(node("a"), failing_class, TWO_GPUS, pod_requesting({GPU: "1"})) == (
         "error: class odd: selector #0: CEL runtime error: no such key: nothing"
     )
-    assert allocated(node("a"), SERVED, TWO, pod_requesting({GPU: "33"})) == (
+    assert allocated(node("a"), GPU_CLASS, TWO_GPUS, pod_requesting({GPU: "33"})) == (
         "error: claim default/<extended-resources>: number of requested devices 33 exceeds the claim limit "
         "of 32"
     )
@@ -172,21 +174,21 @@ def test_error_names_in_memory_claim():
 
 def test_differently_split_requests_give_different_classes():
     pods = [pod_requesting({GPU: "2"}, {}), pod_requesting({GPU: "1"}, {GPU: "1"}, name="q")]
-    infos = build_cluster(cluster(node("a"), SERVED, *pods)).pods
+    infos = build_cluster(cluster(node("a"), GPU_CLASS, *pods)).pods
     assert infos[0].request == infos[1].request
     assert infos[0].cls != infos[1].cls
 
 
 def test_pods_allocate_and_release_extended_resource_devices():
     snapshot = cluster(
-        node("a"), SERVED, TWO, pod_requesting({GPU: "1"}), pod_requesting({GPU: "2"}, name="q")
+        node("a"), GPU_CLASS, TWO_GPUS, pod_requesting({GPU: "1"}), pod_requesting({GPU: "2"}, name="q")
     )
     cycles = run_pass(*[item for kind in vars(snapshot).values() if isinstance(kind, tuple) for item in kind])
     assert cycles["p"]["result"] == "bound"
     assert "cannot allocate all claims" in cycles["q"]["message"]
     index = build_cluster(snapshot)
     state = State.initial(index)
-    probe = PodProbe(node("a"), SERVED, TWO, pod_requesting({GPU: "1"}))
+    probe = PodProbe(node("a"), GPU_CLASS, TWO_GPUS, pod_requesting({GPU: "1"}))
     probe.state.place(probe.pod, 0, probe.framework.reserve(probe.state, probe.pod, 0))
     assert list(probe.state.claims.allocations) == ["default/p-extended-resources"]
     probe.state.remove(probe.pod)
@@ -194,29 +196,29 @@ def test_pods_allocate_and_release_extended_resource_devices():
 
 
 def stale_claim(**more):
-    notes = {"resource.kubernetes.io/extended-resource-claim": "true"}
-    return claim("p-extended-resources-x", owner="p", annotations=notes, **more)
+    claim_annotations = {"resource.kubernetes.io/extended-resource-claim": "true"}
+    return claim("p-extended-resources-x", owner="p", annotations=claim_annotations, **more)
 
 
 def test_the_claim_of_an_earlier_attempt_is_deleted_first():
     stale = stale_claim(has=[("r", "a", "g0")], at="a")
-    cycle = run_pass(node("a"), SERVED, TWO, pod_requesting({GPU: "2"}), stale)["p"]
+    cycle = run_pass(node("a"), GPU_CLASS, TWO_GPUS, pod_requesting({GPU: "2"}), stale)["p"]
     assert cycle["message"].startswith(
         "0/1 nodes are available: 1 cannot schedule extended resource claim. deletion of ResourceClaim "
         "completed, "
     )
     assert cycle["deallocated"] == ["default/p-extended-resources-x"]
-    probe = PodProbe(node("a"), SERVED, TWO, pod_requesting({GPU: "2"}), stale)
+    probe = PodProbe(node("a"), GPU_CLASS, TWO_GPUS, pod_requesting({GPU: "2"}), stale)
     probe.state.deallocate("default/p-extended-resources-x")
     assert probe.rejected == {}
 
 
 def test_newest_device_class_provides_shared_resource_name():
-    def aged(item, text):
+    def created_at(item, text):
         stamp = item.metadata.model_validate({"name": item.name, "creationTimestamp": text})
         return item.model_copy(update={"metadata": stamp})
 
     old, new = device_class("a", serves=GPU), device_class("b", serves=GPU)
     assert class_by_resource([old, new])[GPU] == "a"
-    aged_new = aged(new, "2026-03-01T00:00:00Z")
-    assert class_by_resource([aged(old, "2026-02-01T00:00:00Z"), aged_new])[GPU] == "b"
+    newer = created_at(new, "2026-03-01T00:00:00Z")
+    assert class_by_resource([created_at(old, "2026-02-01T00:00:00Z"), newer])[GPU] == "b"

@@ -7,7 +7,7 @@ from support.oracle.feasibility import Case, both_engines
 
 from kubestow.framework.dra.checker_view import PublishedDevices
 
-NONE = "UAU DynamicResources: cannot allocate all claims"
+CANNOT_ALLOCATE = "UAU DynamicResources: cannot allocate all claims"
 ATTRIBUTES = f'device.attributes["{DRIVER}"]'
 
 
@@ -34,8 +34,8 @@ def allocate_request(*devices, match=None, distinct=None, count=2, selectors=(),
 def test_constraints_compare_lists_by_intersection(numa, match, distinct):
     devices = [gpu(f"g{k}", numa=value) for k, value in enumerate(numa)]
     both = {"c": ["r=g0", "r=g1"]}
-    assert allocate_request(*devices, match="numa") == (both if match else NONE)
-    assert allocate_request(*devices, distinct="numa") == (both if distinct else NONE)
+    assert allocate_request(*devices, match="numa") == (both if match else CANNOT_ALLOCATE)
+    assert allocate_request(*devices, distinct="numa") == (both if distinct else CANNOT_ALLOCATE)
 
 
 def test_match_constraint_needs_value_common_to_all_devices():
@@ -48,8 +48,8 @@ def test_match_constraint_needs_value_common_to_all_devices():
 )
 def test_unsupported_list_attribute_counts_as_missing(more):
     devices = [gpu("g0", numa=[0, 1]), gpu("g1", numa=[1])]
-    assert allocate_request(*devices, match="numa", **more) == NONE
-    assert allocate_request(*devices, distinct="numa", **more) == NONE
+    assert allocate_request(*devices, match="numa", **more) == CANNOT_ALLOCATE
+    assert allocate_request(*devices, distinct="numa", **more) == CANNOT_ALLOCATE
     assert allocate_request(*devices, **more) == {"c": ["r=g0", "r=g1"]}
 
 
@@ -59,7 +59,7 @@ def test_unsupported_list_attribute_counts_as_missing(more):
         pytest.param(f"{ATTRIBUTES}.numa.includes(1)", ["r=g0", "r=g1"], id="a list includes a value"),
         pytest.param(f"{ATTRIBUTES}.numa.includes(0)", ["r=g0"], id="a list lacks a value"),
         pytest.param(f"{ATTRIBUTES}.slot.includes(7)", ["r=g1"], id="a single value includes itself"),
-        pytest.param(f'{ATTRIBUTES}.brand.includes("x")', ["r=g0"], id="texts"),
+        pytest.param(f'{ATTRIBUTES}.brand.includes("x")', ["r=g0"], id="strings"),
         pytest.param(f"{ATTRIBUTES}.ready.includes(true)", ["r=g0", "r=g1"], id="Booleans"),
         pytest.param(f'{ATTRIBUTES}.driver.includes(semver("2.0.0"))', ["r=g1"], id="list of versions"),
         pytest.param(
@@ -82,8 +82,9 @@ def test_checker_parses_list_attributes():
     assert values == {"numa": {("int", 0), ("int", 1)}, "v": {("version", "1.0.0")}}
 
 
-def pair(name, *, distinct=False):
-    return claim(name, request("r", count=2), **{"distinct" if distinct else "match": "numa"})
+def pair(name, constraint="match"):
+    """Return a claim for two devices with a "match" or a "distinct" constraint on `numa`."""
+    return claim(name, request("r", count=2), **{constraint: "numa"})
 
 
 A, B, GPU = node("a"), node("b"), device_class()
@@ -125,13 +126,13 @@ CASES = [
             GPU,
             slice_on("a", gpu("g0", numa=[0, 1]), gpu("g1", numa=[1, 2])),
             slice_on("b", gpu("g0", numa=[0, 1]), gpu("g1", numa=[2])),
-            pair("x", distinct=True),
+            pair("x", "distinct"),
             P,
         ),
         {"b"},
     ),
     Case(
-        "mode All without a common value",
+        "three devices need a value that all of them have",
         cluster(
             A,
             B,

@@ -20,22 +20,26 @@ from support.runners.filters import run_pass
 from kubestow.framework.build import build_cluster
 from kubestow.framework.dra.state import ClaimState
 
-NONE = "UAU DynamicResources: cannot allocate all claims"
-FAULTY = "UAU DynamicResources: invalid resource pools were encountered"
+CANNOT_ALLOCATE = "UAU DynamicResources: cannot allocate all claims"
+INVALID_POOL = "UAU DynamicResources: invalid resource pools were encountered"
 CARD = {"card": {"memory": "40Gi"}}
 
 
-def part(name, memory, **more):
+def partition(name, memory, **more):
     return gpu(name, takes={"card": {"memory": memory}}, **more)
 
 
-WHOLE, HALF_0, HALF_1 = part("whole", "40Gi", kind="whole"), part("half-0", "20Gi"), part("half-1", "20Gi")
-TOGETHER = [slice_on("a", WHOLE, HALF_0, HALF_1, counters=CARD)]
-APART = [
+WHOLE, HALF_0, HALF_1 = (
+    partition("whole", "40Gi", kind="whole"),
+    partition("half-0", "20Gi"),
+    partition("half-1", "20Gi"),
+)
+ONE_SLICE = [slice_on("a", WHOLE, HALF_0, HALF_1, counters=CARD)]
+SEPARATE_COUNTERS = [
     slice_("counters", pool="a", of=2, counters=CARD, nodeName="a"),
     slice_on("a", WHOLE, HALF_0, HALF_1, of=2),
 ]
-FREE_COUNTERS = [slice_("counters", pool="a", of=2, counters=CARD), APART[1]]
+COUNTERS_WITHOUT_NODE = [slice_("counters", pool="a", of=2, counters=CARD), SEPARATE_COUNTERS[1]]
 
 
 def claim_holding(device):
@@ -49,9 +53,9 @@ def pod_with(*claims):
 @pytest.mark.parametrize(
     "slices",
     [
-        pytest.param(TOGETHER, id="counters in the devices' slice"),
-        pytest.param(APART, id="counters in a slice of their own"),
-        pytest.param(FREE_COUNTERS, id="counters in a slice without a node"),
+        pytest.param(ONE_SLICE, id="counters in the devices' slice"),
+        pytest.param(SEPARATE_COUNTERS, id="counters in a slice of their own"),
+        pytest.param(COUNTERS_WITHOUT_NODE, id="counters in a slice without a node"),
     ],
 )
 @pytest.mark.parametrize(
@@ -65,7 +69,7 @@ def pod_with(*claims):
         ),
         pytest.param(
             [claim_holding("whole"), *pod_with(claim("c"))],
-            NONE,
+            CANNOT_ALLOCATE,
             id="nothing remains if whole device is allocated",
         ),
         pytest.param(
@@ -74,7 +78,9 @@ def pod_with(*claims):
             id="request for two devices gets both halves",
         ),
         pytest.param(
-            [*pod_with(claim("c", request("r", count=3)))], NONE, id="three devices exceed the counters"
+            [*pod_with(claim("c", request("r", count=3)))],
+            CANNOT_ALLOCATE,
+            id="three devices exceed the counters",
         ),
         pytest.param(
             [claim_holding("half-0"), *pod_with(claim("c", request("r", admin=True)))],
@@ -82,7 +88,9 @@ def pod_with(*claims):
             id="adminAccess needs counters too",
         ),
         pytest.param(
-            [*pod_with(claim("c", request("r", mode="All")))], NONE, id="mode All exceeds the counters"
+            [*pod_with(claim("c", request("r", mode="All")))],
+            CANNOT_ALLOCATE,
+            id="mode All exceeds the counters",
         ),
     ],
 )
@@ -92,7 +100,7 @@ def test_partitions_are_limited_by_shared_counters(slices, objects, expected):
 
 def test_no_partition_without_the_gate():
     objects = [node("a"), device_class(), slice_on("a", WHOLE), *pod_with(claim("c"))]
-    assert allocated(*objects, gates="DRAPartitionableDevices=false") == NONE
+    assert allocated(*objects, gates="DRAPartitionableDevices=false") == CANNOT_ALLOCATE
 
 
 @pytest.mark.parametrize("release", ["1.34", "1.36"])
@@ -118,61 +126,72 @@ def test_no_partition_without_the_gate():
 )
 def test_inconsistent_counters_invalidate_pool(release, slices, reason):
     result = allocated(node("a"), device_class(), *slices, *pod_with(claim("c")), release=release)
-    assert result == (f"error: pool a is invalid: {reason}" if release == "1.34" else FAULTY)
+    assert result == (f"error: pool a is invalid: {reason}" if release == "1.34" else INVALID_POOL)
 
 
 def test_newer_counter_generation_hides_old_devices():
     newer = slice_("counters", pool="a", of=2, generation=2, counters=CARD)
-    assert allocated(node("a"), device_class(), newer, APART[1], *pod_with(claim("c"))) == NONE
+    assert (
+        allocated(node("a"), device_class(), newer, SEPARATE_COUNTERS[1], *pod_with(claim("c")))
+        == CANNOT_ALLOCATE
+    )
 
 
 def test_pool_with_separate_counters_is_complete_across_nodes():
     slices = [
         slice_("counters", pool="net", of=3, counters=CARD, allNodes=True),
-        slice_("net-a", part("x", "10Gi"), pool="net", of=3, nodeName="a"),
-        slice_("net-b", part("y", "10Gi"), pool="net", of=3, nodeName="b"),
+        slice_("net-a", partition("x", "10Gi"), pool="net", of=3, nodeName="a"),
+        slice_("net-b", partition("y", "10Gi"), pool="net", of=3, nodeName="b"),
     ]
     objects = [node("a"), node("b"), device_class(), *slices]
     assert allocated(*objects, *pod_with(claim("c", request("r", mode="All")))) == {"c": ["r=x"]}
 
 
-BAD = [("bad", "NoSchedule")]
+TAINTS = [("bad", "NoSchedule")]
 
 
 @pytest.mark.parametrize(
     "devices, rules, demand, expected",
     [
         pytest.param(
-            [gpu("g0", taints=BAD), gpu("g1")], [], {}, {"c": ["r=g1"]}, id="tainted device is skipped"
+            [gpu("g0", taints=TAINTS), gpu("g1")], [], {}, {"c": ["r=g1"]}, id="tainted device is skipped"
         ),
         pytest.param(
-            [gpu("g0", taints=BAD)],
+            [gpu("g0", taints=TAINTS)],
             [],
             {"tolerate": ["bad"]},
             {"c": ["r=g0"]},
             id="a tolerated taint is accepted",
         ),
         pytest.param(
-            [gpu("g0", taints=BAD)], [], {"tolerate": [""]}, {"c": ["r=g0"]}, id="an empty key tolerates all"
+            [gpu("g0", taints=TAINTS)],
+            [],
+            {"tolerate": [""]},
+            {"c": ["r=g0"]},
+            id="an empty key tolerates all",
         ),
         pytest.param(
-            [gpu("g0", taints=BAD)], [], {"tolerate": ["worse"]}, NONE, id="other key does not tolerate taint"
+            [gpu("g0", taints=TAINTS)],
+            [],
+            {"tolerate": ["worse"]},
+            CANNOT_ALLOCATE,
+            id="other key does not tolerate taint",
         ),
         pytest.param(
             [gpu("g0", taints=[("bad", "NoExecute"), ("b", "NoSchedule")])],
             [],
             {"tolerate": ["bad"]},
-            NONE,
+            CANNOT_ALLOCATE,
             id="every taint must be tolerated",
         ),
         pytest.param(
             [gpu("g0", taints=[("bad", "None")])], [], {}, {"c": ["r=g0"]}, id="effect None only informs"
         ),
         pytest.param(
-            [gpu("g0"), gpu("g1", taints=BAD)],
+            [gpu("g0"), gpu("g1", taints=TAINTS)],
             [],
             {"mode": "All"},
-            NONE,
+            CANNOT_ALLOCATE,
             id="mode All fails on tainted device",
         ),
         pytest.param(
@@ -204,7 +223,11 @@ BAD = [("bad", "NoSchedule")]
             id="rule skips devices on which its selector fails",
         ),
         pytest.param(
-            [gpu("g0")], [taint_rule("t", "bad", deviceClassName="gpu")], {}, NONE, id="a rule by class"
+            [gpu("g0")],
+            [taint_rule("t", "bad", deviceClassName="gpu")],
+            {},
+            CANNOT_ALLOCATE,
+            id="a rule by class",
         ),
         pytest.param(
             [gpu("g0")],
@@ -221,7 +244,7 @@ def test_tainted_device_needs_toleration(devices, rules, demand, expected):
 
 
 def test_device_taints_are_ignored_without_gate():
-    objects = [node("a"), device_class(), slice_on("a", gpu("g0", taints=BAD)), *pod_with(claim("c"))]
+    objects = [node("a"), device_class(), slice_on("a", gpu("g0", taints=TAINTS)), *pod_with(claim("c"))]
     assert allocated(*objects, gates="DRADeviceTaints=false") == {"c": ["r=g0"]}
 
 
@@ -271,9 +294,14 @@ def test_claims_share_a_device_until_it_is_full():
 @pytest.mark.parametrize(
     "device, demand, expected",
     [
-        pytest.param(shared(), {"capacity": {"cores": "1"}}, NONE, id="capacity that the device lacks"),
         pytest.param(
-            shared(), {"capacity": {"x.example.com/mem": "1"}}, NONE, id="a capacity in another domain"
+            shared(), {"capacity": {"cores": "1"}}, CANNOT_ALLOCATE, id="capacity that the device lacks"
+        ),
+        pytest.param(
+            shared(),
+            {"capacity": {"x.example.com/mem": "1"}},
+            CANNOT_ALLOCATE,
+            id="a capacity in another domain",
         ),
         pytest.param(
             gpu("g0", capacity={"mem": "40"}),
@@ -284,13 +312,13 @@ def test_claims_share_a_device_until_it_is_full():
         pytest.param(
             gpu("g0", capacity={"mem": "40"}),
             {"capacity": {"mem": "41"}},
-            NONE,
+            CANNOT_ALLOCATE,
             id="exclusive device with too little capacity",
         ),
         pytest.param(
             shared(),
             {"mode": "All", "capacity": {"mem": "41"}},
-            NONE,
+            CANNOT_ALLOCATE,
             id="mode All selects devices with the capacity",
         ),
     ],
@@ -323,8 +351,8 @@ def test_a_shared_device_belongs_to_one_claim_without_the_gate():
     "release, amount, expected",
     [
         pytest.param("1.34", "20", {"c": ["r=g0", "r=g0"]}, id="1.34 gives a request two shares of a device"),
-        pytest.param("1.34", "21", NONE, id="1.34 limits repeated shares to capacity"),
-        pytest.param("1.36", "20", NONE, id="1.36 gives a request one share of a device"),
+        pytest.param("1.34", "21", CANNOT_ALLOCATE, id="1.34 limits repeated shares to capacity"),
+        pytest.param("1.36", "20", CANNOT_ALLOCATE, id="1.36 gives a request one share of a device"),
     ],
 )
 def test_only_1_34_gives_request_two_shares_of_one_device(release, amount, expected):
@@ -364,11 +392,11 @@ def test_input_shares_consume_capacity():
     fits = claim("c", request("r", capacity={"mem": "10"}))
     assert allocated(*objects, *pod_with(fits)) == {"c": ["r=g0"]}
     exceeds = claim("c", request("r", capacity={"mem": "11"}))
-    assert allocated(*objects, *pod_with(exceeds)) == NONE
+    assert allocated(*objects, *pod_with(exceeds)) == CANNOT_ALLOCATE
 
 
 def test_identical_shared_devices_differ_by_free_capacity():
-    twins = [gpu(name, shared=True, capacity={"mem": "40"}) for name in ("g0", "g1")]
-    objects = [node("a"), device_class(), slice_on("a", *twins), share_of("g1", 20)]
+    identical_devices = [gpu(name, shared=True, capacity={"mem": "40"}) for name in ("g0", "g1")]
+    objects = [node("a"), device_class(), slice_on("a", *identical_devices), share_of("g1", 20)]
     demand = claim("c", request("r", capacity={"mem": "20"}), request("s", capacity={"mem": "40"}))
     assert allocated(*objects, *pod_with(demand)) == {"c": ["r=g1", "s=g0"]}

@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 from support.builders.core import cluster, node
 from support.builders.devices import (
     DRIVER,
+    alternative,
     claim,
     device_class,
     first_of,
@@ -18,14 +19,13 @@ from support.builders.devices import (
     slice_on,
     user,
 )
-from support.builders.devices import alternative as other
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.dra.index import device_index
 from kubestow.framework.dra.plain_shares import MAX_DEVICES, plain_shares
 from kubestow.framework.dra.search import AllocatorOptions, allocate, allocate_by_search
 
-STEPS = {"default": "1", "validRange": {"min": "1", "max": "3", "step": "2"}}
+STEP_POLICY = {"default": "1", "validRange": {"min": "1", "max": "3", "step": "2"}}
 
 
 @dataclass
@@ -33,13 +33,13 @@ class FakeUsage:
     """Usage by other claims, by device identity."""
 
     amounts: dict[int, int] = field(default_factory=dict)
-    alone: frozenset[int] = frozenset()
+    exclusive: frozenset[int] = frozenset()
 
     def in_use(self, identity):
-        return identity in self.alone
+        return identity in self.exclusive
 
     def held(self, identity):
-        return identity in self.alone or identity in self.amounts
+        return identity in self.exclusive or identity in self.amounts
 
     def consumed(self, identity):
         amount = self.amounts.get(identity)
@@ -53,20 +53,22 @@ def devices_and_claim(draw):
         gpu(
             f"g{k}",
             shared=True,
-            capacity={"mem": (draw(st.sampled_from("234")), draw(st.sampled_from([None, None, STEPS])))},
+            capacity={
+                "mem": (draw(st.sampled_from("234")), draw(st.sampled_from([None, None, STEP_POLICY])))
+            },
             taints=draw(st.sampled_from([(), (), [("bad", "NoSchedule")]])),
             model=draw(st.sampled_from("ab")),
         )
         for k in range(draw(st.integers(1, 5)))
     ]
-    resource_claim = request(
+    device_request = request(
         "r",
         *draw(st.sampled_from([(), (model("a"),)])),
         count=draw(st.integers(1, 3)),
         tolerate=draw(st.sampled_from([(), ("bad",)])),
         capacity=draw(st.sampled_from([None, {"mem": "1"}, {"mem": "2"}, {"mem": "500m"}])),
     )
-    return devices, claim("c", resource_claim)
+    return devices, claim("c", device_request)
 
 
 def inventory_and_specs(devices, resource_claim):
@@ -84,28 +86,30 @@ def inventory_and_specs(devices, resource_claim):
 def test_fast_path_matches_search_for_any_usage(round_, data):
     inventory, specs = inventory_and_specs(*round_)
     view = inventory.view(0)
-    numbers = [device.identity for device in inventory.devices]
+    identities = [device.identity for device in inventory.devices]
     usage = FakeUsage(
-        data.draw(st.dictionaries(st.sampled_from(numbers), st.integers(1, 4))),
-        data.draw(st.frozensets(st.sampled_from(numbers), max_size=1)),
+        data.draw(st.dictionaries(st.sampled_from(identities), st.integers(1, 4))),
+        data.draw(st.frozensets(st.sampled_from(identities), max_size=1)),
     )
     for repeated in (False, True):
         options = AllocatorOptions(repeated_shares=repeated)
         expected = allocate_by_search(view, specs, usage, inventory.counters, options)
         assert allocate(view, specs, usage, inventory.counters, options) == expected
-        plain = plain_shares(view, specs, repeated=repeated)
-        assert (plain is None) == (repeated and specs[0].requests[0].alternatives[0].count > 1)
+        fast_path = plain_shares(view, specs, repeated=repeated)
+        assert (fast_path is None) == (repeated and specs[0].requests[0].alternatives[0].count > 1)
 
 
 MEM = {"mem": ("4", None)}
 SHARED = gpu("g0", shared=True, capacity=MEM)
-ONE = request("r", capacity={"mem": "1"})
+SHARE_REQUEST = request("r", capacity={"mem": "1"})
 COMPLEX_CLAIMS = [
-    pytest.param([gpu("g0")], claim("c", ONE), id="exclusive device"),
-    pytest.param([gpu("g0", shared=True, capacity=MEM | {"n": "1"})], claim("c", ONE), id="two capacities"),
-    pytest.param([SHARED], claim("c", ONE, request("s")), id="two requests"),
-    pytest.param([SHARED], claim("c", ONE, match="model"), id="a constraint"),
-    pytest.param([SHARED], claim("c", first_of("r", other("x"), other("y"))), id="alternatives"),
+    pytest.param([gpu("g0")], claim("c", SHARE_REQUEST), id="exclusive device"),
+    pytest.param(
+        [gpu("g0", shared=True, capacity=MEM | {"n": "1"})], claim("c", SHARE_REQUEST), id="two capacities"
+    ),
+    pytest.param([SHARED], claim("c", SHARE_REQUEST, request("s")), id="two requests"),
+    pytest.param([SHARED], claim("c", SHARE_REQUEST, match="model"), id="a constraint"),
+    pytest.param([SHARED], claim("c", first_of("r", alternative("x"), alternative("y"))), id="alternatives"),
     pytest.param([SHARED], claim("c", request("r", mode="All")), id="all devices"),
     pytest.param([SHARED], claim("c", request("r", "device.attributes['x'].y")), id="a selector that fails"),
     pytest.param(

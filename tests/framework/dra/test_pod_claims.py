@@ -71,7 +71,7 @@ def test_claim_owner_is_matched_by_uid():
     assert "pod is not owner" in pre_filter_message(p, stale)
 
 
-def grouped(name, **entry):
+def group_member(name, **entry):
     def change(doc):
         doc["spec"]["resourceClaims"] = [{"name": "e", **entry}]
         doc["spec"]["schedulingGroup"] = {"podGroupName": "g"}
@@ -103,7 +103,7 @@ CLAIM_STATUS = {"resourceClaimStatuses": [{"name": "e", "resourceClaimName": "g-
 def test_member_resolves_claim_of_its_group(gates, entry, claim_key):
     owner = group("g", resourceClaims=[{"name": "e", "resourceClaimTemplateName": "t"}])
     owner = owner.model_copy(update={"status": type(owner.status).model_validate(CLAIM_STATUS)})
-    snapshot = cluster(node("a"), grouped("p", **entry), owner, claim("g-e-x"), gates=gates)
+    snapshot = cluster(node("a"), group_member("p", **entry), owner, claim("g-e-x"), gates=gates)
     index = device_index(build_cluster(snapshot))
     if claim_key is None:
         with pytest.raises(Exception, match="not created yet"):

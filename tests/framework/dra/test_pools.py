@@ -12,13 +12,13 @@ from kubestow.framework.dra.checker_view import PublishedDevices
 from kubestow.framework.dra.index import device_index
 from kubestow.solver.api import SolveOptions, solve_both
 
-NONE = "UAU DynamicResources: cannot allocate all claims"
-FAULTY = "UAU DynamicResources: invalid resource pools were encountered"
+CANNOT_ALLOCATE = "UAU DynamicResources: cannot allocate all claims"
+INVALID_POOL = "UAU DynamicResources: invalid resource pools were encountered"
 G0, G1 = gpu("g0"), gpu("g1")
 CARD = {"card": {"memory": "4"}}
 
 
-def part(name, memory="2", **more):
+def partition(name, memory="2", **more):
     return gpu(name, takes={"card": {"memory": memory}}, **more)
 
 
@@ -31,10 +31,13 @@ COUNTERS = pool_slice("counters", counters=CARD, of=3)
 
 
 @pytest.mark.parametrize(
-    "slices, old, new",
+    "slices, in_1_34, in_1_36",
     [
         pytest.param(
-            [slice_on("a", G0, of=2)], {"c": ["r=g0"]}, NONE, id="a pool that lacks a slice gives no device"
+            [slice_on("a", G0, of=2)],
+            {"c": ["r=g0"]},
+            CANNOT_ALLOCATE,
+            id="a pool that lacks a slice gives no device",
         ),
         pytest.param(
             [pool_slice("s0", G0, nodeName="a"), pool_slice("s1", G1, nodeName="b")],
@@ -54,13 +57,13 @@ COUNTERS = pool_slice("counters", counters=CARD, of=3)
         pytest.param(
             [pool_slice("s0", G0, nodeName="a"), pool_slice("s1", G1, nodeName="b", generation=2)],
             {"c": ["r=g0"]},
-            NONE,
+            CANNOT_ALLOCATE,
             id="a node that sees too few slices checks for a newer generation",
         ),
         pytest.param(
             [slice_on("a", G0, name="one", of=2), slice_on("a", G0, name="two", of=2)],
             "error: pool a is invalid: duplicate device name g0",
-            FAULTY,
+            INVALID_POOL,
             id="duplicate device name invalidates the pool",
         ),
         pytest.param(
@@ -82,8 +85,8 @@ COUNTERS = pool_slice("counters", counters=CARD, of=3)
         pytest.param(
             [
                 COUNTERS,
-                pool_slice("s0", part("g0"), of=3, nodeName="a"),
-                pool_slice("s1", part("g1"), of=3, nodeName="b"),
+                pool_slice("s0", partition("g0"), of=3, nodeName="a"),
+                pool_slice("s1", partition("g1"), of=3, nodeName="b"),
             ],
             {"c": ["r=g0"]},
             {"c": ["r=g0"]},
@@ -92,28 +95,28 @@ COUNTERS = pool_slice("counters", counters=CARD, of=3)
         pytest.param(
             [
                 COUNTERS,
-                pool_slice("s0", part("g0"), of=3, nodeName="a"),
+                pool_slice("s0", partition("g0"), of=3, nodeName="a"),
                 pool_slice("s1", gpu("g1", takes={"nothing": {"memory": "1"}}), of=3, nodeName="b"),
             ],
             {"c": ["r=g0"]},
-            FAULTY,
+            INVALID_POOL,
             id="unknown counters on another node invalidate the pool",
         ),
         pytest.param(
             [
                 pool_slice("counters", counters=CARD, of=2, nodeName="b"),
-                pool_slice("s0", part("g0"), nodeName="a"),
+                pool_slice("s0", partition("g0"), nodeName="a"),
             ],
             {"c": ["r=g0"]},
-            FAULTY,
+            INVALID_POOL,
             id="counters of another node's slice are not seen",
         ),
     ],
 )
 @pytest.mark.parametrize("release", ["1.34", "1.36"])
-def test_pool_completeness_and_validity_depend_on_release(release, slices, old, new):
+def test_pool_completeness_and_validity_depend_on_release(release, slices, in_1_34, in_1_36):
     objects = [node("a"), node("b"), device_class(), *slices, user("p", "c"), claim("c")]
-    assert allocated(*objects, release=release) == (old if release == "1.34" else new)
+    assert allocated(*objects, release=release) == (in_1_34 if release == "1.34" else in_1_36)
 
 
 def test_all_mode_fails_on_incomplete_pool_with_only_counters():
@@ -129,13 +132,13 @@ def test_all_mode_fails_on_incomplete_pool_with_only_counters():
 
 
 @st.composite
-def some_pools(draw):
+def random_slices(draw):
     """Slices of one or two pools over two nodes, of one or two generations, some of them missing or wrong."""
     slices = []
-    number = {(pool, age): draw(st.integers(1, 3)) for pool in "pq" for age in (1, 2)}
+    slice_counts = {(pool, generation): draw(st.integers(1, 3)) for pool in "pq" for generation in (1, 2)}
     for k in range(draw(st.integers(1, 5))):
-        pool, age = draw(st.sampled_from(["p", "p", "q"])), draw(st.sampled_from([1, 1, 1, 2]))
-        pool_fields = {"of": number[pool, age], "generation": age}
+        pool, generation = draw(st.sampled_from(["p", "p", "q"])), draw(st.sampled_from([1, 1, 1, 2]))
+        pool_fields = {"of": slice_counts[pool, generation], "generation": generation}
         location = draw(st.sampled_from([{"nodeName": "a"}, {"nodeName": "b"}, {"allNodes": True}, {}]))
         if draw(st.integers(0, 3)) == 0:
             names = draw(st.sampled_from([["card"], ["card"], ["other"], ["card", "other"]]))
@@ -143,7 +146,7 @@ def some_pools(draw):
             slices.append(slice_(f"s{k}", pool=pool, counters=counters, **pool_fields, **location))
             continue
         names = draw(st.lists(st.sampled_from([f"g{k}", "g0"]), min_size=1, max_size=2, unique=True))
-        devices = [draw(st.sampled_from([gpu(name), part(name)])) for name in names]
+        devices = [draw(st.sampled_from([gpu(name), partition(name)])) for name in names]
         if not location:
             location = {"perDeviceNodeSelection": True}
             places = st.sampled_from([{"nodeName": "a"}, {"allNodes": True}])
@@ -154,34 +157,34 @@ def some_pools(draw):
 
 @pytest.mark.slow
 @settings(max_examples=300, deadline=None)
-@given(some_pools(), st.sampled_from(["", "DRAPartitionableDevices=false"]))
+@given(random_slices(), st.sampled_from(["", "DRAPartitionableDevices=false"]))
 def test_checker_and_inventory_see_same_devices(slices, gates):
     """The inventory and the checker agree on accessible devices and on incomplete pools."""
     snapshot = cluster(node("a"), node("b"), device_class(), *slices, claim("c"), gates=gates)
     cluster_index = build_cluster(snapshot)
-    inventory, served = device_index(cluster_index).inventory, PublishedDevices(snapshot)
+    inventory, published = device_index(cluster_index).inventory, PublishedDevices(snapshot)
     for n, item in enumerate(snapshot.nodes):
         pools = inventory.view(n).pools
         accessible = {d.id for pool in pools for d in pool.devices if d.accessible_from(n)}
-        assert accessible == set(served.accessible(item))
-        incomplete = {pool.name for pool in served.pools(item) if not pool.complete}
+        assert accessible == set(published.accessible(item))
+        incomplete = {pool.name for pool in published.pools(item) if not pool.complete}
         assert {(pool.driver, pool.name) for pool in pools if pool.incomplete} == incomplete
 
 
-BROKEN = part("g0", taints=[("worn", "NoSchedule")])
+TAINTED_PARTITION = partition("g0", taints=[("worn", "NoSchedule")])
 
 
 @pytest.mark.parametrize(
     "release, count, expected",
     [
         pytest.param("1.36", 1, "", id="1.36 fits one device despite the leak"),
-        pytest.param("1.36", 2, NONE, id="1.36 cannot fit two devices after the leak"),
+        pytest.param("1.36", 2, CANNOT_ALLOCATE, id="1.36 cannot fit two devices after the leak"),
         pytest.param("1.34", 2, "", id="1.34 is modelled without the leak"),
     ],
 )
 def test_1_36_search_leaks_counters_of_tainted_device(release, count, expected):
     slices = [
-        slice_on("a", BROKEN, part("g1"), part("g2"), of=2),
+        slice_on("a", TAINTED_PARTITION, partition("g1"), partition("g2"), of=2),
         slice_("n", pool="a", of=2, counters=CARD),
     ]
     resource_claim = claim("c", request("r", count=count))
@@ -194,7 +197,7 @@ def test_1_36_search_leaks_counters_of_tainted_device(release, count, expected):
 def test_optimal_plan_is_not_limited_by_leaked_counters():
     """Admissibility does not depend on search order; the greedy plan also replays."""
     slices = [
-        slice_on("a", BROKEN, part("g1"), part("g2"), of=2),
+        slice_on("a", TAINTED_PARTITION, partition("g1"), partition("g2"), of=2),
         slice_("n", pool="a", of=2, counters=CARD),
     ]
     objects = [node("a"), device_class(), *slices, user("p", "c"), claim("c", request("r", count=2))]
@@ -207,10 +210,14 @@ def test_optimal_plan_is_not_limited_by_leaked_counters():
 
 
 def test_search_leaks_counters_of_device_failing_constraint():
-    """g0 is chosen, g1 lies on another board: its counters are gone when g2 comes."""
-    devices = [gpu("g0", numa=0, takes={"card": {"memory": "2"}}), part("g1", numa=1), part("g2", numa=0)]
+    """g0 is chosen. g1 fails the constraint but keeps its counters, so none are left for g2."""
+    devices = [
+        gpu("g0", numa=0, takes={"card": {"memory": "2"}}),
+        partition("g1", numa=1),
+        partition("g2", numa=0),
+    ]
     slices = [slice_on("a", *devices, of=2), slice_("n", pool="a", of=2, counters=CARD)]
     resource_claim = claim("c", request("r", count=2), match="numa")
     probe = PodProbe(node("a"), device_class(), *slices, user("p", "c"), resource_claim)
-    assert status_text(probe.framework.filter_all(probe.state, probe.pod).status(0)) == NONE
+    assert status_text(probe.framework.filter_all(probe.state, probe.pod).status(0)) == CANNOT_ALLOCATE
     assert probe.framework.filter_node(probe.state, probe.pod, 0).ok

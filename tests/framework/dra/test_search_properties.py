@@ -1,13 +1,13 @@
-"""The allocator against an exhaustive search that knows the rules only from the checker, and whole rounds.
+"""The allocator matches an exhaustive search, and its allocations in random rounds pass the checker.
 
-The exhaustive search tries every choice of devices in the allocator's documented order, so the first one that
-the checker accepts must be the allocator's very answer.
+The exhaustive search tries every choice of devices in the allocator's documented order, so the first choice
+that the checker accepts must equal the allocator's result.
 """
 
 from itertools import chain, combinations, permutations, product
 
 import pytest
-from hypothesis import given, note, settings
+from hypothesis import given, note, reject, settings
 from hypothesis import strategies as st
 from support.builders.core import cluster, node, pod
 from support.builders.devices import (
@@ -44,17 +44,17 @@ ON_A = NodeSelector.model_validate(
 RELEASES = st.sampled_from(["1.34", "1.36"])
 VALUES = {"default": "2", "validValues": ["2", "4"]}
 CARD = {"card": {"memory": "4"}}
-GUARDED = f'has(device.attributes["{DRIVER}"].model) && {model("a")}'
+SAFE_MODEL_SELECTOR = f'has(device.attributes["{DRIVER}"].model) && {model("a")}'
 
 
 @st.composite
-def some_device(draw, k):
-    """A device; three kinds of them need sums."""
-    kind = draw(st.sampled_from(["plain", "part", "part", "shared", "tainted"]))
+def random_device(draw, k):
+    """Draw an ordinary device, a partition, a shared device or a tainted device."""
+    kind = draw(st.sampled_from(["ordinary", "part", "part", "shared", "tainted"]))
     attributes = {"model": draw(st.sampled_from(["a", "b"])), "numa": draw(st.integers(0, 1))}
     attributes.pop(draw(st.sampled_from(["", "", "", "model", "numa"])), None)
     more = {
-        "plain": {},
+        "ordinary": {},
         "part": {"takes": {"card": {"memory": draw(st.sampled_from(["2", "3"]))}}},
         "shared": {"shared": True, "capacity": {"mem": ("4", draw(st.sampled_from([None, VALUES])))}},
         "tainted": {"taints": [("bad", "NoSchedule")]},
@@ -63,9 +63,9 @@ def some_device(draw, k):
 
 
 @st.composite
-def some_request(draw, make, name, *, everything=True):
-    expressions = draw(st.sampled_from([[], [], [GUARDED], ["device.allowMultipleAllocations"]]))
-    if everything and draw(st.integers(0, 5)) == 0:
+def random_request(draw, make, name, *, allow_mode_all=True):
+    expressions = draw(st.sampled_from([[], [], [SAFE_MODEL_SELECTOR], ["device.allowMultipleAllocations"]]))
+    if allow_mode_all and draw(st.integers(0, 5)) == 0:
         return make(name, "!device.allowMultipleAllocations", *expressions, mode="All")
     return make(
         name,
@@ -77,14 +77,16 @@ def some_request(draw, make, name, *, everything=True):
 
 
 @st.composite
-def some_claim(draw, name, *, everything=True):
+def random_claim(draw, name, *, allow_mode_all=True):
     requests = []
     for k in range(draw(st.integers(1, 2))):
         if draw(st.integers(0, 2)):
-            requests.append(draw(some_request(request, f"r{k}", everything=everything)))
+            requests.append(draw(random_request(request, f"r{k}", allow_mode_all=allow_mode_all)))
         else:
-            # 'All' in a later alternative is where upstream 1.34.1 itself goes astray.
-            alternatives = [draw(some_request(alternative, f"s{w}", everything=False)) for w in range(2)]
+            # Upstream 1.34.1 mishandles mode All in a later alternative.
+            alternatives = [
+                draw(random_request(alternative, f"s{w}", allow_mode_all=False)) for w in range(2)
+            ]
             requests.append(first_of(f"r{k}", *alternatives))
     kind = draw(st.sampled_from([None, "match", "distinct"]))
     over = draw(st.sampled_from([(), ("r0",)])) if kind else ()
@@ -93,21 +95,21 @@ def some_claim(draw, name, *, everything=True):
 
 
 @st.composite
-def some_round(draw):
+def random_round(draw):
     """A pod with one or two claims, a node with up to four devices, one of which may be in use."""
-    device_list = [draw(some_device(k)) for k in range(draw(st.integers(2, 4)))]
-    claims = [draw(some_claim(f"c{k}")) for k in range(draw(st.sampled_from([1, 1, 2])))]
+    device_list = [draw(random_device(k)) for k in range(draw(st.integers(2, 4)))]
+    claims = [draw(random_claim(f"c{k}")) for k in range(draw(st.sampled_from([1, 1, 2])))]
     objects = [slice_on("a", *device_list, counters=CARD), *claims]
     if draw(st.integers(0, 3)) == 0 and not device_list[0]["allowMultipleAllocations"]:
         objects.append(claim("held", has=[("r", "a", "g0")], at="a", users=["q"]))
     if draw(st.integers(0, 4)) == 0:
-        objects.append(taint_rule("rule", "bad", "NoSchedule", GUARDED))
+        objects.append(taint_rule("rule", "bad", "NoSchedule", SAFE_MODEL_SELECTOR))
     owner = user("p", *(item.name for item in claims))
     return cluster(node("a"), device_class(), owner, *objects, release=draw(RELEASES))
 
 
 def consumed_capacity(device, requested):
-    """What a request takes of a shared device; None where it cannot."""
+    """Return the capacity of a shared device that a request consumes."""
     capacity = device.capacity["mem"]
     if capacity.request_policy is None:
         amount = capacity.value if requested is None else requested
@@ -139,10 +141,10 @@ def choices(device_list, device_request, name):
     return map(results, permutations(device_list, device_request.count))
 
 
-def options(device_list, requested_claims):
+def claim_choices(device_list, resource_claim):
     """Every choice for one claim, in the allocator's order."""
     per_request = []
-    for item in requested_claims.spec.devices.requests:
+    for item in resource_claim.spec.devices.requests:
         if item.exactly is not None:
             per_request.append(list(choices(device_list, item.exactly, item.name)))
         else:
@@ -158,39 +160,37 @@ def options(device_list, requested_claims):
         yield Allocation(tuple(chain.from_iterable(parts)), ON_A)
 
 
-def first_answer(snapshot):
+def first_valid_allocation(snapshot):
     """The first choice for all claims of the pod that the checker accepts; None where it accepts none."""
     device_list = snapshot.resource_slices[0].spec.devices
     requested_claims = [item for item in snapshot.resource_claims if item.name != "held"]
     existing = {}
     if len(requested_claims) < len(snapshot.resource_claims):
         existing = {"default/held": Allocation((DeviceResult("r", DeviceId(DRIVER, "a", "g0")),), ON_A)}
+
+    def is_valid(pairs):
+        return next(iter(checker_errors(snapshot, pairs, existing)), None) is None
+
     valid_options = [
-        [
-            option
-            for option in options(device_list, item)
-            if not any(True for _ in check(snapshot, [(item, option)], existing))
-        ]
+        [option for option in claim_choices(device_list, item) if is_valid([(item, option)])]
         for item in requested_claims
     ]
     for combined in product(*valid_options):
-        if not any(
-            True for _ in check(snapshot, list(zip(requested_claims, combined, strict=True)), existing)
-        ):
+        if is_valid(zip(requested_claims, combined, strict=True)):
             return {
                 item.name: devices(option) for item, option in zip(requested_claims, combined, strict=True)
             }
     return None
 
 
-def check(snapshot, pairs, existing):
+def checker_errors(snapshot, pairs, existing):
     new = [NewAllocation(item.key, item.spec.devices, option, "a") for item, option in pairs]
     return faults(snapshot, new, existing)
 
 
 @pytest.mark.slow
 @settings(max_examples=200, deadline=None)
-@given(some_round())
+@given(random_round())
 def test_allocator_returns_first_valid_allocation(snapshot):
     cluster_index = build_cluster(snapshot)
     state = State.initial(cluster_index)
@@ -199,8 +199,8 @@ def test_allocator_returns_first_valid_allocation(snapshot):
     status = framework.filter_node(state, i, 0)
     if status.code is Code.ERROR:
         assert "claim constraint" in status.message
-        return
-    expected = first_answer(snapshot)
+        reject()  # there is no allocation to compare, so this example does not count
+    expected = first_valid_allocation(snapshot)
     if not status.ok:
         assert expected is None
         return
@@ -209,27 +209,29 @@ def test_allocator_returns_first_valid_allocation(snapshot):
     allocator_options = AllocatorOptions(cluster_index.release.repeated_shares, lost_counters=False)
     specs, inventory = [index.spec(key) for key in keys], index.inventory
     picks_by_claim = allocate(inventory.view(0), specs, state.claims, inventory.counters, allocator_options)
-    permitted = {key: write(key, picks, "a") for key, picks in zip(keys, picks_by_claim, strict=True)}
-    assert {key.partition("/")[2]: devices(allocation) for key, allocation in permitted.items()} == expected
-    # A search that loses counters may find other devices; they are within the rules.
+    without_leak = {key: write(key, picks, "a") for key, picks in zip(keys, picks_by_claim, strict=True)}
+    assert {
+        key.partition("/")[2]: devices(allocation) for key, allocation in without_leak.items()
+    } == expected
+    # A search that leaks counters may choose other devices, but they must still be valid.
     reserved = framework.reserve(state, i, 0)
     existing = {key: result for key, result in index.initial_allocations.items() if key not in keys}
     pairs = [(index.claims[key], result) for key, result in reserved.items()]
-    assert list(check(snapshot, pairs, existing)) == []
-    assert cluster_index.release.lost_counters or reserved == permitted
+    assert list(checker_errors(snapshot, pairs, existing)) == []
+    assert cluster_index.release.lost_counters or reserved == without_leak
 
 
 @st.composite
-def some_cluster(draw):
+def random_cluster(draw):
     """Two nodes with devices and some in the network, pods with claims of their own and shared ones."""
     slices = [
-        slice_on(name, *(draw(some_device(k)) for k in range(draw(st.integers(1, 3)))), counters=CARD)
+        slice_on(name, *(draw(random_device(k)) for k in range(draw(st.integers(1, 3)))), counters=CARD)
         for name in ("a", "b")
     ]
-    net = slice_on("net", *(draw(some_device(k)) for k in range(2)), name="net", counters=CARD)
+    net = slice_on("net", *(draw(random_device(k)) for k in range(2)), name="net", counters=CARD)
     spec = net.spec.model_copy(update={"node_name": None, "all_nodes": True})
     slices.append(net.model_copy(update={"spec": spec}))
-    claims = [draw(some_claim(f"c{k}", everything=False)) for k in range(4)]
+    claims = [draw(random_claim(f"c{k}", allow_mode_all=False)) for k in range(4)]
     names = [item.name for item in claims]
     pods = [
         user(f"p{k}", *draw(st.lists(st.sampled_from(names), min_size=1, max_size=2, unique=True)))
@@ -243,7 +245,7 @@ def some_cluster(draw):
 
 @pytest.mark.slow
 @settings(max_examples=60, deadline=None)
-@given(some_cluster())
+@given(random_cluster())
 def test_random_round_allocations_pass_checker(snapshot):
     cluster_index = build_cluster(snapshot)
     state = State.initial(cluster_index)

@@ -23,7 +23,7 @@ RUNNING = pod("p").on("n")
 CLASS = StorageClass.model_validate({"metadata": {"name": "fast"}})
 
 
-def condition(status, **more):
+def node_with_condition(status, **more):
     entry = {"type": "Ready", "status": status, **more}
     return built(N).model_copy(update={"status": built(N).status.model_validate({"conditions": [entry]})})
 
@@ -32,7 +32,7 @@ def finished(builder):
     return builder.changed(lambda d: d["status"].update(phase="Succeeded"))
 
 
-def claims(**claim_names):
+def pod_with_claim_statuses(**claim_names):
     statuses = [{"name": name, "resourceClaimName": claim} for name, claim in claim_names.items()]
     return pod("p").changed(lambda d: d["status"].update(resourceClaimStatuses=statuses))
 
@@ -55,13 +55,16 @@ def annotated(builder):
         pytest.param(N, N.label(a="b"), ["NodeUpdateNodeLabel"], id="label added"),
         pytest.param(N, annotated(N), ["NodeUpdateNodeAnnotation"], id="annotation added"),
         pytest.param(
-            condition("True", reason="A"),
-            condition("True", reason="B"),
+            node_with_condition("True", reason="A"),
+            node_with_condition("True", reason="B"),
             [],
             id="a condition's reason is no event",
         ),
         pytest.param(
-            condition("True"), condition("False"), ["NodeUpdateNodeCondition"], id="condition status changed"
+            node_with_condition("True"),
+            node_with_condition("False"),
+            ["NodeUpdateNodeCondition"],
+            id="condition status changed",
         ),
         pytest.param(
             N.cordoned().taint("k"),
@@ -131,7 +134,7 @@ def annotated(builder):
         pytest.param(P, P.tolerate("k"), ["UnschedulablePodUpdatePodToleration"], id="toleration added"),
         pytest.param(
             P,
-            claims(c="p-c"),
+            pod_with_claim_statuses(c="p-c"),
             ["UnschedulablePodUpdatePodGeneratedResourceClaim"],
             id="generated claim recorded",
         ),
@@ -163,8 +166,8 @@ def test_replaced_pod_produces_delete_and_add():
         item = built(P)
         return item.model_copy(update={"metadata": item.metadata.model_copy(update={"uid": uid})})
 
-    happened = occurrences(pod_with("1"), pod_with("2"))
-    assert [str(item.event) for item in happened] == ["UnschedulablePodDelete", "UnschedulablePodAdd"]
+    produced = occurrences(pod_with("1"), pod_with("2"))
+    assert [str(item.event) for item in produced] == ["UnschedulablePodDelete", "UnschedulablePodAdd"]
 
 
 NODES = ClusterEvent(Resource.NODE, Action.ADD | Action.UPDATE_NODE_LABEL)

@@ -11,7 +11,7 @@ from kubestow.models.kubernetes.config import KubeSchedulerConfiguration
 from kubestow.models.kubernetes.features import FeatureGates
 
 CREATED, REJECTED = "2026-03-01T08:00:00Z", "2026-03-01T08:10:00Z"
-BOTH = ("PreemptionFailed", "NodeProvisioningFailed")
+BOTH_CRITERIA = ("PreemptionFailed", "NodeProvisioningFailed")
 
 
 def condition(kind, status, reason=None, at=REJECTED):
@@ -26,7 +26,7 @@ PROVISIONING, PROVISIONING_FAILED = (
 
 
 def pending_pod(*conditions, criteria=("NodeProvisioningFailed",), nominated=None):
-    """Return a pod with a constraint of these criteria; without any, one that has no constraint."""
+    """Return a pod whose spread constraint has these fallback criteria; no criteria mean no constraint."""
     builder = pod("p").label(app="x")
     if criteria:
         builder = builder.spread("zone", fallback=criteria)
@@ -49,7 +49,7 @@ def configuration(timeout=None, defaults=()):
     return KubeSchedulerConfiguration.model_validate({"profiles": [profile]})
 
 
-DEFAULT = {
+DEFAULT_CONSTRAINT = {
     "maxSkew": 1,
     "topologyKey": "zone",
     "whenUnsatisfiable": "DoNotSchedule",
@@ -103,8 +103,8 @@ DEFAULT = {
             id="scheduling gate is not a rejection",
         ),
         pytest.param(
-            pending_pod(REJECTION, criteria=BOTH, nominated="n"),
-            pending_pod(REJECTION, PROVISIONING_FAILED, criteria=BOTH, nominated="n"),
+            pending_pod(REJECTION, criteria=BOTH_CRITERIA, nominated="n"),
+            pending_pod(REJECTION, PROVISIONING_FAILED, criteria=BOTH_CRITERIA, nominated="n"),
             False,
             id="all criteria have to hold",
         ),
@@ -124,7 +124,7 @@ def test_status_update_requeues_pod_when_fallback_starts(old, new, queue):
 
 def test_default_constraint_fallback_requeues_pod():
     old, new = pending_pod(REJECTION, criteria=()), pending_pod(REJECTION, PROVISIONING_FAILED, criteria=())
-    settings = configuration(defaults=[DEFAULT])
+    settings = configuration(defaults=[DEFAULT_CONSTRAINT])
     assert judge(HintCase("case", "PodTopologySpread", old, old, new, configuration=settings)).queue
 
 
@@ -169,4 +169,4 @@ def test_provisioning_timeout_requeues_pod(item, now, queue):
 
 def test_provisioning_timeout_applies_to_default_constraints():
     item = pending_pod(REJECTION, criteria=())
-    assert judge(time_case(item, "2026-03-01T08:15:00Z", timeout="5m", defaults=[DEFAULT])).queue
+    assert judge(time_case(item, "2026-03-01T08:15:00Z", timeout="5m", defaults=[DEFAULT_CONSTRAINT])).queue

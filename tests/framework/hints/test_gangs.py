@@ -53,8 +53,8 @@ def test_pod_without_group_is_not_requeued():
 
 ROOT, INNER = composite("root"), composite("inner", parent="root")
 OWN_GROUP, SIBLING = group("g", gang=2, parent="inner"), group("beside", gang=3, parent="root")
-ALONE, ELSEWHERE = group("alone", gang=2), group("else", gang=2, parent="other")
-TREE = (ROOT, INNER, OWN_GROUP, SIBLING, ALONE, ELSEWHERE, composite("other"))
+STANDALONE_GROUP, OTHER_TREE_GROUP = group("alone", gang=2), group("else", gang=2, parent="other")
+TREE = (ROOT, INNER, OWN_GROUP, SIBLING, STANDALONE_GROUP, OTHER_TREE_GROUP, composite("other"))
 
 # name -> (old, new, whether a member of `g` is requeued with tree support, and without it)
 CHANGES = {
@@ -66,7 +66,7 @@ CHANGES = {
     "member of a missing group added": (None, member("b", "gone").build(), False, False),
     "own group added": (None, OWN_GROUP, True, True),
     "other group of the tree added": (None, SIBLING, True, False),
-    "group of another tree added": (None, ELSEWHERE, False, False),
+    "group of another tree added": (None, OTHER_TREE_GROUP, False, False),
     "root added": (None, ROOT, True, False),
     "ancestor composite group added": (None, INNER, True, False),
     "composite group added elsewhere in the tree": (None, composite("new", parent="root"), True, False),
@@ -89,7 +89,8 @@ CHANGES = {
 }
 
 
-def others(changed):
+def tree_without(changed):
+    """Return the objects of `TREE` except the one that `changed` replaces."""
     return tuple(
         item for item in TREE if changed is None or (item.kind, item.key) != (changed.kind, changed.key)
     )
@@ -98,11 +99,11 @@ def others(changed):
 @pytest.mark.parametrize("name", CHANGES)
 def test_tree_member_is_requeued_by_additions_to_its_tree(name):
     old, new, in_trees, without_trees = CHANGES[name]
-    case = HintCase("case", "GangScheduling", member("a").build(), old, new, objects=others(new))
+    case = HintCase("case", "GangScheduling", member("a").build(), old, new, objects=tree_without(new))
     assert judge(case, version=KubeVersion.V1_37).queue == in_trees
     assert judge(case, version=KubeVersion.V1_36).queue == without_trees
-    off = FeatureGates.parse("CompositePodGroup=false")
-    assert judge(case, off, KubeVersion.V1_37).queue == without_trees
+    gate_off = FeatureGates.parse("CompositePodGroup=false")
+    assert judge(case, gate_off, KubeVersion.V1_37).queue == without_trees
 
 
 def test_last_missing_parent_requeues_tree():

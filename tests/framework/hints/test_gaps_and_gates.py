@@ -14,12 +14,12 @@ PORT = {"name": "i", "restartPolicy": "Always", "ports": [{"containerPort": 80, 
 SIDECAR = pod("other").changed(lambda d: d["spec"].update(initContainers=[PORT]))
 
 
-def keyed(value):
+def pod_with_label_key(value):
     return pod("me").label(app="web", v=value).spread("zone", select={"app": "web"}, match_label_keys=["v"])
 
 
 def test_deleting_last_self_affine_pod_does_not_requeue():
-    """The waiting pod could now be the first of its kind, anywhere."""
+    """Upstream misses that the waiting pod could now be placed anywhere as the first of its kind."""
     assert hint("InterPodAffinity", pod("me").label(app="web").affinity("zone"), WEB, None) == SKIP
 
 
@@ -30,33 +30,33 @@ def test_node_leaving_node_selector_does_not_requeue():
 
 
 @pytest.mark.parametrize(
-    "before, after, place",
+    "before, after, queue_name",
     [
         pytest.param("hdd", "ssd", "unschedulable", id="only the added affinity starts to match"),
-        pytest.param("none", "ssd", "backoff", id="both do"),
+        pytest.param("none", "ssd", "backoff", id="the added and the pod's affinity start to match"),
         pytest.param("none", "hdd", "unschedulable", id="added affinity does not match"),
     ],
 )
-def test_added_affinity_alone_does_not_requeue(before, after, place):
+def test_added_affinity_alone_does_not_requeue(before, after, queue_name):
     terms = [{"matchExpressions": [{"key": "disk", "operator": "In", "values": ["ssd"]}]}]
     required = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": terms}}
     profile = {"pluginConfig": [{"name": "NodeAffinity", "args": {"addedAffinity": required}}]}
     queue = Queue(pod("me").nodes("disk", "In", "hdd", "ssd"), configuration={"profiles": [profile]})
     queue.rejected("NodeAffinity")
     queue.change(node("n").label(disk=before), node("n").label(disk=after))
-    assert queue.where("me") == place
+    assert queue.where("me") == queue_name
 
 
 def test_hint_uses_default_spread_constraints():
-    """They select what the pod's services select."""
+    """Default constraints select the pods that the pod's Services select."""
     hard = {"maxSkew": 1, "topologyKey": "zone", "whenUnsatisfiable": "DoNotSchedule"}
     args = {"defaultingType": "List", "defaultConstraints": [hard]}
     profile = {"pluginConfig": [{"name": "PodTopologySpread", "args": args}]}
     service = Service.model_validate({"metadata": {"name": "s"}, "spec": {"selector": {"app": "web"}}})
-    for objects, place in (((service,), "backoff"), ((), "unschedulable")):
+    for objects, queue_name in (((service,), "backoff"), ((), "unschedulable")):
         queue = Queue(pod("me").label(app="web"), configuration={"profiles": [profile]}, objects=objects)
         queue.rejected("PodTopologySpread")
-        assert queue.remove(WEB).where("me") == place
+        assert queue.remove(WEB).where("me") == queue_name
 
 
 @pytest.mark.parametrize(
@@ -87,9 +87,9 @@ def test_hint_uses_default_spread_constraints():
         ),
         pytest.param(
             "PodTopologySpread",
-            keyed("1"),
-            keyed("1"),
-            keyed("2"),
+            pod_with_label_key("1"),
+            pod_with_label_key("1"),
+            pod_with_label_key("2"),
             "MatchLabelKeysInPodTopologySpread",
             id="matchLabelKeys value changes",
         ),

@@ -15,9 +15,9 @@ from kubestow.models.kubernetes.config import ARGUMENTS, PluginArgs
 from kubestow.models.kubernetes.features import FeatureGates
 from kubestow.models.kubernetes.kube_version import KubeVersion
 
-DATA = DATA / "queue"
-OF_1_34 = RELEASES[KubeVersion.V1_34].plugins
-RECORDED = DATA / "hints.jsonl.gz"
+QUEUE_DATA = DATA / "queue"
+PLUGINS_1_34 = RELEASES[KubeVersion.V1_34].plugins
+RECORDED = QUEUE_DATA / "hints.jsonl.gz"
 [(_, CONTENT)] = read_files([RECORDED])
 ANSWERS = {answer["id"]: answer for answer in map(json.loads, CONTENT.splitlines())}
 CASES = list(read_cases([RECORDED], tuple(HINT_PLUGINS)))
@@ -37,17 +37,17 @@ def test_hint_matches_real_scheduler(case):
 
 
 def test_every_plugin_is_recorded():
-    assert {case.plugin for case in CASES} == HINT_PLUGINS.keys() & OF_1_34.keys()
+    assert {case.plugin for case in CASES} == HINT_PLUGINS.keys() & PLUGINS_1_34.keys()
 
 
 def test_plugin_registrations_match_upstream():
     registered = {}
     gates = FeatureGates.parse("PodTopologySpreadFallbackMode=false")  # upstream has no such gate
-    for name in HINT_PLUGINS.keys() & OF_1_34.keys():
+    for name in HINT_PLUGINS.keys() & PLUGINS_1_34.keys():
         plugin = HINT_PLUGINS[name](ObjectStore(), gates, ARGUMENTS.get(name, PluginArgs)())
         registered[name] = {
             event: ("hint" if item.function else "always") + (" (automatic)" if item.automatic else "")
             for item in registrations(plugin)
             for event in item.event.names
         }
-    assert registered == json.loads((DATA / "registered.json").read_text())
+    assert registered == json.loads((QUEUE_DATA / "registered.json").read_text())

@@ -5,14 +5,14 @@ from support.builders.changes import Queue, events, hint, with_uid
 from support.builders.core import node, pod
 
 QUEUE, SKIP = "Queue", "QueueSkip"
-NOTHING = {"matchExpressions": [{"key": "a", "operator": "In", "values": []}]}
+INVALID_SELECTOR = {"matchExpressions": [{"key": "a", "operator": "In", "values": []}]}
 
 
 def row(expected, plugin, pending_pod, old=None, new=None, *, description):
     return pytest.param(expected, plugin, pending_pod, old, new, id=description)
 
 
-def keyed(**labels):
+def pod_with_label_key(**labels):
     return pod("me").label(labels).spread("zone", select={"app": "web"}, match_label_keys=["v"])
 
 
@@ -22,7 +22,7 @@ ANTI_AFFINITY_POD = pod("me").anti("zone", {"app": "web"})
 SPREAD = pod("me").label(app="web").spread("zone")
 OTHER_NAMESPACE_POD = pod("other", namespace="team-a").label(app="web").on("n")
 TAINTED = node("n", cpu="1", zone="z1").taint("k")
-CLEAN = node("n", cpu="1", zone="z1")
+UNTAINTED = node("n", cpu="1", zone="z1")
 
 
 @pytest.mark.parametrize(
@@ -34,16 +34,16 @@ CLEAN = node("n", cpu="1", zone="z1")
             ANTI_AFFINITY_POD,
             WEB,
             WEB.label(app="db"),
-            description="1: a pod that stops matching the only anti-affinity term wakes the pod",
+            description="1: a pod that stops matching the only anti-affinity term requeues",
         ),
         *(
             row(
                 QUEUE,
                 plugin,
                 pod("me").req(cpu="64"),
-                CLEAN,
+                UNTAINTED,
                 TAINTED,
-                description=f"2: any change of taints wakes what {plugin} rejected, also on a hopeless node",
+                description=f"2: any taint change requeues a pod that {plugin} rejected",
             )
             for plugin in (
                 "NodeName",
@@ -61,9 +61,9 @@ CLEAN = node("n", cpu="1", zone="z1")
             SKIP,
             "NodeVolumeLimits",
             pod("me").claim("c"),
-            CLEAN,
+            UNTAINTED,
             TAINTED,
-            description="2: but not what NodeVolumeLimits rejected, which waits for no node",
+            description="2: a taint change does not requeue a pod that NodeVolumeLimits rejected",
         ),
         row(
             SKIP,
@@ -71,7 +71,7 @@ CLEAN = node("n", cpu="1", zone="z1")
             pod("me").affinity("zone", {"app": "web"}, namespace_selector={"team": "a"}),
             None,
             OTHER_NAMESPACE_POD,
-            description="3: a namespace selector that asks for a label selects no namespace",
+            description="3: a namespace selector that requires a label selects no namespace",
         ),
         row(
             QUEUE,
@@ -91,7 +91,7 @@ CLEAN = node("n", cpu="1", zone="z1")
             ),
             None,
             OTHER_NAMESPACE_POD,
-            description="3: one that asks for the absence of a label selects every namespace",
+            description="3: a DoesNotExist namespace selector selects every namespace",
         ),
         row(
             QUEUE,
@@ -107,23 +107,23 @@ CLEAN = node("n", cpu="1", zone="z1")
             pod("me"),
             WEB.anti("zone", {}),
             None,
-            description="4: a pod without terms is not woken when the pod that repelled it goes",
+            description="4: a pod without terms is not requeued when the pod that blocked it is deleted",
         ),
         row(
             SKIP,
             "InterPodAffinity",
             pod("me"),
             None,
-            CLEAN,
-            description="4: nor by a new node",
+            UNTAINTED,
+            description="4: a pod without terms is not requeued by a new node",
         ),
         row(
             QUEUE,
             "InterPodAffinity",
             pod("me"),
-            CLEAN,
+            UNTAINTED,
             TAINTED,
-            description="4: only by a change of taints",
+            description="4: a pod without terms is requeued by a taint change",
         ),
         row(
             SKIP,
@@ -131,7 +131,7 @@ CLEAN = node("n", cpu="1", zone="z1")
             ANTI_AFFINITY_POD.anti("zone", {"tier": "front"}),
             WEB,
             None,
-            description="4: with two anti-affinity terms a deleted pod must match both: one is not enough",
+            description="4: a deleted pod that matches one of two anti-affinity terms does not requeue",
         ),
         row(
             QUEUE,
@@ -139,18 +139,18 @@ CLEAN = node("n", cpu="1", zone="z1")
             ANTI_AFFINITY_POD.anti("zone", {"tier": "front"}),
             WEB.label(tier="front"),
             None,
-            description="4: with two anti-affinity terms a deleted pod must match both: it does",
+            description="4: a deleted pod that matches both anti-affinity terms requeues",
         ),
         *(
             row(
-                said,
+                expected,
                 plugin,
                 waiting,
                 NOMINATED,
                 None,
-                description=f"5: {plugin} and a nominated pod that is deleted: {said}",
+                description=f"5: {plugin} and a nominated pod that is deleted: {expected}",
             )
-            for said, plugin, waiting in (
+            for expected, plugin, waiting in (
                 (QUEUE, "NodeResourcesFit", pod("me")),
                 (QUEUE, "NodePorts", pod("me").host_port(80)),
                 (QUEUE, "VolumeRestrictions", pod("me").claim("c")),
@@ -165,15 +165,15 @@ CLEAN = node("n", cpu="1", zone="z1")
             pod("me").nominated("n"),
             pod("me").nominated("n"),
             pod("me"),
-            description="6: a pod's loss of its own nomination wakes it",
+            description="6: losing its nomination requeues a pod",
         ),
         row(
             SKIP,
             "NodeUnschedulable",
             pod("me"),
             TAINTED.cordoned(),
-            CLEAN.cordoned(),
-            description="7: removing the taint of a cordon alone helps nobody",
+            UNTAINTED.cordoned(),
+            description="7: removing the taint of a cordoned node does not requeue",
         ),
         row(
             QUEUE,
@@ -181,7 +181,7 @@ CLEAN = node("n", cpu="1", zone="z1")
             pod("me"),
             TAINTED.cordoned(),
             TAINTED,
-            description="7: lifting the cordon does, although the taint stays",
+            description="7: uncordoning requeues although the taint stays",
         ),
         *(
             row(
@@ -190,12 +190,12 @@ CLEAN = node("n", cpu="1", zone="z1")
                 old,
                 old,
                 new,
-                description=f"8: the number of own tolerations changes: one {verb}",
+                description=f"8: a pod is requeued when a toleration {verb}",
             )
             for verb, old, new in (
-                ("comes", pod("me"), pod("me").tolerate("k")),
-                ("goes", pod("me").tolerate("k"), pod("me")),
-                ("for PreferNoSchedule comes", pod("me"), pod("me").tolerate("k", effect="PreferNoSchedule")),
+                ("is added", pod("me"), pod("me").tolerate("k")),
+                ("is removed", pod("me").tolerate("k"), pod("me")),
+                ("of a soft taint is added", pod("me"), pod("me").tolerate("k", effect="PreferNoSchedule")),
             )
         ),
         row(
@@ -204,7 +204,7 @@ CLEAN = node("n", cpu="1", zone="z1")
             pod("me").tolerate("k"),
             pod("me").tolerate("k"),
             pod("me").tolerate("j"),
-            description="8: a toleration that takes another's place is noticed by nobody",
+            description="8: replacing a toleration does not requeue",
         ),
         row(
             SKIP,
@@ -212,7 +212,7 @@ CLEAN = node("n", cpu="1", zone="z1")
             SPREAD,
             SPREAD,
             SPREAD.tolerate("k"),
-            description="8: spreading ignores own tolerations",
+            description="8: a new toleration does not requeue if the spread constraint ignores taints",
         ),
         row(
             QUEUE,
@@ -220,7 +220,7 @@ CLEAN = node("n", cpu="1", zone="z1")
             pod("me").label(app="web").spread("zone", node_taints="Honor"),
             pod("me").label(app="web").spread("zone", node_taints="Honor"),
             pod("me").label(app="web").spread("zone", node_taints="Honor").tolerate("k"),
-            description="8: unless a constraint honors taints",
+            description="8: a new toleration requeues if the spread constraint honors taints",
         ),
         row(
             QUEUE,
@@ -228,7 +228,7 @@ CLEAN = node("n", cpu="1", zone="z1")
             pod("me"),
             None,
             node("n").without("hostname"),
-            description="9: a pod without constraints is woken by every node",
+            description="9: a pod without constraints is requeued by any new node",
         ),
         row(
             SKIP,
@@ -236,7 +236,7 @@ CLEAN = node("n", cpu="1", zone="z1")
             pod("me").label(app="web"),
             WEB,
             None,
-            description="9: and by no pod",
+            description="9: a pod without constraints is not requeued by a deleted pod",
         ),
         row(
             QUEUE,
@@ -244,7 +244,7 @@ CLEAN = node("n", cpu="1", zone="z1")
             pod("me").spread("zone", when="ScheduleAnyway"),
             None,
             node("n"),
-            description="9: soft constraints are none",
+            description="9: a pod with only soft constraints is requeued by any new node",
         ),
         row(
             SKIP,
@@ -252,31 +252,31 @@ CLEAN = node("n", cpu="1", zone="z1")
             pod("me").spread("zone", select=None),
             WEB,
             None,
-            description="9: a constraint without a selector counts nobody",
+            description="9: a constraint without a selector matches no deleted pod",
         ),
         row(
             QUEUE,
             "PodTopologySpread",
             SPREAD,
-            CLEAN,
+            UNTAINTED,
             TAINTED.cordoned(),
-            description="9: a cordon with a taint wakes what spreading rejected",
+            description="9: cordoning and tainting a node requeues a pod with a spread constraint",
         ),
         row(
             QUEUE,
             "PodTopologySpread",
-            keyed(app="web", v="1"),
-            keyed(app="web", v="1"),
-            keyed(app="web", v="2"),
-            description="10: matchLabelKeys take the pod's new labels: before or after, it counts itself",
+            pod_with_label_key(app="web", v="1"),
+            pod_with_label_key(app="web", v="1"),
+            pod_with_label_key(app="web", v="2"),
+            description="10: a changed matchLabelKeys value requeues a pod that matches its own selector",
         ),
         row(
             SKIP,
             "PodTopologySpread",
-            keyed(app="db", v="1"),
-            keyed(app="db", v="1"),
-            keyed(app="db", v="2"),
-            description="10: a pod that counts itself neither before nor after stays",
+            pod_with_label_key(app="db", v="1"),
+            pod_with_label_key(app="db", v="1"),
+            pod_with_label_key(app="db", v="2"),
+            description="10: a changed matchLabelKeys value does not requeue a pod outside its selector",
         ),
         *(
             row(
@@ -285,7 +285,7 @@ CLEAN = node("n", cpu="1", zone="z1")
                 waiting,
                 WEB,
                 WEB.terminating(),
-                description=f"11: a pod that begins to terminate wakes nothing that {plugin} rejected",
+                description=f"11: a pod that begins to terminate requeues nothing that {plugin} rejected",
             )
             for plugin, waiting in (("NodeResourcesFit", pod("me")), ("PodTopologySpread", SPREAD))
         ),
@@ -295,7 +295,7 @@ CLEAN = node("n", cpu="1", zone="z1")
             pod("me").select(zone="z9"),
             pod("other").on("n"),
             None,
-            description="12: any pod that leaves a node wakes a pod that could not go there",
+            description="12: a deleted pod requeues even a pod that cannot use its node",
         ),
         row(
             SKIP,
@@ -303,7 +303,7 @@ CLEAN = node("n", cpu="1", zone="z1")
             pod("me").req(cpu="2"),
             None,
             node("n", cpu="1"),
-            description="12: a node that is too small even when empty does not",
+            description="12: a new node that is too small does not requeue",
         ),
         row(
             SKIP,
@@ -311,7 +311,7 @@ CLEAN = node("n", cpu="1", zone="z1")
             pod("me").req(cpu="1"),
             pod("other").req(memory="2Gi").on("n"),
             pod("other").req(memory="1Gi").on("n"),
-            description="12: a pod that shrinks in what the waiting pod does not ask for does not",
+            description="12: a scale-down of a resource that the pod does not request does not requeue",
         ),
         row(
             QUEUE,
@@ -319,28 +319,28 @@ CLEAN = node("n", cpu="1", zone="z1")
             pod("me").req(memory="1Gi"),
             pod("other").req(memory="2Gi").on("n"),
             pod("other").req(memory="1Gi").on("n"),
-            description="12: in what it asks for it does",
+            description="12: a scale-down of a resource that the pod requests requeues",
         ),
         row(
             QUEUE,
             "NodeAffinity",
             pod("me").nodes("zone", "In"),
             None,
-            CLEAN,
-            description="17: a term without values cannot be parsed, so the pod is woken",
+            UNTAINTED,
+            description="17: a term without values cannot be parsed, so the pod is requeued",
         ),
         row(
             QUEUE,
             "NodeAffinity",
             pod("me").nodes("zone", "In").nodes("zone", "In", "z1"),
             None,
-            CLEAN,
-            description="17: a sibling that matches hides it",
+            UNTAINTED,
+            description="17: an invalid term next to a matching one requeues",
         ),
         row(
             QUEUE,
             "InterPodAffinity",
-            pod("me").affinity("zone", NOTHING),
+            pod("me").affinity("zone", INVALID_SELECTOR),
             None,
             WEB,
             description="17: a pod affinity term without values cannot be parsed",
@@ -348,9 +348,9 @@ CLEAN = node("n", cpu="1", zone="z1")
         row(
             QUEUE,
             "PodTopologySpread",
-            pod("me").spread("zone", select=NOTHING),
+            pod("me").spread("zone", select=INVALID_SELECTOR),
             None,
-            CLEAN,
+            UNTAINTED,
             description="17: a spread constraint without values cannot be parsed",
         ),
         row(
@@ -359,7 +359,7 @@ CLEAN = node("n", cpu="1", zone="z1")
             pod("me"),
             WEB,
             None,
-            description="19: preemption waits for deletions and skips them",
+            description="19: DefaultPreemption registers for pod deletions but skips them",
         ),
     ],
 )
@@ -368,11 +368,11 @@ def test_hint_reproduces_upstream_quirk(expected, plugin, pending_pod, old, new)
 
 
 def test_uncordon_with_taint_removal_produces_two_taint_events():
-    assert events(TAINTED.cordoned(), CLEAN) == ["NodeUpdateNodeTaint", "NodeUpdateNodeTaint"]
+    assert events(TAINTED.cordoned(), UNTAINTED) == ["NodeUpdateNodeTaint", "NodeUpdateNodeTaint"]
 
 
 def test_cordon_without_taint_produces_no_event():
-    assert events(CLEAN, CLEAN.cordoned()) == []
+    assert events(UNTAINTED, UNTAINTED.cordoned()) == []
 
 
 def test_replaced_toleration_is_general_update():
@@ -385,7 +385,7 @@ def test_termination_start_is_general_update():
 
 @pytest.mark.parametrize("change", [lambda p: p.label(app="db"), lambda p: p.tolerate("k")])
 def test_assigned_pod_update_is_offered_across_namespaces(change):
-    """The hint of every waiting pod is asked, whoever rejected it and in whatever namespace."""
+    """The hints of a waiting pod are called whichever plugin rejected it and whatever its namespace."""
     queue = Queue(with_uid(pod("me", namespace="far").anti("zone", {"app": "web"}, namespaces=["default"])))
     queue.rejected("InterPodAffinity", "TaintToleration")
     queue.change(WEB, change(WEB))

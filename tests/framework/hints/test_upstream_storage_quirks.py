@@ -1,4 +1,4 @@
-"""Gaps and oddities of the real hints about volumes and resource claims."""
+"""Gaps and quirks of upstream's queueing hints for volumes and ResourceClaims."""
 
 import pytest
 from support.builders.changes import Queue, hint
@@ -40,7 +40,7 @@ def driver(**spec):
 
 ATTACHED = VolumeAttachment.model_validate({"metadata": {"name": "a"}, "spec": {"attacher": "unknown"}})
 LIMITED = {"name": "d", "allocatable": {"count": 1}}
-FREE = {"name": "d"}
+UNLIMITED = {"name": "d"}
 
 
 @pytest.mark.parametrize(
@@ -48,14 +48,14 @@ FREE = {"name": "d"}
     [
         *(
             row(
-                said,
+                expected,
                 plugin,
                 pod("me").ephemeral("v0"),
                 None,
                 Claim.model_validate({"metadata": {"name": "me-v0"}}),
-                description=f"13: {plugin} and the claim of an ephemeral volume: {said}",
+                description=f"13: {plugin} and the claim of an ephemeral volume: {expected}",
             )
-            for said, plugin in (
+            for expected, plugin in (
                 (SKIP, "VolumeRestrictions"),
                 (SKIP, "VolumeZone"),
                 (QUEUE, "VolumeBinding"),
@@ -64,14 +64,14 @@ FREE = {"name": "d"}
         ),
         *(
             row(
-                said,
+                expected,
                 "VolumeZone",
                 pod("me").claim("c"),
                 volume(before),
                 volume(after),
                 description=f"14: a volume's zones go from {before} to {after}",
             )
-            for said, before, after in (
+            for expected, before, after in (
                 (SKIP, "z0__z1", "z1__z0"),
                 (QUEUE, "z0", "z0__z1"),
                 (SKIP, "z0__", "__z1"),
@@ -83,7 +83,7 @@ FREE = {"name": "d"}
             "VolumeBinding",
             pod("me"),
             *[PersistentVolume.model_validate({"metadata": {"name": "v"}})] * 2,
-            description="15: any update of any volume wakes what VolumeBinding rejected",
+            description="15: any update of any volume requeues",
         ),
         row(
             QUEUE,
@@ -91,7 +91,7 @@ FREE = {"name": "d"}
             pod("me"),
             node("n"),
             node("n").label(any="thing"),
-            description="15: and so does any label of any node",
+            description="15: any new label on any node requeues",
         ),
         row(
             SKIP,
@@ -99,7 +99,7 @@ FREE = {"name": "d"}
             pod("me").volume(csi={"driver": "d"}),
             None,
             driver(),
-            description="15: a driver that comes does not",
+            description="15: a new CSIDriver does not requeue",
         ),
         row(
             QUEUE,
@@ -107,18 +107,18 @@ FREE = {"name": "d"}
             pod("me").volume(csi={"driver": "d"}),
             driver(storageCapacity=True),
             driver(),
-            description="15: one whose capacity is not examined any more does",
+            description="15: a CSIDriver that turns storageCapacity off requeues",
         ),
         *(
             row(
-                said,
+                expected,
                 "VolumeBinding",
                 pod("me"),
                 capacity(before),
                 capacity(after),
                 description=f"15: a capacity goes from {before} to {after}",
             )
-            for said, before, after in (
+            for expected, before, after in (
                 (QUEUE, {"capacity": "1Gi"}, {"capacity": "2Gi"}),
                 (SKIP, {"capacity": "1Gi"}, {"capacity": "1024Mi"}),
                 (SKIP, {"capacity": 1, "maximumVolumeSize": 1}, {"capacity": 9, "maximumVolumeSize": 1}),
@@ -133,7 +133,7 @@ FREE = {"name": "d"}
             pod("me").claim("c"),
             ATTACHED,
             None,
-            description="16: a detached volume of whatever driver wakes every pod with a claim",
+            description="16: a detached volume of any driver requeues every pod with a claim",
         ),
         row(
             QUEUE,
@@ -141,7 +141,7 @@ FREE = {"name": "d"}
             pod("me").volume(awsElasticBlockStore={"volumeID": "aws://z/none"}),
             ATTACHED,
             None,
-            description="16: a malformed EBS volume cannot be judged, so the pod is woken",
+            description="16: a pod with a malformed EBS volume is requeued by any detached volume",
         ),
         row(
             SKIP,
@@ -149,22 +149,22 @@ FREE = {"name": "d"}
             pod("me").volume(awsElasticBlockStore={"volumeID": "aws://z/vol-1"}),
             ATTACHED,
             None,
-            description="16: a well-formed one is judged by its driver",
+            description="16: a pod with a valid EBS volume ignores the detached volume of another driver",
         ),
         *(
             row(
-                said,
+                expected,
                 "NodeVolumeLimits",
                 pod("me").claim("c"),
                 drivers(*before),
                 drivers(*after),
                 description=f"16: drivers go from {before} to {after}",
             )
-            for said, before, after in (
+            for expected, before, after in (
                 (QUEUE, [], [LIMITED]),
-                (SKIP, [], [FREE]),
-                (SKIP, [LIMITED], [FREE]),
-                (QUEUE, [FREE], [LIMITED]),
+                (SKIP, [], [UNLIMITED]),
+                (SKIP, [LIMITED], [UNLIMITED]),
+                (QUEUE, [UNLIMITED], [LIMITED]),
             )
         ),
     ],
@@ -193,7 +193,7 @@ def user(*names):
             claim("b", allocated=True),
             claim("b"),
             [claim("a")],
-            id="18: the deallocation of any claim wakes the pod",
+            id="18: the deallocation of any claim requeues the pod",
         ),
         pytest.param(
             SKIP,
@@ -236,9 +236,9 @@ def test_claim_hint_reproduces_upstream_quirk(expected, old, new, objects):
 
 def test_slice_hint_queues_pod_but_pre_enqueue_gates_it():
     pool = {"driver": "d", "pool": {"name": "p"}, "nodeName": "n"}
-    part = ResourceSlice.model_validate({"metadata": {"name": "s"}, "spec": pool})
-    assert hint("DynamicResources", user("a"), None, part) == QUEUE
+    resource_slice = ResourceSlice.model_validate({"metadata": {"name": "s"}, "spec": pool})
+    assert hint("DynamicResources", user("a"), None, resource_slice) == QUEUE
     queue = Queue(user("a"))
-    assert queue.add(part).where("me") == "unschedulable"
+    assert queue.add(resource_slice).where("me") == "unschedulable"
     assert [item.gating_plugin for item in queue.queue.unschedulable] == ["DynamicResources"]
     assert queue.add(claim("a")).where("me") == "active"

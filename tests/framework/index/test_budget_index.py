@@ -19,14 +19,14 @@ def test_pdb_index_handles_all_operators_in_input_order():
     pdbs = [
         PodDisruptionBudget.model_validate(
             {
-                "metadata": {"name": f"b{k}", "namespace": space},
-                "spec": {"selector": {"matchExpressions": each}},
+                "metadata": {"name": f"b{k}", "namespace": namespace},
+                "spec": {"selector": {"matchExpressions": requirements}},
             }
         )
-        for k, (space, each) in enumerate(product("xy", expressions))
+        for k, (namespace, requirements) in enumerate(product("xy", expressions))
     ]
     labels = [{}, {"app": "a"}, {"app": "b"}, {"app": "c"}, {"app": "a", "tier": "a"}]
-    pods = [pod(f"p{k}", namespace="x").label(each) for k, each in enumerate(labels)]
+    pods = [pod(f"p{k}", namespace="x").label(pod_labels) for k, pod_labels in enumerate(labels)]
     indexed = build_cluster(cluster(node("n"), *pods, *pdbs))
     matching_pdbs = [[budget.index for budget in budgets_of(indexed, i)] for i in range(len(pods))]
     assert len(budgets(indexed)) == 8

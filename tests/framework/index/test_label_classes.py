@@ -58,4 +58,4 @@ def test_dropped_counters_are_rebuilt_with_current_counts(monkeypatch):
     for name, matcher, n in (("x0", x, 0), ("y0", y, 1), ("x1", x, 1), ("y1", y, 1)):
         state.place(index.pod_index[f"default/{name}"], n)
         expected[matcher][n] += 1
-        assert {each: state.counts(each).tolist() for each in (x, y)} == expected
+        assert {key: state.counts(key).tolist() for key in (x, y)} == expected

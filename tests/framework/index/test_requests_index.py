@@ -15,7 +15,7 @@ CPU = st.sampled_from(["1", "2", "500m"])
 
 @st.composite
 def pods(draw):
-    """Pods of few kinds, so that equal parts are frequent, resized and not."""
+    """Draw a pod, resized or not, from few values so that pods often have equal parts."""
     resources = {"requests": {"cpu": draw(CPU)}}
     spec = {"containers": [{"name": "main", "resources": resources}]}
     if draw(st.booleans()):
@@ -43,19 +43,19 @@ def pods(draw):
 @pytest.mark.slow
 @settings(max_examples=100, deadline=None)
 @given(
-    raws=st.lists(st.tuples(pods(), st.booleans()), min_size=2, max_size=12),
-    off=st.sampled_from([frozenset(), frozenset({"InPlacePodVerticalScaling"})]),
+    documents=st.lists(st.tuples(pods(), st.booleans()), min_size=2, max_size=12),
+    disabled_gates=st.sampled_from([frozenset(), frozenset({"InPlacePodVerticalScaling"})]),
 )
-def test_shared_requests_match_per_pod_requests(raws, off):
-    cache, gates = ParseCache(), FeatureGates(off)
-    read_together = [(read(Pod, raw, "f", cache), on_node) for raw, on_node in raws]
+def test_shared_requests_match_per_pod_requests(documents, disabled_gates):
+    cache, gates = ParseCache(), FeatureGates(disabled_gates)
+    read_together = [(read(Pod, document, "f", cache), on_node) for document, on_node in documents]
     index = RequestsIndex(gates)
     for pod, on_node in read_together:
         assert index.of(pod, on_node=on_node) == RequestsIndex(gates).of(pod, on_node=on_node)
 
 
 def running(*, spec=(), conditions=(), **changes):
-    """A pod whose container has less on its node than it asks for."""
+    """Return a pod whose container requests more CPU than is allocated to it."""
     container_status = {
         "name": "main",
         "allocatedResources": {"cpu": "1"},
@@ -91,7 +91,7 @@ INFEASIBLE = {"type": "PodResizePending", "status": "True", "reason": "Infeasibl
 )
 def test_requests_are_shared_only_between_equivalent_pods(other, shared):
     cache, index = ParseCache(), RequestsIndex(FeatureGates())
-    first, second = (read(Pod, raw, "f", cache) for raw in (running(), other))
+    first, second = (read(Pod, document, "f", cache) for document in (running(), other))
     requests = index.of(first, on_node=True), index.of(second, on_node=True)
     assert (requests[0] is requests[1]) == shared
     assert (requests[0] == requests[1]) == shared

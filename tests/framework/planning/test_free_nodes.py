@@ -17,21 +17,21 @@ def owned(builder, kind="ReplicaSet"):
     return builder.changed(lambda doc: doc["metadata"].update(ownerReferences=[owner]))
 
 
-def local(builder):
+def with_empty_dir(builder):
     """Return a pod with an emptyDir."""
     return builder.changed(lambda doc: doc["spec"].update(volumes=[{"name": "v", "emptyDir": {}}]))
 
 
-def ephemeral(builder):
-    """Return a pod with a volume that is made for it."""
+def with_ephemeral_volume(builder):
+    """Return a pod with a generic ephemeral volume."""
     template = {"spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}}
     volume = {"name": "v", "ephemeral": {"volumeClaimTemplate": template}}
     return builder.changed(lambda doc: doc["spec"].update(volumes=[volume]))
 
 
 def mirror(builder):
-    marks = {"kubernetes.io/config.mirror": "hash"}
-    return builder.changed(lambda doc: doc["metadata"].update(annotations=marks))
+    mirror_annotation = {"kubernetes.io/config.mirror": "hash"}
+    return builder.changed(lambda doc: doc["metadata"].update(annotations=mirror_annotation))
 
 
 A, B, C = (node(name, cpu="4") for name in "abc")
@@ -59,17 +59,17 @@ ROWS = [
         id="Pod without controller stays and others move to its node",
     ),
     pytest.param(
-        [A, B, local(web("v")).on("a"), local(web("w")).on("b")],
+        [A, B, with_empty_dir(web("v")).on("a"), with_empty_dir(web("w")).on("b")],
         (0, 0, 0),
         id="Pods with local data keep their nodes",
     ),
     pytest.param(
-        [A, B, ephemeral(web("v")).on("a"), web("w").on("b")],
+        [A, B, with_ephemeral_volume(web("v")).on("a"), web("w").on("b")],
         (0, 1, 1),
         id="First fit does not move a pod with its own volume",
     ),
     pytest.param(
-        [A, B, C, *(ephemeral(web(n, "3")).on(n) for n in "abc")],
+        [A, B, C, *(with_ephemeral_volume(web(n, "3")).on(n) for n in "abc")],
         (0, 0, 2),
         id="Bound counts pods with ephemeral volumes by number only",
     ),
@@ -133,7 +133,10 @@ def test_free_nodes_respects_pod_limit():
 
 @st.composite
 def rounds(draw):
-    """Up to four nodes and four pods on them, with a budget that allows some evictions."""
+    """Draw up to four nodes, up to four pods on them, and the evictions that a PDB allows.
+
+    A node is (CPUs, cordoned) and a pod is (CPUs, node index, kind).
+    """
     nodes = [(draw(st.integers(1, 4)), draw(st.booleans())) for _ in range(draw(st.integers(1, 4)))]
     pods = []
     free = [size for size, _ in nodes]
@@ -149,9 +152,8 @@ def max_emptied(nodes, pods, allowed):
     """Return the maximum number of additional free nodes, by exhaustive search."""
 
     def free(placement):
-        return len(nodes) - len(
-            {n for (_, _, kind), n in zip(pods, placement, strict=True) if kind != "daemon"}
-        )
+        occupied = {n for (_, _, kind), n in zip(pods, placement, strict=True) if kind != "daemon"}
+        return len(nodes) - len(occupied)
 
     maximum = start = free([n for _, n, _ in pods])
     for placement in product(range(len(nodes)), repeat=len(pods)):

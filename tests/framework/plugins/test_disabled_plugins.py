@@ -17,7 +17,7 @@ Z2 = {"topology.kubernetes.io/zone": "z2"}
 
 
 def disable(*names, **points):
-    """Switch plugins off altogether, or at points."""
+    """Return a configuration that disables `names` everywhere, and other plugins at the given points."""
     plugins = {
         point: {"disabled": [{"name": name} for name in plugin_names]}
         for point, plugin_names in points.items()
@@ -88,21 +88,21 @@ REJECTED = [
 ]
 
 
-def rejectors(probe):
+def plugins_and_feasible(probe):
     result = probe.framework.filter_all(probe.state, probe.pod)
     return result.plugins, result.feasible.tolist()
 
 
 @pytest.mark.parametrize("plugin, objects", REJECTED)
 def test_disabled_filter_rejects_no_node(plugin, objects):
-    """It rejects node a by default, and not where it is off, at filter alone or altogether."""
-    plugins, feasible = rejectors(PodProbe(*objects))
+    """The plugin rejects node a by default, but not if it is disabled everywhere or only at Filter."""
+    plugins, feasible = plugins_and_feasible(PodProbe(*objects))
     assert plugin in plugins
     assert 0 not in feasible
-    more = ("VolumeZone",) if plugin == "VolumeZone" else ()
-    for configuration in (disable(plugin), disable(filter=(plugin, *more))):
+    also_disabled = ("VolumeZone",) if plugin == "VolumeZone" else ()
+    for configuration in (disable(plugin), disable(filter=(plugin, *also_disabled))):
         probe = PodProbe(*objects, configuration=configuration)
-        assert 0 in rejectors(probe)[1]
+        assert 0 in plugins_and_feasible(probe)[1]
         assert probe.framework.static_mask(probe.pod)[0]
 
 
@@ -207,10 +207,10 @@ def test_stateless_filter_works_without_pre_filter(plugin, objects, rejected):
     ],
 )
 def test_pre_filter_rejects_although_filter_is_disabled(plugin, objects, reason):
-    more = ("VolumeZone",) if plugin == "VolumeBinding" else ()
+    also_disabled = ("VolumeZone",) if plugin == "VolumeBinding" else ()
     configuration = profile(
         filter={"disabled": [{"name": plugin}]},
-        multiPoint={"disabled": [{"name": name} for name in more]},
+        multiPoint={"disabled": [{"name": name} for name in also_disabled]},
     )
     probe = PodProbe(node("a"), *objects, configuration=configuration)
     assert probe.rejected == {"a": f"UAU {plugin}: {reason}"}
@@ -243,7 +243,7 @@ def test_score_without_pre_score_fails_if_it_needs_state(plugin, error_prefix):
 
 # -- Reserve and PreBind --
 
-STORED = [node("a"), node("b"), WAIT, volume_claim("x"), volume("v")]
+VOLUME_OBJECTS = [node("a"), node("b"), WAIT, volume_claim("x"), volume("v")]
 
 
 @pytest.mark.parametrize(
@@ -269,7 +269,7 @@ STORED = [node("a"), node("b"), WAIT, volume_claim("x"), volume("v")]
         ),
         pytest.param(
             disable(reserve=("VolumeBinding",)),
-            [*STORED[2:], pod("p").claim("x")],
+            [*VOLUME_OBJECTS[2:], pod("p").claim("x")],
             'running PreBind plugin "VolumeBinding": binding volumes: context deadline exceeded',
             id="VolumeBinding PreBind times out without Reserve",
         ),
@@ -316,7 +316,7 @@ STORED = [node("a"), node("b"), WAIT, volume_claim("x"), volume("v")]
 )
 def test_binding_fails_if_earlier_extension_point_is_disabled(configuration, objects, error):
     probe = PodProbe(node("a"), node("b"), *objects, configuration=configuration)
-    assert rejectors(probe)[1] == [0, 1], "the filters let the pod pass"
+    assert plugins_and_feasible(probe)[1] == [0, 1], "the filters let the pod pass"
     assert probe.message == error
     assert probe.framework.filter_node(probe.state, probe.pod, 0).ok == (not error)
     assert probe.framework.static_mask(probe.pod).all() == (not error)
@@ -335,7 +335,7 @@ def test_binding_fails_if_earlier_extension_point_is_disabled(configuration, obj
     ],
 )
 def test_volume_is_assumed_only_with_filter_and_reserve(configuration, assumed):
-    probe = PodProbe(*STORED, pod("p").claim("x"), configuration=configuration)
+    probe = PodProbe(*VOLUME_OBJECTS, pod("p").claim("x"), configuration=configuration)
     probe.state.place(probe.pod, 0)
     assert bool(probe.state.volumes.assumed.claim_of) == assumed
 
@@ -455,8 +455,8 @@ def test_each_pod_is_filtered_by_its_own_profile():
     ],
 )
 def test_explain_reports_shortfall_without_pre_filter(objects, plugin, missing):
-    more = ("VolumeBinding",) if plugin == "VolumeZone" else ()
-    configuration = disable(*more, preFilter=(plugin,))
+    also_disabled = ("VolumeBinding",) if plugin == "VolumeZone" else ()
+    configuration = disable(*also_disabled, preFilter=(plugin,))
     [row] = explain(cluster(*objects, configuration=configuration), "p")["nodes"]
     assert row["plugin"] == plugin
     assert len(row["missing"]) == len(missing)

@@ -1,3 +1,5 @@
+"""ImageLocality scores, and the normalisation of image names."""
+
 import pytest
 from support.builders.core import node, pod
 from support.runners.filters import PodProbe

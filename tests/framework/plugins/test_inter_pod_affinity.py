@@ -1,3 +1,5 @@
+"""InterPodAffinity: filtering by required terms and scoring by preferred terms."""
+
 import pytest
 from support.builders.core import namespace, node, pod
 from support.runners.filters import PodProbe, profile, run_pass
@@ -189,15 +191,13 @@ def prefer(builder, kind, *terms):
 
 
 HOST = "kubernetes.io/hostname"
-THREE = [node("a"), node("b"), node("c")]
+THREE_NODES = [node("a"), node("b"), node("c")]
 
 
-def weight(hard, *, ignore=False):
-    return profile(
-        args={
-            "InterPodAffinity": {"hardPodAffinityWeight": hard, "ignorePreferredTermsOfExistingPods": ignore}
-        }
-    )
+def with_hard_weight(weight, *, ignore_preferred=False):
+    """Return a configuration; `ignore_preferred` ignores the preferred terms of existing pods."""
+    args = {"hardPodAffinityWeight": weight, "ignorePreferredTermsOfExistingPods": ignore_preferred}
+    return profile(args={"InterPodAffinity": args})
 
 
 @pytest.mark.parametrize(
@@ -238,7 +238,7 @@ def weight(hard, *, ignore=False):
         pytest.param(
             [prefer(pod("v"), "podAffinity", (5, HOST, WEB)).on("b")],
             P,
-            weight(1, ignore=True),
+            with_hard_weight(1, ignore_preferred=True),
             None,
             id="the profile can ignore existing pods' preferred terms",
         ),
@@ -252,14 +252,14 @@ def weight(hard, *, ignore=False):
         pytest.param(
             [web_pod().affinity("hostname").on("a"), prefer(pod("w"), "podAffinity", (2, HOST, WEB)).on("b")],
             P,
-            weight(4),
+            with_hard_weight(4),
             [200, 100, 0],
             id="the profile sets the weight of required affinity",
         ),
         pytest.param(
             [web_pod().affinity("hostname").on("a")],
             P,
-            weight(0),
+            with_hard_weight(0),
             None,
             id="the weight of required affinity can be 0",
         ),
@@ -273,5 +273,5 @@ def weight(hard, *, ignore=False):
     ],
 )
 def test_score_sums_weights_of_matching_terms(others, p, configuration, scores):
-    actual = PodProbe(*THREE, others, p, configuration=configuration).scores("InterPodAffinity")
-    assert (actual and list(actual.values())) == scores
+    actual = PodProbe(*THREE_NODES, others, p, configuration=configuration).scores("InterPodAffinity")
+    assert (None if actual is None else list(actual.values())) == scores

@@ -1,3 +1,5 @@
+"""NodeAffinity: node selectors, required and preferred terms, and the profile's added affinity."""
+
 import pytest
 from support.builders.core import cluster, node, pod
 from support.runners.filters import PodProbe, profile, run_pass
@@ -7,7 +9,7 @@ from kubestow.framework.cycle.runtime import framework_for
 
 NO_MATCH = "UAU NodeAffinity: node(s) didn't match Pod's node affinity/selector"
 ADDED = "UAU NodeAffinity: node(s) didn't match scheduler-enforced node affinity"
-OUTSIDE = "UAU NodeAffinity: node(s) didn't satisfy plugin(s) [NodeAffinity]"
+NOT_NAMED = "UAU NodeAffinity: node(s) didn't satisfy plugin(s) [NodeAffinity]"
 CONFLICT = "UAU NodeAffinity: pod affinity terms conflict"
 
 NODES = [node("a").label(disk="ssd", gen="3"), node("b").label(disk="hdd", gen="10"), node("c")]
@@ -49,7 +51,9 @@ def named(*names, operator="In"):
             required(label("gen", "Gt", "3")), "b", id="Gt compares numbers and fails without the label"
         ),
         pytest.param(required(label("gen", "Lt", "10")), "a", id="Lt compares numbers, not text"),
-        pytest.param(required(label("disk", "Gt", "3")), "", id="a label that is no number is never greater"),
+        pytest.param(
+            required(label("disk", "Gt", "3")), "", id="a label that is not a number is never greater"
+        ),
         pytest.param(
             required(label("gen", "Gt", "-1")),
             "",
@@ -61,7 +65,7 @@ def named(*names, operator="In"):
         pytest.param(
             required(
                 {
-                    "matchExpressions": label("disk", "Exists")["matchExpressions"] * 1
+                    "matchExpressions": label("disk", "Exists")["matchExpressions"]
                     + label("gen", "In", "10")["matchExpressions"]
                 }
             ),
@@ -88,17 +92,17 @@ def test_filter_enforces_selector_and_required_terms(p, fits):
     [
         pytest.param(
             required(named("b")),
-            {"a": OUTSIDE, "c": OUTSIDE},
+            {"a": NOT_NAMED, "c": NOT_NAMED},
             id="only the named node is considered",
         ),
         pytest.param(
             required(named("b"), named("c")),
-            {"a": OUTSIDE},
+            {"a": NOT_NAMED},
             id="names of all terms are united",
         ),
         pytest.param(
             required({**named("a"), **label("disk", "In", "hdd")}),
-            {"a": NO_MATCH, "b": OUTSIDE, "c": OUTSIDE},
+            {"a": NO_MATCH, "b": NOT_NAMED, "c": NOT_NAMED},
             id="a named node must still match the rest of the term",
         ),
         pytest.param(
@@ -111,7 +115,9 @@ def test_filter_enforces_selector_and_required_terms(p, fits):
             dict.fromkeys("abc", CONFLICT),
             id="conflicting names reject the pod",
         ),
-        pytest.param(required(named("gone")), dict.fromkeys("abc", OUTSIDE), id="named node does not exist"),
+        pytest.param(
+            required(named("gone")), dict.fromkeys("abc", NOT_NAMED), id="named node does not exist"
+        ),
     ],
 )
 def test_pre_filter_restricts_to_named_nodes(p, rejected):
@@ -171,7 +177,7 @@ def test_added_affinity_is_checked_first():
 )
 def test_score_sums_weights_of_preferred_terms(p, configuration, scores):
     actual = PodProbe(*NODES, p, configuration=configuration).scores("NodeAffinity")
-    assert (actual and list(actual.values())) == scores
+    assert (None if actual is None else list(actual.values())) == scores
 
 
 def test_invalid_preferred_term_is_an_error():
@@ -182,8 +188,8 @@ def test_invalid_preferred_term_is_an_error():
 
 
 def test_equal_selectors_share_one_mask():
-    twins = build_cluster(cluster(*NODES, pod("p").select(disk="ssd"), pod("q").select(disk="ssd")))
-    p, q = twins.pods
+    cluster_index = build_cluster(cluster(*NODES, pod("p").select(disk="ssd"), pod("q").select(disk="ssd")))
+    p, q = cluster_index.pods
     assert p.cls == q.cls
-    framework = framework_for(twins, p.index)
+    framework = framework_for(cluster_index, p.index)
     assert framework.static_mask(p.index) is framework.static_mask(q.index)

@@ -1,3 +1,5 @@
+"""NodeDeclaredFeatures: a node must declare the features that a pod needs."""
+
 import pytest
 from support.assertions.plans import check_optimal
 from support.builders.changes import hint
@@ -9,7 +11,7 @@ from kubestow.models.errors import KubestowError
 
 LACKING = "UAU NodeDeclaredFeatures: node(s) didn't match Pod's required features"
 RESTART = "RestartAllContainersOnContainerExits"
-USERS = "UserNamespacesHostNetworkSupport"
+USER_NAMESPACES = "UserNamespacesHostNetworkSupport"
 RULE = {
     "restartPolicyRules": [{"action": "RestartAllContainers", "exitCodes": {"operator": "In", "values": [1]}}]
 }
@@ -20,13 +22,13 @@ def with_spec(**fields):
 
 
 RESTARTING = pod("p").changed(lambda d: d["spec"]["containers"][0].update(RULE))
-IN_ITS_OWN_USERS = with_spec(hostNetwork=True, hostUsers=False)
+HOST_NETWORK_WITH_USER_NAMESPACE = with_spec(hostNetwork=True, hostUsers=False)
 
 
 @pytest.mark.parametrize(
     "p, needed",
     [
-        pytest.param(pod("p"), [], id="a plain pod needs nothing"),
+        pytest.param(pod("p"), [], id="an ordinary pod needs no feature"),
         pytest.param(RESTARTING, [RESTART], id="a rule that restarts all containers"),
         pytest.param(
             with_spec(initContainers=[{"name": "i", **RULE}]),
@@ -40,14 +42,16 @@ IN_ITS_OWN_USERS = with_spec(hostNetwork=True, hostUsers=False)
             [],
             id="a rule that restarts the container alone needs nothing",
         ),
-        pytest.param(IN_ITS_OWN_USERS, [USERS], id="host network with a user namespace"),
+        pytest.param(
+            HOST_NETWORK_WITH_USER_NAMESPACE, [USER_NAMESPACES], id="host network with a user namespace"
+        ),
         pytest.param(with_spec(hostNetwork=True), [], id="host network without a user namespace"),
         pytest.param(with_spec(hostUsers=False), [], id="user namespace without host network"),
     ],
 )
 def test_node_must_declare_required_features(p, needed):
-    nodes = [node("a"), node("b").declare(RESTART), node("c").declare(RESTART, USERS)]
-    declared = {"a": set(), "b": {RESTART}, "c": {RESTART, USERS}}
+    nodes = [node("a"), node("b").declare(RESTART), node("c").declare(RESTART, USER_NAMESPACES)]
+    declared = {"a": set(), "b": {RESTART}, "c": {RESTART, USER_NAMESPACES}}
     rejected = {name: LACKING for name, features in declared.items() if not set(needed) <= features}
     assert PodProbe(*nodes, p).rejected == rejected
     assert PodProbe(*nodes, p, gates="NodeDeclaredFeatures=false").rejected == {}
@@ -55,10 +59,10 @@ def test_node_must_declare_required_features(p, needed):
 
 
 def test_1_34_does_not_know_the_plugin():
-    named = {"profiles": [{"plugins": {"filter": {"enabled": [{"name": "NodeDeclaredFeatures"}]}}}]}
-    build_cluster(cluster(node("a"), configuration=named))
+    configuration = {"profiles": [{"plugins": {"filter": {"enabled": [{"name": "NodeDeclaredFeatures"}]}}}]}
+    build_cluster(cluster(node("a"), configuration=configuration))
     with pytest.raises(KubestowError, match="NodeDeclaredFeatures"):
-        build_cluster(cluster(node("a"), configuration=named, release="1.34"))
+        build_cluster(cluster(node("a"), configuration=configuration, release="1.34"))
 
 
 def test_different_required_features_give_different_classes():

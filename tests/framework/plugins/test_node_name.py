@@ -1,3 +1,5 @@
+"""NodeName: a pod that names a node fits only there."""
+
 from support.builders.core import cluster, node, pod
 from support.runners.filters import PodProbe
 

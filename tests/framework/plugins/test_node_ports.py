@@ -1,3 +1,5 @@
+"""NodePorts: conflicts between host ports."""
+
 import pytest
 from support.builders.core import node, pod
 from support.runners.filters import PodProbe
@@ -5,9 +7,10 @@ from support.runners.filters import PodProbe
 TAKEN = {"a": "U NodePorts: node(s) didn't have free ports for the requested pod ports"}
 
 
-def with_init(builder, *, restart):
+def with_init(builder, *, sidecar):
+    """Add an init container with host port 80, which keeps running if `sidecar` is true."""
     port = {"containerPort": 80, "hostPort": 80, "protocol": "TCP"}
-    init = {"name": "init", "ports": [port]} | ({"restartPolicy": "Always"} if restart else {})
+    init = {"name": "init", "ports": [port]} | ({"restartPolicy": "Always"} if sidecar else {})
     return builder.changed(lambda d: d["spec"].update(initContainers=[init]))
 
 
@@ -39,19 +42,19 @@ def with_init(builder, *, restart):
             id="specific address conflicts with the wildcard",
         ),
         pytest.param(
-            with_init(pod("v"), restart=True), pod("p").host_port(80), TAKEN, id="a sidecar holds its port"
+            with_init(pod("v"), sidecar=True), pod("p").host_port(80), TAKEN, id="a sidecar holds its port"
         ),
         pytest.param(
-            with_init(pod("v"), restart=False),
+            with_init(pod("v"), sidecar=False),
             pod("p").host_port(80),
             {},
-            id="a plain init container holds none",
+            id="a regular init container holds no port",
         ),
         pytest.param(
             pod("v").host_port(80).terminating(),
             pod("p").host_port(80),
             TAKEN,
-            id="a terminating pod still holds it",
+            id="a terminating pod still holds its port",
         ),
     ],
 )
@@ -60,5 +63,5 @@ def test_filter_rejects_conflicting_host_port(holder, p, rejected):
 
 
 def test_sidecar_port_is_ignored_without_gate():
-    holder = with_init(pod("v"), restart=True).on("a")
+    holder = with_init(pod("v"), sidecar=True).on("a")
     assert PodProbe(node("a"), holder, pod("p").host_port(80), gates="SidecarContainers=false").rejected == {}

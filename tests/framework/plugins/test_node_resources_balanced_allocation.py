@@ -1,9 +1,11 @@
+"""NodeResourcesBalancedAllocation scores in 1.34 and 1.36."""
+
 import pytest
 from support.builders.core import node, pod
 from support.runners.filters import PodProbe, profile
 
 GPU = "example.com/gpu"
-THREE = profile(
+THREE_RESOURCES = profile(
     args={
         "NodeResourcesBalancedAllocation": {
             "resources": [{"name": name, "weight": 1} for name in ("cpu", "memory", GPU)]
@@ -16,7 +18,7 @@ NAME = "NodeResourcesBalancedAllocation"
 
 
 @pytest.mark.parametrize(
-    "configuration, running, p, old, new",
+    "configuration, running, p, in_1_34, in_1_36",
     [
         pytest.param(
             None,
@@ -79,7 +81,7 @@ NAME = "NodeResourcesBalancedAllocation"
             id="defaults for missing requests do not count here",
         ),
         pytest.param(
-            THREE,
+            THREE_RESOURCES,
             [],
             pod("p").req({"cpu": "1", "memory": "2Gi", GPU: "2"}),
             64,
@@ -87,7 +89,7 @@ NAME = "NodeResourcesBalancedAllocation"
             id="three shares: standard deviation",
         ),
         pytest.param(
-            THREE,
+            THREE_RESOURCES,
             [],
             pod("p").req({"cpu": "1", "memory": "1Gi"}),
             93,
@@ -96,10 +98,10 @@ NAME = "NodeResourcesBalancedAllocation"
         ),
     ],
 )
-def test_score_reflects_balance_of_resource_shares(configuration, running, p, old, new):
+def test_score_reflects_balance_of_resource_shares(configuration, running, p, in_1_34, in_1_36):
     """1.34 scores the shares, 1.36 their change."""
     target = node("a", cpu="4", memory="8Gi").offer({GPU: "2"})
-    for release, score in (("1.34", old), ("1.36", new)):
+    for release, score in (("1.34", in_1_34), ("1.36", in_1_36)):
         scores = PodProbe(
             target, *(v.on("a") for v in running), p, configuration=configuration, release=release
         ).scores(NAME)
@@ -108,7 +110,7 @@ def test_score_reflects_balance_of_resource_shares(configuration, running, p, ol
 
 def test_resource_missing_on_node_is_ignored():
     p = pod("p").req({"cpu": "1", "memory": "1Gi", GPU: "1"})
-    assert PodProbe(node("a"), p, configuration=THREE, release="1.34").scores(NAME) == {"a": 93}
+    assert PodProbe(node("a"), p, configuration=THREE_RESOURCES, release="1.34").scores(NAME) == {"a": 93}
 
 
 def test_a_node_with_one_resource_only_has_no_deviation():

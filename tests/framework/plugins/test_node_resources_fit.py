@@ -1,3 +1,5 @@
+"""NodeResourcesFit: pod requests, filtering and scoring strategies."""
+
 import pytest
 from support.builders.core import node, pod
 from support.runners.filters import PodProbe, profile, run_pass
@@ -9,12 +11,12 @@ from kubestow.models.kubernetes.config import UtilizationShapePoint
 GPU = "example.com/gpu"
 
 
-def short(*resources, code="U"):
+def insufficient(*resources, code="U"):
     return {"a": f"{code} NodeResourcesFit: " + "; ".join(f"Insufficient {name}" for name in resources)}
 
 
 def resources(builder, *, init=(), overhead=None, pod_level=None):
-    """Add init containers as (requests, is it a sidecar), an overhead, and requests of the pod as a whole."""
+    """Add init containers, given as (requests, is sidecar), an overhead and pod-level requests."""
 
     def change(doc):
         doc["spec"]["initContainers"] = [
@@ -40,42 +42,42 @@ def resources(builder, *, init=(), overhead=None, pod_level=None):
             node("a", cpu="2"),
             [pod("v").req(cpu="500m")],
             pod("p").req(cpu="2"),
-            short("cpu"),
+            insufficient("cpu"),
             id="running pods use capacity",
         ),
         pytest.param(
             node("a", cpu="2"),
             [],
             pod("p").req(cpu="3"),
-            short("cpu", code="UAU"),
+            insufficient("cpu", code="UAU"),
             id="request above allocatable is unresolvable",
         ),
         pytest.param(
             node("a", cpu="2", memory="1Gi"),
             [pod("v").req(cpu="1")],
             pod("p").req(cpu="2", memory="2Gi"),
-            short("cpu", "memory", code="UAU"),
+            insufficient("cpu", "memory", code="UAU"),
             id="all shortages are reported, and one can make the node unresolvable",
         ),
         pytest.param(
             node("a").offer({GPU: "2"}),
             [pod("v").req({GPU: "1"})],
             pod("p").req({GPU: "2"}),
-            short(GPU),
+            insufficient(GPU),
             id="extended resources are reported by name",
         ),
         pytest.param(
             node("a"),
             [],
             pod("p").req({GPU: "1"}),
-            short(GPU, code="UAU"),
+            insufficient(GPU, code="UAU"),
             id="a node without the resource has none of it",
         ),
         pytest.param(
             node("a").offer({"ephemeral-storage": "1Gi"}),
             [],
             pod("p").req({"ephemeral-storage": "2Gi"}),
-            short("ephemeral-storage", code="UAU"),
+            insufficient("ephemeral-storage", code="UAU"),
             id="ephemeral storage counts",
         ),
         pytest.param(
@@ -103,7 +105,7 @@ def resources(builder, *, init=(), overhead=None, pod_level=None):
             node("a", cpu="2"),
             [pod("v").req(cpu="1").terminating()],
             pod("p").req(cpu="2"),
-            short("cpu"),
+            insufficient("cpu"),
             id="a terminating pod still holds its share",
         ),
         pytest.param(
@@ -117,7 +119,7 @@ def resources(builder, *, init=(), overhead=None, pod_level=None):
             node("a", cpu="1"),
             [],
             pod("p").req(cpu="1000001u"),
-            short("cpu", code="UAU"),
+            insufficient("cpu", code="UAU"),
             id="a request rounds up",
         ),
     ],
@@ -177,7 +179,7 @@ def test_container_status_is_ignored_without_in_place_resize():
     status = {"name": "main", "resources": {"requests": {"cpu": "3"}}, "allocatedResources": {"cpu": "3"}}
     resized = pod("v").req(cpu="1").on("a").changed(lambda d: d["status"].update(containerStatuses=[status]))
     objects = (node("a", cpu="4"), resized, pod("p").req(cpu="2"))
-    assert PodProbe(*objects).rejected == short("cpu")
+    assert PodProbe(*objects).rejected == insufficient("cpu")
     assert PodProbe(*objects, gates="InPlacePodVerticalScaling=false").rejected == {}
 
 
@@ -187,7 +189,7 @@ def test_ignored_resources_are_not_checked():
     )
     p = pod("p").req({GPU: "1", "acme.org/tpu": "1"})
     assert PodProbe(node("a"), p, configuration=configuration).rejected == {}
-    assert PodProbe(node("a"), p).rejected == short(GPU, "acme.org/tpu", code="UAU")
+    assert PodProbe(node("a"), p).rejected == insufficient(GPU, "acme.org/tpu", code="UAU")
 
 
 def strategy(kind, *, names=("cpu", "memory"), weights=(1, 1), shape=None):
@@ -199,7 +201,7 @@ def strategy(kind, *, names=("cpu", "memory"), weights=(1, 1), shape=None):
     return profile(args={"NodeResourcesFit": {"scoringStrategy": chosen}})
 
 
-UP = ((0, 0), (100, 10))
+RISING_SHAPE = ((0, 0), (100, 10))
 
 
 @pytest.mark.parametrize(
@@ -238,14 +240,14 @@ UP = ((0, 0), (100, 10))
             id="MostAllocated counts over-commitment as full",
         ),
         pytest.param(
-            strategy("RequestedToCapacityRatio", shape=UP),
+            strategy("RequestedToCapacityRatio", shape=RISING_SHAPE),
             [pod("v").req(cpu="3", memory="0")],
             pod("p").req(cpu="2", memory="0"),
             100,
             id="shape caps utilisation at 100 and skips zero scores",
         ),
         pytest.param(
-            strategy("RequestedToCapacityRatio", shape=UP, weights=(1, 2)),
+            strategy("RequestedToCapacityRatio", shape=RISING_SHAPE, weights=(1, 2)),
             [],
             pod("p").req(cpu="1", memory="4Gi"),
             42,
@@ -274,10 +276,10 @@ def test_score_follows_scoring_strategy(configuration, running, p, score):
 
 
 def test_a_node_without_any_of_the_resources_scores_zero():
-    bare = strategy("LeastAllocated", names=(GPU,), weights=(1,))
-    assert PodProbe(node("a"), pod("p").req({GPU: "1"}), configuration=bare).scores("NodeResourcesFit") == {
-        "a": 0
-    }
+    only_gpu = strategy("LeastAllocated", names=(GPU,), weights=(1,))
+    assert PodProbe(node("a"), pod("p").req({GPU: "1"}), configuration=only_gpu).scores(
+        "NodeResourcesFit"
+    ) == {"a": 0}
 
 
 @pytest.mark.parametrize(
@@ -315,9 +317,8 @@ def test_exbibytes_are_counted_to_the_byte():
 
 def test_scores_of_exbibytes_are_exact():
     probe = PodProbe(node("a", cpu="4", memory=str(8 * EIB - 1)), pod("p").req(cpu="1", memory=str(2 * EIB)))
-    assert probe.scores("NodeResourcesFit") == {
-        "a": 74
-    }  # (75 + 74) // 2: memory lacks one byte of three quarters
+    # (75 + 74) // 2: the free memory is one byte less than three quarters.
+    assert probe.scores("NodeResourcesFit") == {"a": 74}
     assert probe.scores("NodeResourcesBalancedAllocation") == {"a": 75}
 
 

@@ -1,3 +1,5 @@
+"""NodeUnschedulable: cordoned nodes."""
+
 import pytest
 from support.builders.core import node, pod
 from support.runners.filters import PodProbe, profile
@@ -27,5 +29,5 @@ def test_cordoned_node_needs_toleration(p, rejected):
 
 
 def test_profile_can_disable_node_unschedulable():
-    off = profile(filter={"disabled": [{"name": "NodeUnschedulable"}]})
-    assert PodProbe(node("a").cordoned(), pod("p"), configuration=off).rejected == {}
+    disabled = profile(filter={"disabled": [{"name": "NodeUnschedulable"}]})
+    assert PodProbe(node("a").cordoned(), pod("p"), configuration=disabled).rejected == {}

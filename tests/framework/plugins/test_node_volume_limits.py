@@ -1,3 +1,5 @@
+"""NodeVolumeLimits: limits on attached volumes, and CSI drivers that must be installed."""
+
 import pytest
 from support.builders.core import node, pod
 from support.builders.storage import MAKE, attachment, bound, claim, csi_driver, csi_node, volume
@@ -165,8 +167,8 @@ def test_filter_enforces_attachment_limit(objects, rejected):
 @pytest.mark.parametrize(
     "migrated, rejected",
     [
-        pytest.param((), {}, id="no"),
-        pytest.param(("kubernetes.io/portworx-volume",), {"a": FULL}, id="yes"),
+        pytest.param((), {}, id="not migrated"),
+        pytest.param(("kubernetes.io/portworx-volume",), {"a": FULL}, id="migrated"),
     ],
 )
 def test_portworx_counts_only_if_migrated(migrated, rejected):
@@ -185,7 +187,7 @@ def test_preemption_detaches_what_only_victims_use():
         pod("u").claim("y").on("a").started(1),
         pod("p").claim("z").priority(10),
     )
-    # v stays, and w beside it costs nothing more
+    # v is reprieved, and w uses the same volume, so it is reprieved too.
     assert cycles["p"]["victims"] == ["default/u"]
 
 

@@ -1,3 +1,5 @@
+"""PodTopologySpread: hard and soft constraints, fallback criteria and default constraints."""
+
 from random import Random
 
 import pytest
@@ -22,9 +24,9 @@ def zones(*names):
     return [node(chr(97 + k), zone=name) for k, name in enumerate(names)]
 
 
-def running(places, *, labels=WEB, namespace="default"):
+def running(node_names, *, labels=WEB, namespace="default"):
     """One pod for each letter: `aab` is two on node a, one on node b."""
-    return [pod(f"v{k}", namespace=namespace).label(labels).on(name) for k, name in enumerate(places)]
+    return [pod(f"v{k}", namespace=namespace).label(labels).on(name) for k, name in enumerate(node_names)]
 
 
 @pytest.mark.parametrize(
@@ -117,7 +119,7 @@ def test_filter_enforces_max_skew(nodes, others, p, rejected):
 
 
 @pytest.mark.parametrize(
-    "nodes, places, p, fits",
+    "nodes, node_names, p, fits",
     [
         pytest.param(
             zones("z1", "z2"),
@@ -143,8 +145,8 @@ def test_filter_enforces_max_skew(nodes, others, p, rejected):
         pytest.param(zones("z1", "z2"), "aabb", P.spread("zone", min_domains=2), "ab", id="enough domains"),
     ],
 )
-def test_minimum_is_zero_below_min_domains(nodes, places, p, fits):
-    rejected = PodProbe(*nodes, running(places), p).rejected
+def test_minimum_is_zero_below_min_domains(nodes, node_names, p, fits):
+    rejected = PodProbe(*nodes, running(node_names), p).rejected
     assert {n.doc["metadata"]["name"] for n in nodes} - rejected.keys() == set(fits)
 
 
@@ -263,7 +265,7 @@ def test_spread_field_is_ignored_when_gate_is_off(gate, p, others, fits):
 
 TRIED = P.spread("zone", fallback=("PreemptionFailed",)).unschedulable()
 STOCKOUT = P.spread("zone", fallback=("NodeProvisioningFailed",))
-BOTH = P.spread("zone", fallback=("PreemptionFailed", "NodeProvisioningFailed"))
+BOTH_CRITERIA = P.spread("zone", fallback=("PreemptionFailed", "NodeProvisioningFailed"))
 TIMEOUT = profile(args={"PodTopologySpread": {"nodeProvisioningTimeout": "300s", "defaultingType": "List"}})
 
 
@@ -310,9 +312,9 @@ TIMEOUT = profile(args={"PodTopologySpread": {"nodeProvisioningTimeout": "300s",
         ),
         pytest.param(STOCKOUT.unschedulable(4), TIMEOUT, False, id="the timeout has not passed yet"),
         pytest.param(STOCKOUT.created(6), TIMEOUT, False, id="timeout does not apply before a rejection"),
-        pytest.param(BOTH.unschedulable(), None, False, id="all criteria must hold"),
+        pytest.param(BOTH_CRITERIA.unschedulable(), None, False, id="all criteria must hold"),
         pytest.param(
-            BOTH.unschedulable().condition("NodeProvisioningInProgress", "False"),
+            BOTH_CRITERIA.unschedulable().condition("NodeProvisioningInProgress", "False"),
             None,
             True,
             id="falls back when all criteria hold",
@@ -322,23 +324,22 @@ TIMEOUT = profile(args={"PodTopologySpread": {"nodeProvisioningTimeout": "300s",
 def test_constraint_falls_back_when_all_criteria_hold(p, configuration, soft):
     probe = PodProbe(*zones("z1", "z2"), running("a"), p, configuration=configuration)
     assert probe.rejected == ({} if soft else {"a": SKEWED})
-    assert [c.fallen_back for c in soft_constraints(probe.cluster, probe.pod)] == [True] * soft
+    assert [c.fallen_back for c in soft_constraints(probe.cluster, probe.pod)] == ([True] if soft else [])
     # Without the gate the criteria are ignored and the constraint stays hard.
-    off = PodProbe(
+    without_gate = PodProbe(
         *zones("z1", "z2"),
         running("a"),
         p,
         configuration=configuration,
         gates="PodTopologySpreadFallbackMode=false",
     )
-    assert off.rejected == {"a": SKEWED}
+    assert without_gate.rejected == {"a": SKEWED}
 
 
 def test_fallen_back_constraint_scores_without_requiring_label():
     probe = PodProbe(*zones("z1", "z2", None), running("a"), TRIED.spread("hostname"))
-    assert probe.rejected == {
-        "a": SKEWED
-    }  # by the hostname constraint, for which node c, without a zone, counts
+    # The hostname constraint rejects a. It counts node c although c has no zone.
+    assert probe.rejected == {"a": SKEWED}
     assert [c.topology_key for c in hard_constraints(probe.cluster, probe.pod)] == [key("hostname")]
     scores = probe.scores("PodTopologySpread")
     assert scores["a"] < scores["b"]
@@ -351,7 +352,7 @@ ANYWAY = {"when": "ScheduleAnyway"}
 
 
 @pytest.mark.parametrize(
-    "nodes, places, p, scores",
+    "nodes, node_names, p, scores",
     [
         pytest.param(
             zones("z1", "z2"),
@@ -394,9 +395,9 @@ ANYWAY = {"when": "ScheduleAnyway"}
         ),
     ],
 )
-def test_score_prefers_emptier_domain(nodes, places, p, scores):
-    actual = PodProbe(*nodes, running(places), p).scores("PodTopologySpread")
-    assert (actual and list(actual.values())) == scores
+def test_score_prefers_emptier_domain(nodes, node_names, p, scores):
+    actual = PodProbe(*nodes, running(node_names), p).scores("PodTopologySpread")
+    assert (None if actual is None else list(actual.values())) == scores
 
 
 def service(**selector):
@@ -474,26 +475,26 @@ NO_DEFAULT = profile(args={"PodTopologySpread": {"defaultingType": "List", "defa
     ],
 )
 def test_default_constraints_apply_via_service_or_owner(p, extra, configuration, rejected, scored):
-    probe = look_with(*zones("z1", "z2"), running("a"), p, extra=extra, configuration=configuration)
+    probe = probe_with(*zones("z1", "z2"), running("a"), p, extra=extra, configuration=configuration)
     assert probe.rejected == rejected
     assert (probe.scores("PodTopologySpread") is not None) == scored
 
 
-def look_with(*objects, extra, configuration=None):
-    """Look at a cluster with services and controllers."""
+def probe_with(*objects, extra, configuration=None):
+    """Return a probe of a cluster that also has the Services and ReplicaSets in `extra`."""
     services = tuple(item for item in extra if isinstance(item, Service))
     sets = tuple(item for item in extra if isinstance(item, ReplicaSet))
     return PodProbe(*objects, configuration=configuration, services=services, replica_sets=sets)
 
 
 def test_system_defaults_score_node_without_zone():
-    probe = look_with(*zones("z1", None), running("a"), P, extra=[service(app="web")])
+    probe = probe_with(*zones("z1", None), running("a"), P, extra=[service(app="web")])
     scores = probe.scores("PodTopologySpread")
     assert scores["b"] == 200 > scores["a"]
 
 
 def test_preemption_counts_terminating_victims_through_its_hooks():
-    # The victim terminates: the count of z1 is 0 with it and, by the hook, -1 without it. Upstream has it so.
+    # As upstream, z1 counts 0 with the terminating victim, and -1 after the hook removes it.
     cycle = run_pass(
         node("a", zone="z1", cpu="1"),
         node("b", zone="z2", cpu="1"),
@@ -506,15 +507,15 @@ def test_preemption_counts_terminating_victims_through_its_hooks():
     assert cycle["victims"] == ["default/v"]
 
 
-@pytest.mark.parametrize("threshold", [0, 32], ids=["with arrays", "with plain numbers"])
+@pytest.mark.parametrize("threshold", [0, 32], ids=["with arrays", "with scalars"])
 def test_scalar_and_array_filters_agree(threshold, monkeypatch):
     monkeypatch.setattr(pod_topology_spread, "_FEW_DOMAINS", threshold)
     rng = Random(7)
     for _ in range(30):
-        places = rng.choices("abcdef", k=rng.randrange(9))
+        node_names = rng.choices("abcdef", k=rng.randrange(9))
         p = P.spread("zone", max_skew=rng.choice((1, 2)), min_domains=rng.choice((1, 4)))
         p = p.spread("hostname", max_skew=3)
-        probe = PodProbe(*zones("z1", "z2", "z1", None, "z3", "z2"), running(places), p)
+        probe = PodProbe(*zones("z1", "z2", "z1", None, "z3", "z2"), running(node_names), p)
         state, i = probe.state, probe.pod
         [(plugin, data)] = [
             entry
@@ -523,5 +524,5 @@ def test_scalar_and_array_filters_agree(threshold, monkeypatch):
         ]
         per_node = [plugin.check(plugin.fork(data, state, i, n)) == 0 for n in range(6)]
         assert (plugin.filter_all(data, state, i) == 0).tolist() == per_node
-        for _ in range(2):  # the second answer is one that was kept
+        for _ in range(2):  # the second result comes from the cache
             assert plugin.passing(data, state, i).tolist() == per_node

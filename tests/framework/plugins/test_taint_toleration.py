@@ -1,8 +1,10 @@
+"""TaintToleration: filtering by hard taints and scoring by soft taints."""
+
 import pytest
 from support.builders.core import node, pod
 from support.runners.filters import PodProbe
 
-GPU = node("a").taint("dedicated", "gpu")
+GPU_NODE = node("a").taint("dedicated", "gpu")
 
 
 UNTOLERATED = {"a": "UAU TaintToleration: node(s) had untolerated taint(s)"}
@@ -11,19 +13,19 @@ UNTOLERATED = {"a": "UAU TaintToleration: node(s) had untolerated taint(s)"}
 @pytest.mark.parametrize(
     "tainted, p, rejected",
     [
-        pytest.param(GPU, pod("p"), UNTOLERATED, id="a taint keeps pods away"),
+        pytest.param(GPU_NODE, pod("p"), UNTOLERATED, id="a taint keeps pods away"),
         pytest.param(node("a").taint("x"), pod("p"), UNTOLERATED, id="taint with an empty value"),
-        pytest.param(GPU, pod("p").tolerate("dedicated", "gpu"), {}, id="an equal value tolerates"),
+        pytest.param(GPU_NODE, pod("p").tolerate("dedicated", "gpu"), {}, id="an equal value tolerates"),
         pytest.param(
-            GPU,
+            GPU_NODE,
             pod("p").tolerate("dedicated", "cpu"),
             UNTOLERATED,
             id="different value does not tolerate",
         ),
-        pytest.param(GPU, pod("p").tolerate("dedicated"), {}, id="Exists tolerates any value"),
-        pytest.param(GPU, pod("p").tolerate(), {}, id="Exists without a key tolerates everything"),
+        pytest.param(GPU_NODE, pod("p").tolerate("dedicated"), {}, id="Exists tolerates any value"),
+        pytest.param(GPU_NODE, pod("p").tolerate(), {}, id="Exists without a key tolerates everything"),
         pytest.param(
-            GPU,
+            GPU_NODE,
             pod("p").tolerate("dedicated", effect="NoExecute"),
             UNTOLERATED,
             id="the effect must be the taint's",
@@ -53,10 +55,10 @@ UNTOLERATED = {"a": "UAU TaintToleration: node(s) had untolerated taint(s)"}
             id="tolerated taints are skipped",
         ),
         pytest.param(
-            GPU,
+            GPU_NODE,
             pod("p").tolerate("dedicated", "9", operator="Lt"),
             UNTOLERATED,
-            id="a value that is no number is not compared",
+            id="a value that is not a number is not compared",
         ),
     ],
 )
@@ -64,7 +66,7 @@ def test_filter_rejects_untolerated_taint(tainted, p, rejected):
     assert PodProbe(tainted, node("b"), p).rejected == rejected
 
 
-AGED = node("a").taint("age", "7")
+NUMERIC_TAINT_NODE = node("a").taint("age", "7")
 
 
 @pytest.mark.parametrize(
@@ -80,18 +82,21 @@ AGED = node("a").taint("age", "7")
 )
 def test_lt_and_gt_tolerations_compare_numbers(operator, value, tolerated):
     p = pod("p").tolerate("age", value, operator=operator)
-    assert PodProbe(AGED, p).rejected == ({} if tolerated else UNTOLERATED)
-    assert PodProbe(AGED, p, gates="TaintTolerationComparisonOperators=false").rejected == UNTOLERATED
+    assert PodProbe(NUMERIC_TAINT_NODE, p).rejected == ({} if tolerated else UNTOLERATED)
+    assert (
+        PodProbe(NUMERIC_TAINT_NODE, p, gates="TaintTolerationComparisonOperators=false").rejected
+        == UNTOLERATED
+    )
     text = "UAU TaintToleration: node(s) had untolerated taint {age: 7}"
-    assert PodProbe(AGED, p, release="1.34").rejected == {"a": text}
+    assert PodProbe(NUMERIC_TAINT_NODE, p, release="1.34").rejected == {"a": text}
 
 
 def test_comparison_tolerations_apply_to_soft_taints():
     soft = node("a").taint("age", "7", effect="PreferNoSchedule")
     p = pod("p").tolerate("age", "8", operator="Lt")
     assert PodProbe(soft, node("b"), p).scores("TaintToleration") == {"a": 300, "b": 300}
-    off = PodProbe(soft, node("b"), p, gates="TaintTolerationComparisonOperators=false")
-    assert off.scores("TaintToleration") == {"a": 0, "b": 300}
+    without_gate = PodProbe(soft, node("b"), p, gates="TaintTolerationComparisonOperators=false")
+    assert without_gate.scores("TaintToleration") == {"a": 0, "b": 300}
 
 
 @pytest.mark.parametrize(
@@ -100,14 +105,14 @@ def test_comparison_tolerations_apply_to_soft_taints():
         pytest.param([("dedicated", "gpu")], "dedicated: gpu", id="by key and value"),
         pytest.param([("x", "")], "x: ", id="taint with an empty value"),
         pytest.param([("soft", ""), ("one", ""), ("two", "")], "one: ", id="first hard taint is named"),
-        pytest.param([("kept", ""), ("two", "")], "two: ", id="tolerated taints are not named"),
+        pytest.param([("tolerated", ""), ("two", "")], "two: ", id="tolerated taints are not named"),
     ],
 )
 def test_1_34_names_the_taint(taints, text):
     tainted = node("a")
     for key, value in taints:
         tainted = tainted.taint(key, value, effect="PreferNoSchedule" if key == "soft" else "NoSchedule")
-    probe = PodProbe(tainted, pod("p").tolerate("kept"), release="1.34")
+    probe = PodProbe(tainted, pod("p").tolerate("tolerated"), release="1.34")
     assert probe.rejected == {"a": f"UAU TaintToleration: node(s) had untolerated taint {{{text}}}"}
 
 

@@ -1,3 +1,5 @@
+"""VolumeBinding: bound volumes, matching of free volumes, and provisioning."""
+
 import pytest
 from support.builders.core import node, pod
 from support.builders.storage import (
@@ -16,11 +18,11 @@ from support.runners.filters import PodProbe, run_pass
 
 from kubestow.models.kubernetes.storage import PersistentVolume
 
-UAU = "UAU VolumeBinding: "
-AFFINITY_CONFLICT = UAU + "node(s) didn't match PersistentVolume's node affinity"
-NO_VOLUME = UAU + "node(s) didn't find available persistent volumes to bind"
-FULL = UAU + "node(s) did not have enough free storage"
-MISSING_VOLUME = UAU + "node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)"
+PREFIX = "UAU VolumeBinding: "
+AFFINITY_CONFLICT = PREFIX + "node(s) didn't match PersistentVolume's node affinity"
+NO_VOLUME = PREFIX + "node(s) didn't find available persistent volumes to bind"
+FULL = PREFIX + "node(s) did not have enough free storage"
+MISSING_VOLUME = PREFIX + "node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)"
 NODES = (node("a", zone="z1"), node("b", zone="z2"))
 
 
@@ -78,7 +80,7 @@ def rejected(*objects):
     ],
 )
 def test_pre_filter_rejects_unusable_claim(objects, text):
-    assert rejected(objects) == everywhere(UAU + text)
+    assert rejected(objects) == everywhere(PREFIX + text)
 
 
 @pytest.mark.parametrize(

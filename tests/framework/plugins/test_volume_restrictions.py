@@ -1,3 +1,5 @@
+"""VolumeRestrictions: conflicting disks and ReadWriteOncePod claims."""
+
 import pytest
 from support.builders.core import node, pod
 from support.builders.storage import WAIT, bound, claim, volume
@@ -150,7 +152,7 @@ def test_preemption_frees_a_disk():
 
 
 def test_preemption_hooks_ignore_claim_namespace():
-    """Upstream's: evicting a pod of another namespace seems to free the claim of the same name."""
+    """As upstream, evicting a pod of another namespace seems to free the claim of the same name."""
     cycles = run_pass(
         node("a", cpu="1"),
         node("b"),

@@ -1,10 +1,12 @@
+"""VolumeZone: the zone and region labels of bound volumes."""
+
 import pytest
 from support.builders.core import KEYS, node, pod
 from support.builders.storage import MAKE, NOW, WAIT, bound, claim
 from support.runners.filters import PodProbe
 
 OLD_ZONE = "failure-domain.beta.kubernetes.io/zone"
-ELSEWHERE = "UAU VolumeZone: node(s) had no available volume zone"
+WRONG_ZONE = "UAU VolumeZone: node(s) had no available volume zone"
 ZONE, REGION = KEYS["zone"], KEYS["region"]
 
 
@@ -17,7 +19,7 @@ ZONE, REGION = KEYS["zone"], KEYS["region"]
         pytest.param({ZONE: " z1 __ z3"}, "ad", id="spaces are ignored"),
         pytest.param({ZONE: "z1__"}, "abcd", id="malformed label is ignored"),
         pytest.param({REGION: "r1"}, "bd", id="a region, which other nodes lack"),
-        pytest.param({ZONE: "z2", REGION: "r1"}, "bd", id="both"),
+        pytest.param({ZONE: "z2", REGION: "r1"}, "bd", id="a zone and a region"),
         pytest.param({OLD_ZONE: "z1"}, "ad", id="deprecated volume label matches a current node label"),
         pytest.param({OLD_ZONE: "z3"}, "cd", id="deprecated volume label matches a deprecated node label"),
         pytest.param({ZONE: "z3"}, "d", id="current volume label does not match a deprecated node label"),
@@ -31,7 +33,7 @@ def test_filter_matches_volume_zone_labels(labels, allowed):
         node("d"),
     ]
     probe = PodProbe(nodes, bound("x", labels=labels), pod("p").claim("x"))
-    assert probe.rejected == {n: ELSEWHERE for n in "abcd" if n not in allowed}
+    assert probe.rejected == {n: WRONG_ZONE for n in "abcd" if n not in allowed}
 
 
 ONLY_ZONES = {
@@ -57,12 +59,12 @@ ONLY_ZONES = {
         pytest.param(
             claim("x", storage=""),
             "PersistentVolumeClaim had no pv name and storageClass name",
-            id="without a class",
+            id="unbound claim without a class",
         ),
         pytest.param(
             claim("x", storage="unknown"),
             'storageclass.storage.k8s.io "unknown" not found',
-            id="of an unknown class",
+            id="unbound claim of an unknown class",
         ),
         pytest.param(claim("x", to="gone"), 'persistentvolume "gone" not found', id="missing volume"),
         pytest.param((), 'persistentvolumeclaim "x" not found', id="missing claim"),

@@ -1,4 +1,4 @@
-"""A pod's way through the queue: pop, failure, backoff and requeueing."""
+"""A pod's path through the queue: pop, failure, backoff and requeueing."""
 
 import pytest
 from support.builders.changes import Queue
@@ -10,14 +10,14 @@ LARGE_NODE = node("n", cpu="8")
 BUSY = pod("busy").priority(-1)
 
 
-def names(queue, count):
+def pop_names(queue, count):
     return [queue.pop() for _ in range(count)]
 
 
 class TestOrder:
     def test_priority_comes_before_time(self):
         queue = Queue(pod("late"), pod("early"), pod("high").priority(5))
-        assert names(queue, 4) == ["high", "late", "early", None]
+        assert pop_names(queue, 4) == ["high", "late", "early", None]
 
     def test_requeued_pod_is_ordered_by_requeue_time(self):
         queue = Queue(pod("a"))
@@ -26,7 +26,7 @@ class TestOrder:
         queue.add(pod("b"))
         queue.at(5)
         assert queue.add(LARGE_NODE).active == ["a", "b"]
-        assert names(queue, 1) == ["a"]
+        assert pop_names(queue, 1) == ["a"]
         queue.fail("a", "NodeName")
         queue.at(20)
         assert queue.add(node("m")).active == ["b", "a"]
@@ -43,7 +43,7 @@ class TestBackoff:
         assert queue.queue.expiration(item) == seconds * SECOND
 
     @pytest.mark.parametrize(
-        "configuration, place",
+        "configuration, backoff_end",
         [
             pytest.param({"podInitialBackoffSeconds": 3}, 5.0, id="the first backoff is configured"),
             pytest.param(
@@ -53,12 +53,12 @@ class TestBackoff:
             ),
         ],
     )
-    def test_backoff_follows_configuration(self, configuration, place):
+    def test_backoff_follows_configuration(self, configuration, backoff_end):
         queue = Queue(pod("a"), configuration=configuration)
         queue.at(1.5)
         queue.rejected("NodeName")
         queue.add(BUSY, LARGE_NODE)
-        assert queue.at(30) == [(place, "tick")]
+        assert queue.at(30) == [(backoff_end, "tick")]
 
     def test_zero_max_backoff_disables_backoff(self):
         queue = Queue(pod("a"), BUSY, configuration={"podMaxBackoffSeconds": 0})
@@ -66,19 +66,19 @@ class TestBackoff:
         assert queue.add(LARGE_NODE).where("a") == "active"
 
     @pytest.mark.parametrize(
-        "failed, left",
+        "failed_at, backoff_end",
         [
             pytest.param(10.0, 12.0, id="failure on a whole second"),
             pytest.param(10.3, 12.0, id="failed early in a second"),
             pytest.param(10.9, 12.0, id="failure late in the same second"),
         ],
     )
-    def test_backoff_ends_at_first_second_after_window(self, failed, left):
+    def test_backoff_ends_at_first_second_after_window(self, failed_at, backoff_end):
         queue = Queue(pod("a"), BUSY)
-        queue.at(failed)
+        queue.at(failed_at)
         queue.rejected("NodeName")
         queue.add(LARGE_NODE)
-        assert queue.at(15) == [(left, "tick")]
+        assert queue.at(15) == [(backoff_end, "tick")]
 
     def test_pod_that_outwaited_backoff_becomes_active(self):
         queue = Queue(pod("a"), BUSY)
@@ -98,14 +98,14 @@ class TestBackoff:
 class TestIdleScheduler:
     def test_idle_pop_orders_backoff_by_window_then_priority(self):
         queue = Queue(pod("low"), pod("high").priority(9), pod("later").priority(99))
-        assert names(queue, 3) == ["later", "high", "low"]
+        assert pop_names(queue, 3) == ["later", "high", "low"]
         queue.at(0.1)
         queue.fail("low", "NodeName").fail("high", "NodeName")
         queue.at(1.2)
         queue.fail("later", "NodeName")
         queue.add(LARGE_NODE)
         assert queue.backoff == ["high", "low", "later"]
-        assert names(queue, 4) == ["high", "low", "later", None]
+        assert pop_names(queue, 4) == ["high", "low", "later", None]
 
     def test_idle_pop_skips_pod_that_failed_with_error(self):
         queue = Queue(pod("a"))
@@ -122,7 +122,7 @@ class TestIdleScheduler:
         queue.add(LARGE_NODE)
         assert queue.where("a") == "backoff"
         assert queue.pop() is None
-        assert queue.at(5) == [(2.0, "tick")], "1.5 is over at the next whole second"
+        assert queue.at(5) == [(2.0, "tick")], "the backoff expires at 1.5 s and the next tick is at 2 s"
 
     def test_backoff_is_not_rounded_without_gate(self):
         queue = Queue(pod("a"), BUSY, gates="SchedulerPopFromBackoffQ=false")
@@ -208,7 +208,7 @@ class TestActivation:
 
     def test_activation_does_not_affect_other_in_flight_pods(self):
         queue = Queue(pod("a"), pod("b"))
-        names(queue, 2)
+        pop_names(queue, 2)
         queue.queue.activate([pod("a").build()])
         assert queue.fail("b", "NodeName").where("b") == "unschedulable"
 
@@ -239,9 +239,9 @@ class TestPlugins:
         queue.rejected("NodeResourcesFit")
         assert queue.add(LARGE_NODE).where("a") == "unschedulable"
 
-    def test_a_plugin_that_is_switched_off_has_no_hints(self):
-        off = {"plugins": {"multiPoint": {"disabled": [{"name": "NodeName"}]}}}
-        queue = Queue(pod("a"), configuration={"profiles": [off]})
+    def test_disabling_a_plugin_keeps_the_hints_of_others(self):
+        without_node_name = {"plugins": {"multiPoint": {"disabled": [{"name": "NodeName"}]}}}
+        queue = Queue(pod("a"), configuration={"profiles": [without_node_name]})
         queue.rejected("NodePorts")
         assert queue.change(LARGE_NODE, LARGE_NODE.taint("k")).where("a") == "backoff"
 

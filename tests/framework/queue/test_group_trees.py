@@ -35,7 +35,7 @@ def keys(items):
 def test_queue_gates_same_trees_as_round(name):
     objects, text = TREES[name]
     queue, _ = queue_of(node("a"), *objects)
-    if text is None or text.startswith("all pods"):  # a cycle finds that out, and ends in an error
+    if text is None or text.startswith("all pods"):  # only a scheduling cycle detects this error
         assert queue.active
         assert not any(item.gating_plugin == "GangScheduling" for item in queue.unschedulable)
     else:
@@ -43,7 +43,7 @@ def test_queue_gates_same_trees_as_round(name):
         assert not queue.active
 
 
-PARTS = (
+GROUPS = (
     composite("root", gang=2),
     composite("inner", parent="root"),
     group("x", gang=2, parent="inner"),
@@ -54,27 +54,27 @@ PODS = [pod(name).member(name[0]).build() for name in ("x1", "x2", "y1", "z1")]
 
 
 def test_completing_tree_activates_all_members():
-    for last in range(len(PARTS) - 1):
-        queue, handlers = queue_of(*PARTS[:last], *PARTS[last + 1 :], *PODS)
+    for last in range(len(GROUPS) - 1):
+        queue, handlers = queue_of(*GROUPS[:last], *GROUPS[last + 1 :], *PODS)
         assert keys(queue.active) == ["z1"]
-        handlers.change(None, PARTS[last])
-        assert keys(queue.active) == ["x1", "x2", "y1", "z1"], PARTS[last].name
+        handlers.change(None, GROUPS[last])
+        assert keys(queue.active) == ["x1", "x2", "y1", "z1"], GROUPS[last].name
     for last in range(3):
-        queue, handlers = queue_of(*PARTS, *PODS[:last], *PODS[last + 1 :])
+        queue, handlers = queue_of(*GROUPS, *PODS[:last], *PODS[last + 1 :])
         assert keys(queue.active) == ["z1"]
         handlers.change(None, PODS[last])
         assert keys(queue.active) == ["x1", "x2", "y1", "z1"], PODS[last].name
 
 
 def test_tree_is_popped_as_one_unit():
-    queue, _ = queue_of(*PARTS, *PODS)
+    queue, _ = queue_of(*GROUPS, *PODS)
     popped = queue.pop()
     assert keys([popped.item, *queue.pull_group(popped.item)]) == ["x1", "x2", "y1"]
     assert keys(queue.active) == ["z1"]
 
 
 def test_1_36_pops_each_group_separately():
-    queue, _ = queue_of(*PARTS, *PODS, release=KubeVersion.V1_36)
+    queue, _ = queue_of(*GROUPS, *PODS, release=KubeVersion.V1_36)
     popped = queue.pop()
     assert keys([popped.item, *queue.pull_group(popped.item)]) == ["x1", "x2"]
 
@@ -82,7 +82,7 @@ def test_1_36_pops_each_group_separately():
 def test_composite_group_is_no_event_before_1_37():
     for release, supported in ((KubeVersion.V1_36, False), (KubeVersion.V1_37, True)):
         _, handlers = queue_of(release=release)
-        assert bool(handlers.change(None, PARTS[0])) == supported
+        assert bool(handlers.change(None, GROUPS[0])) == supported
 
 
 NAMES = ["a", "b", "c", "d"]
@@ -99,11 +99,11 @@ def test_updated_store_has_same_trees_as_fresh_store(changes):
     store = ObjectStore()
     trees = GroupTrees(store, FeatureGates())
     remaining = {}
-    for is_group, name, parent, stays in changes:
+    for is_group, name, parent, is_put in changes:
         item = (group if is_group else composite)(name, parent=parent, workloadRef={"workloadName": "w"})
-        (store.put if stays else store.remove)(item)
+        (store.put if is_put else store.remove)(item)
         remaining.pop((item.kind, item.key), None)
-        if stays:
+        if is_put:
             remaining[item.kind, item.key] = item
     fresh = GroupTrees(ObjectStore(remaining.values()), FeatureGates())
     for name in NAMES:

@@ -122,22 +122,22 @@ def test_grouped_hints_match_per_pod_hints(data):
         items.append(item)
         unschedulable.put(item)
     store.apply(old, new)
-    for occurrence in occurrences(*map(identified, (old, new))):
+    for occurrence in occurrences(*map(with_uid_if_pod, (old, new))):
         strategies = HintEvaluator(hints, grouped_counts).pods_to_requeue(unschedulable, occurrence)
         assert {item: strategy for item, strategy in strategies.items() if strategy} == {
             item: strategy
             for item in items
-            if (strategy := one_by_one(hints, single_counts, item, occurrence))
+            if (strategy := per_pod_strategy(hints, single_counts, item, occurrence))
         }
         assert grouped_counts.hints == single_counts.hints
 
 
-def identified(version):
+def with_uid_if_pod(version):
     return with_uid(version) if version is not None and version.kind == "Pod" else version
 
 
-def one_by_one(hints, counts, item, occurrence: Occurrence):
-    """Ask about one pod what the queue asks about a group."""
+def per_pod_strategy(hints, counts, item, occurrence: Occurrence):
+    """Return the requeue strategy of one pod, evaluated without grouping; None if it gets no event."""
     if occurrence.audience.name == "LOWER_OR_EQUAL" and not occurrence.offered(item.pod):
         return None
     if item.gated and not hints[item.scheduler].is_registered(item.gating_plugin, occurrence.event):

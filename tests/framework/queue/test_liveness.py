@@ -43,9 +43,9 @@ class RandomCluster:
         self.constraints = [constraint, constraint, "nothing"]
         self.n_created = 0
         for _ in range(2):
-            self.node_comes()
+            self.add_node()
         for _ in range(3):
-            self.pod_comes()
+            self.add_pod()
 
     # -- cluster changes --
 
@@ -53,19 +53,19 @@ class RandomCluster:
         self.n_created += 1
         return f"{letter}{self.n_created}"
 
-    def any_node(self, name):
+    def random_node(self, name):
         item = node(name, cpu=self.random.choice("1234"), zone=self.random.choice([None, "z1", "z2", "z2"]))
         item = item.label(disk=self.random.choice(["hdd", "ssd"]))
         return self.random.choice([item.taint("k"), item.cordoned(), item, item, item])
 
-    def node_comes(self):
-        self.queue.add(self.any_node(self.name("n")))
+    def add_node(self):
+        self.queue.add(self.random_node(self.name("n")))
 
-    def node_changes(self):
+    def replace_node(self):
         old = self.random.choice(self.objects.all(Node))
-        self.queue.change(old, self.any_node(old.name))
+        self.queue.change(old, self.random_node(old.name))
 
-    def label_changes(self):
+    def change_label(self):
         old = self.random.choice(self.objects.all(Node))
         key, values = self.random.choice(
             [("disk", ["hdd", "ssd"]), ("topology.kubernetes.io/zone", ["z1", "z2"])]
@@ -75,57 +75,57 @@ class RandomCluster:
             old, old.model_copy(update={"metadata": old.metadata.model_copy(update={"labels": labels})})
         )
 
-    def node_goes(self):
+    def delete_node(self):
         if len(self.objects.all(Node)) > 1:
             removed_node = self.random.choice(self.objects.all(Node))
             self.queue.remove(*self.objects.pods_on(removed_node.name).values(), removed_node)
 
-    def pod_comes(self):
+    def add_pod(self):
         constraint = CONSTRAINTS[self.random.choice(self.constraints)]
         self.queue.add(constraint(pod(self.name("p")).req(cpu=self.random.choice("012"))))
 
-    def pod_goes(self):
+    def delete_pod(self):
         if running := [p for p in self.objects.all(Pod) if p.spec.node_name]:
             self.queue.remove(self.random.choice(running))
 
-    def pod_tolerates(self):
+    def add_toleration(self):
         if pending := [p for p in self.objects.all(Pod) if not p.spec.node_name and not p.spec.tolerations]:
             old = self.random.choice(pending)
             tolerations = built(pod("x").tolerate("k")).spec.tolerations
             spec = old.spec.model_copy(update={"tolerations": tolerations})
             self.queue.change(old, old.model_copy(update={"spec": spec}))
 
-    def happen(self):
+    def random_change(self):
         events = (
-            self.node_comes,
-            self.node_changes,
-            self.label_changes,
-            self.node_goes,
-            self.pod_comes,
-            self.pod_goes,
-            self.pod_goes,
-            self.pod_tolerates,
+            self.add_node,
+            self.replace_node,
+            self.change_label,
+            self.delete_node,
+            self.add_pod,
+            self.delete_pod,
+            self.delete_pod,
+            self.add_toleration,
         )
         self.random.choice(events)()
 
     # -- the scheduler --
 
-    def judge(self, item):
-        """Return the nodes that take a pod, and who rejects it elsewhere."""
+    def run_filters(self, item):
+        """Return the feasible nodes for a pod, and the plugins that reject the other nodes."""
         cluster_index = build_cluster(cluster(self.objects.all(Node), self.objects.all(Pod)))
         i = cluster_index.pod_index[item.key]
         result = framework_for(cluster_index, i).filter_all(State.initial(cluster_index), i)
         return [cluster_index.node_names[n] for n in result.feasible], result.plugins
 
-    def work(self):
+    def schedule(self):
         """Place every pod that can be popped on the first node that takes it."""
         while (name := self.queue.pop()) is not None:
             item = self.objects.get(Pod, f"default/{name}")
-            feasible, plugins = self.judge(item)
+            feasible, plugins = self.run_filters(item)
             if self.random.random() < 0.2:
-                self.happen()  # too late for this attempt
+                self.random_change()  # too late for this attempt
             if feasible and self.objects.get(Node, feasible[0]) is None:
-                self.queue.fail(name)  # its binding is an error
+                self.queue.fail(name)  # the node is gone, so binding fails with an error
             elif feasible:
                 spec = item.spec.model_copy(update={"node_name": feasible[0]})
                 self.queue.change(item, item.model_copy(update={"spec": spec}))
@@ -135,14 +135,16 @@ class RandomCluster:
 
     def pass_time(self, seconds):
         now = self.queue.queue.clock.now / SECOND
-        assert all(name == "tick" for _, name in self.queue.at(now + seconds)), "a flush was at work"
+        assert all(name == "tick" for _, name in self.queue.at(now + seconds)), (
+            "a pod was requeued only by the flush"
+        )
 
-    def rest(self):
-        """Let nothing happen until nobody backs off."""
-        self.work()
+    def settle(self):
+        """Advance the clock and schedule until no pod is in backoff."""
+        self.schedule()
         while (due := self.queue.queue.next_tick()) is not None:
             self.pass_time((due - self.queue.queue.clock.now) / SECOND)
-            self.work()
+            self.schedule()
 
 
 @pytest.mark.slow
@@ -153,14 +155,14 @@ def test_no_pod_stays_unschedulable_while_it_fits(seed, constraint):
     checked = 0
     simulation = RandomCluster(seed, constraint)
     for _ in range(30):
-        simulation.happen()
+        simulation.random_change()
         if simulation.random.random() < 0.5:
             simulation.pass_time(simulation.random.choice([0, 0.4, 2.5]))
-            simulation.work()
+            simulation.schedule()
         else:
-            simulation.rest()
+            simulation.settle()
             for item in simulation.queue.queue.unschedulable:
-                feasible, _ = simulation.judge(item)
+                feasible, _ = simulation.run_filters(item)
                 assert not feasible, f"{item.key}, rejected by {item.rejectors}, fits {feasible}"
                 checked += 1
     require(checked)

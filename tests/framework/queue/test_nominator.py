@@ -7,7 +7,7 @@ from kubestow.framework.queue.nominator import Nominator
 
 
 def nominated_names(nominator, name):
-    return [each.name for each in nominator.pods_on(name)]
+    return [nominated_pod.name for nominated_pod in nominator.pods_on(name)]
 
 
 def test_pod_status_adds_nomination():
@@ -40,7 +40,7 @@ def test_nomination_survives_unrelated_update():
     nominator = Nominator()
     nominator.add(pod("a").build(), "m")
     nominator.update(pod("a").build(), pod("a").label(v="2").build())
-    assert [each.metadata.labels for each in nominator.pods_on("m")] == [{"v": "2"}]
+    assert [nominated_pod.metadata.labels for nominated_pod in nominator.pods_on("m")] == [{"v": "2"}]
 
 
 def test_status_update_changes_nomination():

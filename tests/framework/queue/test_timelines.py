@@ -26,9 +26,9 @@ def test_replay_matches_real_queue(timeline, recorded):
 
 @pytest.mark.parametrize("timeline, recorded", [pytest.param(*pair, id=pair[0].what) for pair in PAIRS])
 def test_ticks_and_flushes_need_not_be_listed(timeline, recorded, tmp_path):
-    bare = {**recorded, "trace": [step for step in recorded["trace"] if not step.get("auto")]}
+    without_ticks = {**recorded, "trace": [step for step in recorded["trace"] if not step.get("auto")]}
     file = tmp_path / "bare.json"
-    file.write_text(json.dumps(bare))
+    file.write_text(json.dumps(without_ticks))
     [timeline] = read_timelines(file)
     assert replay(timeline) == recorded
 

@@ -91,13 +91,13 @@ class TestDeletion:
 
 
 class TestNominations:
-    @pytest.mark.parametrize("priority, place", [(0, "backoff"), (1, "backoff"), (2, "unschedulable")])
-    def test_lost_nomination_requeues_pods_up_to_its_priority(self, priority, place):
+    @pytest.mark.parametrize("priority, queue_name", [(0, "backoff"), (1, "backoff"), (2, "unschedulable")])
+    def test_lost_nomination_requeues_pods_up_to_its_priority(self, priority, queue_name):
         chosen = pod("chosen").priority(1)
         queue = Queue(pod("a").priority(priority))
         queue.rejected("NodeResourcesFit")
         queue.add(chosen.nominated("n")).change(chosen.nominated("n"), chosen)
-        assert queue.where("a") == place
+        assert queue.where("a") == queue_name
 
     def test_losing_own_nomination_requeues_pod(self):
         queue = Queue(pod("a").nominated("n"))
@@ -126,7 +126,7 @@ class TestInFlight:
     def test_events_are_kept_while_an_in_flight_pod_needs_them(self):
         queue = Queue(pod("a"), pod("b"))
         queue.add(node("m"))
-        assert queue.queue.in_flight_events().total() == 0, "nobody is in flight"
+        assert queue.queue.in_flight_events().total() == 0, "no pod is in flight"
         queue.pop()
         queue.add(LARGE_NODE)
         queue.pop()
@@ -171,14 +171,14 @@ class TestGates:
         assert not queue.queue.counts.hints
 
     def test_unfinished_async_preemption_gates_preemptor(self):
-        """Its rejector says Queue, but PreEnqueue finds the preemption unfinished."""
+        """The hint of the rejecting plugin is Queue, but PreEnqueue finds the preemption unfinished."""
         victims = [pod(f"victim-{n}").on("n") for n in "ab"]
         queue = Queue(*victims, pod("a"))
         queue.rejected("NodeResourcesFit")
         queue.queue.preempting.add("default/a")
         queue.remove(victims[0])
         assert [item.gating_plugin for item in queue.queue.unschedulable] == ["DefaultPreemption"]
-        assert queue.add(node("m")).where("a") == "unschedulable", "no deletion: not even asked"
+        assert queue.add(node("m")).where("a") == "unschedulable", "only a pod deletion runs the hints"
         queue.queue.preempting.clear()
         queue.remove(victims[1])
         assert queue.where("a") == "backoff"

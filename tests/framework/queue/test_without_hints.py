@@ -4,10 +4,10 @@ import pytest
 from support.builders.changes import Queue
 from support.builders.core import node, pod
 
-OFF = "SchedulerQueueingHints=false"
+HINTS_OFF = "SchedulerQueueingHints=false"
 
 
-def queue_with_rejected(*pods, plugin="NodeResourcesFit", gates=OFF, objects=()):
+def queue_with_rejected(*pods, plugin="NodeResourcesFit", gates=HINTS_OFF, objects=()):
     queue = Queue(*pods, gates=gates, objects=objects)
     for _ in pods:
         queue.rejected(plugin)
@@ -15,10 +15,10 @@ def queue_with_rejected(*pods, plugin="NodeResourcesFit", gates=OFF, objects=())
 
 
 def test_any_registered_event_requeues_pod():
-    small, less = pod("other").req(memory="2Gi").on("n"), pod("other").req(memory="1Gi").on("n")
+    before, after = pod("other").req(memory="2Gi").on("n"), pod("other").req(memory="1Gi").on("n")
     pending_pod = pod("a").req(cpu="1")
-    assert queue_with_rejected(pending_pod).change(small, less).where("a") == "backoff"
-    assert queue_with_rejected(pending_pod, gates="").change(small, less).where("a") == "unschedulable"
+    assert queue_with_rejected(pending_pod).change(before, after).where("a") == "backoff"
+    assert queue_with_rejected(pending_pod, gates="").change(before, after).where("a") == "unschedulable"
 
 
 def test_unregistered_event_does_not_requeue_pod():
@@ -28,7 +28,7 @@ def test_unregistered_event_does_not_requeue_pod():
 
 
 @pytest.mark.parametrize(
-    "pending_pod, running, place",
+    "pending_pod, running, queue_name",
     [
         pytest.param(pod("a").req(cpu="2"), [], "backoff", id="enough capacity"),
         pytest.param(pod("a").req(cpu="5"), [], "unschedulable", id="a node too small"),
@@ -50,10 +50,10 @@ def test_unregistered_event_does_not_requeue_pod():
         ),
     ],
 )
-def test_new_node_requeues_only_pods_passing_pre_check(pending_pod, running, place):
+def test_new_node_requeues_only_pods_passing_pre_check(pending_pod, running, queue_name):
     assert (
         queue_with_rejected(pending_pod, plugin="NodeName", objects=running).add(node("n")).where("a")
-        == place
+        == queue_name
     )
 
 
@@ -64,7 +64,7 @@ def test_untolerated_taint_fails_pre_check():
 
 
 def test_assigned_pod_requeues_spread_and_affinity_pods():
-    """Spreading in the same namespace, or a required affinity term that matches."""
+    """A new pod requeues spreading pods of its namespace, and pods whose affinity term it matches."""
     queue = queue_with_rejected(
         pod("spread"),
         pod("near").affinity("zone", {"app": "web"}),
@@ -84,11 +84,11 @@ def test_assigned_pod_requeues_spread_and_affinity_pods():
 
 
 def test_event_during_attempt_counts_only_for_last_popped_pod():
-    queue = Queue(pod("a"), gates=OFF)
+    queue = Queue(pod("a"), gates=HINTS_OFF)
     queue.pop()
     queue.add(node("n"))
     assert queue.fail("a", "NodeResourcesFit").where("a") == "backoff"
-    queue = Queue(pod("a"), pod("b"), gates=OFF)
+    queue = Queue(pod("a"), pod("b"), gates=HINTS_OFF)
     queue.pop()
     queue.add(node("n"))
     queue.pop()
@@ -101,21 +101,21 @@ def test_relevant_own_update_requeues_pod():
     assert queue.change(pod("a"), pod("a").label(a="b")).where("a") == "backoff"
 
 
-@pytest.mark.parametrize("priority, place", [(0, "backoff"), (2, "unschedulable")])
-def test_lost_nominations_concern_the_same_pods_as_with_hints(priority, place):
+@pytest.mark.parametrize("priority, queue_name", [(0, "backoff"), (2, "unschedulable")])
+def test_lost_nominations_concern_the_same_pods_as_with_hints(priority, queue_name):
     chosen = pod("chosen").priority(1).nominated("n")
-    assert queue_with_rejected(pod("a").priority(priority)).remove(chosen).where("a") == place
+    assert queue_with_rejected(pod("a").priority(priority)).remove(chosen).where("a") == queue_name
 
 
 def test_no_event_is_kept_for_pods_in_flight():
-    queue = Queue(pod("a"), gates=OFF)
+    queue = Queue(pod("a"), gates=HINTS_OFF)
     queue.pop()
     queue.add(node("n"))
     assert queue.queue.in_flight_events().total() == 0
 
 
 def test_activation_in_flight_counts_as_an_event():
-    queue = Queue(pod("a"), gates=OFF)
+    queue = Queue(pod("a"), gates=HINTS_OFF)
     queue.pop()
     queue.queue.activate([pod("a").build()])
     assert queue.fail("a", "NodeResourcesFit").where("a") == "backoff"

@@ -1,3 +1,5 @@
+"""Reading pod groups: API versions, members, reasons to wait, and the nodes of an eviction unit."""
+
 import pytest
 from support.builders.core import cluster, composite, group, node, pod, workload
 from support.runners.groups import GroupRound
@@ -192,7 +194,7 @@ def test_pod_group_reference_overrides_workload_reference():
             TOO_FEW,
             id="each replica needs minCount pods of its own",
         ),
-        pytest.param([group("g"), pod("p").member("g")], None, id="the basic policy needs none"),
+        pytest.param([group("g"), pod("p").member("g")], None, id="the basic policy needs no minimum"),
     ],
 )
 def test_incomplete_group_reports_waiting_reason(objects, reason):
@@ -203,9 +205,9 @@ def test_incomplete_group_reports_waiting_reason(objects, reason):
         assert parsed.enqueued == (reason is None)
 
 
-TWO = {"profiles": [{"schedulerName": "one"}, {"schedulerName": "two"}]}
-PRIORITIES = [pod("p").member("g").priority(2), pod("q").member("g").priority(1)]
-SAME = "all pods in a single pod group should "
+TWO_PROFILES = {"profiles": [{"schedulerName": "one"}, {"schedulerName": "two"}]}
+UNEQUAL_PRIORITIES = [pod("p").member("g").priority(2), pod("q").member("g").priority(1)]
+MESSAGE_PREFIX = "all pods in a single pod group should "
 
 
 @pytest.mark.parametrize(
@@ -215,55 +217,57 @@ SAME = "all pods in a single pod group should "
             "v1alpha2",
             {},
             [pod("p").member("g").scheduler("one"), pod("q").member("g").scheduler("two")],
-            SAME + 'have the same .spec.schedulerName set, got: "two" and "one"',
+            MESSAGE_PREFIX + 'have the same .spec.schedulerName set, got: "two" and "one"',
             id="two schedulers",
         ),
         pytest.param(
             "v1alpha2",
             {},
-            [p.scheduler("one") for p in PRIORITIES],
+            [p.scheduler("one") for p in UNEQUAL_PRIORITIES],
             None,
             id="priorities may differ in early API versions",
         ),
         pytest.param(
             "v1beta1",
             {},
-            [p.scheduler("one") for p in PRIORITIES],
-            SAME + "match the priority of the pod group, got: 1 and 2",
+            [p.scheduler("one") for p in UNEQUAL_PRIORITIES],
+            MESSAGE_PREFIX + "match the priority of the pod group, got: 1 and 2",
             id="priorities must match in later API versions",
         ),
         pytest.param(
             "v1beta1",
             {"priority": 2},
-            [PRIORITIES[0].scheduler("one")],
+            [UNEQUAL_PRIORITIES[0].scheduler("one")],
             None,
             id="group priority matches members",
         ),
         pytest.param(
             "v1beta1",
             {"priority": 3},
-            [PRIORITIES[0].scheduler("one")],
-            SAME + "match the priority of the pod group, got: 2 and 3",
+            [UNEQUAL_PRIORITIES[0].scheduler("one")],
+            MESSAGE_PREFIX + "match the priority of the pod group, got: 2 and 3",
             id="group priority differs from members",
         ),
         pytest.param(
             "v1beta1",
             {},
-            [PRIORITIES[0].scheduler("one")],
+            [UNEQUAL_PRIORITIES[0].scheduler("one")],
             None,
             id="group without priority inherits it from pods",
         ),
     ],
 )
 def test_inconsistent_members_block_group(version, spec, pods, reason):
-    (parsed,) = GroupRound(NODES, group("g", version=version, **spec), pods, configuration=TWO).groups
+    (parsed,) = GroupRound(
+        NODES, group("g", version=version, **spec), pods, configuration=TWO_PROFILES
+    ).groups
     assert parsed.waits == reason
     assert parsed.enqueued
 
 
 def test_replicas_of_a_workload_may_have_two_schedulers():
     pods = [pod("p").replica("w", "half").scheduler("one"), pod("q").replica("w", "half").scheduler("two")]
-    (parsed,) = GroupRound(NODES, workload("w", GANG), pods, configuration=TWO).groups
+    (parsed,) = GroupRound(NODES, workload("w", GANG), pods, configuration=TWO_PROFILES).groups
     assert parsed.waits is None
 
 
@@ -304,11 +308,11 @@ def test_classes_do_not_mix_groups():
         pod("q").member("h"),
         pod("r"),
     )
-    g0, g1, h, alone = (info.cls for info in round_.cluster.pods)
+    g0, g1, h, no_group = (info.cls for info in round_.cluster.pods)
     assert g0 == g1
-    assert len({g0, h, alone}) == 3
-    without = GroupRound(NODES, pod("q").member("h"), pod("r"), gates="GenericWorkload=false")
-    assert len({info.cls for info in without.cluster.pods}) == 1
+    assert len({g0, h, no_group}) == 3
+    without_gate = GroupRound(NODES, pod("q").member("h"), pod("r"), gates="GenericWorkload=false")
+    assert len({info.cls for info in without_gate.cluster.pods}) == 1
 
 
 @pytest.mark.parametrize(
@@ -349,7 +353,7 @@ RUNNING = [
 
 
 def test_preemptor_nodes_cover_topmost_whole_composite():
-    """The topmost that is evicted whole decides; the tree beside it is another unit."""
+    """The topmost group that is evicted whole is the unit; a group outside its tree is separate."""
     index = build_cluster(
         cluster(
             NODES,

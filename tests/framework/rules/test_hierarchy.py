@@ -1,3 +1,5 @@
+"""Trees of composite pod groups: reasons to wait, the order of children, and gangs."""
+
 import pytest
 from support.builders.core import cluster, composite, group, node
 from support.builders.group_trees import ONE_READY_OF_TWO, ROOT_NEEDING_TWO, TREES, pods, quorum
@@ -15,7 +17,7 @@ def index_with(*objects, release="1.37", **options):
 
 
 def waiting_reasons(cluster_index):
-    """What each PodGroup waits for."""
+    """Return the reason for which each PodGroup waits, by name."""
     return {group.name: group.waits for group in groups(cluster_index)}
 
 
@@ -84,12 +86,12 @@ def test_gang_of_pod_is_topmost_gang():
         *(pods(name, 1) for name in ("x", "y", "z", "alone")),
     )
     by_name = {item.name: item for item in groups(cluster_index)}
-    of_group = {
+    gang_by_group = {
         info.pod.name.removesuffix("-pod-0"): gang_of(cluster_index, info.index)
         for info in cluster_index.pods
     }
     (top_gang,) = (item for item in above(cluster_index, by_name["x"]) if item.gang)
-    assert of_group == {
+    assert gang_by_group == {
         "x": top_gang.index,
         "y": by_name["y"].index,
         "z": None,
@@ -97,17 +99,17 @@ def test_gang_of_pod_is_topmost_gang():
     }
     assert tree_of(cluster_index, by_name["alone"]) is None
     assert tree_of(cluster_index, by_name["z"]) is tree_of(cluster_index, by_name["x"])
-    numbers = [item.index for item in (*groups(cluster_index), *composites(cluster_index)[0].inner())]
-    assert numbers == list(range(len(numbers)))
+    indices = [item.index for item in (*groups(cluster_index), *composites(cluster_index)[0].inner())]
+    assert indices == list(range(len(indices)))
 
 
 def test_ignored_parents_are_reported_before_1_37():
-    parts = group("x", parent="root"), group("y", parent="root"), group("alone")
-    (note,) = overlooked_parents(cluster(*parts))
+    pod_groups = group("x", parent="root"), group("y", parent="root"), group("alone")
+    (note,) = overlooked_parents(cluster(*pod_groups))
     assert note == (
         "kube-scheduler 1.36 does not support CompositePodGroups: 2 PodGroups are "
         "scheduled without the parent; "
         "group hierarchies need --kube-version 1.37"
     )
-    assert overlooked_parents(cluster(*parts, release="1.37")) == []
+    assert overlooked_parents(cluster(*pod_groups, release="1.37")) == []
     assert overlooked_parents(cluster(group("alone"))) == []

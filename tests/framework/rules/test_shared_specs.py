@@ -120,8 +120,8 @@ def test_spread_matches_counts_pods_of_the_namespace_that_the_selector_names():
 
 
 def test_a_profile_without_the_plugin_has_no_constraints():
-    off = profile(multiPoint={"disabled": [{"name": "PodTopologySpread"}]})
-    probe = PodProbe(node("a"), P.spread("zone"), configuration=off)
+    disabled = profile(multiPoint={"disabled": [{"name": "PodTopologySpread"}]})
+    probe = PodProbe(node("a"), P.spread("zone"), configuration=disabled)
     assert constraints_of(probe.cluster, probe.pod) == ()
     only_scores = profile(filter={"disabled": [{"name": "PodTopologySpread"}]})
     probe = PodProbe(node("a"), P.spread("zone"), configuration=only_scores)

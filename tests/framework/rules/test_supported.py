@@ -1,3 +1,5 @@
+"""Which inputs and profiles are refused as unsupported."""
+
 import pytest
 from support.builders.core import cluster, node, pod
 from support.builders.devices import claim, device_class, request, user
@@ -13,20 +15,20 @@ def spec(**fields):
     return pod("p").changed(lambda d: d["spec"].update(fields))
 
 
-DEVICE = spec(resourceClaims=[{"name": "gpu", "resourceClaimName": "c"}])
+DEVICE_POD = spec(resourceClaims=[{"name": "gpu", "resourceClaimName": "c"}])
 
 
 @pytest.mark.parametrize(
     "p",
     [
-        pytest.param(pod("p"), id="a plain pod"),
+        pytest.param(pod("p"), id="an ordinary pod"),
         pytest.param(
             spec(volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "c"}}]),
             id="volumes are supported",
         ),
         pytest.param(pod("p").member("g"), id="pod groups are supported"),
         pytest.param(pod("p").replica("w", "g"), id="Workload groups are supported"),
-        pytest.param(DEVICE, id="devices are supported"),
+        pytest.param(DEVICE_POD, id="devices are supported"),
     ],
 )
 def test_default_profile_supports_pod_features(p):
@@ -39,11 +41,11 @@ NEVER_RESERVED = profile(reserve={"disabled": [{"name": "DynamicResources"}]})
 def test_profile_without_device_reserve_is_unsupported():
     objects = (node("a"), device_class(), claim("c", request("r")), user("p", "c"))
     snapshot = cluster(*objects, name="dump", configuration=NEVER_RESERVED)
-    need = (
+    message_start = (
         "KubeSchedulerConfiguration: profile default-scheduler: plugins.reserve: DynamicResources is off here"
     )
     [text] = unsupported(build_cluster(snapshot))
-    assert text.startswith(need)
-    with pytest.raises(KubestowError, match=rf"^dump: {need}"):
+    assert text.startswith(message_start)
+    with pytest.raises(KubestowError, match=rf"^dump: {message_start}"):
         trace(snapshot)
     require_supported(build_cluster(cluster(node("a"), pod("p"), configuration=NEVER_RESERVED)))

@@ -7,17 +7,17 @@ from support.builders.devices import claim, device_class, gpu, request, slice_on
 from kubestow.framework.runs.explain import explain
 
 GATES = "DRAPartitionableDevices=true"
-BIG = pod("p").req(cpu="2").priority(10)
-FULL = node("n", cpu="2")
+PREEMPTOR = pod("p").req(cpu="2").priority(10)
+TWO_CPU_NODE = node("n", cpu="2")
 HALF = {"cards": {"memory": "20"}}
 WHOLE = {"cards": {"memory": "40"}}
 
 
-def low(name):
+def low_priority_pod(name):
     return pod(name).req(cpu="2").label(app="low").on("n")
 
 
-def card(*claims):
+def node_with_card(*claims):
     return [
         node("n"),
         device_class("gpu"),
@@ -31,15 +31,15 @@ def card(*claims):
     ]
 
 
-HELD = [claim("held", has=[("r", "n", "half")], at="n", users=["w"]), user("w", "held").on("n")]
-ALL = 'device.attributes["gpu.example.com"].model == "whole"'
+HALF_IN_USE = [claim("held", has=[("r", "n", "half")], at="n", users=["w"]), user("w", "held").on("n")]
+WHOLE_CARD_SELECTOR = 'device.attributes["gpu.example.com"].model == "whole"'
 
 
 @pytest.mark.parametrize(
     "objects, expected",
     [
         pytest.param(
-            [FULL, low("v").guard(1000), budget("k", allowed=0, app="low"), BIG],
+            [TWO_CPU_NODE, low_priority_pod("v").guard(1000), budget("k", allowed=0, app="low"), PREEMPTOR],
             [
                 "lower-priority pods on n are guarded: only priority 1000 or higher may "
                 "evict them in violation of their budgets"
@@ -47,25 +47,32 @@ ALL = 'device.attributes["gpu.example.com"].model == "whole"'
             id="blocking guard is named",
         ),
         pytest.param(
-            [FULL, low("v").guard(1000), budget("k", allowed=1, app="low"), BIG],
+            [TWO_CPU_NODE, low_priority_pod("v").guard(1000), budget("k", allowed=1, app="low"), PREEMPTOR],
             [],
             id="guard with remaining allowance is not named",
         ),
         pytest.param(
-            [FULL, low("v").priority(10).terminating(), BIG],
+            [TWO_CPU_NODE, low_priority_pod("v").priority(10).terminating(), PREEMPTOR],
             ["n fits it once default/v, which is being deleted, is gone"],
             id="blocking terminating pod is named",
         ),
         pytest.param(
-            [FULL, low("v").priority(10).terminating(), low("w").priority(10), BIG],
+            [
+                TWO_CPU_NODE,
+                low_priority_pod("v").priority(10).terminating(),
+                low_priority_pod("w").priority(10),
+                PREEMPTOR,
+            ],
             [],
             id="terminating pod is not named if another pod also blocks",
         ),
         pytest.param(
-            [node("n"), low("v").priority(10).terminating(), BIG], [], id="pod that fits has no cause"
+            [node("n"), low_priority_pod("v").priority(10).terminating(), PREEMPTOR],
+            [],
+            id="pod that fits has no cause",
         ),
         pytest.param(
-            [*card(claim("c", request("r", ALL)), *HELD), user("p", "c")],
+            [*node_with_card(claim("c", request("r", WHOLE_CARD_SELECTOR)), *HALF_IN_USE), user("p", "c")],
             ["counter memory of cards has 20 of 40 left: too little"],
             id="exhausted device counter is named",
         ),

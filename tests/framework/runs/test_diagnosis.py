@@ -1,3 +1,5 @@
+"""The message and the blocking plugins of a pod that stays pending."""
+
 import pytest
 from support.builders.core import budget, cluster, node, pod
 from support.builders.devices import claim, device_class, gpu, request, slice_on, user
@@ -8,11 +10,12 @@ from kubestow.framework.runs.diagnosis import diagnose
 from kubestow.framework.state.state import State
 
 
-def diagnosis(*objects, end=None):
+def diagnosis(*objects, change_state=None):
+    """Diagnose the pending pod, after `change_state(probe, state)` if that is given."""
     probe = PodProbe(*objects)
     state = State.initial(probe.cluster)
-    if end:
-        end(probe, state)
+    if change_state:
+        change_state(probe, state)
     return diagnose(probe.cluster, state, probe.pod)
 
 
@@ -66,8 +69,8 @@ def test_diagnosis_counts_nominated_pods():
     assert probe.state.nominated
     result = diagnose(probe.cluster, probe.state, probe.pod)
     assert result.message.startswith("0/1 nodes are available: 1 Insufficient cpu.")
-    free = State.initial(probe.cluster)
-    assert diagnose(probe.cluster, free, probe.pod).message == "1/1 nodes are available:"
+    without_nominations = State.initial(probe.cluster)
+    assert diagnose(probe.cluster, without_nominations, probe.pod).message == "1/1 nodes are available:"
 
 
 def test_diagnosis_depends_on_own_nomination_within_class():
@@ -90,7 +93,7 @@ def test_diagnosis_depends_on_own_nomination_within_class():
 
 
 def test_an_error_on_one_node_ends_the_attempt():
-    """Another node would take the pod: kube-scheduler does not get that far."""
+    """Node b would fit the pod, but the error on node a ends the attempt."""
     probe = PodProbe(
         [node("a"), node("b")],
         device_class("gpu", 'device.attributes["gpu.example.com"].healthy'),
@@ -106,7 +109,7 @@ def test_an_error_on_one_node_ends_the_attempt():
 
 
 def test_evicted_pod_consumes_pdb():
-    def leave(probe, state):
+    def evict(probe, state):
         victim = probe.cluster.pod_index["default/gone"]
         state.mark(victim)
         state.remove(victim)
@@ -122,5 +125,5 @@ def test_evicted_pod_consumes_pdb():
     assert "preemption" not in diagnosis(*objects).message
     assert (
         "1 node(s) had pods guarded by allowDisruptionByPriorityGreaterThanOrEqual: 100"
-        in diagnosis(*objects, end=leave).message
+        in diagnosis(*objects, change_state=evict).message
     )

@@ -17,11 +17,11 @@ SAMPLE = DATA / "conformance"
 INSTANCES = [path for family in sorted(SAMPLE.iterdir()) for path in sorted(family.glob("*.instance.*"))[::3]]
 
 ZONE = "topology.kubernetes.io/zone"
-ONLY = "; only pending pods can be explained"
+ONLY_PENDING = "; only pending pods can be explained"
 
 P = pod("p").req(cpu="2").label(app="web").priority(10)
-SMALL = node("n", cpu="1", zone="z1")
-BIG = node("n", cpu="8", zone="z1")
+SMALL_NODE = node("n", cpu="1", zone="z1")
+LARGE_NODE = node("n", cpu="8", zone="z1")
 
 
 def shortfalls(*objects, name="p", **more):
@@ -47,8 +47,8 @@ def row(*objects, node="n", name="p", **more):
 def test_explanation_matches_scheduler_trace(path):
     snapshot = load_snapshot([path])
     cycles = trace(snapshot)["cycles"]
-    for cycle in {len(cycles) // 3: 0, len(cycles) * 2 // 3: 0, len(cycles) - 1: 0}:
-        recorded = cycles[cycle]
+    for position in sorted({len(cycles) // 3, len(cycles) * 2 // 3, len(cycles) - 1}):
+        recorded = cycles[position]
         explanation = explain(snapshot, recorded["pod"])
         assert [explanation[key] for key in ("result", "node")] == [
             recorded[key] for key in ("result", "node")
@@ -80,19 +80,19 @@ TWO_ZONES = [node("n", cpu="8", zone="z1"), node("m", cpu="1", zone="z2")]
 @pytest.mark.parametrize(
     "objects, expected",
     [
-        pytest.param([SMALL, P], ["2 cpu requested, 1 of 1 free: 1 short"], id="a resource"),
+        pytest.param([SMALL_NODE, P], ["2 cpu requested, 1 of 1 free: 1 short"], id="a resource"),
         pytest.param(
-            [SMALL, P.req(memory="12Gi"), pod("v").req(memory="1Gi").on("n")],
+            [SMALL_NODE, P.req(memory="12Gi"), pod("v").req(memory="1Gi").on("n")],
             ["2 cpu requested, 1 of 1 free: 1 short", "12Gi memory requested, 7Gi of 8Gi free: 5Gi short"],
             id="two resources",
         ),
         pytest.param(
-            [BIG, P.req({"example.com/gpu": "2"})],
+            [LARGE_NODE, P.req({"example.com/gpu": "2"})],
             ["2 example.com/gpu requested, 0 of 0 free: 2 short"],
             id="a resource that the node does not have",
         ),
         pytest.param(
-            [BIG, P.req(memory="17123456789")],
+            [LARGE_NODE, P.req(memory="17123456789")],
             ["15.95Gi memory requested, 8Gi of 8Gi free: 7.95Gi short"],
             id="long numbers are rounded",
         ),
@@ -101,10 +101,10 @@ TWO_ZONES = [node("n", cpu="8", zone="z1"), node("m", cpu="1", zone="z2")]
             ["1 pod requested, 0 of 1 free: 1 short"],
             id="a slot",
         ),
-        pytest.param([BIG.cordoned(), P], ["the node is cordoned"], id="a cordoned node"),
+        pytest.param([LARGE_NODE.cordoned(), P], ["the node is cordoned"], id="a cordoned node"),
         pytest.param(
             [
-                BIG.taint("dedicated", "gpu")
+                LARGE_NODE.taint("dedicated", "gpu")
                 .taint("old", effect="NoExecute")
                 .taint("x", effect="PreferNoSchedule"),
                 P,
@@ -113,13 +113,13 @@ TWO_ZONES = [node("n", cpu="8", zone="z1"), node("m", cpu="1", zone="z2")]
             id="every taint, not only the first",
         ),
         pytest.param(
-            [BIG.label(disk="hdd"), P.select(disk="ssd", fast="yes")],
+            [LARGE_NODE.label(disk="hdd"), P.select(disk="ssd", fast="yes")],
             ["disk=ssd required, the node has disk=hdd", "fast=yes required, the node has no fast"],
             id="labels of a node selector",
         ),
         pytest.param(
             [
-                BIG.label(disk="hdd", size="3"),
+                LARGE_NODE.label(disk="hdd", size="3"),
                 P.changed(
                     lambda d: d["spec"].update(
                         affinity={
@@ -154,7 +154,7 @@ TWO_ZONES = [node("n", cpu="8", zone="z1"), node("m", cpu="1", zone="z2")]
         ),
         pytest.param(
             [
-                BIG,
+                LARGE_NODE,
                 pod("v").host_port(80).on("n"),
                 pod("w").host_port(80, protocol="UDP").on("n"),
                 P.host_port(80),
@@ -196,17 +196,17 @@ TWO_ZONES = [node("n", cpu="8", zone="z1"), node("m", cpu="1", zone="z2")]
             id="pod anti-affinity",
         ),
         pytest.param(
-            [BIG, pod("v").anti("hostname", {"app": "web"}).on("n"), P],
+            [LARGE_NODE, pod("v").anti("hostname", {"app": "web"}).on("n"), P],
             ["default/v in kubernetes.io/hostname=n, whose anti-affinity rejects this pod"],
             id="existing pod's anti-affinity",
         ),
         pytest.param(
-            [BIG, pod("v").disk("d").on("n"), P.disk("d")],
+            [LARGE_NODE, pod("v").disk("d").on("n"), P.disk("d")],
             ["a disk of the pod is held by default/v"],
             id="a disk",
         ),
         pytest.param(
-            [SMALL.cordoned(), P],
+            [SMALL_NODE.cordoned(), P],
             ["the node is cordoned", "2 cpu requested, 1 of 1 free: 1 short"],
             id="all filters run, not only the first that rejects",
         ),
@@ -217,7 +217,7 @@ def test_explanation_lists_shortfalls_on_node(objects, expected):
 
 
 def test_shortfall_fields_hold_exact_amounts():
-    [item] = row(BIG, P.req(memory="17123456789"))["missing"]
+    [item] = row(LARGE_NODE, P.req(memory="17123456789"))["missing"]
     assert item == {
         "what": "memory",
         "wanted": "17123456789",
@@ -229,7 +229,7 @@ def test_shortfall_fields_hold_exact_amounts():
 
 
 ZONED = node("n", zone="z1")
-USER = P.req(cpu="1").claim("c")
+CLAIM_USER = P.req(cpu="1").claim("c")
 
 
 @pytest.mark.parametrize(
@@ -259,7 +259,7 @@ USER = P.req(cpu="1").claim("c")
     ],
 )
 def test_explanation_lists_volume_shortfalls(objects, expected):
-    assert shortfalls(ZONED, WAIT, MAKE, *objects, USER)["n"] == expected
+    assert shortfalls(ZONED, WAIT, MAKE, *objects, CLAIM_USER)["n"] == expected
 
 
 @pytest.mark.parametrize(
@@ -386,7 +386,7 @@ def test_schedulable_pod_shows_node_and_scores():
 
 
 def test_a_single_node_needs_no_scores():
-    [only] = explain(cluster(BIG, P), "p")["nodes"]
+    [only] = explain(cluster(LARGE_NODE, P), "p")["nodes"]
     assert only == {"node": "n", "fits": True, "scores": None, "total": None, "chosen": True}
 
 
@@ -404,7 +404,7 @@ def test_the_nominated_node_is_taken_without_scores():
 def test_pods_before_it_in_the_queue_are_placed_first():
     snapshot = cluster(node("n", cpu="3"), P.named("first").priority(20), P)
     assert explain(snapshot, "p")["place"] == 2
-    assert [texts for texts in shortfalls(node("n", cpu="3"), P.named("first").priority(20), P).values()] == [
+    assert list(shortfalls(node("n", cpu="3"), P.named("first").priority(20), P).values()) == [
         ["2 cpu requested, 1 of 3 free: 1 short"]
     ]
 
@@ -455,7 +455,7 @@ def test_shortfall_counts_nominated_pod():
 )
 def test_untried_pod_shows_reason_and_no_nodes(pending_pod, result, message):
     others = (group("pair", gang=2), P.named("other"))
-    document = explain(cluster(BIG, *others, pending_pod), "p")
+    document = explain(cluster(LARGE_NODE, *others, pending_pod), "p")
     assert (document["place"], document["queue"]) == (None, 1)
     assert (document["result"], document["message"], document["nodes"]) == (result, message, [])
 
@@ -478,19 +478,19 @@ def test_cluster_without_nodes_has_no_rows():
         ),
         pytest.param("xyz", "there is no pod 'xyz'", id="no similar name"),
         pytest.param("twin", "'twin' matches 2 pods: default/twin, other/twin", id="ambiguous name"),
-        pytest.param("r", f"Pod default/r is already on node n{ONLY}", id="a running pod"),
+        pytest.param("r", f"Pod default/r is already on node n{ONLY_PENDING}", id="a running pod"),
         pytest.param(
             "lost",
-            f"Pod default/lost is already on node gone, which is not in the input{ONLY}",
+            f"Pod default/lost is already on node gone, which is not in the input{ONLY_PENDING}",
             id="pod on a missing node",
         ),
-        pytest.param("done", f"Pod default/done has finished (Succeeded){ONLY}", id="finished"),
-        pytest.param("going", f"Pod default/going is being deleted{ONLY}", id="deleted"),
+        pytest.param("done", f"Pod default/done has finished (Succeeded){ONLY_PENDING}", id="finished"),
+        pytest.param("going", f"Pod default/going is being deleted{ONLY_PENDING}", id="deleted"),
     ],
 )
-def test_name_of_no_pending_pod_raises(name, line):
+def test_name_that_is_not_a_pending_pod_raises(name, line):
     snapshot = cluster(
-        BIG, P, pod("web").times(3), pod("twin"), pod("twin", namespace="other"), pod("r").on("n"),
+        LARGE_NODE, P, pod("web").times(3), pod("twin"), pod("twin", namespace="other"), pod("r").on("n"),
         pod("lost").on("gone"), pod("going").terminating(),
         pod("done").changed(lambda d: d["status"].update(phase="Succeeded")),
     )  # fmt: skip

@@ -1,3 +1,5 @@
+"""The greedy baseline: passes, preemption and nominations."""
+
 import pytest
 from support.builders.core import budget, cluster, group, node, pod
 from support.runners.moves import format_moves
@@ -7,7 +9,7 @@ from kubestow.framework.runs.greedy import run_to_quiescence
 
 
 class Run:
-    """The greedy baseline over a cluster, in names."""
+    """A run of the greedy baseline, with pods and nodes given by name."""
 
     def __init__(self, *objects, **more):
         self.cluster = build_cluster(cluster(*objects, **more))
@@ -36,7 +38,7 @@ class Run:
         return {self.name(v): self.name(p) for v, _, p in self.outcome.victims}
 
 
-BIG = pod("p").req(cpu="2").priority(10)
+PREEMPTOR = pod("p").req(cpu="2").priority(10)
 
 
 def small_node(name="n", cpu="2"):
@@ -50,30 +52,30 @@ def victim(name="v", *, on="n", priority=0, cpu="2"):
 @pytest.mark.parametrize(
     "objects, steps",
     [
-        pytest.param([small_node(), BIG], ["bind p n"], id="a pod that fits is bound"),
-        pytest.param([small_node(cpu="1"), BIG], [], id="pod that does not fit stays pending"),
+        pytest.param([small_node(), PREEMPTOR], ["bind p n"], id="a pod that fits is bound"),
+        pytest.param([small_node(cpu="1"), PREEMPTOR], [], id="pod that does not fit stays pending"),
         pytest.param(
-            [small_node(), victim(), BIG],
+            [small_node(), victim(), PREEMPTOR],
             ["mark v", "leave v", "bind p n"],
             id="victims leave, then the preemptor binds",
         ),
         pytest.param(
-            [small_node(), victim("v", cpu="1"), victim("w", cpu="1"), BIG, pod("q").req(cpu="1")],
+            [small_node(), victim("v", cpu="1"), victim("w", cpu="1"), PREEMPTOR, pod("q").req(cpu="1")],
             ["mark v", "mark w", "leave v", "leave w", "bind p n"],
             id="all victims of a pass leave together",
         ),
         pytest.param(
-            [small_node(cpu="3"), victim(cpu="3"), BIG, pod("q").req(cpu="1")],
+            [small_node(cpu="3"), victim(cpu="3"), PREEMPTOR, pod("q").req(cpu="1")],
             ["mark v", "leave v", "bind p n", "bind q n"],
             id="freed capacity is used in the next pass",
         ),
         pytest.param(
-            [small_node(), pod("q").req(cpu="2").priority(5).nominated("n"), victim(priority=3), BIG],
+            [small_node(), pod("q").req(cpu="2").priority(5).nominated("n"), victim(priority=3), PREEMPTOR],
             ["mark v", "leave v", "bind p n"],
             id="preemptor displaces a lower-priority nominated pod",
         ),
         pytest.param(
-            [small_node(), victim().terminating(), BIG],
+            [small_node(), victim().terminating(), PREEMPTOR],
             ["leave v", "bind p n"],
             id="a terminating victim leaves without being marked",
         ),
@@ -117,14 +119,14 @@ TERMINATING_VICTIM = (
                 small_node("m"),
                 TERMINATING_VICTIM,
                 victim("w", on="m", priority=-5),
-                BIG.nominated("n"),
+                PREEMPTOR.nominated("n"),
             ],
             [],
             {"p": "n"},
             id="waits although another node has a cheaper victim",
         ),
         pytest.param(
-            [small_node(), small_node("m"), TERMINATING_VICTIM, victim("w", on="m", priority=-5), BIG],
+            [small_node(), small_node("m"), TERMINATING_VICTIM, victim("w", on="m", priority=-5), PREEMPTOR],
             ["mark w", "leave w", "bind p m"],
             {},
             id="does not wait without a nomination",
@@ -135,7 +137,7 @@ TERMINATING_VICTIM = (
                 small_node("m"),
                 victim().terminating(),
                 victim("w", on="m", priority=-5),
-                BIG.nominated("n"),
+                PREEMPTOR.nominated("n"),
             ],
             ["mark w", "leave w", "bind p m"],
             {},
@@ -147,14 +149,14 @@ TERMINATING_VICTIM = (
                 small_node("m"),
                 TERMINATING_VICTIM.priority(10),
                 victim("w", on="m", priority=-5),
-                BIG.nominated("n"),
+                PREEMPTOR.nominated("n"),
             ],
             ["mark w", "leave w", "bind p m"],
             {},
             id="does not wait for a pod of equal priority",
         ),
         pytest.param(
-            [small_node(), small_node("m"), TERMINATING_VICTIM, BIG.nominated("n")],
+            [small_node(), small_node("m"), TERMINATING_VICTIM, PREEMPTOR.nominated("n")],
             ["bind p m"],
             {},
             id="does not wait if another node is free",
@@ -165,7 +167,7 @@ TERMINATING_VICTIM = (
                 small_node("m"),
                 TERMINATING_VICTIM,
                 victim("w", on="m", priority=7),
-                BIG.nominated("n"),
+                PREEMPTOR.nominated("n"),
                 pod("q").req(cpu="2"),
             ],
             [],
@@ -176,8 +178,8 @@ TERMINATING_VICTIM = (
             [
                 small_node(),
                 victim(),
-                BIG.named("q").created(9).select(hostname="n"),
-                BIG.created(1).nominated("n"),
+                PREEMPTOR.named("q").created(9).select(hostname="n"),
+                PREEMPTOR.created(1).nominated("n"),
             ],
             ["mark v", "leave v", "bind p n"],
             {},
@@ -187,8 +189,8 @@ TERMINATING_VICTIM = (
             [
                 small_node(cpu="4"),
                 TERMINATING_VICTIM,
-                BIG.named("u").req(cpu="1500m").priority(50),
-                BIG.req(cpu="3").nominated("n"),
+                PREEMPTOR.named("u").req(cpu="1500m").priority(50),
+                PREEMPTOR.req(cpu="3").nominated("n"),
                 pod("s").req(cpu="500m"),
             ],
             ["bind u n", "bind s n"],
@@ -205,7 +207,7 @@ def test_nominated_pod_waits_only_for_terminating_victim(objects, steps, nominat
 
 
 def test_nominated_pods_keep_their_victims_after_they_have_bound():
-    run = Run(small_node(), victim(), BIG)
+    run = Run(small_node(), victim(), PREEMPTOR)
     assert run.placed == {"p": "n"}
     assert run.nominations == {"p": ["v"]}
     assert run.victims == {"v": "p"}
@@ -214,7 +216,7 @@ def test_nominated_pods_keep_their_victims_after_they_have_bound():
 
 
 def test_a_pod_that_was_bound_may_be_evicted_by_a_later_pass():
-    # `high` must be beside `friend`, which comes later in the queue; meanwhile `low` takes its only node.
+    # `high` has affinity to `friend`, which comes later in the queue; meanwhile `low` takes its node.
     run = Run(
         node("a", zone="z", cpu="2"),
         node("b", zone="z", cpu="2"),
@@ -234,7 +236,7 @@ def test_an_eviction_may_be_wasted():
         node("b", zone="z", cpu="2"),
         victim("v", on="a"),
         victim("w", on="b"),
-        BIG.select(hostname="a").anti("zone", {"app": "q"}).created(9),
+        PREEMPTOR.select(hostname="a").anti("zone", {"app": "q"}).created(9),
         pod("q").label(app="q").req(cpu="2").priority(10).select(hostname="b").created(1),
     )
     assert run.placed == {"p": "a"}
@@ -250,14 +252,14 @@ def test_an_eviction_may_be_wasted():
     ],
 )
 def test_pdb_is_charged_for_victims_of_earlier_pass(allowed, placed):
-    # `q` must be beside `p`, so that its turn comes in the second pass only; its victim is guarded.
+    # `q` has affinity to `p`, so it can preempt only in the second pass. Its victim is guarded.
     run = Run(
         node("a", zone="z", cpu="2"),
         node("b", zone="z", cpu="2"),
         victim("v", on="a").label(app="x"),
         victim("w", on="b").label(app="x").guard(100),
         budget("k", allowed=allowed, app="x"),
-        BIG.label(app="first").select(hostname="a"),
+        PREEMPTOR.label(app="first").select(hostname="a"),
         pod("q").req(cpu="2").priority(9).select(hostname="b").affinity("zone", {"app": "first"}),
     )
     assert run.placed == placed
@@ -270,7 +272,7 @@ def test_unguarded_victim_is_charged_after_its_pass():
         victim("v", on="a").label(app="x"),
         victim("w", on="b").label(app="x").guard(100),
         budget("k", allowed=1, app="x"),
-        BIG.select(hostname="a"),
+        PREEMPTOR.select(hostname="a"),
         pod("q").req(cpu="2").priority(9).select(hostname="b"),
     )
     assert run.placed == {"p": "a", "q": "b"}
@@ -287,7 +289,7 @@ def test_gated_and_foreign_pods_are_left_alone():
 
 
 MEMBER = pod("m").member("g").label(app="x").priority(10).spread("hostname")
-MOVED = [
+GANG_WITHOUT_VICTIMS = [
     node("a", cpu="10"),
     node("b", cpu="2"),
     group("g", gang=3),
@@ -300,12 +302,12 @@ MOVED = [
 
 
 def test_member_nominations_do_not_block_own_group():
-    run = Run(*MOVED, release="1.37")
+    run = Run(*GANG_WITHOUT_VICTIMS, release="1.37")
     assert run.placed == {"m1": "a", "m2": "b", "m3": "a"}
     assert run.victims == {}
 
 
 def test_repeatedly_lost_nominations_end_run(monkeypatch):
     monkeypatch.setattr("kubestow.framework.runs.greedy._GreedyRun._enough", lambda *_: False)
-    run = Run(*MOVED, release="1.37")
+    run = Run(*GANG_WITHOUT_VICTIMS, release="1.37")
     assert (run.placed, run.outcome.steps) == ({}, [])

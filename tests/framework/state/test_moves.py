@@ -1,3 +1,5 @@
+"""The move types, and the bindings and departures of a sequence of moves."""
+
 import pickle
 
 import pytest

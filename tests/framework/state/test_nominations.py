@@ -46,19 +46,19 @@ def uncached_status(state, i, n):
     return NodeFilter(state.cluster, state, cycle, n).run(nominated_to(state, i, n))
 
 
-def check_batch_filter(state, i, *, later=()):
-    """Compare pod i's verdicts node by node; return how many nodes a nominated pod closes to it.
+def check_batch_filter(state, i, *, withdrawn_later=()):
+    """Compare pod i's verdicts node by node; return on how many nodes nominations change them.
 
-    `later` are nominations that are withdrawn between the verdicts and the reading of their reasons.
+    `withdrawn_later` are nominations that are withdrawn after filtering, before the reasons are read.
     """
     cluster_index, framework = state.cluster, framework_for(state.cluster, i)
     expected = [uncached_status(state, i, n) for n in range(cluster_index.n_nodes)]
     view = framework.view(state, i)
     if view is not None:
-        open_to = [n for n, status in enumerate(expected) if status.ok]
-        assert framework.passing(view, state, i, None).tolist() == open_to
+        feasible = [n for n, status in enumerate(expected) if status.ok]
+        assert framework.passing(view, state, i, None).tolist() == feasible
     result = framework.filter_all(state, i, nominated=True)
-    for j in later:
+    for j in withdrawn_later:
         state.withdraw(j)
     assert result.codes.tolist() == [status.code for status in expected]
     assert [result.status(n) for n in range(cluster_index.n_nodes)] == expected
@@ -66,8 +66,8 @@ def check_batch_filter(state, i, *, later=()):
     assert result.plugins == rejectors
     for name in rejectors:
         assert result.rejected_by(name) == [n for n, status in enumerate(expected) if status.plugin == name]
-    free = framework.filter_all(state, i)
-    return sum(free.status(n) != status for n, status in enumerate(expected))
+    without_nominations = framework.filter_all(state, i)
+    return sum(without_nominations.status(n) != status for n, status in enumerate(expected))
 
 
 def random_state(cluster_index, rng):
@@ -77,7 +77,7 @@ def random_state(cluster_index, rng):
         i = rng.choice(cluster_index.pending)
         if state.node_of[i] >= 0:
             continue
-        match rng.choice(("place", "nominate", "nominate", "nominate", "withdraw", "ask")):
+        match rng.choice(("place", "nominate", "nominate", "nominate", "withdraw", "query")):
             case "place" if state.volumes is None and state.claims is None:
                 state.withdraw(i)
                 state.place(i, rng.randrange(cluster_index.n_nodes))
@@ -85,7 +85,7 @@ def random_state(cluster_index, rng):
                 state.nominate(i, rng.randrange(cluster_index.n_nodes))
             case "withdraw":
                 state.withdraw(i)
-            case "ask":
+            case "query":
                 state.nominations.expected(i)
     for j in np.flatnonzero(state.node_of >= 0).tolist():
         if rng.random() < 0.1:
@@ -106,12 +106,12 @@ def check_random_state(cluster_index, rng):
 
 @pytest.mark.slow
 def test_batch_filter_matches_per_node_on_random_rounds():
-    closed = 0
+    blocked = 0
     for seed in range(40):
         rng = Random(seed)
         size = rng.choice((CROWDED, TIGHT, SMALL))
-        closed += check_random_state(build_cluster(generate(rng, size, f"nominated-{seed}")), rng)
-    assert closed > 100  # or the comparison says little
+        blocked += check_random_state(build_cluster(generate(rng, size, f"nominated-{seed}")), rng)
+    assert blocked > 100  # otherwise nominations were hardly tested
 
 
 @pytest.mark.slow
@@ -144,7 +144,7 @@ def test_reasons_reflect_state_at_filter_time(seed):
     state = random_state(build_cluster(generate(rng, TIGHT, f"later-{seed}")), rng)
     assert unplaced(state)
     for i in unplaced(state):
-        check_batch_filter(state.copy(), i, later=list(state.nominated))
+        check_batch_filter(state.copy(), i, withdrawn_later=list(state.nominated))
 
 
 @pytest.mark.parametrize("seed", range(10))
@@ -215,29 +215,29 @@ def test_in_flight_pod_takes_only_a_slot(priority, fits):
 
 
 def scenario(text):
-    """The objects of a table row: a node that a nominated pod leaves little of, and pod p."""
+    """Return the objects of a case: node n, a pod nominated to it, and the pending pod p."""
     n, p = node("n", cpu="4", memory="8Gi", pods=3), pod("p").req(cpu="2", memory="1Gi").priority(1)
     q = pod("q").req(cpu="3", memory="2Gi").priority(5).nominated("n")
     v = pod("v").req(cpu="1", memory="7Gi").on("n").priority(3)
     return {
-        "short with it": [n, q, p],
-        "short without it too": [n, q, v, p.req(cpu="4")],
-        "never": [n, q, p.req(cpu="5")],
-        "of lower priority": [n, q.priority(0), p],
+        "fits only without the nominated pod": [n, q, p],
+        "does not fit even without the nominated pod": [n, q, v, p.req(cpu="4")],
+        "larger than the node": [n, q, p.req(cpu="5")],
+        "nominated pod has lower priority": [n, q.priority(0), p],
         "no slot": [n, [q.req(cpu="0", memory="0").times(3)], p],
-        "a filter before it": [n.cordoned(), q, p],
+        "an earlier filter rejects": [n.cordoned(), q, p],
     }[text]
 
 
 @pytest.mark.parametrize(
     "text, reasons",
     [
-        ("short with it", ("Insufficient cpu",)),
-        ("short without it too", ("Insufficient cpu", "Insufficient memory")),
-        ("never", ("Insufficient cpu",)),
-        ("of lower priority", ()),
+        ("fits only without the nominated pod", ("Insufficient cpu",)),
+        ("does not fit even without the nominated pod", ("Insufficient cpu", "Insufficient memory")),
+        ("larger than the node", ("Insufficient cpu",)),
+        ("nominated pod has lower priority", ()),
         ("no slot", ("Too many pods",)),
-        ("a filter before it", ("node(s) were unschedulable",)),
+        ("an earlier filter rejects", ("node(s) were unschedulable",)),
     ],
 )
 def test_rejection_reasons_count_nominated_pods(text, reasons):
@@ -250,8 +250,8 @@ def test_rejection_reasons_count_nominated_pods(text, reasons):
 
 
 def test_a_reason_counts_the_nomination_of_an_equal_pod_that_was_filtered_before():
-    twins = pod("p").req(cpu="2").label(app="x").spread("hostname").times(2)
-    cluster_index = build_cluster(cluster(node("n", cpu="3"), twins))
+    equal_pods = pod("p").req(cpu="2").label(app="x").spread("hostname").times(2)
+    cluster_index = build_cluster(cluster(node("n", cpu="3"), equal_pods))
     state, (first, second) = State.initial(cluster_index), cluster_index.pending
     framework = framework_for(cluster_index, first)
     state.nominate(first, 0)

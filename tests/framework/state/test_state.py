@@ -96,17 +96,17 @@ def test_dry_run_verdict_matches_real_removal(seed):
             continue
         framework = framework_for(cluster_index, i)
         cycle = framework.pre_filter(state, i)
-        dry = NodeFilter(cluster_index, state, cycle, n)
+        dry_run = NodeFilter(cluster_index, state, cycle, n)
         removed = rng.sample(on_node, rng.randint(1, len(on_node)))
         for j in removed:
-            dry.remove(j)
+            dry_run.remove(j)
         real = state.copy()
         for j in removed:
             real.remove(j)
-        assert dry.check() == framework.filter_node(real, i, n)
+        assert dry_run.check() == framework.filter_node(real, i, n)
         for j in removed:
-            dry.add(j)
-        assert dry.check() == framework.filter_node(state, i, n)
+            dry_run.add(j)
+        assert dry_run.check() == framework.filter_node(state, i, n)
         compared += 1
     require(compared)
 
@@ -167,7 +167,7 @@ def test_pods_keep_the_order_of_arrival():
 
 
 def test_classes_ignore_fields_that_no_filter_reads():
-    twins = build_cluster(
+    cluster_index = build_cluster(
         cluster(
             node("a"),
             pod("p").created(1),
@@ -176,7 +176,7 @@ def test_classes_ignore_fields_that_no_filter_reads():
             pod("s").label(x="y"),
         )
     )
-    p, q, r, s = (info.cls for info in twins.pods)
+    p, q, r, s = (info.cls for info in cluster_index.pods)
     assert p == q
     assert len({p, r, s}) == 3
 

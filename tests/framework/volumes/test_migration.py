@@ -57,7 +57,7 @@ def test_in_tree_volume_translates_to_csi_handle(source, labels, handle):
     assert handle_of(spec, labels) == handle
 
 
-def affine(*conditions, labels=(), plugin="awsElasticBlockStore"):
+def in_tree_volume(*conditions, labels=(), plugin="awsElasticBlockStore"):
     """An in-tree volume with one term of node affinity."""
     terms = [{"matchExpressions": [{"key": k, "operator": "In", "values": list(v)} for k, v in conditions]}]
     affinity = {"nodeAffinity": {"required": {"nodeSelectorTerms": terms}}} if conditions else {}
@@ -68,30 +68,34 @@ def affine(*conditions, labels=(), plugin="awsElasticBlockStore"):
 @pytest.mark.parametrize(
     "persistent_volume, expected",
     [
-        pytest.param(affine((ZONE, ["z1"])), {EBS_ZONE: ("z1",)}, id="zone label"),
-        pytest.param(affine((OLD_ZONE, ["z1"])), {EBS_ZONE: ("z1",)}, id="deprecated zone label"),
+        pytest.param(in_tree_volume((ZONE, ["z1"])), {EBS_ZONE: ("z1",)}, id="zone label"),
+        pytest.param(in_tree_volume((OLD_ZONE, ["z1"])), {EBS_ZONE: ("z1",)}, id="deprecated zone label"),
         pytest.param(
-            affine((OLD_ZONE, ["z1"]), (OLD_REGION, ["r"])),
+            in_tree_volume((OLD_ZONE, ["z1"]), (OLD_REGION, ["r"])),
             {EBS_ZONE: ("z1",), REGION: ("r",)},
             id="an old region becomes a new one",
         ),
         pytest.param(
-            affine((ZONE, ["z1"]), (OLD_REGION, ["r"])),
+            in_tree_volume((ZONE, ["z1"]), (OLD_REGION, ["r"])),
             {EBS_ZONE: ("z1",), OLD_REGION: ("r",)},
             id="old region is kept if zone label is current",
         ),
         pytest.param(
-            affine((ZONE, ["z1"]), labels={ZONE: "z2"}), {EBS_ZONE: ("z1",)}, id="affinity overrides labels"
+            in_tree_volume((ZONE, ["z1"]), labels={ZONE: "z2"}),
+            {EBS_ZONE: ("z1",)},
+            id="affinity overrides labels",
         ),
         pytest.param(
-            affine(("disk", ["ssd"]), labels={ZONE: "z1__z2"}),
+            in_tree_volume(("disk", ["ssd"]), labels={ZONE: "z1__z2"}),
             {"disk": ("ssd",), EBS_ZONE: ("z1", "z2")},
             id="labels are added",
         ),
-        pytest.param(affine(labels={OLD_ZONE: "z1"}), {EBS_ZONE: ("z1",)}, id="labels without affinity"),
-        pytest.param(affine(), None, id="no affinity and no labels"),
         pytest.param(
-            affine((ZONE, ["z1"]), plugin="portworxVolume"),
+            in_tree_volume(labels={OLD_ZONE: "z1"}), {EBS_ZONE: ("z1",)}, id="labels without affinity"
+        ),
+        pytest.param(in_tree_volume(), None, id="no affinity and no labels"),
+        pytest.param(
+            in_tree_volume((ZONE, ["z1"]), plugin="portworxVolume"),
             {ZONE: ("z1",)},
             id="a driver without a label of its own",
         ),

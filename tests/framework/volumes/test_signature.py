@@ -1,4 +1,4 @@
-"""Which pods are one class although each has volumes of its own."""
+"""Which pods share a class although they use different volumes."""
 
 import pytest
 from support.builders.core import cluster, node, pod
@@ -6,58 +6,66 @@ from support.builders.storage import MAKE, NOW, WAIT, attachment, bound, claim, 
 
 from kubestow.framework.build import build_cluster
 
-TWO = (pod("p").claim("x"), pod("q").claim("y"))
+TWO_PODS = (pod("p").claim("x"), pod("q").claim("y"))
 
 
 @pytest.mark.parametrize(
     "objects, equivalent",
     [
-        pytest.param([claim("x"), claim("y"), TWO], True, id="equal claims"),
-        pytest.param([claim("x"), claim("y", 2), TWO], False, id="different sizes"),
-        pytest.param([claim("x"), claim("y", storage="make"), TWO], False, id="different classes"),
+        pytest.param([claim("x"), claim("y"), TWO_PODS], True, id="equal claims"),
+        pytest.param([claim("x"), claim("y", 2), TWO_PODS], False, id="different sizes"),
+        pytest.param([claim("x"), claim("y", storage="make"), TWO_PODS], False, id="different classes"),
         pytest.param(
-            [claim("x"), claim("y", modes=("ReadWriteMany",)), TWO], False, id="with different access modes"
+            [claim("x"), claim("y", modes=("ReadWriteMany",)), TWO_PODS],
+            False,
+            id="with different access modes",
         ),
-        pytest.param([claim("x"), claim("y", select={"a": "b"}), TWO], False, id="with different selectors"),
-        pytest.param([claim("x"), claim("y"), TWO, pod("r").claim("y")], False, id="one claim is shared"),
+        pytest.param(
+            [claim("x"), claim("y", select={"a": "b"}), TWO_PODS], False, id="with different selectors"
+        ),
+        pytest.param(
+            [claim("x"), claim("y"), TWO_PODS, pod("r").claim("y")], False, id="one claim is shared"
+        ),
         pytest.param(
             [claim("x"), pod("p").claim("x"), pod("q").claim("x")], True, id="a claim that both use"
         ),
         pytest.param(
-            [claim("x"), claim("y"), volume("v", to="default/y"), TWO],
+            [claim("x"), claim("y"), volume("v", to="default/y"), TWO_PODS],
             False,
             id="one claim has a reserved volume",
         ),
-        pytest.param([claim("x"), claim("y", selected="a"), TWO], False, id="one claim is being provisioned"),
-        pytest.param([claim("x"), TWO], False, id="one claim is missing"),
         pytest.param(
-            [claim(name, modes=("ReadWriteOncePod",)) for name in "xy"] + [TWO],
+            [claim("x"), claim("y", selected="a"), TWO_PODS], False, id="one claim is being provisioned"
+        ),
+        pytest.param([claim("x"), TWO_PODS], False, id="one claim is missing"),
+        pytest.param(
+            [claim(name, modes=("ReadWriteOncePod",)) for name in "xy"] + [TWO_PODS],
             False,
             id="ReadWriteOncePod claims, which hooks compare by name",
         ),
         pytest.param(
-            [bound("x", on="a"), bound("y", on="a"), TWO], True, id="bound volumes on the same node"
+            [bound("x", on="a"), bound("y", on="a"), TWO_PODS], True, id="bound volumes on the same node"
         ),
         pytest.param(
-            [bound("x", on="a"), bound("y", on="b"), TWO], False, id="bound volumes on different nodes"
+            [bound("x", on="a"), bound("y", on="b"), TWO_PODS], False, id="bound volumes on different nodes"
         ),
         pytest.param(
-            [bound("x", labels={"topology.kubernetes.io/zone": "z"}), bound("y"), TWO],
+            [bound("x", labels={"topology.kubernetes.io/zone": "z"}), bound("y"), TWO_PODS],
             False,
             id="bound to a volume with another zone",
         ),
         pytest.param(
-            [csi_node("a", volumes=1), bound("x"), bound("y", handle="x"), TWO],
+            [csi_node("a", volumes=1), bound("x"), bound("y", handle="x"), TWO_PODS],
             False,
             id="two volumes with one handle",
         ),
         pytest.param(
-            [csi_node("a", volumes=1), bound("x"), bound("y"), attachment("a", "y"), TWO],
+            [csi_node("a", volumes=1), bound("x"), bound("y"), attachment("a", "y"), TWO_PODS],
             False,
             id="one volume is already attached",
         ),
         pytest.param(
-            [claim("x", storage="now"), claim("y", storage="now"), TWO],
+            [claim("x", storage="now"), claim("y", storage="now"), TWO_PODS],
             False,
             id="unbound claims with immediate binding",
         ),

@@ -90,8 +90,10 @@ def test_a_pod_that_runs_binds_nothing():
 
 
 def test_without_reserve_nothing_is_bound():
-    off = {"profiles": [{"plugins": {"reserve": {"disabled": [{"name": "VolumeBinding"}]}}}]}
-    snapshot = cluster(node("a"), WAIT, volume("v"), claim("x"), pod("p").claim("x"), configuration=off)
+    no_reserve = {"profiles": [{"plugins": {"reserve": {"disabled": [{"name": "VolumeBinding"}]}}}]}
+    snapshot = cluster(
+        node("a"), WAIT, volume("v"), claim("x"), pod("p").claim("x"), configuration=no_reserve
+    )
     state = State.initial(build_cluster(snapshot))
     state.place(0, 0)
     assert state.volumes.assumed.claim_of == {}
@@ -124,7 +126,7 @@ def test_attachments_count_with_pods_and_without():
 @settings(max_examples=60)
 @given(snapshot=tiny_volume_rounds, rng=st.randoms(use_true_random=False))
 def test_take_back_restores_volume_state(snapshot, rng):
-    """Place what passes, one after the other, then take all of it back."""
+    """Place each pod on a random feasible node, then take the pods back in reverse order."""
     cluster_index = build_cluster(snapshot)
     state = State.initial(cluster_index)
     assume(state.volumes is not None)
@@ -155,7 +157,7 @@ def test_single_node_and_batch_volume_filters_agree(snapshot, rng):
             framework = framework_for(cluster_index, i)
             result = framework.filter_all(state, i)
             statuses = [result.status(n) for n in range(cluster_index.n_nodes)]
-            state.version += 10**9  # nothing is remembered from one pod to the next
+            state.version += 10**9  # invalidates the caches, so that no pod reuses another's result
             assert statuses == [framework.filter_node(state, i, n) for n in range(cluster_index.n_nodes)]
             assert verdicts.setdefault(cluster_index.pods[i].cls, statuses) == statuses
             state.version -= 10**9

@@ -12,7 +12,7 @@ from kubestow.framework.runs.trace import trace_cluster
 
 
 class TreeRound:
-    """A round with trees, and what greedy makes of it."""
+    """A round with group trees, and greedy's result for it."""
 
     def __init__(self, *objects, release="1.37", **options):
         self.snapshot = cluster(*objects, release=release, **options)
@@ -45,22 +45,22 @@ class TreeRound:
 
 
 def racks(**cpu):
-    """One node for each rack, the block is its first letter: ``racks(a1=3, a2=5)``."""
+    """Return one node per rack; a rack's block is the first letter of its name: ``racks(a1=3, a2=5)``."""
     return [node(name, cpu=str(n)).label(rack=name, block=name[0]) for name, n in cpu.items()]
 
 
-def leaf(name, count, *keys, min_count=None, parent="root", cpu="1", minutes=None):
+def leaf(name, count, *keys, min_count=None, parent="root", cpu="1"):
     """A PodGroup and its pods."""
     metadata = group(name, *keys, gang=min_count or count, parent=parent)
     return [metadata, pod(name).req(cpu=cpu).member(name).times(count)]
 
 
-STEP_BY_STEP = (racks(a1=3, a2=5, b1=5, b2=5), composite("root", "block", gang=2))
+TWO_BLOCKS = (racks(a1=3, a2=5, b1=5, b2=5), composite("root", "block", gang=2))
 
 # name -> (objects, nodes of the members of each group)
 TREES = {
     "a block is feasible only if every child finds a rack there": (
-        (*STEP_BY_STEP, leaf("p", 5, "rack"), leaf("q", 5, "rack")),
+        (*TWO_BLOCKS, leaf("p", 5, "rack"), leaf("q", 5, "rack")),
         {"p": ["b1"] * 5, "q": ["b2"] * 5},
     ),
     "child takes the fullest rack that fits it": (
@@ -149,7 +149,7 @@ def test_1_36_places_groups_without_parents():
 HIGH = 10
 
 
-def urgent(name, count, parent="root"):
+def high_priority_leaf(name, count, parent="root"):
     objects = leaf(name, count, parent=parent)
     return [objects[0], objects[1].priority(HIGH)]
 
@@ -160,22 +160,34 @@ def victim(name, cpu, on, priority=0):
 
 PREEMPTING = {
     "root preempts for all children before binding": (
-        (racks(a1=4), composite("root", gang=2), urgent("p", 2), urgent("q", 2), victim("v", 1, "a1")),
+        (
+            racks(a1=4),
+            composite("root", gang=2),
+            high_priority_leaf("p", 2),
+            high_priority_leaf("q", 2),
+            victim("v", 1, "a1"),
+        ),
         ["mark v", "leave v", "bind p-0 a1", "bind p-1 a1", "bind q-0 a1", "bind q-1 a1"],
     ),
     "preemption uses the block chosen without victims": (
         (
             racks(a1=4, b1=3),
             composite("root", "block", gang=2),
-            urgent("p", 2),
-            urgent("q", 2),
+            high_priority_leaf("p", 2),
+            high_priority_leaf("q", 2),
             victim("v", 1, "a1"),
             victim("w", 1, "b1"),
         ),
         ["mark v", "leave v", "bind p-0 a1", "bind p-1 a1", "bind q-0 a1", "bind q-1 a1"],
     ),
     "no eviction for a tree that would still not fit": (
-        (racks(a1=4), composite("root", gang=2), urgent("p", 2), urgent("q", 3), victim("v", 1, "a1")),
+        (
+            racks(a1=4),
+            composite("root", gang=2),
+            high_priority_leaf("p", 2),
+            high_priority_leaf("q", 3),
+            victim("v", 1, "a1"),
+        ),
         [],
     ),
     "no eviction for a tree with missing groups": (
@@ -183,7 +195,7 @@ PREEMPTING = {
             racks(a1=4),
             composite("root", gang=1),
             composite("left", gang=2, parent="root"),
-            urgent("p", 2, parent="left"),
+            high_priority_leaf("p", 2, parent="left"),
             group("q", gang=9, parent="left"),
             pod("q").priority(HIGH).member("q"),
             group("r", parent="root"),
@@ -239,7 +251,7 @@ def test_a_trace_names_the_group_and_the_placement_of_each_member():
 
 
 def test_a_trace_has_an_entry_for_the_tree_with_the_groups_that_were_tried():
-    round_ = TreeRound(*STEP_BY_STEP, leaf("p", 5, "rack"), leaf("q", 5, "rack"))
+    round_ = TreeRound(*TWO_BLOCKS, leaf("p", 5, "rack"), leaf("q", 5, "rack"))
     [entry] = trace_cluster(round_.cluster)["groups"]
     assert entry["compositePodGroup"] == "default/root"
     assert (entry["result"], entry["placement"], entry["victims"]) == ("scheduled", "b", [])
@@ -257,7 +269,7 @@ def test_trace_reports_status_of_unschedulable_tree():
     )
     [entry] = trace_cluster(round_.cluster)["groups"]
     assert (entry["result"], entry["reason"]) == ("unschedulable", "Unschedulable")
-    assert [(each["status"], "message" in each) for each in entry["groups"]] == [
+    assert [(group_entry["status"], "message" in group_entry) for group_entry in entry["groups"]] == [
         ("Unschedulable", True),
         ("Success", False),
         ("Unschedulable", True),

@@ -42,12 +42,12 @@ def assignment(cluster_index, placed):
     }
 
 
-ALL = {"x-0": "a1", "y-0": "a1", "y-1": "a2"}
+FULL_ASSIGNMENT = {"x-0": "a1", "y-0": "a1", "y-1": "a2"}
 
-# name -> (objects, new pods with their nodes, victims, faults)
-ENDS = {
+# name -> (objects, new pods with their nodes, victims, errors)
+RESULTS = {
     "tree without new members breaks no rule": ([*PAIR, *members(x="a1")], {}, (), []),
-    "enough children in one block": ([*PAIR, *members()], ALL, (), []),
+    "enough children in one block": ([*PAIR, *members()], FULL_ASSIGNMENT, (), []),
     "child with too few members fails its parent": (
         [*PAIR, *members()],
         {"x-0": "a1", "y-0": "a1"},
@@ -72,19 +72,19 @@ ENDS = {
     ),
     "children in two blocks": (
         [*PAIR, *members()],
-        {**ALL, "x-0": "b1"},
+        {**FULL_ASSIGNMENT, "x-0": "b1"},
         (),
         ["composite pod group default/root is in more than one domain of block: A, B"],
     ),
     "a running member of another child counts": (
         [*PAIR, *members(x="b1")],
-        ALL,
+        FULL_ASSIGNMENT,
         (),
         ["composite pod group default/root is in more than one domain of block: A, B"],
     ),
     "a node without the label": (
         [*PAIR, *members()],
-        {**ALL, "x-0": "off"},
+        {**FULL_ASSIGNMENT, "x-0": "off"},
         (),
         ["composite pod group default/root: default/x-0 is on off, which lacks the label block"],
     ),
@@ -109,21 +109,21 @@ ENDS = {
 }
 
 
-@pytest.mark.parametrize("name", ENDS)
+@pytest.mark.parametrize("name", RESULTS)
 def test_composite_rule_violations_are_reported(name):
-    objects, placed, evicted, faults = ENDS[name]
+    objects, placed, evicted, errors = RESULTS[name]
     cluster_index = index_with(*objects)
-    end = (
+    result = (
         assignment(cluster_index, placed),
         [cluster_index.pod_index[f"default/{victim}"] for victim in evicted],
     )
-    assert list(faults_of_groups(cluster_index, *end)) == faults
-    assert bool(broken_groups(cluster_index, *end)) == bool(faults)
+    assert list(faults_of_groups(cluster_index, *result)) == errors
+    assert bool(broken_groups(cluster_index, *result)) == bool(errors)
 
 
 def test_a_composite_has_a_domain_of_its_own():
     cluster_index = index_with(*PAIR[:1], group("x", "rack", gang=1, parent="root"), *PAIR[2:], *members())
-    placements = placements_of(cluster_index, assignment(cluster_index, ALL))
+    placements = placements_of(cluster_index, assignment(cluster_index, FULL_ASSIGNMENT))
     assert [(item.group.name, item.key, item.domain, item.scheduled) for item in placements] == [
         ("x", "rack", "a1", 1),
         ("root", "block", "A", 3),

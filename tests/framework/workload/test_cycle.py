@@ -1,10 +1,14 @@
+"""The scheduling cycle of a pod group, in the proposal's variant and the current one."""
+
+from collections import Counter
+
 import pytest
 from support.builders.core import budget, group, node, pod, workload
 from support.runners.groups import CURRENT, GroupRound, profile, rack
 
 from kubestow.framework.definitions import names
 
-FORMS = pytest.mark.parametrize("configuration", [None, CURRENT], ids=["proposal", "current"])
+both_variants = pytest.mark.parametrize("configuration", [None, CURRENT], ids=["proposal", "current"])
 
 
 def workers(count, cpu="2", **more):
@@ -16,7 +20,7 @@ def workers(count, cpu="2", **more):
 A4_B3 = [node("a", cpu="4"), node("b", cpu="3")]
 
 
-@FORMS
+@both_variants
 @pytest.mark.parametrize(
     "nodes, placed",
     [
@@ -25,8 +29,7 @@ A4_B3 = [node("a", cpu="4"), node("b", cpu="3")]
     ],
 )
 def test_gang_starts_only_with_min_count_members(nodes, placed, configuration):
-    """The worked example: free cpu 4 and 3, or 4 and 1; members ask for 2."""
-    # The first node fills up first: it is the only one that takes a member's affinity.
+    """The worked example: the nodes have 4 and 3, or 4 and 1 free CPUs; each member requests 2."""
     members = workers(4).nodes("hostname", "In", "a", "b")
     round_ = GroupRound(nodes, group("g", gang=3), members, configuration=configuration)
     assert sorted(round_.placed) == sorted(placed)
@@ -36,7 +39,7 @@ def test_gang_starts_only_with_min_count_members(nodes, placed, configuration):
 ONE_RACK_EACH = [*rack("r1", ("a", 6)), *rack("r2", ("b", 8))]
 
 
-@FORMS
+@both_variants
 @pytest.mark.parametrize(
     "objects, placed",
     [
@@ -137,12 +140,12 @@ ONE_RACK_EACH = [*rack("r1", ("a", 6)), *rack("r2", ("b", 8))]
 )
 def test_group_is_placed_within_one_domain(objects, placed, configuration):
     actual = GroupRound(*objects, configuration=configuration).placed
-    assert {n: list(actual.values()).count(n) for n in set(actual.values())} == placed
+    assert Counter(actual.values()) == placed
 
 
-@FORMS
-def test_a_group_is_tried_at_the_place_of_its_first_member(configuration):
-    """The lone pod comes between the first and the second member, and finds what the group has left."""
+@both_variants
+def test_group_is_tried_at_queue_position_of_its_first_member(configuration):
+    """The lone pod is queued between the two members, but is tried after both."""
     round_ = GroupRound(
         node("a", cpu="3"),
         group("g", gang=2),
@@ -155,7 +158,7 @@ def test_a_group_is_tried_at_the_place_of_its_first_member(configuration):
     assert list(round_.trace) == ["p", "q", "lone"]
 
 
-@FORMS
+@both_variants
 def test_failed_group_reserves_nothing(configuration):
     round_ = GroupRound(
         node("a", cpu="10"),
@@ -168,9 +171,9 @@ def test_failed_group_reserves_nothing(configuration):
     assert round_.placed == {"m": "a"}
 
 
-@FORMS
+@both_variants
 def test_a_later_pass_tries_the_group_again(configuration):
-    """A victim's room is enough for the gang as well, once it is gone."""
+    """The victim of another pod frees enough capacity for the gang too."""
     round_ = GroupRound(
         node("a", cpu="4"),
         group("g", gang=2),
@@ -183,7 +186,7 @@ def test_a_later_pass_tries_the_group_again(configuration):
     assert round_.outcome.passes == 3
 
 
-@FORMS
+@both_variants
 @pytest.mark.parametrize("count, bound", [(2, {}), (3, {"p-0": "a", "p-1": "a", "p-2": "a"})])
 def test_input_nominations_do_not_bind_partial_gang(count, bound, configuration):
     members = [pod(f"p-{k}").member("g").req(cpu="1").nominated("a") for k in range(count)]
@@ -191,20 +194,20 @@ def test_input_nominations_do_not_bind_partial_gang(count, bound, configuration)
     assert round_.placed == bound
 
 
-def test_the_basic_policy_in_the_proposal_takes_all_or_none():
+def test_proposal_places_all_or_no_members_of_basic_group():
     nodes = [*rack("r1", ("a", 4)), *rack("r2", ("b", 2))]
     assert GroupRound(nodes, group("g", "rack"), workers(2)).placed == {"p-0": "a", "p-1": "a"}
     assert GroupRound(nodes, group("g", "rack"), workers(3)).placed == {}
 
 
-def test_the_basic_policy_in_the_current_form_takes_what_it_can():
+def test_current_variant_places_the_members_of_basic_group_that_fit():
     nodes = [*rack("r1", ("a", 4)), *rack("r2", ("b", 2))]
     actual = GroupRound(nodes, group("g", "rack"), workers(3), configuration=CURRENT).placed
     assert actual == {"p-0": "a", "p-1": "a"}
 
 
 def test_unconstrained_basic_group_is_scheduled_pod_by_pod():
-    """Pod by pod: the second one may preempt, and what lies between them comes first."""
+    """The lone pod is queued between the members, so it preempts before the second member's turn."""
     objects = [
         node("a", cpu="2"),
         group("g"),
@@ -263,16 +266,18 @@ def test_proposal_scorers_choose_placement(configuration, node_):
 
 
 def test_current_scorers_choose_placement():
-    """Of cpu 100 against 75; of memory next to nothing against 50: by the arguments of NodeResourcesFit."""
+    """The resources in the arguments of NodeResourcesFit decide: r2 wins on CPU, r1 with memory too."""
     fit_args = {"scoringStrategy": {"type": "LeastAllocated", "resources": [{"name": "cpu"}]}}
-    cpu = profile(workloadCycle="Current")
-    cpu["profiles"][0]["pluginConfig"].append({"name": "NodeResourcesFit", "args": fit_args})
+    cpu_only = profile(workloadCycle="Current")
+    cpu_only["profiles"][0]["pluginConfig"].append({"name": "NodeResourcesFit", "args": fit_args})
     assert set(
-        GroupRound(R1_OR_R2, group("g", "rack", gang=3), workers(3), configuration=cpu).placed.values()
+        GroupRound(R1_OR_R2, group("g", "rack", gang=3), workers(3), configuration=cpu_only).placed.values()
     ) == {"c"}
     members = workers(3).req(memory="1Gi")
-    both = [*rack("r1", ("a", 4), ("b", 4), memory="3Gi"), *rack("r2", ("c", 6), memory="64Gi")]
-    assert "a" in GroupRound(both, group("g", "rack", gang=2), members, configuration=CURRENT).placed.values()
+    racks = [*rack("r1", ("a", 4), ("b", 4), memory="3Gi"), *rack("r2", ("c", 6), memory="64Gi")]
+    assert (
+        "a" in GroupRound(racks, group("g", "rack", gang=2), members, configuration=CURRENT).placed.values()
+    )
 
 
 @pytest.mark.parametrize(
@@ -310,18 +315,18 @@ def test_the_placement_of_a_nominated_member_wins_a_tie(configuration):
 
 # -- messages --
 
-SHORT = "0/1 nodes are available: 1 Insufficient cpu."
+INSUFFICIENT_CPU = "0/1 nodes are available: 1 Insufficient cpu."
 NONE_OF_2 = "0/2 placements are available, first placement status: "
-FIRST = NONE_OF_2 + "minCount (3) cannot be satisfied: 2 scheduled, 0 remaining"
+FIRST_PLACEMENT_FAILURE = NONE_OF_2 + "minCount (3) cannot be satisfied: 2 scheduled, 0 remaining"
 
 
-@FORMS
+@both_variants
 def test_constrained_group_reports_first_placement_failure(configuration):
     racks = [*rack("r1", ("a", 4)), *rack("r2", ("b", 2))]
     round_ = GroupRound(racks, group("g", "rack", gang=3), workers(3), configuration=configuration)
     generator = names.TOPOLOGY_PLACEMENT if configuration is None else names.TOPOLOGY_PLACEMENT_GENERATOR
-    message = FIRST if configuration is None else f"{FIRST}, {NO_VICTIMS}"
-    assert round_.unscheduled == {"p-0": message, "p-1": message, "p-2": SHORT}
+    message = FIRST_PLACEMENT_FAILURE if configuration is None else f"{FIRST_PLACEMENT_FAILURE}, {NO_VICTIMS}"
+    assert round_.unscheduled == {"p-0": message, "p-1": message, "p-2": INSUFFICIENT_CPU}
     assert round_.blocked_by == {
         "p-0": (names.GANG_SCHEDULING, generator),
         "p-1": (names.GANG_SCHEDULING, generator),
@@ -335,7 +340,12 @@ NO_VICTIMS = "pod group preemption: No preemption victims found for incoming pod
 def test_remaining_members_are_skipped_once_min_count_is_unreachable():
     round_ = GroupRound(node("a", cpu="1"), group("g", gang=3), workers(4))
     message = "minCount (3) cannot be satisfied: 0 scheduled, 2 remaining"
-    assert round_.unscheduled == {"p-0": SHORT, "p-1": SHORT, "p-2": message, "p-3": message}
+    assert round_.unscheduled == {
+        "p-0": INSUFFICIENT_CPU,
+        "p-1": INSUFFICIENT_CPU,
+        "p-2": message,
+        "p-3": message,
+    }
 
 
 @pytest.mark.parametrize(
@@ -374,7 +384,7 @@ def test_surplus_member_reports_own_reason():
     assert round_.unscheduled == {"p-3": "0/2 nodes are available: 2 Insufficient cpu."}
 
 
-@FORMS
+@both_variants
 def test_running_gang_reports_no_schedulable_pods(configuration):
     round_ = GroupRound(
         node("a", cpu="2"),
@@ -383,7 +393,7 @@ def test_running_gang_reports_no_schedulable_pods(configuration):
         workers(1),
         configuration=configuration,
     )
-    assert round_.unscheduled == {"p-0": SHORT}
+    assert round_.unscheduled == {"p-0": INSUFFICIENT_CPU}
     assert "no pods were schedulable" in round_.cycle().rejection_reason
 
 
@@ -412,9 +422,9 @@ def test_trace_of_failed_group_shows_first_placement():
     ).trace
     assert {c["placement"] for c in cycles.values()} == {"r1"}
     assert [(c["result"], c["node"], c["feasible"], c["message"]) for c in cycles.values()] == [
-        ("unschedulable", None, ["a"], FIRST),
-        ("unschedulable", None, ["a"], FIRST),
-        ("unschedulable", None, [], SHORT),
+        ("unschedulable", None, ["a"], FIRST_PLACEMENT_FAILURE),
+        ("unschedulable", None, ["a"], FIRST_PLACEMENT_FAILURE),
+        ("unschedulable", None, [], INSUFFICIENT_CPU),
     ]
     assert cycles["p-2"]["filter"] == {
         "a": {"plugin": "NodeResourcesFit", "code": "Unschedulable", "reasons": ["Insufficient cpu"]}
@@ -427,9 +437,9 @@ def test_members_of_incomplete_gang_have_no_cycle():
 
 
 def test_inconsistent_members_end_in_error():
-    two = {"profiles": [{"schedulerName": "one"}, {"schedulerName": "two"}]}
+    two_profiles = {"profiles": [{"schedulerName": "one"}, {"schedulerName": "two"}]}
     members = [pod("p").member("g").scheduler("one"), pod("q").member("g").scheduler("two")]
-    cycles = GroupRound(node("a"), group("g", gang=1), members, configuration=two).trace
+    cycles = GroupRound(node("a"), group("g", gang=1), members, configuration=two_profiles).trace
     text = 'all pods in a single pod group should have the same .spec.schedulerName set, got: "two" and "one"'
     assert {(c["result"], c.get("error"), c["message"]) for c in cycles.values()} == {
         ("unschedulable", True, text)
@@ -437,7 +447,7 @@ def test_inconsistent_members_end_in_error():
 
 
 def test_only_placed_group_consumes_capacity():
-    """A later pod of the pass sees the members; one that failed leaves nothing behind."""
+    """Members of a placed group block a later pod of the pass; those of a failed group do not."""
     objects = [node("a", cpu="4"), group("g", gang=3), pod("lone").req(cpu="4").created(1)]
     assert (
         GroupRound(*objects, pod("p").member("g").req(cpu="2").times(3).created(9)).trace["lone"]["node"]
@@ -450,7 +460,7 @@ def test_only_placed_group_consumes_capacity():
 
 
 def test_proposal_does_not_preempt_despite_pdb_allowance():
-    """Groups make no room: what is below them stays."""
+    """In the proposal's variant, groups never preempt."""
     round_ = GroupRound(
         node("a", cpu="2"),
         group("g", gang=1),
@@ -472,9 +482,9 @@ def test_proposal_does_not_preempt_despite_pdb_allowance():
         pytest.param([workers(1)], None, [], id="incomplete group has no entry"),
     ],
 )
-@FORMS
+@both_variants
 def test_trace_has_entry_for_each_tried_group(objects, result, statuses, configuration):
-    """Only the placement that the members' cycles are of is kept."""
+    """The entry lists only the placement that the members' cycles belong to."""
     nodes = rack("r1", ("a", 4))
     gang = 2 if result != "unschedulable" else 9
     document = GroupRound(

@@ -16,13 +16,13 @@ from support.builders.devices import (
 )
 from support.runners.groups import GroupRound, profile, rack
 
-SHARED = profile(
+DRA_PLUGIN = profile(
     placementPlugins=["PlacementBinPackingPlugin", "PlacementPodCountScorerPlugin", "DRATestPlugin"]
 )
 
 
 def fabric(name, *cards, nodes):
-    """Cards that several nodes reach."""
+    """Return a slice of cards that all nodes of the rack `nodes` can access."""
     term = {"matchExpressions": [{"key": "rack", "operator": "In", "values": [nodes]}]}
     cards = [gpu(card, fabric=name) for card in cards]
     return slice_(name, *cards, nodeSelector={"nodeSelectorTerms": [term]})
@@ -35,8 +35,8 @@ CARDS = [
     fabric("f1", "g0", "g1", "g2", nodes="r1"),
     fabric("f2", "g0", "g1", "g2", "g3", nodes="r2"),
 ]
-FOUR = claim("c", request("r", count=4), match="fabric")
-TWO = claim("c", request("r", count=2), match="fabric")
+FOUR_CARDS = claim("c", request("r", count=4), match="fabric")
+TWO_CARDS = claim("c", request("r", count=2), match="fabric")
 GANG = group("g", gang=2)
 
 
@@ -44,33 +44,37 @@ def members(*claims, count=2, cpu="2"):
     return [user(f"p{k}", *claims).member("g").req(cpu=cpu) for k in range(count)]
 
 
-def name(fabric_, *cards):
+def placement_name(fabric_, *cards):
     return ",".join(f"gpu.example.com/{fabric_}/{card}" for card in cards)
 
 
-F1 = name("f1", "g0", "g1")
-F2 = name("f2", "g0", "g1")
-ALL_OF_F2 = name("f2", "g0", "g1", "g2", "g3")
+F1 = placement_name("f1", "g0", "g1")
+F2 = placement_name("f2", "g0", "g1")
+ALL_OF_F2 = placement_name("f2", "g0", "g1", "g2", "g3")
 
 
 @pytest.mark.parametrize(
     "objects, placements",
     [
         pytest.param(
-            [GANG, TWO, members("c")], {F1: ["a", "b"], F2: ["c", "d"]}, id="one placement per set of devices"
+            [GANG, TWO_CARDS, members("c")],
+            {F1: ["a", "b"], F2: ["c", "d"]},
+            id="one placement per set of devices",
         ),
-        pytest.param([GANG, FOUR, members("c")], {ALL_OF_F2: ["c", "d"]}, id="only sets with enough devices"),
         pytest.param(
-            [group("g", "rack", gang=2), TWO, members("c")],
+            [GANG, FOUR_CARDS, members("c")], {ALL_OF_F2: ["c", "d"]}, id="only sets with enough devices"
+        ),
+        pytest.param(
+            [group("g", "rack", gang=2), TWO_CARDS, members("c")],
             {f"r1/{F1}": ["a", "b"], f"r2/{F2}": ["c", "d"]},
             id="within each rack",
         ),
         pytest.param(
-            [GANG, TWO, user("p0", "c").member("g"), pod("p1").member("g")],
+            [GANG, TWO_CARDS, user("p0", "c").member("g"), pod("p1").member("g")],
             {"": list("abcd")},
             id="a claim of one member is not shared",
         ),
-        pytest.param([GANG, members(), TWO], {"": list("abcd")}, id="no claims"),
+        pytest.param([GANG, members(), TWO_CARDS], {"": list("abcd")}, id="no claims"),
         pytest.param(
             [GANG, claim("c", request("r"), has=[("r", "f1", "g2")], at="everywhere"), members("c")],
             {"": list("abcd")},
@@ -79,7 +83,7 @@ ALL_OF_F2 = name("f2", "g0", "g1", "g2", "g3")
         pytest.param(
             [GANG, claim("c", request("r", count=5)), members("c")],
             "cannot allocate all claims",
-            id="nowhere enough",
+            id="no fabric has enough devices",
         ),
         pytest.param([GANG, members("c")], 'could not find ResourceClaim "default/c"', id="no such claim"),
         pytest.param(
@@ -99,12 +103,12 @@ ALL_OF_F2 = name("f2", "g0", "g1", "g2", "g3")
     ],
 )
 def test_shared_claims_generate_placements(objects, placements):
-    assert GroupRound(NODES, CARDS, *objects, configuration=SHARED).placements() == placements
+    assert GroupRound(NODES, CARDS, *objects, configuration=DRA_PLUGIN).placements() == placements
 
 
-def test_local_devices_are_one_node_each():
+def test_local_devices_give_one_placement_per_node():
     local = [device_class(), slice_on("a", gpu("g0")), slice_on("c", gpu("g0"))]
-    round_ = GroupRound(NODES, local, GANG, claim("c", request("r")), members("c"), configuration=SHARED)
+    round_ = GroupRound(NODES, local, GANG, claim("c", request("r")), members("c"), configuration=DRA_PLUGIN)
     assert list(round_.placements().values()) == [["a"], ["c"]]
 
 
@@ -116,7 +120,7 @@ def test_node_with_invalid_pool_gives_no_placement():
 
 
 def test_members_follow_their_devices():
-    round_ = GroupRound(NODES, CARDS, GANG, FOUR, members("c", cpu="3"), configuration=SHARED)
+    round_ = GroupRound(NODES, CARDS, GANG, FOUR_CARDS, members("c", cpu="3"), configuration=DRA_PLUGIN)
     assert round_.placed == {"p0": "c", "p1": "d"}
     allocation = round_.outcome.state.claims.allocations["default/c"]
     assert devices(allocation) == ["r=g0", "r=g1", "r=g2", "r=g3"]
@@ -124,19 +128,19 @@ def test_members_follow_their_devices():
 
 
 def test_first_member_allocates_shared_claim():
-    cycles = GroupRound(NODES, CARDS, GANG, FOUR, members("c"), configuration=SHARED).trace
+    cycles = GroupRound(NODES, CARDS, GANG, FOUR_CARDS, members("c"), configuration=DRA_PLUGIN).trace
     assert ["allocations" in cycle for cycle in cycles.values()] == [True, False]
 
 
 def test_a_fabric_whose_nodes_are_too_small_is_passed_over():
-    """One after another, the first member would settle for f1, where the second finds no room."""
-    tight = [pod("x").req(cpu="3").on("b")]
-    objects = [NODES, tight, CARDS, GANG, TWO, members("c", cpu="4")]
+    """Without the plugin, the first member allocates from f1, where the second member does not fit."""
+    running = [pod("x").req(cpu="3").on("b")]
+    objects = [NODES, running, CARDS, GANG, TWO_CARDS, members("c", cpu="4")]
     assert GroupRound(*objects).placed == {}
-    assert GroupRound(*objects, configuration=SHARED).placed == {"p0": "c", "p1": "d"}
+    assert GroupRound(*objects, configuration=DRA_PLUGIN).placed == {"p0": "c", "p1": "d"}
 
 
 def test_a_group_that_fails_takes_no_devices():
-    round_ = GroupRound(NODES, CARDS, GANG, TWO, members("c", cpu="5"), configuration=SHARED)
+    round_ = GroupRound(NODES, CARDS, GANG, TWO_CARDS, members("c", cpu="5"), configuration=DRA_PLUGIN)
     assert round_.placed == {}
     assert round_.outcome.state.claims.allocations == {}

@@ -1,3 +1,5 @@
+"""Placement plugins: generating, pruning and scoring the placements of a group."""
+
 import pytest
 from support.builders.core import group, node, pod
 from support.builders.devices import (
@@ -85,11 +87,11 @@ def test_crossing_keys_omit_empty_placements():
     assert candidates == {"r1/p1": ["a"], "r1/p2": ["b"], "r2/p2": ["c"]}
 
 
-class Scored(GroupRound):
-    """Scores of the placements of the one group, with given members on nodes."""
+class ScoredRound(GroupRound):
+    """A round with one group, whose placements can be scored for a given assignment of members."""
 
-    def score(self, make, **assignment):
-        scorer = make(self.cluster)
+    def score(self, make_scorer, **assignment):
+        scorer = make_scorer(self.cluster)
         index, names = self.cluster.pod_index, self.cluster.node_index
         node_of = {index[f"default/{p.replace('_', '-')}"]: names[n] for p, n in assignment.items()}
         candidates = [self.everywhere()]
@@ -102,7 +104,7 @@ class Scored(GroupRound):
         }
 
 
-def fit(cluster):
+def resources_fit_scorer(cluster):
     return NodeResourcesFitOfPlacement(cluster, CPU_AND_MEMORY)
 
 
@@ -117,27 +119,27 @@ RACKS = (NODES, group("g", "rack", gang=3), TWO_CPU.times(3))
     ],
 )
 def test_proposal_scorers_match_worked_example(scorer, in_r1, in_r2):
-    """The worked example: r1 has 8 cpu on two nodes, r2 6 on one, the group asks for 6."""
-    round_ = Scored(*RACKS)
+    """The worked example: r1 has 8 cpu on two nodes, r2 6 on one, the group requests 6."""
+    round_ = ScoredRound(*RACKS)
     assert round_.score(scorer, p_0="a", p_1="a", p_2="b") == {"r1": in_r1}
     assert round_.score(scorer, p_0="c", p_1="c", p_2="c") == {"r2": in_r2}
 
 
 def test_current_scorers_match_worked_example():
-    """The same example: 100 against 75 of cpu; both hold three of three."""
+    """The same example: CPU scores 100 in r2 and 75 in r1; both racks hold all three members."""
     memory = [n.offer(memory="6Gi") for n in rack("r2", ("c", 6))] + [
         n.offer(memory="4Gi") for n in rack("r1", ("a", 4), ("b", 4))
     ]
-    round_ = Scored(memory, group("g", "rack", gang=3), TWO_CPU.req(memory="2Gi").times(3))
-    assert round_.score(fit, p_0="a", p_1="a", p_2="b") == {"r1": 75}
-    assert round_.score(fit, p_0="c", p_1="c", p_2="c") == {"r2": 100}
+    round_ = ScoredRound(memory, group("g", "rack", gang=3), TWO_CPU.req(memory="2Gi").times(3))
+    assert round_.score(resources_fit_scorer, p_0="a", p_1="a", p_2="b") == {"r1": 75}
+    assert round_.score(resources_fit_scorer, p_0="c", p_1="c", p_2="c") == {"r2": 100}
     count = PodGroupPodsCount(round_.cluster)
     assert count.normalize_scores([3, 3]) == [100, 100]
     assert count.normalize_scores([3, 4, 1]) == [75, 100, 25]
 
 
 def test_members_that_ran_before_count_in_the_current_form():
-    round_ = Scored(NODES, group("g", "rack"), pod("r").member("g").on("a"), TWO_CPU.times(2))
+    round_ = ScoredRound(NODES, group("g", "rack"), pod("r").member("g").on("a"), TWO_CPU.times(2))
     assert round_.score(PodGroupPodsCount, p_0="a") == {"r1": 2}
 
 
@@ -156,7 +158,9 @@ def test_members_that_ran_before_count_in_the_current_form():
     ],
 )
 def test_bin_packing_score_is_mean_utilisation(running, requests, share):
-    round_ = Scored(rack("r2", ("c", 6)), group("g", "rack"), running, pod("p").member("g").req(requests))
+    round_ = ScoredRound(
+        rack("r2", ("c", 6)), group("g", "rack"), running, pod("p").member("g").req(requests)
+    )
     assert round_.score(PlacementBinPacking, p="c") == {"r2": share}
 
 
@@ -171,12 +175,12 @@ def test_bin_packing_score_is_mean_utilisation(running, requests, share):
 )
 def test_pod_count_score_counts_pods_that_fit(extra, pods, count):
     nodes = [n.offer(extra) for n in rack("r1", ("a", 4), ("b", 4))]
-    assert Scored(nodes, group("g", "rack"), pods).score(PlacementPodCountScorer, p="a") == {"r1": count}
+    assert ScoredRound(nodes, group("g", "rack"), pods).score(PlacementPodCountScorer, p="a") == {"r1": count}
 
 
 def test_pod_count_score_extrapolates_largest_pod_set():
     small = pod("s").member("g").req(cpu="1").times(2)
-    round_ = Scored(rack("r1", ("a", 8)), group("g", "rack"), TWO_CPU.priority(5), small)
+    round_ = ScoredRound(rack("r1", ("a", 8)), group("g", "rack"), TWO_CPU.priority(5), small)
     assert round_.score(PlacementPodCountScorer, p="a", s_0="a", s_1="a") == {"r1": 3 + 4}
 
 
@@ -207,7 +211,7 @@ def test_pod_count_score_extrapolates_largest_pod_set():
     ],
 )
 def test_prefilter_drops_placements_with_too_little_capacity(objects, needed, too_small):
-    round_ = Scored(rack("r1", ("a", 4), ("b", 4)), rack("r2", ("c", 6)), group("g", "rack"), objects)
+    round_ = ScoredRound(rack("r1", ("a", 4), ("b", 4)), rack("r2", ("c", 6)), group("g", "rack"), objects)
     capacity = GroupCapacity(round_.cluster, round_.state, round_.info)
     candidates = [round_.everywhere()]
     for generator in round_.variant.generators:
@@ -249,7 +253,7 @@ def users(*claims):
     ],
 )
 def test_prefilter_drops_placements_with_too_few_devices(members, needed, too_small):
-    round_ = Scored(NODES[:3], DEVICES, group("g", "rack"), members)
+    round_ = ScoredRound(NODES[:3], DEVICES, group("g", "rack"), members)
     capacity = GroupCapacity(round_.cluster, round_.state, round_.info)
     (candidates,) = [
         g.generate_placements(round_.state, round_.info, [round_.everywhere()])
@@ -260,7 +264,7 @@ def test_prefilter_drops_placements_with_too_few_devices(members, needed, too_sm
 
 def test_devices_that_several_nodes_reach_count_everywhere():
     wide = slice_("wide", gpu("g0"), gpu("g1"), allNodes=True)
-    round_ = Scored(
+    round_ = ScoredRound(
         NODES[:3], device_class(), wide, [claim(f"c{k}") for k in range(3)], group("g"), users(["c0"])
     )
     assert free_devices(round_.cluster, round_.state).tolist() == [2, 2, 2]
@@ -268,5 +272,5 @@ def test_devices_that_several_nodes_reach_count_everywhere():
 
 def test_devices_that_may_be_shared_give_no_bound():
     shared = slice_on("a", gpu("g0", shared=True))
-    round_ = Scored(NODES[:3], device_class(), shared, claim("c0"), group("g"), users(["c0"]))
+    round_ = ScoredRound(NODES[:3], device_class(), shared, claim("c0"), group("g"), users(["c0"]))
     assert free_devices(round_.cluster, round_.state) is None

@@ -1,4 +1,4 @@
-"""Preemption for a group, in the current form."""
+"""Preemption for a group, in the current variant of the workload cycle."""
 
 import pytest
 from support.builders.core import budget, group, node, pod
@@ -7,7 +7,7 @@ from support.runners.groups import CURRENT, GroupRound
 
 from kubestow.framework.workload.preemption import NO_PLUGIN
 
-TWO = [node("a", cpu="2"), node("b", cpu="2")]
+TWO_NODES = [node("a", cpu="2"), node("b", cpu="2")]
 GANG = group("g", gang=2)
 
 
@@ -19,7 +19,7 @@ def running_pod(name, on, *, priority=0, cpu="2"):
     return pod(name).req(cpu=cpu).priority(priority).on(on)
 
 
-BOTH = (running_pod("v", "a"), running_pod("w", "b"))
+LOW_PODS = (running_pod("v", "a"), running_pod("w", "b"))
 DEVICES = [device_class(), slice_on("a", gpu("g0"), gpu("g1")), claim("c0"), claim("c1")]
 PAIR = member().times(2)
 
@@ -28,26 +28,26 @@ PAIR = member().times(2)
     "objects, steps",
     [
         pytest.param(
-            [TWO, GANG, PAIR, *BOTH],
+            [TWO_NODES, GANG, PAIR, *LOW_PODS],
             ["mark v", "mark w", "leave v", "leave w", "bind p-0 a", "bind p-1 b"],
             id="both nodes are cleared, then both members bind",
         ),
         pytest.param(
-            [TWO, GANG, PAIR, BOTH[0]],
+            [TWO_NODES, GANG, PAIR, LOW_PODS[0]],
             ["mark v", "leave v", "bind p-0 a", "bind p-1 b"],
             id="member that fits waits for the other's victim",
         ),
         pytest.param(
-            [TWO, GANG, PAIR, BOTH[0], running_pod("peer", "b", priority=10)],
+            [TWO_NODES, GANG, PAIR, LOW_PODS[0], running_pod("peer", "b", priority=10)],
             [],
             id="no eviction for half a gang",
         ),
         pytest.param(
-            [TWO, GANG, PAIR, BOTH[0], member("q").times(2)],
+            [TWO_NODES, GANG, PAIR, LOW_PODS[0], member("q").times(2)],
             ["mark v", "leave v", "bind p-0 a", "bind p-1 b"],
             id="the two that fit are enough",
         ),
-        pytest.param([TWO, GANG, PAIR.never(), *BOTH], [], id="members that do not preempt"),
+        pytest.param([TWO_NODES, GANG, PAIR.never(), *LOW_PODS], [], id="members that do not preempt"),
         pytest.param(
             [
                 node("a"),
@@ -62,7 +62,9 @@ PAIR = member().times(2)
             id="no victim frees a device",
         ),
         pytest.param(
-            [TWO, GANG, member("p"), member("q", priority=0), *BOTH], [], id="a member of no higher priority"
+            [TWO_NODES, GANG, member("p"), member("q", priority=0), *LOW_PODS],
+            [],
+            id="a member of no higher priority",
         ),
         pytest.param(
             [
@@ -100,7 +102,7 @@ PAIR = member().times(2)
         ),
         pytest.param(
             [
-                TWO,
+                TWO_NODES,
                 GANG,
                 PAIR,
                 running_pod("v", "a").label(app="v"),
@@ -112,7 +114,7 @@ PAIR = member().times(2)
         ),
         pytest.param(
             [
-                TWO,
+                TWO_NODES,
                 GANG,
                 PAIR,
                 running_pod("v", "a").label(app="v").guard(99),
@@ -123,17 +125,23 @@ PAIR = member().times(2)
             id="protected pod is not evicted",
         ),
         pytest.param(
-            [TWO, group("g"), PAIR, *BOTH],
+            [TWO_NODES, group("g"), PAIR, *LOW_PODS],
             ["mark v", "mark w", "leave v", "leave w", "bind p-0 a", "bind p-1 b"],
             id="basic group with no member that fits",
         ),
         pytest.param(
-            [TWO, group("g"), PAIR, BOTH[0]],
+            [TWO_NODES, group("g"), PAIR, LOW_PODS[0]],
             ["bind p-0 b", "mark v", "leave v", "bind p-1 a"],
             id="basic group that partly fits preempts in next pass",
         ),
         pytest.param(
-            [TWO, GANG, pod("r").member("g").req(cpu="2").priority(10).on("b"), member("p"), BOTH[0]],
+            [
+                TWO_NODES,
+                GANG,
+                pod("r").member("g").req(cpu="2").priority(10).on("b"),
+                member("p"),
+                LOW_PODS[0],
+            ],
             ["mark v", "leave v", "bind p a"],
             id="the replacement of a member",
         ),
@@ -152,7 +160,7 @@ PAIR = member().times(2)
         ),
         pytest.param(
             [
-                TWO,
+                TWO_NODES,
                 GANG,
                 PAIR.label(app="p").anti("hostname"),
                 pod("v").label(app="p").priority(0).on("a"),
@@ -189,11 +197,11 @@ def test_group_preemption_produces_expected_steps(objects, steps):
 
 
 def test_proposal_does_not_preempt_for_groups():
-    assert GroupRound(TWO, GANG, PAIR, *BOTH).steps == []
+    assert GroupRound(TWO_NODES, GANG, PAIR, *LOW_PODS).steps == []
 
 
 def test_victims_are_attributed_to_member_on_their_node():
-    round_ = GroupRound(TWO, GANG, PAIR, *BOTH, configuration=CURRENT)
+    round_ = GroupRound(TWO_NODES, GANG, PAIR, *LOW_PODS, configuration=CURRENT)
     nominations = {
         round_.name(i): [round_.name(j) for j in victims]
         for i, (_, victims) in round_.outcome.nominations.items()
@@ -204,7 +212,7 @@ def test_victims_are_attributed_to_member_on_their_node():
 
 def test_trace_of_preempting_group_shows_nominations():
     objects = [
-        TWO,
+        TWO_NODES,
         GANG,
         PAIR,
         running_pod("v", "a").label(app="v"),
@@ -220,11 +228,11 @@ def test_trace_of_preempting_group_shows_nominations():
 
 
 def test_a_nominated_group_holds_its_nodes():
-    """A later pod of the same priority finds no room, one more important takes it."""
-    objects = [TWO, GANG, PAIR.created(9), *BOTH]
-    same = GroupRound(*objects, pod("late").req(cpu="1").priority(10).created(1), configuration=CURRENT)
-    assert same.placed == {"p-0": "a", "p-1": "b"}
-    assert same.trace["late"]["result"] == "unschedulable"
+    """A later pod of the same priority finds no capacity on them."""
+    objects = [TWO_NODES, GANG, PAIR.created(9), *LOW_PODS]
+    round_ = GroupRound(*objects, pod("late").req(cpu="1").priority(10).created(1), configuration=CURRENT)
+    assert round_.placed == {"p-0": "a", "p-1": "b"}
+    assert round_.trace["late"]["result"] == "unschedulable"
 
 
 def without_preemption():
@@ -239,21 +247,21 @@ NOT_HELPFUL = "pod group preemption: Preemption is not helpful for scheduling"
 @pytest.mark.parametrize(
     "objects, configuration, text",
     [
-        pytest.param([TWO, GANG, PAIR, *BOTH], without_preemption(), NO_PLUGIN, id="no plugin"),
+        pytest.param([TWO_NODES, GANG, PAIR, *LOW_PODS], without_preemption(), NO_PLUGIN, id="no plugin"),
         pytest.param(
-            [TWO, GANG, PAIR.never(), *BOTH],
+            [TWO_NODES, GANG, PAIR.never(), *LOW_PODS],
             CURRENT,
             "pod group preemption: not eligible due to preemptionPolicy=Never.",
             id="members that do not preempt",
         ),
         pytest.param(
-            [TWO, GANG, PAIR, running_pod("v", "a", priority=10), running_pod("w", "b", priority=10)],
+            [TWO_NODES, GANG, PAIR, running_pod("v", "a", priority=10), running_pod("w", "b", priority=10)],
             CURRENT,
             "pod group preemption: No preemption victims found for incoming pod",
             id="no pod has lower priority",
         ),
         pytest.param(
-            [TWO, GANG, PAIR, running_pod("v", "a"), running_pod("w", "b", priority=10)],
+            [TWO_NODES, GANG, PAIR, running_pod("v", "a"), running_pod("w", "b", priority=10)],
             CURRENT,
             NOT_HELPFUL,
             id="too few lower-priority pods",

@@ -68,7 +68,7 @@ def test_1_36_uses_upstream_placement_plugins():
 # -- minCount and gating --
 
 FINISHED = member("q", cpu="1").on("a").changed(lambda doc: doc["status"].update(phase="Succeeded"))
-KNOWN = [node("a", cpu="8"), group("g", gang=2), member("p", cpu="1")]
+ONE_OF_TWO_MEMBERS = [node("a", cpu="8"), group("g", gang=2), member("p", cpu="1")]
 
 
 @pytest.mark.parametrize(
@@ -89,7 +89,7 @@ KNOWN = [node("a", cpu="8"), group("g", gang=2), member("p", cpu="1")]
     ],
 )
 def test_gang_is_gated_until_enough_members_exist(other, gated):
-    round_ = Round(*KNOWN, *other)
+    round_ = Round(*ONE_OF_TWO_MEMBERS, *other)
     assert [key.partition("/")[2] for key in round_.document["gated"]] == gated
     assert ("p" in round_.trace) == ("p" not in gated)
 
@@ -103,11 +103,11 @@ def test_gated_member_holds_no_nomination():
     late = pod("late").req(cpu="2").priority(-1)
     objects = [node("a", cpu="2"), group("g", gang=2), member().nominated("a"), late]
     assert Round(*objects).placed == {"late": "a"}
-    assert GroupRound(*objects).trace["late"]["result"] == "unschedulable"  # the proposal's do
+    assert GroupRound(*objects).trace["late"]["result"] == "unschedulable"  # the proposal keeps it
 
 
 def test_evicted_members_do_not_count_towards_min_count():
-    """With its running member gone the gang is too small for the queue: nobody is evicted for it again."""
+    """Once its running member is evicted, the gang is too small to be queued and preempts no pod."""
     objects = [
         node("a", cpu="2"),
         group("g", gang=2),
@@ -167,9 +167,9 @@ def test_a_group_whose_waiting_members_are_all_being_deleted_has_no_cycle():
 
 
 def test_mixed_scheduler_names_are_an_error():
-    two = {"profiles": [{"schedulerName": "one"}, {"schedulerName": "two"}]}
+    two_profiles = {"profiles": [{"schedulerName": "one"}, {"schedulerName": "two"}]}
     members = [member("p").scheduler("one"), member("q").scheduler("two").terminating()]
-    round_ = Round(node("a", cpu="8"), group("g"), members, configuration=two)
+    round_ = Round(node("a", cpu="8"), group("g"), members, configuration=two_profiles)
     (cycle,) = round_.document["cycles"]
     assert (cycle["error"], cycle["filter"], cycle["feasible"]) == (True, {}, [])
     assert cycle["message"] == (
@@ -272,15 +272,15 @@ def test_in_flight_member_takes_only_a_slot(priority, node_):
     ],
 )
 def test_a_member_that_fits_nowhere_keeps_its_nomination(gang, result):
-    """It goes on holding that node against later pods of no higher priority."""
+    """The nomination still reserves the node against later pods of equal or lower priority."""
     nodes = [node("a", cpu="3"), node("b", cpu="1")]
     members = [member("p").created(9), member("q", cpu="3").created(8).nominated("b")]
     late = pod("late").req(cpu="1").created(1).select(hostname="b")
     round_ = Round(nodes, group("g", gang=gang), members, late)
     assert round_.group_cycles["g"]["result"] == result
     assert round_.trace["late"]["result"] == "unschedulable"
-    without = Round(nodes, group("g", gang=gang), members[0], member("q", cpu="3").created(8), late)
-    assert without.trace["late"]["node"] == "b"
+    not_nominated = Round(nodes, group("g", gang=gang), members[0], member("q", cpu="3").created(8), late)
+    assert not_nominated.trace["late"]["node"] == "b"
 
 
 def test_feasible_member_of_failed_gang_loses_nomination():
@@ -297,7 +297,7 @@ RACKS = [*rack("r1", ("a", 4)), *rack("r2", ("b", 6)), *rack("r3", ("c", 2))]
 
 
 def test_every_placement_is_tried_and_those_that_fit_are_scored():
-    """4 of 4 cpu and 2 of 4 GiB are 100 and 50, in the mean 75; 4 of 6 cpu are 66, with 50 in the mean 58."""
+    """NodeResourcesFit is the mean of CPU and memory: (100 + 50) / 2 in r1 and (66 + 50) / 2 in r2."""
     racks = [
         rack(r, (n, cpu), memory="4Gi") for r, n, cpu in (("r1", "a", 4), ("r2", "b", 6), ("r3", "c", 2))
     ]
@@ -378,14 +378,14 @@ def test_group_has_no_placements_without_topology_gate():
 
 # -- claims of the group --
 
-SHARING = group("g", gang=2, resourceClaims=[{"name": "e0", "resourceClaimName": "c"}])
+GROUP_WITH_CLAIM = group("g", gang=2, resourceClaims=[{"name": "e0", "resourceClaimName": "c"}])
 
 
 def test_members_share_a_claim_that_the_first_one_allocates():
     devices = device_class(), slice_on("a", gpu("g0")), slice_on("b", gpu("g1")), claim("c")
     nodes = [node(name, cpu="2") for name in "ab"]
     members = [user(name, "c").member("g").req(cpu="1") for name in "pq"]
-    round_ = Round(nodes, devices, SHARING, members)
+    round_ = Round(nodes, devices, GROUP_WITH_CLAIM, members)
     assert round_.placed == {"p": "a", "q": "a"}
     assert ["allocations" in cycle for cycle in round_.trace.values()] == [True, False]
 
@@ -396,7 +396,7 @@ def test_idle_group_claim_is_deallocated_once():
     status = {**stuck.status.model_dump(by_alias=True), "reservedFor": reserved}
     stuck = stuck.model_copy(update={"status": type(stuck.status).model_validate(status)})
     members = [user(name, "c").member("g") for name in "pq"]
-    round_ = Round(node("a"), device_class(), slice_on("a", gpu("g0")), stuck, SHARING, members)
+    round_ = Round(node("a"), device_class(), slice_on("a", gpu("g0")), stuck, GROUP_WITH_CLAIM, members)
     assert round_.steps == ["deallocate default/c", "bind p a", "bind q a"]
 
 

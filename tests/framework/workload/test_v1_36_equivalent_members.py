@@ -49,8 +49,8 @@ REQUESTS = (
 )
 
 
-def nodes_of(rng):
-    """Racks of nodes with devices, some of them held; now and then devices that all nodes reach."""
+def random_nodes(rng):
+    """Return racks of nodes with devices, some in use, and sometimes a device that all nodes share."""
     objects = [device_class()]
     for k in range(rng.randint(3, 8)):
         name = f"n{k}"
@@ -66,35 +66,35 @@ def nodes_of(rng):
             allocated_claim = claim(f"held{k}", has=[("r", name, "g0")], at=name, users=[f"v{k}"])
             objects += [allocated_claim, user(f"v{k}", f"held{k}").req(cpu="1").on(name)]
         if rng.random() < 0.2:
-            apart = pod(f"w{k}").req(cpu="1").on(name)
-            objects.append(apart.anti("zone", {"app": "p"}))
+            anti_affine = pod(f"w{k}").req(cpu="1").on(name)
+            objects.append(anti_affine.anti("zone", {"app": "p"}))
     if rng.random() < 0.2:
         objects.append(slice_("wide", gpu("far", model="a"), allNodes=True))
     return objects
 
 
-def round_of(seed):
-    """Gangs whose members differ in name, number and claim alone, or in more."""
+def random_round(seed):
+    """Return a round with three gangs, most of whose members differ only in name, label and claim."""
     rng = Random(seed)
-    objects = nodes_of(rng)
+    objects = random_nodes(rng)
     request_options = rng.sample(REQUESTS, 2)
     for g in "ghi":
         size, cpu, requests = rng.randint(2, 7), str(rng.randint(1, 3)), rng.choice([*request_options, None])
-        odd, one_model = rng.random(), rng.random() < 0.3
-        keys = ["rack"] if rng.random() < 0.8 else []  # without a rack they evict
+        variation, one_model = rng.random(), rng.random() < 0.3
+        keys = ["rack"] if rng.random() < 0.8 else []  # only groups without a key preempt
         objects.append(group(g, *keys, gang=rng.randint(1, size), priority=10))
         for k in range(size):
             name = f"{g}{k}"
-            shared = odd < 0.1
-            of = f"{g}-all" if shared else name
-            member = user(name, of) if requests is not None else pod(name)
-            member = member.member(g).req(cpu="1" if 0.1 <= odd < 0.2 and not k else cpu).priority(10)
+            shared = variation < 0.1
+            claim_name = f"{g}-all" if shared else name
+            member = user(name, claim_name) if requests is not None else pod(name)
+            member = member.member(g).req(cpu="1" if 0.1 <= variation < 0.2 and not k else cpu).priority(10)
             member = member.label(app="p" if rng.random() < 0.95 else "q", number=str(k))
             if rng.random() < 0.01:
                 member = member.nominated("n0")
             if requests is not None and not (shared and k):
                 objects.append(
-                    claim(of, *requests, match="model" if one_model and len(requests) == 1 else None)
+                    claim(claim_name, *requests, match="model" if one_model and len(requests) == 1 else None)
                 )
             objects.append(member)
     if rng.random() < 0.3:
@@ -106,17 +106,17 @@ def round_of(seed):
 
 @pytest.mark.slow
 def test_counted_members_match_placed_members():
-    """In one state after the other: groups are placed, and pods leave with their devices."""
+    """The comparison runs in successive states, as groups are placed and pods release their devices."""
     outcomes = Counter()
     for seed in range(50):
-        rng, run = Random(seed), round_of(seed)
-        state, pdb_tracker = initial_state(run), PdbTracker(run)
-        everywhere = Placement("", np.ones(run.n_nodes, dtype=np.bool_))
-        for pod_group in (*groups(run), *groups(run)):
-            info = info_of(run, state, pod_group)
+        rng, cluster_index = Random(seed), random_round(seed)
+        state, pdb_tracker = initial_state(cluster_index), PdbTracker(cluster_index)
+        everywhere = Placement("", np.ones(cluster_index.n_nodes, dtype=np.bool_))
+        for pod_group in (*groups(cluster_index), *groups(cluster_index)):
+            info = info_of(cluster_index, state, pod_group)
             if not info.pods or not pod_group.enqueued:
                 continue
-            variant = variant_for(run, info.pods[0])
+            variant = variant_for(cluster_index, info.pods[0])
             trial = with_members_in_flight(state, info)
             equivalent = EquivalentMembers.of(variant, trial, info)
             placements = variant.generators[0].generate_placements(state, info, [everywhere])
@@ -127,48 +127,48 @@ def test_counted_members_match_placed_members():
                 if count is not None:
                     assert list(full_attempt.assignment) == list(info.pods[:count])
                     assert equivalent.enough(count) == full_attempt.feasible
-            cycle = schedule_group(run, state, pod_group, pdb_tracker)
+            cycle = schedule_group(cluster_index, state, pod_group, pdb_tracker)
             cycle.apply_to(state, pdb_tracker)
             for j in np.flatnonzero(state.node_of >= 0).tolist():
                 if rng.random() < 0.15:
                     state.remove(j)
-    assert min(outcomes.values()) > 15  # or the comparison says little
+    assert min(outcomes.values()) > 15  # otherwise one kind of outcome was hardly tested
     assert len(outcomes) == 4
 
 
-def outcome_of(run):
-    outcome = run_to_quiescence(run)
+def outcome_of(cluster_index):
+    outcome = run_to_quiescence(cluster_index)
     return outcome.steps, outcome.victims, outcome.nominations, outcome.state.bindings()
 
 
 @pytest.mark.parametrize("seed", range(8))
 def test_greedy_result_is_same_without_counting(seed, monkeypatch):
-    counted, trace = outcome_of(round_of(seed)), trace_cluster(round_of(seed))
+    counted, trace = outcome_of(random_round(seed)), trace_cluster(random_round(seed))
     monkeypatch.setattr(EquivalentMembers, "of", lambda *_: None)
-    assert counted == outcome_of(round_of(seed))
-    assert trace == trace_cluster(round_of(seed))
+    assert counted == outcome_of(random_round(seed))
+    assert trace == trace_cluster(random_round(seed))
 
 
 def test_generated_rack_instance_uses_counting(monkeypatch):
-    def run():
+    def fresh_cluster():
         return build_cluster(snapshot_of(racks(2, racks=4, nodes=3, devices=4, gangs=6)))
 
-    counted = outcome_of(run())
+    counted = outcome_of(fresh_cluster())
     attempts = Counter()
 
-    def noted(variant, trial, info, placement, pdb_tracker, *, post):
+    def counting_attempt(variant, trial, info, placement, pdb_tracker, *, post):
         attempts[info.group.key] += 1
         return attempt(variant, trial, info, placement, pdb_tracker, post=post)
 
-    monkeypatch.setattr("kubestow.framework.workload.v1_36.cycle.attempt", noted)
-    assert counted == outcome_of(run())
+    monkeypatch.setattr("kubestow.framework.workload.v1_36.cycle.attempt", counting_attempt)
+    assert counted == outcome_of(fresh_cluster())
     assert max(attempts.values()) <= 2  # once in each pass, whatever the number of racks
     monkeypatch.setattr(EquivalentMembers, "of", lambda *_: None)
-    assert counted == outcome_of(run())
+    assert counted == outcome_of(fresh_cluster())
 
 
 CARDS = [device_class(), slice_on("a", gpu("g0"), gpu("g1")), slice_on("b", gpu("g2"))]
-OWN = [claim("c0"), claim("c1")]
+SEPARATE_CLAIMS = [claim("c0"), claim("c1")]
 
 
 def pair(change=lambda member, k: member):
@@ -178,7 +178,7 @@ def pair(change=lambda member, k: member):
 @pytest.mark.parametrize(
     "objects, equivalent",
     [
-        pytest.param([*OWN, pair()], True, id="separate claims with equal requests"),
+        pytest.param([*SEPARATE_CLAIMS, pair()], True, id="separate claims with equal requests"),
         pytest.param(
             [claim("c0"), claim("c1", request("r", count=2)), pair()],
             False,
@@ -190,29 +190,39 @@ def pair(change=lambda member, k: member):
             False,
             id="one claim is already allocated",
         ),
-        pytest.param([*OWN, pair(lambda m, k: m.label(number=str(k)))], True, id="labels that differ"),
+        pytest.param(
+            [*SEPARATE_CLAIMS, pair(lambda m, k: m.label(number=str(k)))], True, id="labels that differ"
+        ),
         pytest.param(
             [
-                *OWN,
+                *SEPARATE_CLAIMS,
                 pair(lambda m, k: m.label(number=str(k))),
                 pod("v").on("a").anti("hostname", {"number": "1"}),
             ],
             False,
             id="differing labels that an anti-affinity selects",
         ),
-        pytest.param([*OWN, pair(lambda m, k: m.select(disk=str(k)))], False, id="different node selectors"),
         pytest.param(
-            [*OWN, pair(lambda m, k: m.volume(emptyDir={}))], True, id="volumes that no plugin reads"
+            [*SEPARATE_CLAIMS, pair(lambda m, k: m.select(disk=str(k)))], False, id="different node selectors"
         ),
-        pytest.param([*OWN, pair(lambda m, k: m.disk(f"d{k}"))], False, id="disks"),
+        pytest.param(
+            [*SEPARATE_CLAIMS, pair(lambda m, k: m.volume(emptyDir={}))],
+            True,
+            id="volumes that no plugin reads",
+        ),
+        pytest.param([*SEPARATE_CLAIMS, pair(lambda m, k: m.disk(f"d{k}"))], False, id="disks"),
     ],
 )
 def test_only_equivalent_members_are_counted(objects, equivalent):
-    run = build_cluster(cluster(node("a"), node("b"), CARDS, group("g", gang=2), *objects, release=RELEASE))
-    state = initial_state(run)
-    (pod_group,) = groups(run)
-    info = info_of(run, state, pod_group)
-    counter = EquivalentMembers.of(variant_for(run, info.pods[0]), with_members_in_flight(state, info), info)
+    cluster_index = build_cluster(
+        cluster(node("a"), node("b"), CARDS, group("g", gang=2), *objects, release=RELEASE)
+    )
+    state = initial_state(cluster_index)
+    (pod_group,) = groups(cluster_index)
+    info = info_of(cluster_index, state, pod_group)
+    counter = EquivalentMembers.of(
+        variant_for(cluster_index, info.pods[0]), with_members_in_flight(state, info), info
+    )
     assert (counter is not None) == equivalent
 
 
@@ -225,12 +235,15 @@ def test_only_equivalent_members_are_counted(objects, equivalent):
     ],
 )
 def test_count_is_unknown_with_shared_devices_or_nominations(more, count):
-    objects = [node("a").label(rack="r"), node("b"), CARDS, claim("c2"), *OWN, more]
+    objects = [node("a").label(rack="r"), node("b"), CARDS, claim("c2"), *SEPARATE_CLAIMS, more]
     members = [user(f"p{k}", f"c{k}").member("g").req(cpu="1") for k in range(3)]
-    run = build_cluster(cluster(objects, group("g", gang=2), members, release=RELEASE))
-    state = initial_state(run)
-    (pod_group,) = groups(run)
-    info = info_of(run, state, pod_group)
+    cluster_index = build_cluster(cluster(objects, group("g", gang=2), members, release=RELEASE))
+    state = initial_state(cluster_index)
+    (pod_group,) = groups(cluster_index)
+    info = info_of(cluster_index, state, pod_group)
     trial = with_members_in_flight(state, info)
     within = np.array([True, False])
-    assert EquivalentMembers.of(variant_for(run, info.pods[0]), trial, info).count(trial, within) == count
+    assert (
+        EquivalentMembers.of(variant_for(cluster_index, info.pods[0]), trial, info).count(trial, within)
+        == count
+    )

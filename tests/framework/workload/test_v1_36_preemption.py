@@ -24,10 +24,10 @@ from kubestow.framework.workload.v1_36.preemption import breaking, units_of
 from kubestow.framework.workload.variant_selection import variant_for
 from kubestow.solver.api import solve_greedy
 
-PODWISE = "TopologyAwareWorkloadScheduling=false,WorkloadAwarePreemption=false"
-TWO = [node("a", cpu="2"), node("b", cpu="2")]
+POD_PREEMPTION_GATES = "TopologyAwareWorkloadScheduling=false,WorkloadAwarePreemption=false"
+TWO_NODES = [node("a", cpu="2"), node("b", cpu="2")]
 GANG = group("g", gang=2, priority=10)
-TEXT = "0/1 placements are available, first placement status: pod group is unschedulable"
+NO_PLACEMENT = "0/1 placements are available, first placement status: pod group is unschedulable"
 
 
 class Round(GroupRound):
@@ -47,13 +47,13 @@ def member(name="p", *, cpu="2"):
 
 
 def running_pod(name, on, *, priority=0, cpu="2", of=None):
-    plain = pod(name).req(cpu=cpu).priority(priority).on(on)
-    return plain.member(of) if of else plain
+    builder = pod(name).req(cpu=cpu).priority(priority).on(on)
+    return builder.member(of) if of else builder
 
 
 PAIR = member().times(2)
-BOTH = (running_pod("v", "a"), running_pod("w", "b"))
-WHOLE = group("h", disruptionMode="PodGroup")
+LOW_PODS = (running_pod("v", "a"), running_pod("w", "b"))
+ATOMIC_GROUP = group("h", disruptionMode="PodGroup")
 
 
 # -- victims --
@@ -62,8 +62,8 @@ WHOLE = group("h", disruptionMode="PodGroup")
 @pytest.mark.parametrize(
     "objects, victims",
     [
-        pytest.param([TWO, GANG, PAIR, *BOTH], "v w", id="both nodes are needed"),
-        pytest.param([TWO, GANG, PAIR, BOTH[0]], "v", id="one node is free"),
+        pytest.param([TWO_NODES, GANG, PAIR, *LOW_PODS], "v w", id="both nodes are needed"),
+        pytest.param([TWO_NODES, GANG, PAIR, LOW_PODS[0]], "v", id="one node is free"),
         pytest.param(
             [
                 [node("a", cpu="2"), node("b", cpu="2"), group("g", gang=3, priority=10)],
@@ -107,7 +107,7 @@ WHOLE = group("h", disruptionMode="PodGroup")
                 [node("a", cpu="2"), group("g", gang=1, priority=10), member(cpu="1")],
                 [
                     running_pod("old", "a", cpu="1").label(app="x").started(9),
-                    running_pod("kept", "a", cpu="1").label(app="k"),
+                    running_pod("protected", "a", cpu="1").label(app="k"),
                 ],
                 [budget("none", app="k", allowed=0)],
             ],
@@ -116,7 +116,7 @@ WHOLE = group("h", disruptionMode="PodGroup")
         ),
         pytest.param(
             [
-                [node("a", cpu="4"), WHOLE, group("g", gang=1, priority=10), member(cpu="1")],
+                [node("a", cpu="4"), ATOMIC_GROUP, group("g", gang=1, priority=10), member(cpu="1")],
                 [running_pod("m", "a", of="h").times(2)],
             ],
             "m-0 m-1",
@@ -140,7 +140,7 @@ WHOLE = group("h", disruptionMode="PodGroup")
         ),
         pytest.param(
             [
-                [node("a", cpu="4"), WHOLE, group("g", gang=1, priority=10), member(cpu="1")],
+                [node("a", cpu="4"), ATOMIC_GROUP, group("g", gang=1, priority=10), member(cpu="1")],
                 [running_pod("m", "a", of="h", priority=99).times(2)],
             ],
             "m-0 m-1",
@@ -181,12 +181,16 @@ WHOLE = group("h", disruptionMode="PodGroup")
             "v",
             id="victim is already terminating",
         ),
-        pytest.param([TWO, group("g", priority=10), PAIR, *BOTH], "w", id="a basic group needs one node"),
-        pytest.param([TWO, GANG, PAIR.never(), *BOTH], "", id="no victims if a member does not preempt"),
+        pytest.param(
+            [TWO_NODES, group("g", priority=10), PAIR, *LOW_PODS], "w", id="a basic group needs one node"
+        ),
+        pytest.param(
+            [TWO_NODES, GANG, PAIR.never(), *LOW_PODS], "", id="no victims if a member does not preempt"
+        ),
         pytest.param(
             [
                 [[node(n, cpu="2").label(rack=n) for n in "ab"], group("g", "rack", gang=1, priority=10)],
-                [PAIR, *BOTH],
+                [PAIR, *LOW_PODS],
             ],
             "",
             id="no victims for a constrained group",
@@ -201,67 +205,74 @@ def test_group_preemption_selects_victims(objects, victims):
     "objects, code, reason",
     [
         pytest.param(
-            [TWO, GANG, PAIR.never(), *BOTH],
+            [TWO_NODES, GANG, PAIR.never(), *LOW_PODS],
             "Unschedulable",
             "not eligible due to preemptionPolicy=Never.",
             id="a member does not preempt",
         ),
         pytest.param(
-            [TWO, GANG, PAIR, running_pod("v", "a", priority=10), running_pod("w", "b", priority=10)],
+            [TWO_NODES, GANG, PAIR, running_pod("v", "a", priority=10), running_pod("w", "b", priority=10)],
             "UnschedulableAndUnresolvable",
             "No preemption victims found for incoming preemptor",
             id="no pod has lower priority",
         ),
         pytest.param(
-            [TWO, GANG, PAIR, running_pod("v", "a"), running_pod("w", "b", priority=10)],
+            [TWO_NODES, GANG, PAIR, running_pod("v", "a"), running_pod("w", "b", priority=10)],
             "Unschedulable",
-            TEXT,
+            NO_PLACEMENT,
             id="preemption would not help",
         ),
     ],
 )
 def test_failed_group_preemption_reports_reason(objects, code, reason):
     entry = Round(*objects).group_cycles["g"]
-    assert (entry["result"], entry["message"]) == ("unschedulable", f"{TEXT}, {reason}")
+    assert (entry["result"], entry["message"]) == ("unschedulable", f"{NO_PLACEMENT}, {reason}")
     assert (entry["preemption"]["code"], entry["preemption"]["message"]) == (code, reason)
 
 
 def test_group_does_not_preempt_without_plugin():
-    off = {"profiles": [{"plugins": {"postFilter": {"disabled": [{"name": "DefaultPreemption"}]}}}]}
-    entry = Round(TWO, GANG, PAIR, *BOTH, configuration=off).group_cycles["g"]
+    no_preemption = {"profiles": [{"plugins": {"postFilter": {"disabled": [{"name": "DefaultPreemption"}]}}}]}
+    entry = Round(TWO_NODES, GANG, PAIR, *LOW_PODS, configuration=no_preemption).group_cycles["g"]
     reason = "default preemption plugin is not registered, workload aware preemption is disabled"
-    assert entry["message"] == f"{TEXT}, {reason}"
+    assert entry["message"] == f"{NO_PLACEMENT}, {reason}"
 
 
 def test_group_waiting_on_preemption_nominates_fitting_member():
-    """The member that fits at once is nominated there, the other one, which needs the victim, is not."""
-    round_ = Round(TWO, GANG, PAIR, BOTH[0])
+    """Only the member that fits without an eviction is nominated."""
+    round_ = Round(TWO_NODES, GANG, PAIR, LOW_PODS[0])
     assert [(c["result"], c["node"], c["victims"]) for c in round_.trace.values()] == [
         ("nominated", "b", []),
         ("unschedulable", None, []),
     ]
-    assert round_.trace["p-0"]["message"] == TEXT
+    assert round_.trace["p-0"]["message"] == NO_PLACEMENT
     assert round_.trace["p-1"]["message"].startswith("0/2 nodes are available: 2 Insufficient cpu. no new")
     entry = round_.group_cycles["g"]
-    assert (entry["result"], entry["message"], entry["placement"]) == ("waitingOnPreemption", TEXT, None)
-    assert entry["preemption"] == {"code": "Success", "tries": 2}  # without all, and with v
+    assert (entry["result"], entry["message"], entry["placement"]) == (
+        "waitingOnPreemption",
+        NO_PLACEMENT,
+        None,
+    )
+    assert entry["preemption"] == {
+        "code": "Success",
+        "tries": 2,
+    }  # once without any victim, once with v reprieved
 
 
 # -- units and budgets --
 
 
 def units(*objects):
-    run = build_cluster(cluster(*objects))
-    state = initial_state(run)
-    return run, sorted(units_of(run, state), key=lambda unit: unit.rank)
+    cluster_index = build_cluster(cluster(*objects))
+    state = initial_state(cluster_index)
+    return cluster_index, sorted(units_of(cluster_index, state), key=lambda unit: unit.rank)
 
 
-def unit_names(run, victim_units):
-    return [" ".join(run.pods[j].pod.name for j in unit.pods) for unit in victim_units]
+def unit_names(cluster_index, victim_units):
+    return [" ".join(cluster_index.pods[j].pod.name for j in unit.pods) for unit in victim_units]
 
 
 def test_victim_units_are_sorted_by_importance():
-    run, victim_units = units(
+    cluster_index, victim_units = units(
         node("a", cpu="64"),
         node("b", cpu="64"),
         group("h", disruptionMode="PodGroup", priority=5),
@@ -275,11 +286,19 @@ def test_victim_units_are_sorted_by_importance():
         [running_pod(f"i-{k}", "ab"[k], of="i").started(9 - k) for k in range(2)],
         running_pod("top", "a", priority=6),
     )
-    assert unit_names(run, victim_units) == ["top", "i-0 i-1", "h-0 h-1", "two", "one", "early", "late"]
+    assert unit_names(cluster_index, victim_units) == [
+        "top",
+        "i-0 i-1",
+        "h-0 h-1",
+        "two",
+        "one",
+        "early",
+        "late",
+    ]
 
 
 @pytest.mark.parametrize(
-    "allowed, pods, broken",
+    "allowed, pods, violating",
     [
         pytest.param({"x": 1, "y": 1}, ["x", "x"], [1], id="second pod exceeds the budget"),
         pytest.param({"x": 0, "y": 1}, ["x y", "y"], [0], id="a pod stops at the first empty budget"),
@@ -287,25 +306,32 @@ def test_victim_units_are_sorted_by_importance():
         pytest.param({"x": 1, "y": 1}, ["", "y", "x"], [], id="a pod without a PDB violates none"),
     ],
 )
-def test_units_that_violate_pdb_are_identified(allowed, pods, broken):
+def test_units_that_violate_pdb_are_identified(allowed, pods, violating):
     objects = [
-        running_pod(f"p-{k}", "a").label({name: "1" for name in named.split()})
-        for k, named in enumerate(pods)
+        running_pod(f"p-{k}", "a").label({name: "1" for name in pdb_names.split()})
+        for k, pdb_names in enumerate(pods)
     ]
-    run, victim_units = units(
+    cluster_index, victim_units = units(
         node("a"), objects, [budget(n, allowed=left, **{n: "1"}) for n, left in allowed.items()]
     )
-    assert sorted(breaking(victim_units, PdbTracker(run))) == broken
+    assert sorted(breaking(victim_units, PdbTracker(cluster_index))) == violating
 
 
 def test_a_unit_stops_at_its_first_pod_that_breaks_a_budget():
     members = [running_pod("m-0", "a", of="h").label(x="1"), running_pod("m-1", "a", of="h").label(y="1")]
     lone = running_pod("z", "a", priority=-1).label(y="1")
-    run, victim_units = units(
-        node("a"), WHOLE, members, lone, budget("none", allowed=0, x="1"), budget("one", allowed=1, y="1")
+    cluster_index, victim_units = units(
+        node("a"),
+        ATOMIC_GROUP,
+        members,
+        lone,
+        budget("none", allowed=0, x="1"),
+        budget("one", allowed=1, y="1"),
     )
-    assert unit_names(run, victim_units) == ["m-0 m-1", "z"]
-    assert breaking(victim_units, PdbTracker(run)) == {0}  # m-1 has not drawn on the budget that z needs
+    assert unit_names(cluster_index, victim_units) == ["m-0 m-1", "z"]
+    assert breaking(victim_units, PdbTracker(cluster_index)) == {
+        0
+    }  # m-1 has not drawn on the budget that z needs
 
 
 # -- to quiescence --
@@ -315,12 +341,12 @@ def test_a_unit_stops_at_its_first_pod_that_breaks_a_budget():
     "objects, steps",
     [
         pytest.param(
-            [TWO, GANG, PAIR, *BOTH],
+            [TWO_NODES, GANG, PAIR, *LOW_PODS],
             ["mark v", "mark w", "leave v", "leave w", "bind p-0 a", "bind p-1 b"],
             id="the group binds in its next cycle",
         ),
         pytest.param(
-            [TWO, GANG, PAIR, BOTH[0]],
+            [TWO_NODES, GANG, PAIR, LOW_PODS[0]],
             ["mark v", "leave v", "bind p-0 b", "bind p-1 a"],
             id="with the nominated member on its node",
         ),
@@ -343,7 +369,7 @@ def test_a_unit_stops_at_its_first_pod_that_breaks_a_budget():
             id="members below their group's priority preempt each other",
         ),
         pytest.param(
-            [node("a", cpu="4"), WHOLE, GANG, PAIR, running_pod("m", "a", of="h").times(2)],
+            [node("a", cpu="4"), ATOMIC_GROUP, GANG, PAIR, running_pod("m", "a", of="h").times(2)],
             ["mark m-0", "mark m-1", "leave m-0", "leave m-1", "bind p-0 a", "bind p-1 a"],
             id="whole group is evicted",
         ),
@@ -353,11 +379,11 @@ def test_group_preemption_produces_expected_steps(objects, steps):
     assert Round(*objects).steps == steps
 
 
-# -- members on their own --
+# -- members that preempt singly --
 
 
 def test_members_preempt_singly_without_workload_aware_gate():
-    round_ = Round(TWO, GANG, PAIR.priority(10), *BOTH, gates=PODWISE)
+    round_ = Round(TWO_NODES, GANG, PAIR.priority(10), *LOW_PODS, gates=POD_PREEMPTION_GATES)
     assert [(c["result"], c["node"], c["victims"]) for c in round_.trace.values()] == [
         ("nominated", "a", ["default/v"]),
         ("nominated", "b", ["default/w"]),
@@ -369,8 +395,14 @@ def test_members_preempt_singly_without_workload_aware_gate():
 
 
 def test_a_member_that_fits_waits_for_the_others_victims():
-    objects = [TWO, GANG, member("p").priority(10).created(9), member("q").priority(10).created(8), BOTH[0]]
-    cycles = Round(*objects, gates=PODWISE).trace
+    objects = [
+        TWO_NODES,
+        GANG,
+        member("p").priority(10).created(9),
+        member("q").priority(10).created(8),
+        LOW_PODS[0],
+    ]
+    cycles = Round(*objects, gates=POD_PREEMPTION_GATES).trace
     assert cycles["p"]["message"] == (
         "pod group is unschedulable, pod group is waiting for preemption to complete"
     )
@@ -380,7 +412,7 @@ def test_a_member_that_fits_waits_for_the_others_victims():
 
 def test_victims_are_evicted_even_if_group_fails():
     objects = [node("a", cpu="2"), GANG, PAIR.priority(10), running_pod("v", "a")]
-    round_ = Round(*objects, gates=PODWISE)
+    round_ = Round(*objects, gates=POD_PREEMPTION_GATES)
     first, second = round_.trace.values()
     assert (first["result"], first["node"], first["victims"]) == ("unschedulable", None, ["default/v"])
     assert first["message"].startswith("pod group is unschedulable, waiting for minCount pods")
@@ -390,11 +422,11 @@ def test_victims_are_evicted_even_if_group_fails():
 
 
 def test_preempting_member_clears_nominations():
-    """Of a less important pod outside, and of another member: in flight it counts as of priority 0."""
+    """It clears those of a lower-priority pod and of another member, which counts as priority 0."""
     other = member("q", cpu="1").priority(10).created(1).nominated("a")
     outside = pod("lone").req(cpu="1").priority(5).nominated("a").never()
     members = [member("p").priority(10).created(9), other]
-    round_ = Round(TWO, GANG, members, outside, *BOTH, gates=PODWISE)
+    round_ = Round(TWO_NODES, GANG, members, outside, *LOW_PODS, gates=POD_PREEMPTION_GATES)
     assert round_.trace["p"]["clearedNominations"] == ["default/q", "default/lone"]
 
 
@@ -402,7 +434,7 @@ def test_preempting_member_clears_nominations():
 
 
 def random_round(seed):
-    """A few nodes full of pods and groups, whole ones among them, and a gang that wants room."""
+    """Return nodes with running pods and groups, some evicted only as a whole, and a pending group."""
     rng = Random(seed)
     names = [f"n{k}" for k in range(rng.randint(2, 4))]
     objects = [node(name, cpu=str(rng.randint(2, 6))).label(zone=f"z{k % 2}") for k, name in enumerate(names)]
@@ -439,12 +471,12 @@ def random_round(seed):
 def test_early_exit_fit_check_matches_full_attempt(seed):
     """Random pods are removed in successive states, as during the reprieve."""
     rng = Random(seed)
-    run = build_cluster(cluster(*random_round(seed)))
-    state, pdb_tracker = initial_state(run), PdbTracker(run)
-    pod_group = next(g for g in groups(run) if g.name == "g")
+    cluster_index = build_cluster(cluster(*random_round(seed)))
+    state, pdb_tracker = initial_state(cluster_index), PdbTracker(cluster_index)
+    pod_group = next(g for g in groups(cluster_index) if g.name == "g")
     require(pod_group.enqueued)
-    info, variant = info_of(run, state, pod_group), variant_for(run, pod_group.pending[0])
-    everywhere = Placement("", np.ones(run.n_nodes, dtype=bool))
+    info, variant = info_of(cluster_index, state, pod_group), variant_for(cluster_index, pod_group.pending[0])
+    everywhere = Placement("", np.ones(cluster_index.n_nodes, dtype=bool))
     trial = with_members_in_flight(state, info)
     before = trial.node_of.copy()
     require((before >= 0).any())
@@ -463,7 +495,7 @@ def test_early_exit_fit_check_matches_full_attempt(seed):
 
 
 def equivalent_members_round(seed):
-    """Members that differ in nothing, among pods that keep away from them, nominated ones and full nodes."""
+    """Return identical members among anti-affine pods, nominated pods and full nodes."""
     rng = Random(seed)
     names = [f"n{k}" for k in range(rng.randint(2, 5))]
     objects = [
@@ -488,23 +520,26 @@ def equivalent_members_round(seed):
 
 @pytest.mark.slow
 def test_equivalent_member_count_matches_full_attempt():
-    answers = []
+    fits = []
     for seed in range(80):
         rng = Random(seed)
-        run = build_cluster(cluster(*equivalent_members_round(seed)))
-        state, pdb_tracker = initial_state(run), PdbTracker(run)
-        (pod_group,) = groups(run)
-        info, variant = info_of(run, state, pod_group), variant_for(run, pod_group.pending[0])
-        everywhere = Placement("", np.ones(run.n_nodes, dtype=bool))
+        cluster_index = build_cluster(cluster(*equivalent_members_round(seed)))
+        state, pdb_tracker = initial_state(cluster_index), PdbTracker(cluster_index)
+        (pod_group,) = groups(cluster_index)
+        info, variant = (
+            info_of(cluster_index, state, pod_group),
+            variant_for(cluster_index, pod_group.pending[0]),
+        )
+        everywhere = Placement("", np.ones(cluster_index.n_nodes, dtype=bool))
         trial = with_members_in_flight(state, info)
         equivalent = EquivalentMembers.of(variant, trial, info)
         for j in np.flatnonzero(trial.node_of >= 0).tolist():
             if rng.random() < 0.2:
                 trial.remove(j, devices=False)
             full_attempt = attempt(variant, trial, info, everywhere, pdb_tracker, post=False).feasible
-            answers.append(full_attempt)
+            fits.append(full_attempt)
             assert equivalent.fit(trial) == full_attempt
-    assert 0.2 < sum(answers) / len(answers) < 0.8  # or the comparison says little
+    assert 0.2 < sum(fits) / len(fits) < 0.8  # otherwise one result was hardly tested
 
 
 @pytest.mark.parametrize(
@@ -519,20 +554,20 @@ def test_equivalent_member_count_matches_full_attempt():
     ],
 )
 def test_only_equivalent_members_are_counted(members, equivalent):
-    run = build_cluster(cluster(TWO, GANG, members))
-    state = initial_state(run)
-    (pod_group,) = groups(run)
-    info = info_of(run, state, pod_group)
+    cluster_index = build_cluster(cluster(TWO_NODES, GANG, members))
+    state = initial_state(cluster_index)
+    (pod_group,) = groups(cluster_index)
+    info = info_of(cluster_index, state, pod_group)
     counter = EquivalentMembers.of(
-        variant_for(run, pod_group.pending[0]), with_members_in_flight(state, info), info
+        variant_for(cluster_index, pod_group.pending[0]), with_members_in_flight(state, info), info
     )
     assert (counter is not None) == equivalent
 
 
-@pytest.mark.parametrize("gates", ["", PODWISE], ids=["group preemption", "pod preemption"])
+@pytest.mark.parametrize("gates", ["", POD_PREEMPTION_GATES], ids=["group preemption", "pod preemption"])
 @pytest.mark.parametrize("seed", range(40))
 def test_greedy_terminates_and_plan_replays(seed, gates):
-    """A replay of the steps would fail where one of them is not possible; nobody evicted comes back."""
+    """The replay accepts every step, and no pod is evicted twice or placed after its eviction."""
     plan = solve_greedy(cluster(*random_round(seed), gates=gates))
     evicted = {eviction.pod for eviction in plan.evictions}
     assert plan.stats.verified

@@ -50,15 +50,17 @@ def test_profile_selects_current_variant():
 
 
 def test_each_scheduler_uses_variant_of_its_profile():
-    two = {"profiles": [{"schedulerName": "old"}, {"schedulerName": "new", **CURRENT["profiles"][0]}]}
+    two_profiles = {
+        "profiles": [{"schedulerName": "old"}, {"schedulerName": "new", **CURRENT["profiles"][0]}]
+    }
     pods = [pod("p").member("g").scheduler("old"), pod("q").member("h").scheduler("new")]
-    round_ = GroupRound(node("a"), group("g"), group("h"), pods, configuration=two)
+    round_ = GroupRound(node("a"), group("g"), group("h"), pods, configuration=two_profiles)
     # The proposal leaves the basic policy to the usual cycle, the current form does not.
     assert ["podGroup" in cycle for cycle in round_.trace.values()] == [False, True]
 
 
 @pytest.mark.parametrize(
-    "fields, fault",
+    "fields, field_pattern",
     [
         ("profiles: [{pluginConfig: [{name: GangScheduling, args: {workloadCycle: New}}]}]", "workloadCycle"),
         (
@@ -69,9 +71,9 @@ def test_each_scheduler_uses_variant_of_its_profile():
         ("profiles: [{percentageOfPlacementsToScore: -1}]", r"profiles\[0\].percentageOfPlacementsToScore"),
     ],
 )
-def test_invalid_variant_configuration_raises(fields, fault):
+def test_invalid_variant_configuration_raises(fields, field_pattern):
     text = f"apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n{fields}\n"
-    with pytest.raises(KubestowError, match=f"KubeSchedulerConfiguration.*{fault}"):
+    with pytest.raises(KubestowError, match=f"KubeSchedulerConfiguration.*{field_pattern}"):
         parse_snapshot([("file.yaml", text.encode())], name="file.yaml")
 
 
@@ -79,7 +81,7 @@ def test_invalid_variant_configuration_raises(fields, fault):
 
 
 @pytest.mark.parametrize(
-    "global_percentage, profile_percentage, racks, nodes, enough",
+    "global_percentage, profile_percentage, racks, nodes, expected",
     [
         pytest.param(0, None, 10, 1, 10, id="default scores all placements of a small cluster"),
         pytest.param(0, None, 10, 500, 10, id="default scores all placements of a large cluster"),
@@ -90,26 +92,26 @@ def test_invalid_variant_configuration_raises(fields, fault):
         pytest.param(100, None, 10, 250, 10, id="all"),
     ],
 )
-def test_percentage_limits_scored_placements(global_percentage, profile_percentage, racks, nodes, enough):
+def test_percentage_limits_scored_placements(global_percentage, profile_percentage, racks, nodes, expected):
     configuration = {
         "percentageOfPlacementsToScore": global_percentage,
         "profiles": [{**CURRENT["profiles"][0], "percentageOfPlacementsToScore": profile_percentage}],
     }
     round_ = GroupRound(node("a"), group("g", gang=1), pod("p").member("g"), configuration=configuration)
     placements = [Placement(str(k), np.ones(nodes, dtype=bool)) for k in range(racks)]
-    assert round_.variant.placements_to_score(placements) == enough
+    assert round_.variant.placements_to_score(placements) == expected
 
 
 def test_the_search_ends_with_enough_feasible_placements():
-    """In the order of the names: r1 does not fit, r2 is found, r3 would be fuller."""
+    """Placements are tried by name: r1 does not fit, r2 ends the search, and r3 would score higher."""
     racks = [*rack("r1", ("a", 1)), *rack("r2", ("b", 8)), *rack("r3", ("c", 2))]
     objects = [racks, group("g", "rack", gang=1), pod("p").member("g").req(cpu="2")]
-    one = {**CURRENT, "percentageOfPlacementsToScore": 34}
-    assert GroupRound(*objects, configuration=one).placed == {"p": "b"}
+    one_placement = {**CURRENT, "percentageOfPlacementsToScore": 34}
+    assert GroupRound(*objects, configuration=one_placement).placed == {"p": "b"}
     assert GroupRound(*objects, configuration=CURRENT).placed == {"p": "c"}
 
 
-# -- plugins of one's own --
+# -- custom plugins --
 
 
 class Log:
@@ -119,7 +121,7 @@ class Log:
         self.lines = []
 
 
-def plugins(log, *, refuse=()):
+def plugins(log, *, refused=()):
     class OddNodes(PlacementGenerator):
         name = "OddNodes"
 
@@ -135,12 +137,12 @@ def plugins(log, *, refuse=()):
         def parity(self):
             return np.arange(self.cluster.n_nodes) % 2
 
-    class Assumes(PlacementState):
+    class RecordingState(PlacementState):
         name = "Assumes"
 
         def assume_placement(self, state, info, placement):
             log.lines.append(f"assume {placement.name}")
-            if placement.name in refuse:
+            if placement.name in refused:
                 return Status(Code.UNSCHEDULABLE, self.name, ("not there",))
             return SUCCESS
 
@@ -148,7 +150,7 @@ def plugins(log, *, refuse=()):
             log.lines.append(f"revert {placement.name}")
             return SUCCESS
 
-    class Last(PlacementScorer):
+    class LastDigitScorer(PlacementScorer):
         name = "Last"
         weight = 3
 
@@ -156,7 +158,7 @@ def plugins(log, *, refuse=()):
             log.lines.append(f"score {placement.name} {len(assignment)}")
             return float(placement.name[-1])
 
-    return OddNodes, Assumes, Last
+    return OddNodes, RecordingState, LastDigitScorer
 
 
 def with_plugins(round_, log, **options):
@@ -185,7 +187,7 @@ def test_placement_plugins_are_called_in_phase_order():
 def test_placement_that_cannot_be_assumed_is_skipped():
     log = Log()
     round_ = GroupRound(node("a"), node("b"), group("g", gang=2), pod("p").member("g").times(2))
-    with_plugins(round_, log, refuse=["/1"])
+    with_plugins(round_, log, refused=["/1"])
     assert round_.cycle().attempt.placement.name == "/0"
     assert "revert /1" not in log.lines
 
@@ -232,23 +234,27 @@ def random_round(seed):
 @pytest.mark.parametrize("seed", range(60))
 @retry_until_applicable
 def test_greedy_respects_group_rules(seed, configuration):
-    run = build_cluster(cluster(*random_round(seed), configuration=configuration))
-    outcome = run_to_quiescence(run)
+    cluster_index = build_cluster(cluster(*random_round(seed), configuration=configuration))
+    outcome = run_to_quiescence(cluster_index)
     evicted = [victim for victim, _, _ in outcome.victims]
-    require(set(evicted) <= set(run.bound))
-    assert list(faults_of_groups(run, outcome.node_of_new, evicted)) == []
+    require(set(evicted) <= set(cluster_index.bound))
+    assert list(faults_of_groups(cluster_index, outcome.node_of_new, evicted)) == []
 
 
 @pytest.mark.parametrize("seed", range(60))
 @retry_until_applicable
 def test_pruning_keeps_best_placement(seed):
-    """The best of all placements, each tried, is the one that the cycle finds."""
+    """The cycle chooses the same placement as trying every one without pruning."""
     round_ = GroupRound(*random_round(seed))
-    run, state, pdb_tracker = round_.cluster, round_.state, PdbTracker(round_.cluster)
-    constrained = [one for one in round_.groups if one.waits is None and one.pending and one.constrained]
+    cluster_index, state, pdb_tracker = round_.cluster, round_.state, PdbTracker(round_.cluster)
+    constrained = [
+        pod_group
+        for pod_group in round_.groups
+        if pod_group.waits is None and pod_group.pending and pod_group.constrained
+    ]
     compared = 0
-    for one in constrained:
-        cycle = schedule_group(run, state, one, pdb_tracker)
+    for pod_group in constrained:
+        cycle = schedule_group(cluster_index, state, pod_group, pdb_tracker)
         placements = [round_.everywhere()]
         for generator in cycle.variant.generators:
             placements = generator.generate_placements(state, cycle.info, placements)

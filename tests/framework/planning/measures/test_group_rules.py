@@ -23,26 +23,28 @@ def members(*, running=(), pending=3):
     ]
 
 
-def judge(objects, placed, victims=(), release="1.34"):
+def errors_and_domains(objects, placed, victims=(), release="1.34"):
+    """Return the rule violations and the chosen domains if `placed` are bound and `victims` evicted."""
     round_ = GroupRound(NODES, *objects, release=release)
     index = round_.cluster.pod_index
-    end = {index[f"default/{p}"]: round_.cluster.node_index[n] for p, n in placed.items()}
+    assignment = {index[f"default/{p}"]: round_.cluster.node_index[n] for p, n in placed.items()}
     evicted = [index[f"default/{p}"] for p in victims]
     domains = [
-        (d.group.key, d.key, d.domain, d.scheduled) for d in placements_of(round_.cluster, end, evicted)
+        (d.group.key, d.key, d.domain, d.scheduled)
+        for d in placements_of(round_.cluster, assignment, evicted)
     ]
-    return list(faults_of_groups(round_.cluster, end, evicted)), domains
+    return list(faults_of_groups(round_.cluster, assignment, evicted)), domains
 
 
 GANG = group("g", gang=2)
 RACK = group("g", "rack")
-BOTH = group("g", "rack", gang=3)
-WHOLE = group("g", disruptionMode="PodGroup")
+RACK_GANG = group("g", "rack", gang=3)
+ATOMIC_GROUP = group("g", disruptionMode="PodGroup")
 QUORUM = "gang default/g has only {} of {} members"
 
 
 @pytest.mark.parametrize(
-    "objects, placed, victims, faults",
+    "objects, placed, victims, errors",
     [
         pytest.param([GANG, *members()], {}, (), [], id="gang without new members"),
         pytest.param(
@@ -119,37 +121,37 @@ QUORUM = "gang default/g has only {} of {} members"
             ["pod group default/g is in more than one domain of row: 1, 2"],
             id="each key is a rule of its own",
         ),
-        pytest.param([WHOLE, *members(running=["a", "c"])], {}, ["r0", "r1"], [], id="evicted whole"),
+        pytest.param([ATOMIC_GROUP, *members(running=["a", "c"])], {}, ["r0", "r1"], [], id="evicted whole"),
         pytest.param(
-            [WHOLE, *members(running=["a", "c"])],
+            [ATOMIC_GROUP, *members(running=["a", "c"])],
             {},
             ["r1"],
             ["pod group default/g must be evicted as a whole: default/r1 is evicted but default/r0 is not"],
             id="not evicted whole",
         ),
         pytest.param(
-            [WHOLE, *members(running=["a", "c"]), pod("dying").member("g").on("b").terminating()],
+            [ATOMIC_GROUP, *members(running=["a", "c"]), pod("dying").member("g").on("b").terminating()],
             {},
             ["r0", "r1"],
             [],
             id="evicted whole except for terminating member",
         ),
         pytest.param(
-            [WHOLE, *members(running=["a"]), pod("dying").member("g").on("b").terminating()],
+            [ATOMIC_GROUP, *members(running=["a"]), pod("dying").member("g").on("b").terminating()],
             {"p0": "c"},
             ["dying"],
             [],
             id="terminating member is not an eviction",
         ),
         pytest.param(
-            [WHOLE, *members(running=["a"]), pod("gone").member("g").on("nowhere")],
+            [ATOMIC_GROUP, *members(running=["a"]), pod("gone").member("g").on("nowhere")],
             {},
             ["r0"],
             [],
             id="evicted whole except for member on missing node",
         ),
         pytest.param(
-            [WHOLE, *members(running=["a"])],
+            [ATOMIC_GROUP, *members(running=["a"])],
             {"p0": "c"},
             ["r0"],
             ["default/p0 is placed, and its pod group default/g is evicted"],
@@ -157,9 +159,9 @@ QUORUM = "gang default/g has only {} of {} members"
         ),
     ],
 )
-def test_group_rule_violations_are_reported(objects, placed, victims, faults):
-    actual, _ = judge(objects, placed, victims)
-    assert actual == faults
+def test_group_rule_violations_are_reported(objects, placed, victims, errors):
+    actual, _ = errors_and_domains(objects, placed, victims)
+    assert actual == errors
 
 
 TREE = [
@@ -171,7 +173,7 @@ TREE = [
 
 
 @pytest.mark.parametrize(
-    "placed, victims, faults",
+    "placed, victims, errors",
     [
         pytest.param({}, ["r0", "other"], [], id="all descendant pods are evicted"),
         pytest.param(
@@ -191,9 +193,9 @@ TREE = [
         ),
     ],
 )
-def test_composite_group_must_be_evicted_whole(placed, victims, faults):
-    actual, _ = judge(TREE, placed, victims, release="1.37")
-    assert actual == faults
+def test_composite_group_must_be_evicted_whole(placed, victims, errors):
+    actual, _ = errors_and_domains(TREE, placed, victims, release="1.37")
+    assert actual == errors
 
 
 @pytest.mark.parametrize(
@@ -201,7 +203,7 @@ def test_composite_group_must_be_evicted_whole(placed, victims, faults):
     [
         pytest.param([GANG, *members()], {"p0": "a", "p1": "b"}, (), [], id="no key, no domain"),
         pytest.param(
-            [BOTH, *members(running=["a"])],
+            [RACK_GANG, *members(running=["a"])],
             {"p0": "a", "p1": "b"},
             (),
             [("default/g", "rack", "r1", 2)],
@@ -214,7 +216,7 @@ def test_composite_group_must_be_evicted_whole(placed, victims, faults):
             [("default/g", "row", "1", 1), ("default/g", "rack", "r2", 1)],
             id="one entry per key",
         ),
-        pytest.param([BOTH, *members(running=["a"])], {}, (), [], id="no new members"),
+        pytest.param([RACK_GANG, *members(running=["a"])], {}, (), [], id="no new members"),
         pytest.param([RACK, *members()], {"p0": "a", "p1": "c"}, (), [], id="broken rules have no domain"),
         pytest.param(
             [RACK, *members(running=["a"])],
@@ -226,5 +228,5 @@ def test_composite_group_must_be_evicted_whole(placed, victims, faults):
     ],
 )
 def test_placements_list_domains_of_new_members(objects, placed, victims, domains):
-    _, actual = judge(objects, placed, victims)
+    _, actual = errors_and_domains(objects, placed, victims)
     assert actual == domains
