@@ -44,7 +44,6 @@ def test_derived_cluster_equals_fresh_cluster(seed):
         )
 
 
-@retry_until_applicable
 def test_derived_cluster_equals_fresh_after_time_change():
     snapshot = round_with_queried_pod(SEEDS[0])
     first = build_cluster(snapshot)
@@ -72,7 +71,6 @@ def test_derived_classes_equal_fresh_after_pod_churn(seed):
 
 
 @pytest.mark.parametrize("name", ["guarded-service", "stockout-falls-back", "a-driver-prepares-a-claim"])
-@retry_until_applicable
 def test_derived_cluster_equals_fresh_in_each_simulation_round(name, monkeypatch):
     """Pods are added, bound, updated and deleted, time passes, and constraints fall back."""
     last, rounds = None, 0
