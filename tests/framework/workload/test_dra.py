@@ -115,7 +115,7 @@ def test_local_devices_give_one_placement_per_node():
 def test_node_with_invalid_pool_gives_no_placement():
     duplicated = [slice_on("a", gpu("g0"), name=name, of=2) for name in ("one", "two")]
     objects = [NODES, device_class(), duplicated, slice_on("c", gpu("g0")), GANG, claim("c", request("r"))]
-    round_ = GroupRound(*objects, members("c"), configuration=SHARED, release="1.35")
+    round_ = GroupRound(*objects, members("c"), configuration=DRA_PLUGIN, release="1.35")
     assert list(round_.placements().values()) == [["c"]]
 
 

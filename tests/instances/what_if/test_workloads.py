@@ -57,7 +57,7 @@ def names(keys):
         pytest.param(
             [
                 workload("StatefulSet", "db", replicas=3, ordinals={"start": 1}),
-                *(pod(f"db-{k}", "n1", SET) for k in (0, 1, 2, 3, "x")),
+                *(pod(f"db-{k}", "n1", STATEFUL_SET) for k in (0, 1, 2, 3, "x")),
             ],
             "sts/shop/db", 2, set(), {"db-0", "db-3"}, id="a StatefulSet removes ordinals below its start",
         ),
