@@ -2,6 +2,9 @@
 
 This module only proposes exchanges. `provision` and `rebalance` each test a proposal by packing their pods
 with the compiled local search.
+
+An *offer* is a node of the problem of which a further copy can be opened. The *tie cost* decides between
+node sets of equal price. Array shapes use N for the problem's nodes, B for nodes in use and P for pods.
 """
 
 from __future__ import annotations
@@ -37,6 +40,12 @@ _REPLACING_MANY: Final = 0.1
 # Powers of the closing weights, of which a draw at equal price takes one. A higher power is greedier.
 _GREEDINESS: Final = (1, 3, 8)
 
+# Chances that a small exchange stops growing once it is valid: before and after it has opened a node.
+_STOP_WITHOUT_OPENING: Final = 0.5
+_STOP_AFTER_OPENING: Final = 0.8
+# Chance of opening a node that completes a small exchange, if there is one.
+_COMPLETING: Final = 0.7
+
 _FailureKey = tuple[tuple[int, ...], ...]
 
 
@@ -56,6 +65,7 @@ class Layout:
     nodes : int64[B]
         The problem's node behind each node in use.
     closable : bool[B]
+        Whether the search may close each node in use.
     pod_class, pod_position : int64[P]
         Each placed pod's class, and the position of its node in `nodes`.
     stock : int64[N]
@@ -78,16 +88,19 @@ class NodeExchange(ABC):
     Parameters
     ----------
     prices : int64[N]
+        The price of each node of the problem.
     """
 
     def __init__(self, model: ArrayModel, prices: Ints, seed: int) -> None:
-        self.model, self.prices, self.random = model, prices, np.random.default_rng(seed)
+        self.model = model
+        self.prices = prices
+        self.random = np.random.default_rng(seed)
         self.zones = model.problem.cluster.domains(ZONE).ids
         keys = {counter.key for counter in (*model.counters, *model.gangs.counters)} - {CLUSTER_KEY}
         self.has_zonal_rules = not all(map(model.keys.is_per_node, keys))
         self._failures: Counter[_FailureKey] = Counter()
         self._successes: set[_FailureKey] = set()
-        self._batch_size = 1
+        self._batch_size = 1  # how many of the emptiest nodes to close at once; doubles with each success
 
     @property
     @abstractmethod
@@ -110,12 +123,13 @@ class NodeExchange(ABC):
         """
 
     def exchange_nodes(self, floor: tuple[int, int], deadline: Deadline) -> bool:
-        """Try exchanges until `node_costs` reach a floor; return False if none is left to try."""
+        """Try exchanges until `node_costs` reach the lower bound `floor`; return False if none is left."""
         proposals = None
         while not deadline.expired and self.node_costs > floor:
             proposals = proposals or _Proposals(self, self.layout())
             layout = proposals.layout
-            if (exchange := self._next_exchange(proposals, self.node_costs[0] - floor[0])) is None:
+            exchange = self._next_exchange(proposals, max_saving=self.node_costs[0] - floor[0])
+            if exchange is None:
                 return False
             key = _failure_key(layout, exchange)
             if self.attempt(layout, exchange, self._failures[key], deadline):
@@ -166,9 +180,14 @@ class _Proposals:
     """The exchanges for one layout that lower its cost and leave enough capacity in total."""
 
     def __init__(self, search: NodeExchange, layout: Layout) -> None:
-        self._search, self._random, self._prices = search, search.random, search.prices
-        self._model, self.layout = search.model, layout
-        self._closable, self._offers = np.flatnonzero(layout.closable), np.flatnonzero(layout.stock)
+        self.layout = layout
+        self._search = search
+        self._random = search.random
+        self._prices = search.prices
+        self._model = search.model
+        self._closable = np.flatnonzero(layout.closable)
+        self._offers = np.flatnonzero(layout.stock)
+        # Capacity, load and free capacity have a row for each node in use and a column for each dimension.
         self._capacity = self._model.capacity[layout.nodes].astype(float)
         self._load = np.zeros_like(self._capacity)
         np.add.at(self._load, layout.pod_position, self._model.demand[layout.pod_class])
@@ -176,7 +195,7 @@ class _Proposals:
         by_position = np.argsort(layout.pod_position, kind="stable")
         starts = np.searchsorted(layout.pod_position[by_position], np.arange(1, len(layout.nodes)))
         self._classes_on = np.split(layout.pod_class[by_position], starts)
-        # A node's size counts each dimension by a high power of its utilisation.
+        # A node's size weights each dimension by a high power of its utilisation, so the scarcest dominates.
         total_load = np.maximum(self._load.sum(axis=0), 1)
         utilisation = total_load / np.maximum(self._capacity.sum(axis=0), 1)
         size = self._model.capacity @ (utilisation**4 / total_load)
@@ -187,21 +206,26 @@ class _Proposals:
     def _rate_closable(self) -> Floats:
         """Rate the closable nodes: low use, a high price per size and a high tie cost favour closing."""
         nodes = self.layout.nodes[self._closable]
-        waste = 1 - (self._load / np.maximum(self._capacity, 1)).max(axis=1, initial=0)[self._closable]
+        utilisation = (self._load / np.maximum(self._capacity, 1)).max(axis=1, initial=0)
+        waste = 1 - utilisation[self._closable]
+        # Adding part of the mean gives full nodes a chance too.
         waste = np.maximum(waste + 0.3 * waste.sum() / max(len(waste), 1), 1e-9)
         ties = self.layout.tie_costs[nodes]
         return np.asarray(waste * self._price_per_size[nodes] / (1 + ties.max(initial=0) - ties))
 
     def _region(self, pod_class: int) -> Bools:
+        """Return the problem's nodes that are feasible for a class."""
         return self._model.regions[int(self._model.region[pod_class])]
 
     def _downsizing(self) -> Exchange | None:
         """Replace each node whose pods all fit on a cheaper one in its zone."""
         zones, offers, stock = self._search.zones, self._offers, self.layout.stock.copy()
-        capacity, prices, exchange = self._model.capacity[offers], self._prices[offers], Exchange([], [])
+        capacity, prices = self._model.capacity[offers], self._prices[offers]
+        exchange = Exchange(closing=[], opening=[])
         for position in self._closable.tolist():
             node = self.layout.nodes[position]
-            if not (suitable := prices < self._prices[node]).any():
+            suitable = prices < self._prices[node]
+            if not suitable.any():
                 continue
             suitable &= (stock[offers] > 0) & (zones[offers] == zones[node])
             suitable &= (capacity >= self._load[position]).all(axis=1)
@@ -226,10 +250,12 @@ class _Proposals:
         charge(2 * MOVE)
         random, nodes = self._random, self.layout.nodes
         power = 1 if max_saving else _GREEDINESS[random.integers(len(_GREEDINESS))]
+        # Sorting by these keys gives a random order in which nodes with high weights tend to come first.
         keys = random.exponential(size=len(self._closable)) ** (1 / power) / self._closing_weights
         positions = self._closable[np.argsort(keys)]
         nearby = self._nearby_nodes(positions[0])
-        positions, offers = positions[nearby[nodes[positions]]], self._offers[nearby[self._offers]]
+        positions = positions[nearby[nodes[positions]]]
+        offers = self._offers[nearby[self._offers]]
         slack = self._free[nearby[nodes]].sum(axis=0)
         if len(positions) > _SMALL_EXCHANGE and len(offers) and random.random() < _REPLACING_MANY:
             return self._replace_many(positions, int(random.choice(offers)), slack, max_saving)
@@ -248,25 +274,32 @@ class _Proposals:
         return nearby
 
     def _replace_few(self, closing: Ints, offers: Ints, slack: Floats, max_saving: int) -> Exchange | None:
-        """Close some nodes, and open random `offers` until the capacity suffices."""
+        """Close some nodes, and open random `offers` until the capacity suffices.
+
+        `slack` is the total free capacity of the nearby nodes in use, by dimension.
+        """
         random, prices, capacity = self._random, self._prices, self._model.capacity
-        layout, ties, opening = self.layout, self.layout.tie_costs, list[int]()
-        saving, tie_saving = int(prices[layout.nodes[closing]].sum()), int(ties[layout.nodes[closing]].sum())
+        layout, ties = self.layout, self.layout.tie_costs
+        opening: list[int] = []
+        saving = int(prices[layout.nodes[closing]].sum())
+        tie_saving = int(ties[layout.nodes[closing]].sum())
         slack = slack - self._capacity[closing].sum(axis=0)
         for _ in range(_SMALL_EXCHANGE + 1):
             is_valid = (saving, tie_saving) > (0, 0) and saving <= max_saving and (slack >= 0).all()
-            if is_valid and random.random() < (0.8 if opening else 0.5):
+            if is_valid and random.random() < (_STOP_AFTER_OPENING if opening else _STOP_WITHOUT_OPENING):
                 return Exchange(closing.tolist(), opening)
-            if not len(offers := offers[prices[offers] <= saving]):
+            offers = offers[prices[offers] <= saving]
+            if not len(offers):
                 break
             gains = (prices[offers] < saving) | (ties[offers] < tie_saving)
             sufficient = offers[gains & (capacity[offers] + slack >= 0).all(axis=1)]
-            if len(sufficient) and random.random() < 0.7:
+            if len(sufficient) and random.random() < _COMPLETING:
                 node = self._best_of_sample(sufficient, ties)
             else:
                 node = self._best_of_sample(offers, self._price_per_size)
             opening.append(node)
-            saving, tie_saving = saving - int(prices[node]), tie_saving - int(ties[node])
+            saving -= int(prices[node])
+            tie_saving -= int(ties[node])
             slack = slack + capacity[node]
             if opening.count(node) == layout.stock[node]:
                 offers = offers[offers != node]
@@ -274,7 +307,8 @@ class _Proposals:
 
     def _best_of_sample(self, nodes: Ints, costs: Ints | Floats) -> int:
         """Return the node with the lowest cost in a random sample, which is usually small."""
-        size = int((2 * len(nodes)) ** self._random.random() ** 2)
+        exponent = self._random.random() ** 2
+        size = int((2 * len(nodes)) ** exponent)
         sample = nodes[self._random.integers(len(nodes), size=size)]
         return int(sample[costs[sample].argmin()])
 
@@ -282,6 +316,7 @@ class _Proposals:
         """Replace the first few of some nodes by copies of one offer. Another mix may pack better."""
         positions = positions[self.layout.nodes[positions] != offer]
         price = max(int(self._prices[offer]), 1)
+        # Entry k of these arrays is for closing the first k + 1 nodes. The copies must cost less than those.
         closed_price = np.cumsum(self._prices[self.layout.nodes[positions]])
         copies = np.minimum((closed_price - 1) // price, self.layout.stock[offer])
         slack = slack + copies[:, None] * self._model.capacity[offer]

@@ -2,6 +2,9 @@
 
 A node that is not used holds a *placeholder*: a pending pod that takes its whole capacity, and whose absence
 costs the node's price. A move is an eviction, and a row requires a replacement for each evicted pod.
+
+The *base model* is the array model of the problem, which has N nodes. The priced model has N' nodes, since it
+may hold several copies of a node that can be bought. `OUT` as a node means that a pod is absent.
 """
 
 from __future__ import annotations
@@ -32,6 +35,7 @@ if TYPE_CHECKING:
     from ...solver.arrays.model import ArrayModel
 
 NODES: Final = "nodes"
+"""The tier that counts new nodes. The tier "pack" counts all nodes in use."""
 
 # The engines' tolerances suit costs up to about this; finer prices are rounded down.
 _PRICE_STEPS: Final = 2_000
@@ -55,9 +59,12 @@ class NodeChoice:
     kept : bool[N']
         Nodes that are in use in every plan.
     prices : int64[N]
+        The price of each node of the problem.
     twins : mapping
-        For each node that exists only if it is bought, an equal one. The pair shows which topology domains
-        their copies share.
+        For each node that exists only if it is bought, a second node of the problem from the same template.
+        Comparing the two shows which topology domains all copies share, and which are per node.
+    limits : sequence of Limit
+        The user's limits on the nodes in use.
     """
 
     names: Sequence[str]
@@ -93,26 +100,32 @@ class PricedModel:
     groups : list of int64[K]
         The nodes of each placeholder class.
     price_unit : int
+        The price that one unit of cost represents.
+    model : ArrayModel
     """
 
     def __init__(self, problem: Problem, choice: NodeChoice) -> None:
-        self.problem, self.choice, self._base = problem, choice, base_model(problem)
+        self.problem = problem
+        self.choice = choice
+        self._base = base_model(problem)
         self._is_new = np.isin(choice.nodes, list(choice.twins))
-        self._is_optional, self._certain_domains = self._is_new & ~choice.kept, dict[int, int]()
+        self._is_optional = self._is_new & ~choice.kept
+        self._certain_domains: dict[int, int] = {}  # by key: the number of domains that exist in every plan
         self._demand, self._capacity = self._amounts()
         self.groups = self._group_nodes()
-        self._first = [int(choice.nodes[nodes[0]]) for nodes in self.groups]
-        prices = choice.prices[self._first].tolist()
-        self.price_unit = max(gcd(*prices), -(-max(prices, default=0) // _PRICE_STEPS), 1)
-        self._n_pods = len(problem.classes)
-        self._position = np.full(problem.cluster.n_nodes, OUT)
+        self._group_node = [int(choice.nodes[nodes[0]]) for nodes in self.groups]  # one node of the problem
+        prices = choice.prices[self._group_node].tolist()
+        min_unit = -(-max(prices, default=0) // _PRICE_STEPS)  # rounded up
+        self.price_unit = max(gcd(*prices), min_unit, 1)
+        self._n_pods = len(problem.classes)  # the number of pod classes, which precede the placeholders
+        self._position = np.full(problem.cluster.n_nodes, OUT)  # node of the problem -> node of the model
         self._position[choice.nodes] = np.arange(len(choice.nodes))
         self.model = self._build()
 
     # -- values --
 
     def cost(self, name: str, value: int) -> int:
-        """Return the least cost that no plan with this value of a tier, or a better one, exceeds."""
+        """Convert a tier's value to a cost that no plan with this value, or a better one, exceeds."""
         sign, offset, unit = self._conversion(name)
         return sign * (value - offset) // unit
 
@@ -128,8 +141,10 @@ class PricedModel:
             return 1, int(choice.prices[choice.nodes[choice.kept]].sum()), self.price_unit
         if name == tiers.FREE_NODES:
             return -1, int((~choice.kept).sum()), 1
-        if name in (NODES, "pack"):
-            return 1, int((choice.kept & (self._is_new | (name == "pack"))).sum()), 1
+        if name == NODES:
+            return 1, int((choice.kept & self._is_new).sum()), 1
+        if name == "pack":
+            return 1, int(choice.kept.sum()), 1
         if name == tiers.MOVES:
             return 1, 0, 1
         return -1, sum(c.size for c in self._admitted if tiers.scheduled(c.priority) == name), 1
@@ -139,7 +154,10 @@ class PricedModel:
     def assignment(
         self, nodes: Ints, in_use: Bools, evicted: Iterable[int] | None = None, cards: Ints | None = None
     ) -> Assignment:
-        """Return the assignment that gives the pending pods some nodes. By default all victims leave."""
+        """Return the assignment with the pending pods on `nodes`, and placeholders on the nodes not `in_use`.
+
+        By default all victims are `evicted`. `cards` gives the shared devices of the pending pods.
+        """
         model = self.model
         victims = slice(model.first_item[model.n_pending], None)
         is_evicted = True if evicted is None else np.isin(model.pods[victims], list(evicted))
@@ -151,7 +169,8 @@ class PricedModel:
 
     def in_use(self, assignment: Assignment) -> Bools:
         """Return the nodes that hold no placeholder."""
-        first, used = self.model.first_item, np.ones(len(self.choice.nodes), dtype=np.bool_)
+        first = self.model.first_item
+        used = np.ones(len(self.choice.nodes), dtype=np.bool_)
         nodes = assignment.nodes[first[self._n_pods] : first[self.model.n_pending]]
         used[nodes[nodes != OUT]] = False
         return used
@@ -167,14 +186,16 @@ class PricedModel:
     def _amounts(self) -> tuple[Ints, Ints]:
         """Return demands and capacities. One more dimension keeps pods without requests off unused nodes."""
         demand, capacity = self._base.demand, self._base.capacity[self.choice.nodes]
-        if (weightless := ~demand.any(axis=1)).any():
+        weightless = ~demand.any(axis=1)
+        if weightless.any():
             total = np.full(len(capacity), self._base.size @ weightless)
             return np.column_stack((demand, weightless)), np.column_stack((capacity, total))
         return demand, capacity
 
     def _group_nodes(self) -> list[Ints]:
         """Group the optional nodes by offer, price, capacity and weight in each limit."""
-        choice, groups = self.choice, defaultdict["Hashable", list[int]](list)
+        choice = self.choice
+        groups: dict[Hashable, list[int]] = defaultdict(list)
         keys: dict[int, Hashable] = {}
         for position in np.flatnonzero(~choice.kept).tolist():
             if (node := int(choice.nodes[position])) not in keys:
@@ -186,7 +207,7 @@ class PricedModel:
 
     @cached_property
     def _admitted(self) -> list[PodClass]:
-        """The classes with a pod that is pending in the input."""
+        """The classes that have a pod that is pending in the input, and whose placements a tier counts."""
         problem = self.problem
         movable = movable_by_class(problem)
         return [
@@ -201,7 +222,10 @@ class PricedModel:
         return [k if k < self._n_pods else k + len(self.groups) for k in classes]
 
     def _build(self) -> ArrayModel:
-        base, problem, nodes, n_pods = self._base, self.problem, self.choice.nodes, self._n_pods
+        """Copy the base model onto the nodes of the choice, and insert the placeholder classes."""
+        base, problem = self._base, self.problem
+        nodes, n_pods = self.choice.nodes, self._n_pods
+        # Classes share their arrays of limits, so each array is copied only once.
         limits = {id(c.limit): c.limit for c in problem.classes}
         limits = {key: limit[nodes] for key, limit in limits.items()}
         classes = [replace(c, limit=limits[id(c.limit)]) for c in problem.classes]
@@ -229,12 +253,13 @@ class PricedModel:
         home = np.where(base.home == OUT, OUT, self._position[base.home])
         overcommitted = np.zeros(self._capacity.shape, dtype=np.bool_)
         overcommitted[:, : base.overcommitted.shape[1]] = base.overcommitted[nodes]
-        shares, none = base.shares, np.zeros(len(self.groups), dtype=np.int64)
+        shares = base.shares
+        zeros = np.zeros(len(self.groups), dtype=np.int64)
         return replace(
             base,
             problem=replace(problem, classes=tuple(classes), victims=victims),
             size=with_placeholders(base.size, sizes),
-            home=with_placeholders(home, none + OUT),
+            home=with_placeholders(home, zeros + OUT),
             demand=with_placeholders(self._demand, self._capacity[first]),
             capacity=self._capacity,
             overcommitted=overcommitted,
@@ -244,8 +269,8 @@ class PricedModel:
                 shares,
                 cards={k: shares.cards[n] for k, n in enumerate(nodes.tolist()) if n in shares.cards},
                 free=shares.free[nodes],
-                size=np.append(shares.size, none),
-                count=np.append(shares.count, none),
+                size=np.append(shares.size, zeros),
+                count=np.append(shares.count, zeros),
             ),
             keys=keys,
             counters=[self._counter(counter, keys, key_of) for counter in base.counters],
@@ -257,18 +282,23 @@ class PricedModel:
         """Return the model's keys, and the new number of each base key. Copies get their own hostname."""
         if not self.choice.twins:
             return self._base.keys, list(range(len(self._base.keys.domains)))
-        nodes, keys, numbers = self.choice.nodes, TopologyKeys(len(self.choice.nodes)), []
+        nodes = self.choice.nodes
+        keys = TopologyKeys(len(nodes))
+        numbers = []
         twin = np.arange(self.problem.cluster.n_nodes)
         twin[list(self.choice.twins)] = list(self.choice.twins.values())
         for domains in self._base.keys.domains:
             is_per_node = (domains != domains[twin])[nodes]
-            numbers.append(
-                keys.number(np.where(is_per_node, len(twin) + np.arange(len(nodes)), domains[nodes]))
-            )
+            unique_domains = len(twin) + np.arange(len(nodes))
+            numbers.append(keys.number(np.where(is_per_node, unique_domains, domains[nodes])))
         return keys, numbers
 
     def _counter(self, counter: DomainCounter, keys: TopologyKeys, key_of: Sequence[int]) -> DomainCounter:
-        """Copy a counter. It enters bounds only if it holds whichever of the optional nodes are bought."""
+        """Copy the counter of a topology constraint onto the nodes of the choice.
+
+        Bounds use only `necessary` counters. A counter remains so only if its rule holds for every selection
+        of the optional nodes.
+        """
         if not self.choice.twins:
             return replace(counter, matching=self._shifted(counter.matching)) if self.groups else counter
         fixed, key = counter.fixed_nodes, key_of[counter.key]
@@ -278,46 +308,48 @@ class PricedModel:
             fixed = np.repeat(np.arange(len(counts)), counts)
             necessary &= keys.is_per_node(key) or not self._is_optional[fixed].any()  # DaemonSet pods
         if isinstance(counter.source, SpreadConstraint):
-            pods, domains = len(fixed) + int(self._base.size[list(counter.matching)].sum()), keys.sizes[key]
+            pods = len(fixed) + int(self._base.size[list(counter.matching)].sum())
+            domains = keys.sizes[key]
             too_few = domains < counter.source.min_domains
+            # In both cases the minimum over the domains stays 0, so maxSkew is a constant ceiling.
             rule = Rule.CEILING if too_few or pods < domains else Rule.SPREAD
             if key not in self._certain_domains:
                 certain = keys.domains[key][~self._is_optional]
                 self._certain_domains[key] = len(np.unique(certain[certain >= 0]))
+            # Domains of unbought nodes must not lower the minimum: there are none, or it is 0 anyway.
             necessary &= too_few or self._certain_domains[key] > min(pods, domains - 1)
         matching = self._shifted(counter.matching) if self.groups else counter.matching
         return replace(counter, rule=rule, key=key, matching=matching, fixed_nodes=fixed, necessary=necessary)
 
     def _gangs(self, keys: TopologyKeys, key_of: Sequence[int]) -> Gangs:
-        gangs, nodes = self._base.gangs, self.choice.nodes
-        return Gangs(
-            [
+        """Copy the gangs, with the new numbers of their classes, topology keys and nodes."""
+        gangs = self._base.gangs
+        renumbered = []
+        for gang in gangs.gangs:
+            leaves = [
                 replace(
-                    gang,
-                    key=key_of[gang.key],
-                    leaves=[
-                        replace(
-                            leaf,
-                            classes=self._shifted(leaf.classes),
-                            key=key_of[leaf.key],
-                            nodes=None if leaf.nodes is None else leaf.nodes[nodes],
-                        )
-                        for leaf in gang.leaves
-                    ],
+                    leaf,
+                    classes=self._shifted(leaf.classes),
+                    key=key_of[leaf.key],
+                    nodes=None if leaf.nodes is None else leaf.nodes[self.choice.nodes],
                 )
-                for gang in gangs.gangs
-            ],
+                for leaf in gang.leaves
+            ]
+            renumbered.append(replace(gang, key=key_of[gang.key], leaves=leaves))
+        return Gangs(
+            renumbered,
             [self._counter(counter, keys, key_of) for counter in gangs.counters],
             set(self._shifted(gangs.running_members)),
         )
 
     def _costs(self) -> Costs:
+        """Return the costs of an absent pod, placeholder or victim, each as pairs of a tier and an amount."""
         problem, names = self.problem, self.choice.names
         position = {name: t for t, name in enumerate(names, start=1)}
         absence: list[Cost] = [()] * len(problem.classes)
         for cls in self._admitted:
             absence[cls.index] = ((position[tiers.scheduled(cls.priority)], 1),)
-        for node in self._first:
+        for node in self._group_node:
             amounts = dict.fromkeys((NODES, tiers.FREE_NODES, "pack"), 1)
             amounts[tiers.PRICE] = int(self.choice.prices[node]) // self.price_unit
             absence.append(tuple((t, amounts[name]) for name, t in position.items() if amounts.get(name)))
@@ -331,11 +363,15 @@ class PricedModel:
         return Costs(names, [0] * len(names), absence + evictions, {}, [], [], None, [], list(self._rows()))
 
     def _rows(self) -> Iterator[tuple[dict[int, int], int]]:
-        """Yield the limits on nodes, a replacement for each evicted pod, and the limit on moves."""
-        problem, choice, offset = self.problem, self.choice, self._n_pods + len(self.groups)
+        """Yield the limits on nodes, a replacement for each evicted pod, and the limit on moves.
+
+        A row has a coefficient by class and an upper limit. It counts placed pods and evicted victims.
+        """
+        problem, choice = self.problem, self.choice
+        offset = self._n_pods + len(self.groups)  # the first victim class
         for weights, limit in choice.limits:
             total = sum(weights.get(node, 0) for node in choice.nodes.tolist())
-            terms = {k: -weights.get(node, 0) for k, node in enumerate(self._first, start=self._n_pods)}
+            terms = {k: -weights.get(node, 0) for k, node in enumerate(self._group_node, start=self._n_pods)}
             if total > limit or min(weights.values(), default=0) < 0:
                 unit = gcd(*terms.values()) or 1
                 yield {k: a // unit for k, a in terms.items() if a}, (limit - total) // unit

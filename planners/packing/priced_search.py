@@ -1,4 +1,7 @@
-"""A choice of nodes as a problem for the node relaxation."""
+"""The base class through which a planner runs the node relaxation's methods on its choice of nodes.
+
+It converts between the planner's tiers and the costs of a `PricedModel`.
+"""
 
 from __future__ import annotations
 
@@ -16,8 +19,8 @@ if TYPE_CHECKING:
     from ...solver.search.state import SearchState
     from .priced_model import PricedModel
 
-# The weights of column generation, dives and the integer program. With moves, the model omits their order
-# and rules, so its solutions often fail.
+# The scheduler's weights for column generation, dives and the integer program. They are lower if pods may
+# move: the model omits the order of moves and their rules, so its solutions often fail the replay.
 _SHARES: Final = 3.0, 2.5, 0.5
 _SHARES_WITH_MOVES: Final = 1.0, 0.2, 0.15
 
@@ -31,7 +34,7 @@ class PricedSearch(RelaxedProblem):
 
     @abstractmethod
     def model(self, tier: int) -> PricedModel:
-        """Return the model of a tier that it `describes`."""
+        """Return the model of a tier for which `describes` is true."""
 
     def methods(self) -> list[Method]:
         """Return the methods of the relaxation."""
@@ -39,25 +42,24 @@ class PricedSearch(RelaxedProblem):
         return [ColumnGeneration(self, columns), Dive(self, dive), IntegerProgram(self, integer)]
 
     def start_relaxation(self, tier: int) -> NodeRelaxation | None:
-        """See `RelaxedProblem`."""
+        """Return a tier's relaxation, creating it if needed; None if the kernel is unavailable."""
         model = self.model(tier)
         if model not in self._relaxations and (kernel := load_kernel(relaxation_kernel, self.state.deadline)):
             self._relaxations[model] = NodeRelaxation(model.model, kernel, self.state.options.seed)
         return self._relaxations.get(model)
 
     def relaxation(self, tier: int) -> NodeRelaxation | None:
-        """See `RelaxedProblem`."""
+        """Return a tier's relaxation if it has been created."""
         return self._relaxations.get(self.model(tier)) if self._relaxations and self.describes(tier) else None
 
     def costs(self, tier: int) -> tuple[int, ...]:
-        """See `RelaxedProblem`."""
+        """Return the best plan's costs in the model's tiers, down to and including `tier`."""
         model = self.model(tier)
-        return tuple(
-            model.cost(*pair) for pair in self.state.above(tier + 1) if pair[0] in model.choice.names
-        )
+        values = self.state.above(tier + 1)
+        return tuple(model.cost(name, value) for name, value in values if name in model.choice.names)
 
     def add_bound(self, tier: int, cost: int) -> None:
-        """See `RelaxedProblem`."""
+        """Record a lower bound on a tier's cost as a bound on its value."""
         state, name = self.state, self.state.names[tier]
         if state.costs != state.incumbent.valuation.costs:  # a candidate may not be in the model
             cost = min(cost, self.costs(tier)[-1])

@@ -1,15 +1,17 @@
-"""Covering rows: the nodes in use of a set must supply the pods that are confined to that set.
+"""Covering rows of the aggregate relaxation: the nodes in use must have enough capacity for the pods.
 
-For each dimension, each set S and each unit a:
+A pod's *region* is the set of nodes on which it can end. The pod is *confined* to every node set that
+contains its region. For each dimension, each node set S and each rounding unit a:
 
     Σ_{n in S} ⌊supply(n) / a⌋·used(n) >= Σ_{pods confined to S} ⌊demand / a⌋
 
-A unit above 1 counts the large pods that fit on each node. The rows need no variable per class and node.
+With a = 1, this compares total capacity with total demand. With the size of a large pod as the unit, it
+counts how many such pods fit on each node. The rows need no variable per class and node.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
@@ -35,30 +37,46 @@ _MAX_UNITS: Final = 3
 _CANDIDATE_UNITS: Final = 64
 
 
+class _RunningPods(NamedTuple):
+    """A number of movable pods that end in a region. Each consumes at least the least of some victim classes.
+
+    A negative number removes pods that another entry counts in a smaller region.
+    """
+
+    region: Bools
+    victims: list[int]
+    pods: int
+
+
 class Coverage:
-    """The groups of pods that must be placed, each with the nodes on which it can end.
+    """Adds covering rows for groups of pods that share a region.
+
+    The first groups are the classes with pending pods, and the others are running pods that may move.
 
     Parameters
     ----------
     within_domains : bool
         Whether to assume that pods with topology spread stay in their domains. That is realistic, but the
-        rows are then no relaxation.
+        rows may then exclude valid plans, so they give no bound.
     """
 
     def __init__(self, problem: Problem, variables: Variables, *, within_domains: bool = False) -> None:
-        self._variables, regions = variables, Regions()
+        self._variables = variables
+        regions = Regions()
         self._pending = np.flatnonzero(variables.max_placed)
         running = list(_running_groups(problem, variables.existing, within_domains=within_domains))
-        masks = [*(problem.classes[c].mask for c in self._pending.tolist()), *(group[0] for group in running)]
+        masks = [problem.classes[c].mask for c in self._pending.tolist()]
+        masks += [group.region for group in running]
+        # The region number of each group, and the nodes of each region as a mask and as packed bits.
         self._region = np.array([regions.number(mask) for mask in checked(masks)], dtype=np.int64)
         self._masks = np.array(regions.masks, dtype=np.bool_).reshape(-1, problem.cluster.n_nodes)
         self._masks &= variables.copies > 0
         self._bits = np.packbits(self._masks, axis=1)
-        self._victims = np.array([victim for group in running for victim in group[1]], dtype=np.int64)
-        self._first_victim = np.cumsum([0, *(len(group[1]) for group in running)])[:-1]
-        self._pods = np.append(variables.max_placed[self._pending], [group[2] for group in running]).astype(
-            int
-        )
+        # The victim classes of all running groups in one array, and where each group starts in it.
+        self._victims = np.array([victim for group in running for victim in group.victims], dtype=np.int64)
+        self._first_victim = np.cumsum([0, *(len(group.victims) for group in running)])[:-1]
+        running_pods = [group.pods for group in running]
+        self._pods = np.append(variables.max_placed[self._pending], running_pods).astype(int)
 
     def add_rows(self, dimension: Dimension) -> None:
         """Add a dimension's rows."""
@@ -67,14 +85,16 @@ class Coverage:
         amounts = np.append(dimension.demand[self._pending], usage)
         groups = np.flatnonzero(amounts)
         for nodes in checked(self._node_sets(groups)):
-            confined = groups[~(self._bits[self._region[groups]] & ~np.packbits(nodes)).any(axis=1)]
-            is_pending, supply = confined < len(self._pending), dimension.supply * nodes
+            nodes_outside = self._bits[self._region[groups]] & ~np.packbits(nodes)
+            confined = groups[~nodes_outside.any(axis=1)]
+            is_pending = confined < len(self._pending)
+            supply = dimension.supply * nodes
             for unit in 1, *_rounding_units(supply[nodes], amounts[confined], self._pods[confined]):
                 demand = amounts[confined] // unit
                 running = int(demand[~is_pending] @ self._pods[confined[~is_pending]])
-                placed = variables.placed_terms(self._pending[confined[is_pending]], demand[is_pending])
-                placed.constant = running
-                variables.require(placed, supply // unit)
+                load = variables.placed_terms(self._pending[confined[is_pending]], demand[is_pending])
+                load.constant = running
+                variables.require(load, supply // unit)
 
     def _node_sets(self, groups: Ints) -> list[Bools]:
         """Return the union of some groups' regions, and the regions with the most pods."""
@@ -85,10 +105,8 @@ class Coverage:
         return list({nodes.tobytes(): nodes for nodes in sets}.values())
 
 
-def _running_groups(
-    problem: Problem, existing: Bools, *, within_domains: bool
-) -> Iterator[tuple[Bools, list[int], int]]:
-    """Yield a region, some victims, and a number of pods, each of which consumes as much as one of them."""
+def _running_groups(problem: Problem, existing: Bools, *, within_domains: bool) -> Iterator[_RunningPods]:
+    """Yield the movable pods by region. Topology spread confines some of a class's pods to each domain."""
     cluster = problem.cluster
     floors = {} if within_domains else spread_floors(problem, existing)
     for index, victims in movable_by_class(problem).items():
@@ -99,10 +117,11 @@ def _running_groups(
         domains = cluster.domains(keys[0]).ids if keys and within_domains else None
         for victim in victims:
             nodes = region if domains is None else region & (domains == domains[victim.node])
-            yield nodes, [victim.index], victim.size
+            yield _RunningPods(nodes, [victim.index], victim.size)
+        indices = [victim.index for victim in victims]
         for domain, pods in floors.get(index, ()):
-            yield region & domain, [victim.index for victim in victims], pods
-            yield region, [victim.index for victim in victims], -pods  # they are counted above
+            yield _RunningPods(region & domain, indices, pods)
+            yield _RunningPods(region, indices, -pods)  # the loop over victims has counted them already
 
 
 def _rounding_units(supply: Ints, demand: Ints, pods: Ints) -> list[int]:

@@ -1,4 +1,8 @@
-"""The amounts that nodes supply and pods consume: resources, and places for pods that exclude each other."""
+"""The dimensions of the aggregate relaxation: amounts that nodes supply and pods consume.
+
+A *capacity* dimension is a resource, or a number of volumes or devices. A *counting* dimension limits how
+many pods of some classes a node holds, for example one if they exclude each other.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +23,7 @@ if TYPE_CHECKING:
 
 
 class Dimension(NamedTuple):
-    """In every plan, the pods on a node consume no more than its supply.
+    """One dimension. In every plan, the pods on a node consume no more than the node's supply.
 
     Attributes
     ----------
@@ -43,17 +47,16 @@ def _capacities(problem: Problem) -> Capacities:
 def capacity_tables(problem: Problem) -> tuple[Ints, Ints]:
     """Return the supply (D, N) and the demand (C, D) of the resources, slots, volumes and devices."""
     capacities = _capacities(problem)
-    supply, sizes = (
-        np.maximum(capacities.free, 0),
-        np.array([v.size for v in problem.victims], dtype=np.int64),
-    )
+    supply = np.maximum(capacities.free, 0)
+    sizes = np.array([victim.size for victim in problem.victims], dtype=np.int64)
     np.add.at(supply.T, [victim.node for victim in problem.victims], capacities.release * sizes[:, None])
     return supply, capacities.demand
 
 
 def capacity_dimensions(problem: Problem) -> list[Dimension]:
     """Return the dimensions of `capacity_tables`."""
-    (supply, demand), release = capacity_tables(problem), _capacities(problem).release
+    supply, demand = capacity_tables(problem)
+    release = _capacities(problem).release
     usage = np.zeros_like(release)
     for index, victims in movable_by_class(problem).items():
         indices = [victim.index for victim in victims]
@@ -62,7 +65,7 @@ def capacity_dimensions(problem: Problem) -> list[Dimension]:
 
 
 def _unbounded_capacities(problem: Problem) -> Capacities:
-    """Return the resources alone, as Python integers."""
+    """Return only the resources, as Python integers, for amounts that do not fit in 64 bits."""
     shape = -1, len(problem.free_now)
     demand = [[0 if r in cls.served else n for r, n in enumerate(cls.request)] for cls in problem.classes]
     return Capacities(
@@ -83,20 +86,24 @@ def counting_dimensions(problem: Problem, existing: Bools) -> Iterator[Dimension
     sizes = np.array([victim.size for victim in problem.victims], dtype=np.int64)
 
     def dimension(limits: Ints, classes: list[int], victims: list[int]) -> Dimension:
-        """A node may stay above its limit, but then it receives no such pod."""
+        """Return the dimension in which each pod of some classes and victim classes counts 1.
+
+        A node that already exceeds its limit may keep its pods, but receives no further ones.
+        """
         demand, usage = np.zeros(len(problem.classes), dtype=np.int64), np.zeros_like(sizes)
         demand[classes], usage[victims] = 1, 1
         running = np.bincount(homes[victims], sizes[victims], len(limits)).astype(np.int64)
         return Dimension(np.maximum(limits, running), demand, usage)
 
     total = np.full(cluster.n_nodes, sum(cls.size for cls in problem.classes))
-    yield dimension(
-        total, [cls.index for cls in problem.classes], [v.index for each in movable.values() for v in each]
-    )
-    for classes, members, keyed in exclusive_classes(problem):
-        if keyed.all() or not any((cls.mask & ~keyed).any() for cls in classes):
+    all_movable = [victim.index for victims in movable.values() for victim in victims]
+    yield dimension(total, [cls.index for cls in problem.classes], all_movable)
+    for classes, members, in_domain in exclusive_classes(problem):
+        # On a node without the topology key, the pods do not exclude each other.
+        if in_domain.all() or not any((cls.mask & ~in_domain).any() for cls in classes):
             victims = (victim for cls in classes for victim in movable.get(cls.index, ()))
             counted = [v.index for v in victims if members[cluster.unit_of[v.pod]]]
-            yield dimension(~occupied_nodes(problem, members) * 1, [cls.index for cls in classes], counted)
+            one_if_vacant = np.where(occupied_nodes(problem, members), 0, 1)
+            yield dimension(one_if_vacant, [cls.index for cls in classes], counted)
     for cls, limits, counted in host_ceilings(problem, existing):
         yield dimension(limits, [cls.index], counted)

@@ -1,6 +1,7 @@
-"""Assignment rows: pending pods go to pools of nodes, which share their capacity.
+"""Assignment rows of the aggregate relaxation: pending pods go to pools of nodes.
 
-With z(c, p) pods of class c in pool p, for each dimension and each unit a:
+A *pool* is a set of similar nodes whose capacity is added up. With z(c, p) pods of class c in pool p, for
+each dimension and each rounding unit a (1, or the request of a large pod):
 
     Σ_c ⌊demand(c) / a⌋·z(c, p) <= Σ_{n in p} ⌊supply(n) / a⌋·used(n)
     z(c, p) <= Σ_{n in p} limit(c, n)·used(n)
@@ -38,40 +39,49 @@ _MAX_UNITS: Final = 4
 
 def add_pool_rows(problem: Problem, variables: Variables) -> None:
     """Assign the placed pods to pools. Each optional node is a pool of its own."""
-    (supply, demand), limits = capacity_tables(problem), pod_limits(problem)
-    supply = supply - supply % np.maximum(np.gcd.reduce(demand, axis=0, initial=0), 1)[:, None]
+    supply, demand = capacity_tables(problem)
+    limits = pod_limits(problem)
+    # Pods can use only multiples of the greatest common divisor of their demands.
+    divisors = np.maximum(np.gcd.reduce(demand, axis=0, initial=0), 1)
+    supply = supply - supply % divisors[:, None]
     pools = [*variables.optional[:, None], *_kept_pools(problem, variables, limits)]
+    # The most pods of each class in one copy of each pool, with shape (C, pools).
     per_copy = np.array([limits[:, nodes].sum(axis=1) for nodes in pools], dtype=np.int64)
     per_copy = per_copy.reshape(len(pools), len(problem.classes)).T
     groups = _class_groups(variables, demand, per_copy)
     group_demand = demand[[classes[0] for classes in groups]]
     group_limits = np.array([per_copy[classes].sum(axis=0) for classes in groups], dtype=np.int64)
+    # For each group of classes: its placed pods, minus those that the loop below assigns to pools.
     unassigned = [variables.placed_terms(classes, np.ones_like(classes)) for classes in groups]
     sizes = np.array([terms.high for terms in unassigned], dtype=np.int64)
     for nodes, pool_limits in checked(zip(pools, group_limits.T, strict=False)):
-        present, used = np.flatnonzero(pool_limits), variables.used.get(int(nodes[0]))
+        accepted = np.flatnonzero(pool_limits)
+        copies_in_use = variables.used.get(int(nodes[0]))  # None if the pool is in use in every plan
         copies = int(variables.copies[nodes[0]])
-        uppers = np.minimum(sizes[present], pool_limits[present] * copies)
+        uppers = np.minimum(sizes[accepted], pool_limits[accepted] * copies)
         assigned = [variables.model.new_int_var(0, upper, "") for upper in uppers.tolist()]
-        rows = []
-        for group, variable, upper in zip(present.tolist(), assigned, uppers.tolist(), strict=True):
+        rows = []  # a load, and the capacity of one copy of the pool
+        for group, variable, upper in zip(accepted.tolist(), assigned, uppers.tolist(), strict=True):
             unassigned[group].add(variable, upper, -1)
             rows.append((Terms([variable], [1], [upper]), int(pool_limits[group])))
-        for free, amounts in zip(supply[:, nodes], group_demand[present].T, strict=True):
+        for free, amounts in zip(supply[:, nodes], group_demand[accepted].T, strict=True):
             for unit in 1, *_stranding_units(free, amounts, uppers):
                 load = Terms(list(assigned), (amounts // unit).tolist(), uppers.tolist())
                 rows.append((load, int((free // unit).sum())))
         for load, capacity in rows:
-            if used is None:
+            if copies_in_use is None:
                 variables.add_at_most(load, capacity)
             else:
-                variables.add_at_most(load.add(used, copies, -capacity), 0)
+                variables.add_at_most(load.add(copies_in_use, copies, -capacity), 0)
     for terms in unassigned:
         variables.add_at_most(terms, 0)
 
 
 def _kept_pools(problem: Problem, variables: Variables, limits: Ints) -> list[Ints]:
-    """Group the kept nodes by the classes that they accept, or more coarsely if that gives too many pools."""
+    """Pool the nodes that are in use in every plan.
+
+    Nodes share a pool if they accept the same classes. If that gives too many pools, they are coarser.
+    """
     nodes = np.flatnonzero(variables.kept & limits.any(axis=0))
     keys: list[Hashable] = [column.tobytes() for column in (limits[:, nodes] > 0).T]
     if len(set(keys)) * len(limits) > _MAX_PAIRS:
@@ -90,26 +100,36 @@ def _class_groups(variables: Variables, demand: Ints, limits: Ints) -> list[Ints
         # Merging would hide that a class needs a new node for each further pod.
         needs_nodes = variables.max_placed[c] > kept[c].sum() + 1 and optional[c].max(initial=0) <= 1
         is_separate = needs_nodes or limits.size <= _MAX_PAIRS
-        groups[c if is_separate else None, (limits[c] > 0).tobytes(), *demand[c].tolist()].append(c)
+        usable_pools = (limits[c] > 0).tobytes()
+        groups[c if is_separate else None, usable_pools, *demand[c].tolist()].append(c)
     return [np.array(classes) for classes in groups.values()]
 
 
 def _stranding_units(free: Ints, demand: Ints, pods: Ints) -> list[int]:
-    """Return the request sizes that strand a tenth of some nodes' capacity, if enough pods have them."""
-    return [
-        size
-        for size in np.unique(demand[demand > 0])[::-1].tolist()
-        if 10 * int((free % size).sum()) > int(free.sum()) and (demand // size) @ pods > (free // size).sum()
-    ][:_MAX_UNITS]
+    """Return the request sizes that are worth a rounded row, largest first.
+
+    Pods of such a size leave over a tenth of the `free` capacity unusable, and not all of them fit.
+    """
+    units = []
+    for size in np.unique(demand[demand > 0])[::-1].tolist():
+        unusable = int((free % size).sum())
+        if 10 * unusable > int(free.sum()) and (demand // size) @ pods > (free // size).sum():
+            units.append(size)
+    return units[:_MAX_UNITS]
 
 
 def _coarse_pools(problem: Problem) -> Ints:
-    """Number the pools; int64[N]. Distinctions that concern most pods are made first."""
-    concerned: Counter[bytes] = Counter()
+    """Return each node's pool, for at most `_MAX_POOLS` pools; int64[N].
+
+    One pool is split repeatedly: by feasible nodes, spread domains, node sizes and stranded capacity. The
+    divisions that concern the most pods come first.
+    """
+    concerned: Counter[bytes] = Counter()  # a division, as a label for each node -> the pods that it concerns
     for cls in problem.classes:
         concerned[cls.mask.astype(np.int32).tobytes()] += cls.size
     for group in spread_groups(problem, hard_constraints):
         concerned[group.domain_of.astype(np.int32).tobytes()] += sum(c.size for c in group.carriers)
+    # The last two divisions concern all pods a little, so they count as a fraction of them.
     concerned[_sizes(problem).astype(np.int32).tobytes()] += len(problem.cluster.pending) // 3
     concerned[_stranded(problem).astype(np.int32).tobytes()] += len(problem.cluster.pending) // 4
     pools = np.zeros(problem.cluster.n_nodes, dtype=np.int64)
@@ -122,7 +142,7 @@ def _coarse_pools(problem: Problem) -> Ints:
 
 
 def _sizes(problem: Problem) -> Ints:
-    """Number the node sizes. In a sum, one size's spare memory would make up for another's spare CPU."""
+    """Label the nodes by their size in the requested resources, in steps of a factor √2."""
     cluster = problem.cluster
     requested = cluster.usage[list(cluster.pending)].any(axis=0)
     magnitudes = np.log2(1 + cluster.allocatable[requested].astype(float))
@@ -133,6 +153,7 @@ def _sizes(problem: Problem) -> Ints:
 def _stranded(problem: Problem) -> Bools:
     """Return the nodes on which a shortage of memory or of CPU strands most of the other."""
     usage = problem.cluster.usage[list(problem.cluster.pending), :2].sum(axis=0, dtype=float)
+    # Multiplying each resource by the total demand for the other makes the two comparable.
     cpu, memory = np.maximum(problem.free_now[:2], 0) * usage[::-1, None]
     scarce, other = (cpu, memory) if cpu.sum() < memory.sum() else (memory, cpu)
     return np.asarray(3 * other < scarce)

@@ -44,7 +44,17 @@ _LP_SECONDS_PER_VARIABLE: Final = 1e-4
 
 
 class Optimum(NamedTuple):
-    """A tier's bound, if one was proven, and the copies in use of each optional node in a good solution."""
+    """The result of optimising one tier.
+
+    Attributes
+    ----------
+    bound : int or None
+        The tier's bound, if one was proven.
+    used : dict or None
+        The copies in use of each optional node in the best solution, if one was found.
+    is_exact : bool
+        Whether the integer program was solved to optimality or proven infeasible.
+    """
 
     bound: int | None = None
     used: dict[int, int] | None = None
@@ -57,14 +67,14 @@ class AggregateRelaxation:
     Parameters
     ----------
     offers : mapping, optional
-        The nodes of the choice that are bought, each with the most copies of it.
+        The nodes of the choice that can be bought, each with its maximum number of copies.
     max_placed : int64[C], optional
         An upper bound on the pending pods of each class that a plan places.
 
     Attributes
     ----------
     goals : dict
-        The tiers of the choice that it bounds, by name.
+        The objective of each tier of the choice, by name.
     """
 
     def __init__(
@@ -93,11 +103,13 @@ class AggregateRelaxation:
         variables, problem = self.variables, self.problem
         if name == tiers.PRICE:
             terms = variables.node_terms(self.choice.prices)
-        elif name in (NODES, "pack"):
-            terms = variables.node_terms((~variables.existing | (name == "pack")).astype(np.int64))
+        elif name == NODES:  # the new nodes
+            terms = variables.node_terms((~variables.existing).astype(np.int64))
+        elif name == "pack":  # all nodes in use
+            terms = variables.node_terms(np.ones(len(variables.copies), dtype=np.int64))
         elif name == tiers.FREE_NODES:
             terms = self._unused_terms(np.ones_like(variables.copies))
-        elif name == tiers.MOVES:
+        elif name == tiers.MOVES:  # at least the pods of the unused nodes move
             homes = [victim.node for victim in problem.victims for _ in victim.pods]
             terms = self._unused_terms(np.bincount(homes, minlength=len(variables.copies)))
         else:
@@ -107,9 +119,9 @@ class AggregateRelaxation:
         return Goal(name, "min" if is_cost else "max", terms, terms.low, terms.high)
 
     def _unused_terms(self, weights: Ints) -> Terms:
-        return Terms(constant=int(weights @ self.variables.copies)).extend(
-            self.variables.node_terms(weights), -1
-        )
+        """Return the total weight of the nodes that are not in use."""
+        total = Terms(constant=int(weights @ self.variables.copies))
+        return total.extend(self.variables.node_terms(weights), -1)
 
     def solve(self, name: str, above: TierValues, options: SolveOptions, deadline: Deadline) -> Optimum:
         """Optimise a tier over the plans that are no worse than some values of other tiers.
@@ -119,7 +131,8 @@ class AggregateRelaxation:
         if (goal := self.goals.get(name)) is None:
             return Optimum()
         model = self.restricted(self.variables.model, above)
-        rows, sign = linearise(rows_of(model)), 1 if goal.sense == "min" else -1
+        rows = linearise(rows_of(model))
+        sign = 1 if goal.sense == "min" else -1  # `cost` and `bounds` are in terms of minimisation
         cost = self.cost_vector(goal.terms, len(rows.low)) * sign
         min_seconds = _LP_SECONDS + _LP_SECONDS_PER_VARIABLE * len(cost)
         duals, values = solve_rows(rows, cost, max(deadline.remaining, min_seconds))
@@ -138,7 +151,7 @@ class AggregateRelaxation:
         return Optimum(sign * max(bounds) if bounds else None, used, result.optimal)
 
     def restricted(self, model: cp_model.CpModel, values: TierValues) -> cp_model.CpModel:
-        """Return a copy of a model in which the tiers that it bounds are no worse than some values."""
+        """Return a copy of a model in which tiers are no worse than `values`; unknown tiers are ignored."""
         model = model.clone()
         for name, value in values:
             if (goal := self.goals.get(name)) is not None:
@@ -159,6 +172,9 @@ class AggregateRelaxation:
 
 
 def _max_placed(problem: Problem, index: int, offers: Mapping[int, int] | None) -> int:
+    """Return an upper bound on the pending pods of a class that a plan places."""
     cls = problem.classes[index]
     pods = n_pending(problem, cls)
-    return pods if pods and offers and cls.mask[list(offers)].any() else min(pods, cls.placeable)
+    if pods and offers and cls.mask[list(offers)].any():
+        return pods  # `placeable` counts only one copy of each offer
+    return min(pods, cls.placeable)

@@ -1,7 +1,8 @@
 """The limits that topology spread sets on the pods in each domain.
 
 With at most T matching pods in D domains, a binding sees a minimum of at most (T − 1) // D. So no domain
-grows beyond that plus maxSkew, and each must hold the pods that the others cannot.
+grows beyond that plus maxSkew, which is its *ceiling*. Each domain must also hold the pods that the others
+cannot, which is its *floor*. The aggregate relaxation uses ceilings for nodes, and floors for zones.
 """
 
 from __future__ import annotations
@@ -26,11 +27,11 @@ if TYPE_CHECKING:
 
 
 def spread_floors(problem: Problem, existing: Bools) -> dict[int, list[tuple[Bools, int]]]:
-    """Return, by class, disjoint node sets with the fewest running pods or replacements that end there.
+    """Return, for each class, the nodes of each domain with the fewest movable pods that must end there.
 
     Nodes that are not `existing` may be absent, or be bought many times.
     """
-    floors = dict[int, list[tuple["Bools", int]]]()
+    floors: dict[int, list[tuple[Bools, int]]] = {}
     for group, cls, domain_of, victims, ceiling in _ceilings(problem, existing):
         if group.constraint.topology_key != HOSTNAME:
             running = Counter(domain_of[victim.node] for victim in victims for _ in victim.pods)
@@ -51,19 +52,26 @@ def host_ceilings(problem: Problem, existing: Bools) -> Iterator[tuple[PodClass,
 def _ceilings(
     problem: Problem, existing: Bools
 ) -> Iterator[tuple[SpreadGroup, PodClass, Ints, list[VictimClass], int]]:
-    """Yield a constraint, a carrier class, each node's domain, the counted victims and the ceiling."""
+    """Yield the ceiling of each pair of a spread constraint and a class that has it.
+
+    The values are the constraint's group, the class, each node's domain (-1 if the node is not counted), the
+    class's movable pods that the constraint counts, and the ceiling.
+    """
     movable = movable_by_class(problem)
     for group in spread_groups(problem, hard_constraints):
-        matching, domain_of = group.matching, np.where(group.eligible, group.domain_of, -1).astype(np.int64)
+        matching = group.matching
+        domain_of = np.where(group.eligible, group.domain_of, -1).astype(np.int64)
         domains = len(np.unique(domain_of[existing & (domain_of >= 0)]))
         if not domains or matching.fixed[~existing].any():
-            continue
+            continue  # if new nodes bring matching DaemonSet pods, the total is unknown
         counted = {v.index for v in matching.victims}
         replaced = {v.index for cls in matching.classes for v in movable.get(cls.index, ())}
+        # A class's size includes the replacements of its movable pods, so those victims are not added again.
         total = int(matching.fixed.sum()) + sum(cls.size for cls in matching.classes)
         total += sum(problem.victims[v].size for v in counted - replaced)
         ceiling = (total - 1) // domains + group.constraint.max_skew
         for cls in problem.asking(names.POD_TOPOLOGY_SPREAD, group.counted_carriers):
             victims = [v for v in movable.get(cls.index, ()) if v.index in counted and domain_of[v.node] >= 0]
-            if not (cls.mask & (domain_of < 0) & (group.domain_of >= 0)).any():
+            uncounted_nodes = cls.mask & (domain_of < 0) & (group.domain_of >= 0)
+            if not uncounted_nodes.any():
                 yield group, cls, domain_of, victims, ceiling

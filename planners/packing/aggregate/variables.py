@@ -25,21 +25,27 @@ class Variables:
     ----------
     copies : int64[N]
         How many equal nodes each node of the problem represents; 0 if it is not part of the choice.
-    existing, kept : bool[N]
-        The nodes that are not bought, and those that are in use in every plan.
+    existing : bool[N]
+        The nodes of the choice that need not be bought.
+    kept : bool[N]
+        The nodes that are in use in every plan.
     optional : int64[K]
-        The other nodes of the choice.
+        The nodes of the choice that a plan may leave unused.
     used : dict
-        Optional node -> the number of its copies in use.
+        Optional node -> the variable for the number of its copies in use.
     max_placed : int64[C]
+        The upper bound of each variable in `placed`.
     placed : dict
-        Class -> the number of its pending pods that are placed.
+        Class -> the variable for the number of its pending pods that are placed.
     """
 
     def __init__(self, choice: NodeChoice, offers: Mapping[int, int], max_placed: Ints) -> None:
-        self.model, self.max_placed = cp_model.CpModel(), max_placed
-        self.copies, self.kept = np.zeros_like(choice.prices), np.zeros(len(choice.prices), dtype=np.bool_)
-        self.copies[choice.nodes], self.kept[choice.nodes] = 1, choice.kept
+        self.model = cp_model.CpModel()
+        self.max_placed = max_placed
+        self.kept = np.zeros(len(choice.prices), dtype=np.bool_)
+        self.kept[choice.nodes] = choice.kept
+        self.copies = np.zeros_like(choice.prices)
+        self.copies[choice.nodes] = 1
         self.copies[list(offers)] = list(offers.values())
         self.existing = (self.copies > 0) & ~np.isin(np.arange(len(self.copies)), list(offers))
         self.optional = np.flatnonzero((self.copies > 0) & ~self.kept)
@@ -59,7 +65,7 @@ class Variables:
         return clone
 
     def node_terms(self, weights: Ints) -> Terms:
-        """Return the total weight of the nodes in use, given each node's."""
+        """Return the total weight of the nodes in use, given the weight of each node."""
         nodes = self.optional[weights[self.optional] != 0]
         constant = int(weights[self.kept] @ self.copies[self.kept])
         variables = [self.used[n] for n in nodes.tolist()]
@@ -71,7 +77,7 @@ class Variables:
         return Terms(variables, weights.tolist(), self.max_placed[classes].tolist())
 
     def require(self, load: Terms, supply: Ints) -> None:
-        """Add that the nodes in use supply a load."""
+        """Require the nodes in use to supply `load`, unless the nodes that are always in use suffice."""
         if load.high > int(supply[self.kept].sum()):
             self.add_at_most(self.node_terms(-supply).extend(load), 0)
 
