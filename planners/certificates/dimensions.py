@@ -74,13 +74,18 @@ def _filtered(cluster: Cluster, plugin: str) -> list[int]:
 
 
 def _resources(cluster: Cluster, state: State) -> Iterator[Dimension]:
-    amounts, slots = cluster.usage.copy(), _zeros(len(cluster.pods)) + 1
+    """Yield the dimension of pod slots, and then one for each resource."""
+    amounts = cluster.usage.copy()
+    slots = np.ones(len(cluster.pods), dtype=np.int64)
     for i in cluster.pending:
-        demand = resource_demand(cluster, i)
-        amounts[i], slots[i] = np.minimum(amounts[i], demand or 0), demand is not None
+        demand = resource_demand(cluster, i)  # None if the pod's profile does not check resources
+        amounts[i] = np.minimum(amounts[i], demand or 0)
+        if demand is None:
+            slots[i] = 0
         # An extended resource is not counted if devices serve it on some nodes.
         for name in requested(cluster, i):
-            amounts[i, cluster.resource_index[name]] *= bool(offered(cluster, name).all())
+            if not offered(cluster, name).all():
+                amounts[i, cluster.resource_index[name]] = 0
     yield Dimension("pods", cluster.allowed_pods - state.pod_count, slots)
     for r, name in enumerate(cluster.resources):
         yield Dimension(name, cluster.allocatable[r] - state.requested[r], amounts[:, r])
@@ -135,16 +140,12 @@ def _requests(
         except ClaimProblem:
             continue
     for key, (pod, *others) in users.items():
-        if (
-            not others
-            and key not in claims.allocations
-            and cluster.profile(pod).filters(names.DYNAMIC_RESOURCES)
-        ):
-            for request in index.spec(key).requests:
-                if request.alternatives and not any(
-                    alternative.all_devices or alternative.admin for alternative in request.alternatives
-                ):
-                    yield pod, list(request.alternatives)
+        if others or key in claims.allocations or not cluster.profile(pod).filters(names.DYNAMIC_RESOURCES):
+            continue
+        for request in index.spec(key).requests:
+            alternatives = list(request.alternatives)
+            if alternatives and not any(each.all_devices or each.admin for each in alternatives):
+                yield pod, alternatives
 
 
 def device_selections(cluster: Cluster, state: State) -> Iterator[DeviceSelection]:
@@ -157,26 +158,22 @@ def device_selections(cluster: Cluster, state: State) -> Iterator[DeviceSelectio
         return
     by_selection: dict[tuple[int, ...], list[tuple[int, list[Alternative]]]] = defaultdict(list)
     for pod, alternatives in _requests(cluster, index, claims):
-        by_selection[tuple(id(alternative.selection) for alternative in alternatives)].append(
-            (pod, alternatives)
-        )
-    selected = {
-        key: {
+        key = tuple(id(alternative.selection) for alternative in alternatives)
+        by_selection[key].append((pod, alternatives))
+    selected: dict[tuple[int, ...], dict[tuple[int, int], Device]] = {}  # devices by node and device number
+    for key, requests in by_selection.items():
+        _, alternatives = requests[0]
+        selected[key] = {
             (n, candidate.device.number): candidate.device
-            for alternative in requests[0][1]
+            for alternative in alternatives
             for n in range(cluster.n_nodes)
             for candidate in candidates(index.inventory.view(n), alternative.selection)
             if candidate.device is not None
         }
-        for key, requests in by_selection.items()
-    }
     for devices in selected.values():
-        requests = [
-            r
-            for key, subset in selected.items()
-            if subset.keys() <= devices.keys()
-            for r in by_selection[key]
-        ]
+        # Requests for a subset of the devices compete for them too.
+        subsets = [key for key, subset in selected.items() if subset.keys() <= devices.keys()]
+        requests = [request for key in subsets for request in by_selection[key]]
         yield DeviceSelection([(n, device) for (n, _), device in devices.items()], requests)
 
 
@@ -223,12 +220,10 @@ def _shares(
 ) -> Iterator[Dimension]:
     """Yield a dimension for each capacity that all the shared devices have, ignoring current allocations."""
     device_by_type = {device.capacity_class: device for _, device in devices}
-    capacities_of = {
-        stock: capacities(device.spec, device.id.driver) for stock, device in device_by_type.items()
-    }
+    capacities_of = {key: capacities(device.spec, device.id.driver) for key, device in device_by_type.items()}
     for name in sorted(set.intersection(*map(set, capacities_of.values()))):
         if any(each[name].value > 2**40 for each in capacities_of.values()):
-            continue
+            continue  # sums could overflow
         free, amount = _zeros(cluster.n_nodes), _zeros(len(cluster.pods))
         for node, device in devices:
             free[node] += math.ceil(capacities_of[device.capacity_class][name].value)

@@ -1,4 +1,8 @@
-"""An integer program with named rows, and its Lagrangian bound in exact arithmetic."""
+"""An integer program with named rows, and its Lagrangian bound in exact arithmetic.
+
+`relaxation` fills it for certificates of versions 1 and 2. Variables are numbers, and a linear expression
+(`terms`) maps variables to coefficients.
+"""
 
 from __future__ import annotations
 
@@ -47,7 +51,8 @@ class Program:
         """Add variables that add up to at most `limit`."""
         first = len(self.upper)
         self.upper += [min(limit, upper) for upper in uppers]
-        self.sums[name] = variables = list(range(first, len(self.upper)))
+        variables = list(range(first, len(self.upper)))
+        self.sums[name] = variables
         self.blocks.append((variables, limit))
         if len(variables) > 1:
             self.sums.update({f"{name}#{k}": [x] for k, x in enumerate(variables)})
@@ -65,15 +70,18 @@ class Program:
     def lower_bound(self, tier: str, multiplied: list[tuple[Row, Fraction]]) -> int:
         """Minimise `cost + Σ multiplier·(terms − limit)` over the blocks. Multipliers are non-negative."""
         scale = math.lcm(*(y.denominator for _, y in multiplied))
-        reduced, total = [0] * len(self.upper), 0
+        reduced = [0] * len(self.upper)  # each variable's reduced cost, times the scale
+        total = 0
         for row, y in ((Row(self.costs[tier], 0), Fraction(1)), *multiplied):
             factor = int(y * scale)
             total -= factor * row.limit
             for x, a in row.terms.items():
                 reduced[x] += factor * a
+        # Blocks are independent, and each is optimal if it is filled with its cheapest variables first.
         for variables, remaining in self.blocks:
             for x in sorted((x for x in variables if reduced[x] < 0), key=reduced.__getitem__):
                 count = min(remaining, self.upper[x])
-                total, remaining = total + count * reduced[x], remaining - count
+                total += count * reduced[x]
+                remaining -= count
         step = math.gcd(*self.costs[tier].values()) or 1  # every cost is a multiple of it
-        return -(-total // (scale * step)) * step
+        return -(-total // (scale * step)) * step  # rounded up

@@ -3,7 +3,8 @@
 Nodes are partitioned into at most `MAX_POOLS` pools, and variables count the placed and evicted pods in each
 pool. Every admissible plan satisfies the rows.
 
-This shares no code with the solver, so that an error in the solver cannot be in these rows too.
+This shares no code with the solver, so that an error in the solver cannot be in these rows too. Array shapes
+use N for nodes, P for pods and D for capacity dimensions.
 """
 
 from __future__ import annotations
@@ -75,7 +76,8 @@ class Relaxation(Program):
 
     def __init__(self, cluster: Cluster, version: int = RELAXATION) -> None:
         super().__init__()
-        self.cluster, capacities = cluster, dimensions(cluster)
+        self.cluster = cluster
+        capacities = dimensions(cluster)
         self.dimensions = [each.name for each in capacities]
         self.free = np.stack([each.free for each in capacities], axis=1)
         self.amounts = np.stack([each.amount for each in capacities], axis=1)
@@ -95,12 +97,12 @@ class Relaxation(Program):
     def placed(
         self, classes: Iterable[PendingClass], pools: Iterable[int] = range(MAX_POOLS), factor: int = 1
     ) -> dict[int, int]:
-        """Return the terms that count placed pods."""
+        """Return the terms that count the placed pods of some classes in some pools, times `factor`."""
         selected_pools = set(pools)
         return {x: factor for cls in classes for pool, x in cls.variables.items() if pool in selected_pools}
 
     def evictions_of(self, pods: Iterable[int], factor: int = -1) -> dict[int, int]:
-        """Return terms that count at least the evictions among some running pods."""
+        """Return terms that count the evictions of some pods and their equivalents, times `factor`."""
         return {x: factor for pod in pods for x in self.evicted.get(pod, ())}
 
     def _pending_classes(self) -> list[PendingClass]:
@@ -117,8 +119,9 @@ class Relaxation(Program):
 
     def _victims(self, version: int) -> list[int]:
         """Return the running pods that some pending pod could preempt."""
-        cluster, pods, never_evict = self.cluster, self.cluster.pods, never_evict_mask(self.cluster)
-        max_preemptor_priority = np.full(cluster.n_nodes, -(2**40))
+        cluster, pods = self.cluster, self.cluster.pods
+        never_evict = never_evict_mask(cluster)
+        max_preemptor_priority = np.full(cluster.n_nodes, -(2**40))  # below every priority
         for cls in self.classes:
             if pods[cls.pod].preempts:
                 np.maximum(
@@ -128,14 +131,14 @@ class Relaxation(Program):
                     where=cls.limit > 0,
                 )
 
-        def needed(v: int) -> int:
+        def needed_priority(v: int) -> int:
             return pods[v].priority + 1 if version == 1 else min_preemptor_priority(cluster, v)
 
         return [
             v
             for v in cluster.bound
             if never_evict is None or not never_evict[v]
-            if any(max_preemptor_priority[n] >= needed(v) for n in preemptor_nodes(cluster, v))
+            if any(max_preemptor_priority[n] >= needed_priority(v) for n in preemptor_nodes(cluster, v))
         ]
 
     def _limit_classes(self, victims: list[int]) -> None:
@@ -157,11 +160,12 @@ class Relaxation(Program):
         cluster = self.cluster
         if cluster.n_nodes <= MAX_POOLS:
             return np.arange(cluster.n_nodes)
-        pods_by_partition: Counter[bytes] = Counter()
+        pods_by_partition: Counter[bytes] = Counter()  # a partition is a label for each node
         for cls in self.classes:
             spread = (cluster.domains(c.topology_key).ids for c in hard_constraints(cluster, cls.pod))
             for labels in (cls.limit > 0, *spread):
                 pods_by_partition[labels.astype(np.int64).tobytes()] += len(cls.pods)
+        # Also partition by free capacity, and by which of pod slots, CPU and memory runs out first.
         shapes = np.unique(self.free, axis=0, return_inverse=True)[1].astype(np.int64).tobytes()
         demand = np.maximum(self.amounts[list(cluster.pending)].sum(axis=0), 1)
         scarcest = (self.free / demand)[:, :3].argmin(axis=1)
@@ -169,14 +173,14 @@ class Relaxation(Program):
         pods_by_partition[shapes] += len(cluster.pending)
         pools = np.zeros(cluster.n_nodes, dtype=np.int64)
         for partition, _ in pods_by_partition.most_common():
-            distinct, finer = np.unique(
-                np.frombuffer(partition, np.int64) * MAX_POOLS + pools, return_inverse=True
-            )
+            pairs = np.frombuffer(partition, np.int64) * MAX_POOLS + pools
+            distinct, finer = np.unique(pairs, return_inverse=True)
             if len(distinct) <= MAX_POOLS:
                 pools = finer.astype(np.int64)
         return pools
 
     def _add_placements(self) -> None:
+        """Add a variable for the placed pods of each class in each pool, and its costs."""
         weights = weights_of(self.cluster).of_pod
         for cls in self.classes:
             info = self.cluster.pods[cls.pod]
@@ -200,7 +204,8 @@ class Relaxation(Program):
             for v in victims
             if not pods[v].terminating
         }
-        counts = Counter(b for indices in charged.values() for b in indices)
+        victims_by_budget = Counter(b for indices in charged.values() for b in indices)
+        # Victims' labels matter only if pending pods with the same labels have topology constraints.
         coupled = {
             self._label_classes[k.pod]
             for k in self.classes
@@ -209,51 +214,44 @@ class Relaxation(Program):
         equivalent: dict[Hashable, list[int]] = defaultdict(list)
         for v in victims:
             info = pods[v]
-            charged[v] = [b for b in charged.get(v, ()) if counts[b] > all_budgets[b].allowed]
+            # A budget that allows the eviction of all its victims can be ignored.
+            charged[v] = [b for b in charged.get(v, ()) if victims_by_budget[b] > all_budgets[b].allowed]
             cost = (info.priority, info.guard, info.terminating, *charged[v])
             labels = self._label_classes[v] if self._label_classes[v] in coupled else None
             equivalent[self.pools[info.initial_node], labels, cost, self.amounts[v].tobytes()].append(v)
-        consumption: dict[str, Counter[int]] = defaultdict(Counter)
+        consumption: dict[str, Counter[int]] = defaultdict(Counter)  # the terms of each limit on evictions
         for members in equivalent.values():
-            info, size, own_budgets = (
-                pods[members[0]],
-                len(members),
-                [all_budgets[b] for b in charged[members[0]]],
-            )
+            info, size = pods[members[0]], len(members)
+            member_budgets = [all_budgets[b] for b in charged[members[0]]]
             level = charged_level(cluster.levels, info.priority)
-            violation_level = (
-                charged_level(cluster.levels, info.priority, info.guard) if own_budgets else None
-            )
-            uppers = [
-                min((max(0, b.allowed) for b in own_budgets), default=size),
-                *[size] * (violation_level is not None),
-            ]
+            violation_level = None
+            if member_budgets:
+                violation_level = charged_level(cluster.levels, info.priority, info.guard)
+            uppers = [min((max(0, b.allowed) for b in member_budgets), default=size)]
+            if violation_level is not None:
+                uppers.append(size)
             variables = self.block(f"evicted[{info.key}]", size, uppers)
             self.evicted.update(dict.fromkeys(members, variables))
             if info.terminating or level is None:
                 continue
             consumption["maxEvictions"].update(variables)
-            for terms in (
-                self.costs[tiers.evicted(level, info.priority)],
-                *(consumption[f"pdb[{b.key}]"] for b in own_budgets),
-            ):
-                terms[variables[0]] = 1
+            within_budgets = variables[0]
+            self.costs[tiers.evicted(level, info.priority)][within_budgets] = 1
+            for budget in member_budgets:
+                consumption[f"pdb[{budget.key}]"][within_budgets] = 1
             if violation_level is not None:
-                for tier in (
-                    tiers.violations(violation_level),
-                    tiers.evicted(violation_level, info.priority),
-                ):
-                    self.costs[tier][variables[1]] = consumption["maxViolations"][variables[1]] = 1
+                violating = variables[1]
+                self.costs[tiers.violations(violation_level)][violating] = 1
+                self.costs[tiers.evicted(violation_level, info.priority)][violating] = 1
+                consumption["maxViolations"][violating] = 1
         limits = {
             "maxEvictions": cluster.snapshot.limits.evictions,
             "maxViolations": cluster.snapshot.limits.violations,
         }
         limits |= {f"pdb[{b.key}]": max(0, b.allowed) for b in all_budgets}
-        self.rows |= {
-            name: Row(terms, limit)
-            for name, terms in consumption.items()
-            if (limit := limits[name]) is not None
-        }
+        for name, terms in consumption.items():
+            if (limit := limits[name]) is not None:
+                self.rows[name] = Row(terms, limit)
 
     def _add_capacity(self) -> None:
         """Add a row for each dimension and pool.
@@ -262,6 +260,7 @@ class Relaxation(Program):
         """
         victims = {x: v for v, variables in self.evicted.items() for x in variables}
         for pool in np.unique(self.pools).tolist():
+            # Both map a variable to one of the pods that it counts.
             incoming = {cls.variables[pool]: cls.pod for cls in self.classes if pool in cls.variables}
             outgoing = {x: v for x, v in victims.items() if self.pools[self.initial_nodes[v]] == pool}
             signed = np.concatenate(

@@ -1,4 +1,6 @@
-"""Rounding rows, which account for a pool's capacity being fragmented over its nodes.
+"""Rounding rows: cuts for certificates of version 2, which account for fragmented capacity.
+
+`relaxation` adds up the capacity of the nodes of a pool, although a pod must fit on one of them.
 
 Choose a *size*, which has an amount for each dimension, and measure capacities and demands in whole units of
 it. Choose a priority, and call the victims at or above it *counted*. Let m_n(j) be the units that node n
@@ -26,6 +28,7 @@ if TYPE_CHECKING:
 SCALE: Final = 120
 """Slopes are multiples of 1 / SCALE."""
 MAX_UNITS: Final = 2**31
+"""A row is not built if a node holds more units, so that its sums fit in 64 bits."""
 
 
 def units(amounts: Ints, size: Ints) -> Ints:
@@ -40,7 +43,15 @@ def victims_in(model: Relaxation, pool: int) -> list[int]:
 
 
 class Rounding:
-    """The rows of one pool and one priority."""
+    """Builds the rounding rows of one pool and one priority.
+
+    Attributes
+    ----------
+    placed, evicted : list of int
+        The variables that count the pool's placed pods, and its counted evictions.
+    demands : int64[len(placed), D]
+        The demand of one pod of each variable in `placed`, in each dimension.
+    """
 
     def __init__(self, model: Relaxation, pool: int, priority: int) -> None:
         self._label = f"pool={pool},priority={priority}"
@@ -55,9 +66,11 @@ class Rounding:
             else:
                 free[model.initial_nodes[v]] += model.amounts[v]
         self.evicted = list(model.evictions_of(v for victims in counted.values() for v in victims))
+        # `_free[n, j]` is node n's free capacity after j counted evictions, the largest in each dimension.
         steps = np.zeros((len(counted), 1 + max(map(len, counted.values())), free.shape[1]), dtype=np.int64)
         for row, (node, victims) in zip(steps, counted.items(), strict=True):
-            row[0], row[1 : 1 + len(victims)] = free[node], -np.sort(-model.amounts[victims], axis=0)
+            row[0] = free[node]
+            row[1 : 1 + len(victims)] = -np.sort(-model.amounts[victims], axis=0)
         self._free = steps.cumsum(axis=1)
 
     def limits(self, size: Ints, slopes: Sequence[int]) -> Ints | None:
@@ -65,7 +78,8 @@ class Rounding:
         whole_units = units(self._free, size)
         if whole_units.max() > MAX_UNITS:
             return None
-        gains = SCALE * whole_units - np.array(slopes)[:, None, None] * np.arange(whole_units.shape[1])
+        evictions = np.arange(whole_units.shape[1])
+        gains = SCALE * whole_units - np.array(slopes)[:, None, None] * evictions  # by slope, node and j
         return np.asarray(gains.max(axis=2).sum(axis=1))
 
     def name(self, size: Ints, slope: int) -> str:
@@ -77,6 +91,5 @@ class Rounding:
         if (limits := self.limits(size, [slope])) is None:
             return Row({}, 0)
         unit_counts = zip(self.placed, units(self.demands, size).tolist(), strict=True)
-        return Row(
-            {x: SCALE * n for x, n in unit_counts if n} | dict.fromkeys(self.evicted, -slope), int(limits[0])
-        )
+        placed_terms = {x: SCALE * n for x, n in unit_counts if n}
+        return Row(placed_terms | dict.fromkeys(self.evicted, -slope), int(limits[0]))

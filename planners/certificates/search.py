@@ -2,6 +2,9 @@
 
 This is the fallback for bounds that need branching, and for installations without compiled kernels. An error
 here cannot prove a false bound, because the verifier checks every case.
+
+A *case* is a leaf of the search tree: its branching conditions (`given`), and multipliers that prove the
+bound under them. The cuts are the rows of `rounding`.
 """
 
 from __future__ import annotations
@@ -29,6 +32,7 @@ if TYPE_CHECKING:
 
 _MAX_CASES: Final = 16
 _CUT_ROUNDS: Final = 8
+# The slopes of rounding rows that are tried, times `SCALE`.
 _SLOPES: Final = (0, 5, 10, 12, 15, 20, 24, 30, 40, 60, 80, 120, 240, 480, 960)
 # The largest pod sizes, and the lowest victim priorities, for which cuts are sought.
 _SIZES: Final = 5
@@ -36,6 +40,8 @@ _PRIORITIES: Final = 4
 # The cost of violating a row, relative to the objective. It gives infeasible cases multipliers too.
 _PENALTY: Final = 10_000
 _TOLERANCE: Final = 1e-4
+# A cut is added if the LP's solution violates it by more than this.
+_MIN_VIOLATION: Final = 0.01
 
 
 def certificates_of(
@@ -47,16 +53,21 @@ def certificates_of(
     verifier = Verifier(cluster)
     for tier in plan.tiers:
         if tier in tiers:
-            share = deadline.fraction(1 if tier is tiers[-1] else 0.5)
-            if cases := _BranchAndCut(verifier, tier, share).prove(()):
+            tier_deadline = deadline.fraction(1 if tier is tiers[-1] else 0.5)
+            if cases := _BranchAndCut(verifier, tier, tier_deadline).prove(given=()):
                 yield Certificate(tier=tier.name, cases=tuple(cases))
         verifier.fix(tier)
 
 
 class _BranchAndCut:
+    """The search for the cases that prove one tier's bound."""
+
     def __init__(self, verifier: Verifier, tier: Tier, deadline: Deadline) -> None:
-        self._verifier, self._model, self._deadline = verifier, verifier.model, deadline
-        self._tier, self._target = tier.name, cost_of(tier, tier.bound or 0)
+        self._verifier = verifier
+        self._model = verifier.model
+        self._deadline = deadline
+        self._tier = tier.name
+        self._target = cost_of(tier, tier.bound or 0)
         self._rows = dict(self._model.rows)
         self._cases = 1
 
@@ -78,16 +89,18 @@ class _BranchAndCut:
         self._cases += 1
         if self._cases > _MAX_CASES or (branch := self._branch(values)) is None:
             return []
-        below = self.prove((*given, f"{branch[0]}<={branch[1]}"))
-        above = below and self.prove((*given, f"{branch[0]}>{branch[1]}"))
-        return above and below + above
+        name, threshold = branch
+        below = self.prove((*given, f"{name}<={threshold}"))
+        if not below:
+            return []
+        above = self.prove((*given, f"{name}>{threshold}"))
+        return below + above if above else []
 
     def _case(self, given: tuple[str, ...], duals: dict[str, float]) -> Case | None:
-        """Round the dual values to the shortest rationals that prove the bound."""
+        """Round the dual values to the shortest rationals that prove the bound; None if none do."""
         for digits in (2, 5, 12):
-            case = Case(
-                given=given, multipliers={name: str(Fraction(f"{y:.{digits}e}")) for name, y in duals.items()}
-            )
+            multipliers = {name: str(Fraction(f"{y:.{digits}e}")) for name, y in duals.items()}
+            case = Case(given=given, multipliers=multipliers)
             if self._verifier.lower_bound(self._tier, case) >= self._target:
                 return case
         return None
@@ -101,17 +114,18 @@ class _BranchAndCut:
         blocks = [
             Row(dict.fromkeys(variables, 1), limit) for variables, limit in model.blocks if len(variables) > 1
         ]
-        slack, upper = len(model.upper), [*model.upper, 2**31]
-        # Only rows that exclude the empty plan can make the program infeasible.
+        # Only rows that exclude the empty plan can make the program infeasible. They share one more
+        # variable, which lets them be violated at a penalty.
+        slack = len(model.upper)
+        upper = [*model.upper, 2**31]
         elastic = [Row({**r.terms, slack: -1}, r.limit) if r.limit < 0 else r for r in rows.values()]
         inequalities = [(r.terms, min(r.limit, 2**62)) for r in (*elastic, *blocks)]
         penalty = _PENALTY * max(map(abs, cost.values()), default=1)
         solution = solve_inequalities(inequalities, upper, {**cost, slack: penalty}, self._deadline.remaining)
         if solution.values is None or solution.duals is None:
             return None
-        return solution.values, {
-            name: -y for name, y in zip(rows, solution.duals.tolist(), strict=False) if y < -1e-20
-        }
+        duals = zip(rows, solution.duals.tolist(), strict=False)  # without those of the blocks
+        return solution.values, {name: -y for name, y in duals if y < -1e-20}
 
     def _cuts(self, values: Floats) -> Iterator[tuple[str, Row]]:
         """Yield the most violated rounding rows of each pool and priority."""
@@ -121,20 +135,25 @@ class _BranchAndCut:
             for priority in priorities[:_PRIORITIES] or [0]:
                 if self._deadline.expired:
                     return
-                rounding, violated = self._verifier.rounding(pool, priority), []
-                placed, credit = values[rounding.placed], values[rounding.evicted].sum() * np.array(_SLOPES)
+                rounding = self._verifier.rounding(pool, priority)
+                placed = values[rounding.placed]
+                credit = values[rounding.evicted].sum() * np.array(_SLOPES)  # the evictions' term, by slope
+                violated = []
                 for size in _sizes(rounding.demands[placed > _TOLERANCE]):
                     if (limits := rounding.limits(size, _SLOPES)) is not None:
                         excess = units(rounding.demands, size) @ placed - (credit + limits) / SCALE
                         violated.append((excess.max(), size, _SLOPES[excess.argmax()]))
                 for amount, size, slope in sorted(violated, key=lambda cut: -cut[0])[:_SIZES]:
-                    if amount > 0.01:
+                    if amount > _MIN_VIOLATION:
                         yield rounding.name(size, slope), rounding.row(size, slope)
 
     def _branch(self, values: Floats) -> tuple[str, int] | None:
-        """Choose a fractional quantity: gangs first, then whole blocks, then single variables."""
-        plain = values.tolist()
-        totals = {name: sum(plain[x] for x in variables) for name, variables in self._model.sums.items()}
+        """Return the name of a sum with a fractional value, and that value rounded down, or None.
+
+        Gangs come first, then whole blocks, then single variables.
+        """
+        value_of = values.tolist()
+        totals = {name: sum(value_of[x] for x in variables) for name, variables in self._model.sums.items()}
         fractional = (name for name, total in totals.items() if abs(total - round(total)) > _TOLERANCE)
         name = min(
             fractional,

@@ -25,7 +25,8 @@ def find_certificates(cluster: Cluster, plan: Plan, deadline: Deadline) -> list[
     ]
     if not tiers:
         return []
-    prover, certificates = Prover(cluster, plan), dict[str, "Certificate"]()
+    prover = Prover(cluster, plan)
+    certificates: dict[str, Certificate] = {}
     for proven in (True, False):
         group = [tier for tier in tiers if (tier.bound == tier.value) == proven]
         # Try the node relaxation first, starting with the dual values that the search already has. Branch and

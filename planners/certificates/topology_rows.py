@@ -39,20 +39,20 @@ def add_topology_rows(model: Relaxation) -> None:
     terms: dict[AffinityTerm, list[PendingClass]] = defaultdict(list)
     spreads: dict[Hashable, tuple[SpreadConstraint, list[PendingClass]]] = {}
     for cls in model.classes:
-        pod, filters = cls.pod, cluster.profile(cls.pod).filters
-        if filters(names.INTER_POD_AFFINITY):
+        pod = cls.pod
+        profile = cluster.profile(pod)
+        if profile.filters(names.INTER_POD_AFFINITY):
             for term in required_anti_affinity(cluster, pod):
-                if cluster.domains(term.topology_key).present[cls.limit > 0].all() and matches_incoming(
-                    cluster, term, pod
-                ):
+                always_in_domain = cluster.domains(term.topology_key).present[cls.limit > 0].all()
+                if always_in_domain and matches_incoming(cluster, term, pod):
                     terms[term].append(cls)
-        if filters(names.POD_TOPOLOGY_SPREAD):
+        if profile.filters(names.POD_TOPOLOGY_SPREAD):
             for constraint in hard_constraints(cluster, pod):
                 usable = (cls.limit > 0) & cluster.domains(constraint.topology_key).present
-                if eligible_nodes(cluster, pod, constraint)[usable].all() and spread_matches(
-                    cluster, constraint, pod, pod
-                ):
-                    spreads.setdefault(group_key(cluster, pod, constraint), (constraint, []))[1].append(cls)
+                always_counted = eligible_nodes(cluster, pod, constraint)[usable].all()
+                if always_counted and spread_matches(cluster, constraint, pod, pod):
+                    _, carriers = spreads.setdefault(group_key(cluster, pod, constraint), (constraint, []))
+                    carriers.append(cls)
     # Index the running pods and one pod of each class by their labels, to evaluate selectors quickly.
     by_labels = defaultdict(list)
     class_of = {cls.pod: cls for cls in model.classes}
@@ -84,18 +84,21 @@ def _anti_affinity(
 ) -> None:
     """Add the rows of one term: a domain takes at most one pod, once its matching pods are evicted."""
     ids = model.cluster.domains(term.topology_key).ids
-    fixed = [i for i in running if i not in model.evicted]
-    reached = np.any([cls.limit for cls in classes], axis=0)
-    usable = reached & ~np.isin(ids, ids[model.initial_nodes[fixed]])
+    staying = [i for i in running if i not in model.evicted]
+    feasible = np.any([cls.limit for cls in classes], axis=0)
+    # The nodes whose domains can take a pod after evictions, and those whose domains can without any.
+    usable = feasible & ~np.isin(ids, ids[model.initial_nodes[staying]])
     vacant = usable & ~np.isin(ids, ids[model.initial_nodes[running]])
-    pools = np.unique(model.pools[reached]).tolist()
+    pools = np.unique(model.pools[feasible]).tolist()
     for name, selected_pools in (("all", pools), *((pool, [pool]) for pool in pools)):
-        in_pools, placed = np.isin(model.pools, selected_pools), model.placed(classes, selected_pools)
-        domains, empty = set(ids[usable & in_pools].tolist()), len(np.unique(ids[vacant & in_pools]))
-        if empty < sum(len(cls.pods) for cls in classes):
+        in_pools = np.isin(model.pools, selected_pools)
+        placed = model.placed(classes, selected_pools)
+        domains = set(ids[usable & in_pools].tolist())
+        n_vacant = len(np.unique(ids[vacant & in_pools]))
+        if n_vacant < sum(len(cls.pods) for cls in classes):
             evictions = model.evictions_of(i for i in running if ids[model.initial_nodes[i]] in domains)
             model.rows[f"domains[{label},pool={name}]"] = Row(placed, len(domains))
-            model.rows[f"vacantDomains[{label},pool={name}]"] = Row(placed | evictions, empty)
+            model.rows[f"vacantDomains[{label},pool={name}]"] = Row(placed | evictions, n_vacant)
 
 
 def _spread(
@@ -108,6 +111,7 @@ def _spread(
 ) -> None:
     """Add the rows of one constraint: a domain that receives a carrier ends within maxSkew of the minimum.
 
+    `running` and `incoming` are the running pods and the pending classes that the selector matches.
     Victims count toward the minimum, because they may be evicted after the last binding.
     """
     ids = model.cluster.domains(constraint.topology_key).ids
@@ -122,21 +126,25 @@ def _spread(
     def count(pods: Iterable[int]) -> Ints:
         return by_domain(np.bincount(model.initial_nodes[list(pods)], minlength=len(ids)))
 
-    current, reachable = count(running), by_domain(np.sum([cls.limit for cls in incoming], axis=0))
+    current = count(running)
+    reachable = by_domain(np.sum([cls.limit for cls in incoming], axis=0))  # the most new pods by domain
+    # The minimum over all domains is between `low` and `high`.
     too_few = len(domains) < (constraint.min_domains or 1)
     low, high = (0, 0) if too_few else (int(current.min()), int((current + reachable).min()))
     space = np.clip(high + skew - count(i for i in running if i not in model.evicted), 0, reachable)
     model.rows[f"spread[{label}]"] = Row(model.placed(carriers), int(space.sum()))
     if len(domains) > MAX_POOLS:
         return
+    # `rise` is the variable for the minimum's rise above `low`. A domain's `lead` is its count above `low`.
     [rise] = model.block(f"minimum[{label}]", high - low, [high - low])
     for domain, lead in zip(domains.tolist(), (current - low).tolist(), strict=True):
         inside = ids == domain
-        touching = set(model.pools[inside].tolist())
-        placed = model.placed(carriers, touching - set(model.pools[~inside].tolist()))
+        touching = set(model.pools[inside].tolist())  # the pools with a node in the domain
+        contained = touching - set(model.pools[~inside].tolist())
+        placed = model.placed(carriers, contained)
         evictions = model.evictions_of(i for i in running if inside[model.initial_nodes[i]])
         model.rows[f"minimum[{label},domain={domain}]"] = Row(
-            {rise: 1} | model.placed(incoming, touching, -1), lead
+            {rise: 1} | model.placed(incoming, touching, factor=-1), lead
         )
         model.rows[f"skew[{label},domain={domain}]"] = Row(
             {rise: -1} | placed | evictions, max(skew - lead, 0)

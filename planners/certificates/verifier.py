@@ -1,4 +1,8 @@
-"""Verify certificates of versions 1 and 2 in integer arithmetic, on rows rebuilt from the input."""
+"""Verify certificates of versions 1 and 2 in integer arithmetic, on rows rebuilt from the input.
+
+A certificate has one or more *cases*, which together cover every plan. Each has conditions (`given`) such as
+`placed[default/web]<=3`, and multipliers that prove the bound under those conditions.
+"""
 
 from __future__ import annotations
 
@@ -84,17 +88,21 @@ class Verifier:
         if name in model.rows:
             return model.rows[name]
         if name in given and (match := _CONDITION.fullmatch(name)) and match[1] in model.sums:
-            sign, limit = (1, int(match[3])) if match[2] == "<=" else (-1, -int(match[3]) - 1)
-            return Row(dict.fromkeys(model.sums[match[1]], sign), limit)
+            variables, threshold = model.sums[match[1]], int(match[3])
+            if match[2] == "<=":
+                return Row(dict.fromkeys(variables, 1), threshold)
+            return Row(dict.fromkeys(variables, -1), -threshold - 1)
         if (match := _ROUNDING.fullmatch(name)) and int(match[1]) in model.pools:
+            pool, priority, slope = int(match[1]), int(match[2]), int(match[3])
             size = np.array([int(amount) for amount in match[4].split(":")], dtype=np.int64)
             if len(size) == len(model.dimensions) and size.any():
-                return self.rounding(int(match[1]), int(match[2])).row(size, int(match[3]))
+                return self.rounding(pool, priority).row(size, slope)
         raise InvalidCertificate(f"the input has no row {name}")
 
 
 def _exhaustive(cases: Sequence[Case]) -> bool:
     """Whether the cases are the leaves of a tree of complementary conditions, `<=` before `>`."""
+    # The stack has the conditions of complete subtrees. A `>` subtree and its sibling make their parent.
     stack: list[tuple[str, ...]] = []
     for case in cases:
         path = case.given

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ....framework.definitions.arrays import Bools
+    from ....framework.dra.devices import DeviceId
     from ....framework.dra.state import ClaimState
     from ....framework.index.cluster import Cluster
     from ....framework.volumes.unbound_volumes import VolumeRequirements
@@ -32,12 +33,14 @@ if TYPE_CHECKING:
 
 # Shares above 1/2, 1/3 and 1/4 of a device are also counted in whole units of the smallest such share.
 _DIVISORS: Final = (2, 3, 4)
+# A dimension with larger amounts is omitted, so that sums fit in 64 bits.
 _MAX_AMOUNT: Final = 2**44
 
 
 def node_dimensions(cluster: Cluster, evictable: Bools) -> list[Dimension]:
     """Return all dimensions. `evictable` (bool[P]) marks the running pods that may be evicted."""
-    state, result = State.initial(cluster), dimensions(cluster)
+    state = State.initial(cluster)
+    result = dimensions(cluster)
     if state.volumes is not None:
         result += _local_volumes(cluster)
     if state.claims is not None:
@@ -53,34 +56,30 @@ def _local_volumes(cluster: Cluster) -> Iterator[Dimension]:
     A claim that only one pod uses, and that cannot be provisioned dynamically, takes one of the available
     volumes that are accessible from the pod's node.
     """
-    offers, users = unbound_volumes_of(cluster), defaultdict["VolumeRequirements", list[int]](list)
+    unbound = unbound_volumes_of(cluster)
+    users: dict[VolumeRequirements, list[int]] = defaultdict(list)  # a pod appears once for each such claim
     for pod in cluster.pending:
         profile, claims = cluster.profile(pod), claims_of(cluster).of(pod)
         if claims is not None and profile.binds_volumes and profile.filters(names.VOLUME_BINDING):
             for claim in {claim.key: claim for claim in claims.unbound}.values():
                 is_open = claim.selected == ANY_NODE and claim.reserved is None and not claim.shared
+                # `provisioning` gives each node's reason against dynamic provisioning, or 0 if there is none.
                 if is_open and provisioning(cluster, claim.requirements).all():
                     users[claim.requirements].append(pod)
-    volumes = {
-        requirements: frozenset(
-            (group, volume) for group, members in offers.groups(requirements).items() for volume in members
+    # The volumes that satisfy each claim. Those of one group are accessible from the same nodes.
+    volumes = {}
+    for requirements in users:
+        by_group = unbound.groups(requirements).items()
+        volumes[requirements] = frozenset(
+            (group, volume) for group, members in by_group for volume in members
         )
-        for requirements in users
-    }
     for available in dict.fromkeys(volumes.values()):
         free, amount = np.zeros(cluster.n_nodes, dtype=np.int64), np.zeros(len(cluster.pods), dtype=np.int64)
         for group, count in Counter(group for group, _ in available).items():
-            free[offers.masks[group]] += count
-        np.add.at(
-            amount,
-            [
-                pod
-                for requirements in users
-                if volumes[requirements] <= available
-                for pod in users[requirements]
-            ],
-            1,
-        )
+            free[unbound.masks[group]] += count
+        for requirements, pods in users.items():
+            if volumes[requirements] <= available:
+                np.add.at(amount, pods, 1)
         yield Dimension("persistentVolumes", free, amount)
 
 
@@ -97,32 +96,30 @@ def _shares(
         key: capacities(device.spec, device.id.driver) for key, device in device_by_type.items()
     }
     for name in sorted(set.intersection(*map(set, capacities_by_type.values()))):
-        requests = [
-            (
-                pod,
-                min(alternative.count for alternative in alternatives),
-                min(
-                    Fraction((alternative.consumption(d) or {}).get(name, 0))
-                    for alternative in alternatives
-                    for d in device_by_type.values()
-                ),
+        requests = []  # a pod, its fewest devices, and its smallest share of each
+        for pod, alternatives in selection.requests:
+            min_count = min(alternative.count for alternative in alternatives)
+            min_share = min(
+                Fraction((alternative.consumption(device) or {}).get(name, 0))
+                for alternative in alternatives
+                for device in device_by_type.values()
             )
-            for pod, alternatives in selection.requests
-        ]
+            requests.append((pod, min_count, min_share))
         sizes = sorted({size for _, _, size in requests if size > 0})
+        # The capacity of each device that remains after all possible victims have left.
         usable = {
             (node, device.id): capacities_by_type[device.capacity_class][name].value
             for node, device in selection.devices
         }
         victim_shares: list[tuple[int, Fraction]] = []
-        for key, allocation in claims.allocations.items():
-            consumers = [pod for pod in claims.reserved.get(key, ()) if isinstance(pod, int)]
-            for pod in sorted(consumers, key=lambda pod: (evictable[pod], pod))[:1]:
-                for result in allocation.results:
-                    if (slot := (cluster.pods[pod].initial_node, result.id)) in usable and not result.admin:
-                        size = dict(result.consumed).get(name, Fraction(0))
-                        victim_shares += [(pod, size)] if evictable[pod] else []
-                        usable[slot] -= 0 if evictable[pod] else size
+        for pod, device_id, size in _allocated_shares(claims, name, evictable):
+            slot = cluster.pods[pod].initial_node, device_id
+            if slot not in usable:
+                continue
+            if evictable[pod]:
+                victim_shares.append((pod, size))
+            else:
+                usable[slot] -= size
         largest = max(usable.values())
         finest_unit = Fraction(1, math.lcm(*(size.denominator for size in sizes)))
         large_units = [next((size for size in sizes if size * k > largest), finest_unit) for k in _DIVISORS]
@@ -138,3 +135,20 @@ def _shares(
                 amount[pod] += size // unit
                 free[cluster.pods[pod].initial_node] -= size // unit
             yield Dimension(f"{name}/{unit}", free, amount)
+
+
+def _allocated_shares(
+    claims: ClaimState, capacity: str, evictable: Bools
+) -> Iterator[tuple[int, DeviceId, Fraction]]:
+    """Yield a pod, a device and the pod's share of one capacity, for each allocated device.
+
+    A claim with several consumers is attributed to one of them, if possible one that cannot be evicted.
+    """
+    for key, allocation in claims.allocations.items():
+        consumers = [pod for pod in claims.reserved.get(key, ()) if isinstance(pod, int)]
+        if not consumers:
+            continue
+        owner = min(consumers, key=lambda pod: (evictable[pod], pod))
+        for result in allocation.results:
+            if not result.admin:
+                yield owner, result.id, dict(result.consumed).get(capacity, Fraction(0))

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from numpy.typing import NDArray
 
-    from ....framework.definitions.arrays import Ints
+    from ....framework.definitions.arrays import Bools, Ints
     from ....framework.index.affinity import AffinityTerm
     from ....framework.index.cluster import Cluster
     from ....framework.rules.spread import SpreadConstraint
@@ -67,14 +67,17 @@ class Ceiling:
         domains = self.domain[nodes]
         return np.bincount(domains[domains >= 0], minlength=self.domain.max() + 2)
 
+    def has_nodes(self) -> Bools:
+        """Return which domains have a counted node, in the shape of `by_domain`."""
+        return self.by_domain(np.arange(len(self.domain))) > 0
+
 
 def constraint_name(cluster: Cluster, pod: int, constraint: AffinityTerm | SpreadConstraint) -> str:
     """Name a pod's constraint by its position among the pod's constraints of that kind."""
     terms: Sequence[object] = required_anti_affinity(cluster, pod)
-    kind, constraints = (
-        ("antiAffinity", terms) if constraint in terms else ("spread", hard_constraints(cluster, pod))
-    )
-    return f"{cluster.pods[pod].key},{kind}={constraints.index(constraint)}"
+    if constraint in terms:
+        return f"{cluster.pods[pod].key},antiAffinity={terms.index(constraint)}"
+    return f"{cluster.pods[pod].key},spread={hard_constraints(cluster, pod).index(constraint)}"
 
 
 def ceilings_of(model: NodeModel) -> list[Ceiling]:
@@ -90,7 +93,7 @@ def _anti_affinity(model: NodeModel) -> Iterator[Ceiling]:
     """
     cluster, pods = model.cluster, [members[0] for members in model.classes]
     filtered = [cluster.profile(pod).filters(names.INTER_POD_AFFINITY) for pod in pods]
-    pending, running = defaultdict(list), defaultdict(list)
+    pending, running = defaultdict(list), defaultdict(list)  # by term: the classes and pods that have it
     for cls, pod in enumerate(pods):
         if filtered[cls]:
             for term in dict.fromkeys(required_anti_affinity(cluster, pod)):
@@ -105,12 +108,16 @@ def _anti_affinity(model: NodeModel) -> Iterator[Ceiling]:
         )
         repelled = [cls for cls in classes if filtered[cls] and matches_existing(cluster, term, pods[cls])]
         if repelled and running[term]:
-            yield Ceiling("", key, domain, 0, repelled, [], running[term])
+            # A repelled pod cannot join a running pod that has the term.
+            yield Ceiling("", key, domain, limit=0, carriers=repelled, counted=[], running=running[term])
         counted = set(repelled)
-        for limit in (0, 1):
-            if carriers := [cls for cls in pending[term] if (cls in counted) == limit]:
+        # A carrier that its own term does not repel allows no counted pod. One that it repels allows itself.
+        not_counted_carriers = [cls for cls in pending[term] if cls not in counted]
+        counted_carriers = [cls for cls in pending[term] if cls in counted]
+        for limit, carriers in ((0, not_counted_carriers), (1, counted_carriers)):
+            if carriers:
                 name = constraint_name(cluster, pods[carriers[0]], term)
-                yield Ceiling(name, key, domain, limit, carriers, repelled, matching)
+                yield Ceiling(name, key, domain, limit, carriers, counted=repelled, running=matching)
 
 
 def _spread(model: NodeModel) -> Iterator[Ceiling]:
@@ -123,13 +130,15 @@ def _spread(model: NodeModel) -> Iterator[Ceiling]:
     groups: dict[Hashable, tuple[SpreadConstraint, dict[int, None]]] = {}
     for cls, pod in enumerate(pods):
         for constraint in hard_constraints(cluster, pod):
-            groups.setdefault(group_key(cluster, pod, constraint), (constraint, {}))[1][cls] = None
+            _, carriers = groups.setdefault(group_key(cluster, pod, constraint), (constraint, {}))
+            carriers[cls] = None  # an ordered set
     for constraint, carriers in groups.values():
         pod, key = pods[next(iter(carriers))], constraint.topology_key
         domain = np.where(eligible_nodes(cluster, pod, constraint), cluster.domains(key).ids, -1)
         matches = partial(spread_matches, cluster, constraint, pod)
         classes, matching = model.select(frozenset((constraint.namespace,)), constraint.selector, matches)
-        has_minimum = np.count_nonzero(np.bincount(domain + 1)[1:]) >= max(constraint.min_domains, 1)
+        n_domains = np.count_nonzero(np.bincount(domain + 1)[1:])  # without the domain -1
+        has_minimum = n_domains >= max(constraint.min_domains, 1)
         yield Ceiling(
             name=constraint_name(cluster, pod, constraint),
             key=key,

@@ -1,5 +1,8 @@
 """Convert the dual values (prices) of the solver's node relaxation into certificates.
 
+The solver numbers its rows, and describes each block of them with a `RowLabel`. A certificate names its rows
+after pods, nodes and domains, so that the verifier can rebuild them.
+
 An error here cannot prove a false bound, because every certificate is verified before it is written.
 """
 
@@ -27,6 +30,7 @@ if TYPE_CHECKING:
 
 # Rounding the multipliers may use up about this share of the margin by which a cut proves its bound.
 _ROUNDING_SHARE: Final = 0.1
+# The kinds of labels of the rows for anti-affinity and topology spread.
 _CEILING_ROWS: Final = ("total", "ceiling", "skew", "minimum", "lastStep")
 
 
@@ -46,10 +50,13 @@ class PriceNames:
     """Translates the rows of the solver's program into those of the verifier."""
 
     def __init__(self, model: ArrayModel, program: Program, verifier: NodeVerifier) -> None:
-        self._model, self._program, self._verifier = model, program, verifier
+        self._model = model
+        self._program = program
+        self._verifier = verifier
         self._cluster = model.problem.cluster
         self._budgets = [budget.key for budget, _ in violable_budgets(model.problem)]
         self._ceilings = {ceiling.name for ceiling in verifier.ceilings}
+        # The solver's variable for each pending pod.
         self._variable_of = {
             pod: variable
             for variable, classes in enumerate(program.classes)
@@ -63,35 +70,38 @@ class PriceNames:
         `given` has the plan's cost in each tier above the one to certify.
         """
         result: dict[str, float] = defaultdict(float)
-        for position, name in enumerate(self._model.costs.names[: len(given)], start=1):
+        tiers_above = list(enumerate(self._model.costs.names[: len(given)], start=1))
+        for position, name in tiers_above:
             result[name] = prices[position]
         for label in self._program.labels:
             for name, price in self._rows(label, prices):
                 result[name] += price
+        # The value of one pod of each of the verifier's classes.
         values = [
             prices[self._program.first_class_row + self._variable_of[pods[0]]]
             for pods in self._verifier.model.classes
         ]
-        for position, name in enumerate(self._model.costs.names[: len(given)], start=1):
+        for position, name in tiers_above:
             # If a tier above has no slack, the solver's master problem requires all its pods to be placed.
             # The verifier has no such rule, so the tier's multiplier must outweigh those pods' values.
             if given[position - 1] <= self._program.forced[position]:
                 gains = self._verifier.model.gains.get(name, Counter())
-                result[name] = max(
-                    [result[name], *(1.001 * values[cls] / gain for cls, gain in gains.items())]
-                )
+                for cls, gain in gains.items():
+                    result[name] = max(result[name], 1.001 * values[cls] / gain)  # with a margin for rounding
         for pods, value in zip(self._verifier.model.classes, values, strict=True):
             result[f"pod[{self._cluster.pods[pods[0]].key}]"] = value
         return result
 
     def _rows(self, label: RowLabel, prices: FloatVector) -> Iterator[tuple[str, float]]:
         """Yield the verifier's row names and multipliers for one labelled block of the solver's rows."""
-        problem, pods, price = self._model.problem, self._cluster.pods, prices[label.first]
+        problem, pods = self._model.problem, self._cluster.pods
+        price = prices[label.first]
         if label.kind in ("maxEvictions", "maxViolations"):
             yield label.kind, price
         elif label.kind == "pdb":
             yield f"pdb[{self._budgets[label.subject]}]", price
         elif label.kind in ("unit", "unitMember"):
+            # Groups that are evicted whole. The verifier has one signed row for each member.
             classes, sign = (label.subject, -1) if label.kind == "unit" else ([label.subject], 1)
             for cls in classes:
                 for pod in problem.victims[cls - len(problem.classes)].pods:
@@ -102,31 +112,40 @@ class PriceNames:
             yield f"gang[{pods[gang.members[0]].key}]", price
         elif label.kind in ("quorum", "members", "membersOnNode"):
             for cls in label.subject:
-                yield from self._gang_rows(
-                    label, cls, prices[label.first :][: self._model.keys.sizes[label.key]]
-                )
+                yield from self._gang_rows(label, cls, self._by_domain(label, prices))
         elif label.kind in _CEILING_ROWS and label.subject.source is not None:
-            yield from self._domain_rows(label, prices[label.first :][: self._model.keys.sizes[label.key]])
+            yield from self._domain_rows(label, self._by_domain(label, prices))
+
+    def _by_domain(self, label: RowLabel, prices: FloatVector) -> FloatVector:
+        """Return the dual values of a block that has a row for each topology domain."""
+        return prices[label.first :][: self._model.keys.sizes[label.key]]
 
     def _gang_rows(self, label: RowLabel, cls: int, prices: FloatVector) -> Iterator[tuple[str, float]]:
+        """Yield the rows of `gangs` for one of the solver's classes. `prices` has a value for each domain."""
         model, members = self._verifier.model, self._model.problem.classes[cls].pods
+        # The verifier may split the class, and names each part by its first pod.
         representatives = [pod for pod in members if model.classes[model.class_of[pod]][0] == pod]
+        named_pods = members[:1] if label.kind == "quorum" else representatives
         for domain in np.flatnonzero(prices).tolist():
             nodes = np.flatnonzero(self._model.keys.domains[label.key] == domain).tolist()
-            for node in nodes if label.kind == "membersOnNode" else nodes[:1]:
-                for pod in members[:1] if label.kind == "quorum" else representatives:
+            named_nodes = nodes if label.kind == "membersOnNode" else nodes[:1]
+            for node in named_nodes:
+                for pod in named_pods:
                     name = f"{self._cluster.pods[pod].key},node={self._cluster.node_names[node]}"
                     yield f"{label.kind}[{name}]", prices[domain]
 
     def _domain_rows(self, label: RowLabel, prices: FloatVector) -> Iterator[tuple[str, float]]:
+        """Yield the rows of an anti-affinity term or spread constraint. `prices` has a value by domain."""
         if not prices.any():
             return
-        source, carrier = label.subject.source, self._model.problem.classes[label.subject.carriers[0]].pod
+        source = label.subject.source
+        carrier = self._model.problem.classes[label.subject.carriers[0]].pod
         name = constraint_name(self._cluster, carrier, source)
         if name not in self._ceilings:
             return
-        if label.kind in ("total", "lastStep"):
-            yield f"{'ceiling' if label.kind == 'total' else label.kind}[{name}]", prices[0]
+        if label.kind in ("total", "lastStep"):  # one row for all domains together
+            kind = "ceiling" if label.kind == "total" else "lastStep"
+            yield f"{kind}[{name}]", prices[0]
             return
         domains = self._cluster.domains(source.topology_key)
         for domain in np.flatnonzero(prices).tolist():

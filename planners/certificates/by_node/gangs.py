@@ -6,6 +6,7 @@ With `starts[d]` = 1 if the group's new members are in domain d, for each domain
     members:        pods of c in d − size[c] · starts[d]         <= 0
     membersOnNode:  pods of c on n − copies[c, n] · starts[d]    <= 0
 
+`needed` is the number of members that the group lacks for its quorum, and `copies` is `Placements.copies`.
 A row is named by a pod of the class and a node; for the first two kinds, any node of the domain.
 """
 
@@ -39,18 +40,24 @@ def gang_terms(
     The first value is the minimum cost of the `starts` variables. The second maps each affected class to the
     additional profit of one of its pods on each node.
     """
-    cluster, by_group = model.cluster, defaultdict(list)
+    cluster = model.cluster
+    by_group = defaultdict(list)
     node_numbers = {name: node for node, name in enumerate(cluster.node_names)}
     for name, multiplier in multipliers.items():
         match = GANG_ROW.fullmatch(name)
-        pod = cluster.pod_index.get(match[2], -1) if match else -1
-        group = group_of(cluster, pod) if pod in model.class_of else None
-        if match is None or group is None or match[3] not in node_numbers:
+        if match is None:
             raise InvalidCertificate(f"the input has no row {name}")
-        by_group[group.index].append((match[1], model.class_of[pod], node_numbers[match[3]], multiplier))
-    constant, profits = 0, dict[int, "Ints"]()
+        kind, pod_key, node_name = match.groups()
+        pod = cluster.pod_index.get(pod_key, -1)
+        group = group_of(cluster, pod) if pod in model.class_of else None
+        if group is None or node_name not in node_numbers:
+            raise InvalidCertificate(f"the input has no row {name}")
+        by_group[group.index].append((kind, model.class_of[pod], node_numbers[node_name], multiplier))
+    constant = 0
+    profits: dict[int, Ints] = {}
     for index, rows in by_group.items():
-        group, start_costs = groups(cluster)[index], Counter[int]()
+        group = groups(cluster)[index]
+        start_costs: Counter[int] = Counter()  # the coefficient of `starts` for each domain
         domain = joint_domains(cluster, group)
         classes = {model.class_of[pod] for pod in group.pending if pod in model.class_of}
         profits |= {cls: np.zeros(cluster.n_nodes, dtype=np.int64) for cls in classes}
@@ -66,6 +73,7 @@ def gang_terms(
             else:
                 start_costs[number] -= multiplier * int(placements.copies[cls, node])
                 profits[cls][node] -= multiplier
+        # The group starts in at most one domain, which must be able to hold a member.
         usable = domain[(placements.copies[list(classes)] > 0).any(axis=0)].tolist()
         constant += min([0, *(start_costs[number] for number in usable)])
     return constant, profits

@@ -25,6 +25,7 @@ _WIDTHS: Final = (2**8, 2**12, 2**18)
 # The fixed work of one step, in states.
 _STEP_WORK: Final = 300
 
+# For the simplex method in `dimension_weights`.
 _MAX_PIVOTS: Final = 50
 _TOLERANCE: Final = 1e-9
 _UNBOUNDED: Final = 1e12
@@ -57,6 +58,7 @@ class _LinearBound:
     """The greedy fractional solution of items in order of decreasing profit per size."""
 
     def __init__(self, profit: Ints, size: Ints, copies: Ints) -> None:
+        # A last item without profit is the critical one if all others fit.
         self.profit, self.size = np.append(profit, 0), np.append(size, 1)
         self._profit_before = np.append(0, np.cumsum(profit * copies))
         self._size_before = np.append(0, np.cumsum(size * copies))
@@ -85,18 +87,21 @@ class Knapsack:
     """
 
     def __init__(self, items: Items, capacity: Ints, rules: Callable[[], Rules]) -> None:
-        binding = items.copies @ items.demand.astype(float) > capacity
+        binding = items.copies @ items.demand.astype(float) > capacity  # other dimensions hold all items
         demand, capacity = items.demand[:, binding], capacity[binding]
         divisor = np.gcd.reduce(demand, axis=0)
         self._capacity, self._demand = capacity // divisor, demand // divisor
+        self._copies = items.copies
+        # All profits and bounds in this class are in units of 2^shift, rounded up.
         self._shift = max(int(items.profit.max()).bit_length() - _BITS, 0)
-        self._profit, self._copies = -(-items.profit >> self._shift), items.copies
+        self._profit = -(-items.profit >> self._shift)
         weights = dimension_weights(self._profit, self._demand / self._capacity, self._copies)
         self._weights = (weights * 2 ** (2 * _BITS)).astype(np.int64) // self._capacity
         self._order = self._by_efficiency()
         linear = self._linear_bound(self._order, self._copies[self._order])
         self._linear = int(linear.from_item(0, self._surrogate(self._capacity)))
-        self._upper, self.finished = self._linear, False
+        self._upper = self._linear
+        self.finished = False
         self._find_rules = rules
         self._rules: Rules | None = None
 
@@ -114,6 +119,7 @@ class Knapsack:
             self._rules = self._find_rules()
             self._merge_equal_items(self._rules)
             self._drop_implied_dimensions()
+        # The search treats the target as a known profit, so it prunes every state that cannot exceed it.
         best = target = max(self._upper - (amount >> self._shift) - 1, 0)
         for width in _WIDTHS:
             best, dropped = self._search(self._rules, best, width, spend)
@@ -123,6 +129,7 @@ class Knapsack:
         self.finished = self._upper > target or target == 0
 
     def _surrogate(self, amounts: Ints) -> Ints:
+        """Return the size of each vector of amounts in the surrogate dimension."""
         return np.asarray((amounts @ self._weights) >> _BITS)
 
     def _linear_bound(self, order: Ints, copies: Ints) -> _LinearBound:
@@ -149,27 +156,28 @@ class Knapsack:
     def _drop_implied_dimensions(self) -> None:
         """Drop dimensions without weight that the surrogate implies, and put the finest dimension last."""
         shares = self._demand / self._capacity
-        needed = (self._weights > 0) | (shares > self._surrogate(self._demand)[:, None] / 2**_BITS).any(
-            axis=0
-        )
+        is_implied = (shares <= self._surrogate(self._demand)[:, None] / 2**_BITS).all(axis=0)
+        needed = (self._weights > 0) | ~is_implied
         retained = np.flatnonzero(needed)[np.argsort(self._capacity[needed], kind="stable")]
-        self._capacity, self._demand, self._weights = (
-            self._capacity[retained],
-            self._demand[:, retained],
-            self._weights[retained],
-        )
+        self._capacity = self._capacity[retained]
+        self._demand = self._demand[:, retained]
+        self._weights = self._weights[retained]
 
     def _copies_above(self, target: int) -> tuple[Ints, Ints]:
-        """Return the fewest and most copies of each item in a solution above `target`, by reduced costs."""
+        """Return the fewest and most copies of each item in a solution whose profit exceeds `target`.
+
+        This is reduced-cost fixing: each copy that differs from the linear solution lowers the linear bound
+        by the item's `loss`.
+        """
         copies = self._copies[self._order]
         linear = self._linear_bound(self._order, copies)
         critical = linear.critical_item(self._surrogate(self._capacity))
         reduced = (linear.profit * linear.size[critical] - linear.size * linear.profit[critical])[:-1]
         loss = np.abs(reduced) // linear.size[critical]
-        changes = np.where(
-            loss > 0, np.minimum((self._linear - target) // np.maximum(loss, 1), copies), copies
-        )
-        return np.where(reduced > 0, copies - changes, 0), np.where(reduced > 0, copies, changes)
+        affordable = (self._linear - target) // np.maximum(loss, 1)
+        changes = np.where(loss > 0, np.minimum(affordable, copies), copies)
+        is_taken = reduced > 0  # by the linear solution
+        return np.where(is_taken, copies - changes, 0), np.where(is_taken, copies, changes)
 
     def _search(self, rules: Rules, best: int, width: int, spend: Callable[[int], None]) -> tuple[int, int]:
         """Run the dynamic program, keeping at most `width` states after each step.
@@ -180,30 +188,34 @@ class Knapsack:
         """
         spend(4 * _STEP_WORK)
         min_copies, max_copies = self._copies_above(best)
-        uses, n_rules = np.hstack((rules.carries, rules.counts, self._demand)), len(rules.spare)
+        n_rules = len(rules.spare)
+        uses = np.hstack((rules.carries, rules.counts, self._demand))  # what an item subtracts from a state
         start = np.concatenate((np.zeros_like(rules.spare), rules.spare, self._capacity))
         start = start - min_copies @ uses[self._order].astype(object)  # the sum may exceed 64 bits
         if not _is_feasible(start[:, None], n_rules).all():
             return best, 0
-        states, profits = start.astype(np.int64)[:, None], np.array([min_copies @ self._profit[self._order]])
+        states = start.astype(np.int64)[:, None]
+        profits = np.array([min_copies @ self._profit[self._order]])
         demand = self._demand[self._order]
-        fitting = (states[2 * n_rules :, 0] // np.maximum(demand, 1)).min(
-            axis=1, where=demand > 0, initial=2**62
-        )
+        free = states[2 * n_rules :, 0]
+        fitting = (free // np.maximum(demand, 1)).min(axis=1, where=demand > 0, initial=2**62)
+        # Each step takes or skips one bundle of copies.
         items, counts = _bundles(self._order, np.minimum(max_copies - min_copies, fitting))
-        linear, uses = self._linear_bound(items, counts), uses[items] * counts[:, None]
+        linear = self._linear_bound(items, counts)
+        uses = uses[items] * counts[:, None]
+        # The last step that involves each rule. After it, its entries are cleared so that states merge.
         rule_ends = ((uses[:, : 2 * n_rules] > 0) * np.arange(len(items))[:, None]).max(axis=0, initial=0)
         rule_ends = np.tile(np.maximum(rule_ends[:n_rules], rule_ends[n_rules:]), 2)
-        best, dropped = max(best, int(profits[0])), 0
+        best = max(best, int(profits[0]))
+        dropped = 0
         for step, gain in enumerate((self._profit[items] * counts).tolist()):
             spend(_STEP_WORK + len(profits) * (1 + len(states) // 8))
             extended = states - uses[step, :, None]
-            if not (feasible := _is_feasible(extended, n_rules)).any():
+            feasible = _is_feasible(extended, n_rules)
+            if not feasible.any():
                 continue
-            states, profits = (
-                np.hstack((states, extended[:, feasible])),
-                np.append(profits, profits[feasible] + gain),
-            )
+            states = np.hstack((states, extended[:, feasible]))
+            profits = np.append(profits, profits[feasible] + gain)
             states[: 2 * n_rules][rule_ends <= step] = 0
             best = max(best, int(profits.max()))
             bounds = profits + linear.from_item(step + 1, self._surrogate(states[2 * n_rules :].T))
@@ -212,7 +224,8 @@ class Knapsack:
                 retained = retained[_undominated(states[:, retained], profits[retained])]
             if len(retained) > width:
                 retained = retained[np.argsort(-bounds[retained], kind="stable")]
-                retained, dropped = retained[:width], max(dropped, int(bounds[retained[width]]))
+                dropped = max(dropped, int(bounds[retained[width]]))
+                retained = retained[:width]
             if not len(retained):
                 break
             states, profits = states[:, retained], profits[retained]
@@ -227,6 +240,7 @@ def _bundles(items: Ints, copies: Ints) -> tuple[Ints, Ints]:
 
 
 def _is_feasible(states: Ints, n_rules: int) -> Bools:
+    """Return which states are within capacity, and within each rule that a selected item carries."""
     feasible = (states[2 * n_rules :] >= 0).all(axis=0)
     if n_rules:
         feasible &= ((states[:n_rules] == 0) | (states[n_rules : 2 * n_rules] >= 0)).all(axis=0)
@@ -242,6 +256,8 @@ def _undominated(states: Ints, profits: Ints) -> Ints:
     span = int(profits.max()) + 1
     if not len(states) or span * len(profits) >= 2**62:
         return np.arange(len(profits))
+    # States that differ only in the last entry form a run, sorted by that entry. A state survives if it has
+    # more profit than all before it in its run. Adding `run * span` lets one running maximum serve all runs.
     order = np.lexsort((-profits, -states[-1], *states[:-1]))
     others = states[:-1, order]
     run = np.append(0, np.cumsum((others[:, 1:] != others[:, :-1]).any(axis=0)))
@@ -263,8 +279,11 @@ def dimension_weights(profit: Ints, shares: NDArray[np.float64], copies: Ints) -
     items, dimensions = shares.shape
     if dimensions < 2:
         return np.ones(dimensions)
-    inverse, basis = np.eye(dimensions), np.arange(items, items + dimensions)
-    matrix, upper = np.hstack((shares.T, inverse)), np.append(copies, np.full(dimensions, _UNBOUNDED))
+    # The variables are the items, then a slack for each dimension. The slacks are the first basis.
+    basis = np.arange(items, items + dimensions)
+    inverse = np.eye(dimensions)
+    matrix = np.hstack((shares.T, inverse))
+    upper = np.append(copies, np.full(dimensions, _UNBOUNDED))
     reduced = np.append(profit / profit.max(), np.zeros(dimensions))
     side = np.append(np.ones(items), np.zeros(dimensions))  # 1 at the upper bound, -1 at zero, 0 if basic
     for _ in range(_MAX_PIVOTS):
@@ -281,7 +300,9 @@ def dimension_weights(profit: Ints, shares: NDArray[np.float64], copies: Ints) -
         flips = min(int(np.searchsorted(repaired, violations[row])), len(candidates) - 1)
         entering = candidates[flips]
         side[candidates[:flips]] *= -1
-        side[basis[row]], side[entering], basis[row] = -direction, 0, entering
+        side[basis[row]] = -direction
+        side[entering] = 0
+        basis[row] = entering
         reduced -= reduced[entering] / entries[entering] * entries
         pivot_row = inverse[row] / entries[entering]
         inverse -= np.outer(inverse @ matrix[:, entering], pivot_row)

@@ -5,6 +5,9 @@ Adding multiples of the named rows to the tier's cost leaves an independent knap
 The cost of a tier that is maximised is minus its value. For every plan that satisfies the rows,
 
     scale · cost >= constant − Σ_n (the maximum profit of new pods and remaining victims on node n).
+
+`scale` is the common denominator that makes the multipliers integers. A victim that remains has the profit
+of the eviction cost that it avoids. `ceilings` defines the terms *ceiling* and *carrier*.
 """
 
 from __future__ import annotations
@@ -31,6 +34,7 @@ if TYPE_CHECKING:
     from .placements import Placements
 
 _DOMAIN_ROW: Final = re.compile(r"(ceiling|skew|minimum)\[([^,]+,\w+=\d+)(?:,domain=(.*))?\]")
+# The prefixes of the rows whose multipliers may be negative.
 _SIGNED: Final = ("pod[", "unit[")
 
 
@@ -58,7 +62,10 @@ class Lagrangian:
     ) -> None:
         if negative := [name for name, y in multipliers.items() if y < 0 and not name.startswith(_SIGNED)]:
             raise InvalidCertificate(f"the multiplier of {negative[0]} is negative")
-        self._model, self._placements, self._unused = model, placements, dict(multipliers)
+        self._model = model
+        self._placements = placements
+        self._unused = dict(multipliers)  # each step below removes the rows that it adds
+        # A pod's profit is that of its class, plus a local profit by class and node.
         self._class_profit = np.zeros(len(model.classes), dtype=np.int64)
         self._local_profit: dict[int, Ints] = defaultdict(lambda: np.zeros(len(model.free), np.int64))
         self._eviction_cost = np.zeros(len(model.initial_nodes), dtype=np.int64)
@@ -77,9 +84,8 @@ class Lagrangian:
     def nodes(self) -> Iterator[Knapsack | int]:
         """Yield each node's knapsack, or just its profit if no pending pod is profitable there."""
         model, placements = self._model, self._placements
-        classes = np.union1d(np.flatnonzero(self._class_profit > 0), list(self._local_profit)).astype(
-            np.int64
-        )
+        profitable = np.flatnonzero(self._class_profit > 0)
+        classes = np.union1d(profitable, list(self._local_profit)).astype(np.int64)
         profits = np.repeat(self._class_profit[classes, None], model.cluster.n_nodes, axis=1)
         for cls, local in self._local_profit.items():
             profits[np.searchsorted(classes, cls)] += local
@@ -89,7 +95,8 @@ class Lagrangian:
         victims = victims[np.argsort(model.initial_nodes[victims], kind="stable")]
         starts = np.searchsorted(model.initial_nodes[victims], np.arange(model.cluster.n_nodes + 1))
         for node, capacity in enumerate(placements.capacity):
-            new, running = np.flatnonzero(copies[node]), victims[starts[node] : starts[node + 1]]
+            new = np.flatnonzero(copies[node])
+            running = victims[starts[node] : starts[node + 1]]
             if not len(new):  # all victims can stay
                 yield sum(self._eviction_cost[running].tolist())
                 continue
@@ -107,12 +114,14 @@ class Lagrangian:
 
         The certificate gives the value of one pod. The row's multiplier is the pod's gain minus that value.
         """
-        model, gains = self._model, [0] * len(self._model.classes)
+        model = self._model
+        gains = [0] * len(model.classes)
         for tier, price in prices.items():
             for cls, gain in model.gains.get(tier, {}).items():
                 gains[cls] += price * gain
         for cls, placeable in enumerate(self._placements.placeable.tolist()):
-            self._class_profit[cls] = value = min(self._take("pod", model.classes[cls][0]), gains[cls])
+            value = min(self._take("pod", model.classes[cls][0]), gains[cls])
+            self._class_profit[cls] = value
             self.constant -= (gains[cls] - value) * placeable
 
     def _add_gangs(self, prices: Mapping[str, int]) -> None:
@@ -123,6 +132,7 @@ class Lagrangian:
             self.constant += min(multiplier * gang.needed - prices.get(gang.tier, 0), 0)
 
     def _add_gang_domains(self) -> None:
+        """Add the rows of pod groups that must be in one topology domain; see `gangs`."""
         rows = {name: self._unused.pop(name) for name in list(self._unused) if GANG_ROW.fullmatch(name)}
         constant, profits = gang_terms(self._model, self._placements, rows)
         self.constant += constant
@@ -146,19 +156,20 @@ class Lagrangian:
         last_steps = {
             ceiling: self._unused.pop(f"lastStep[{name}]", 0) for name, ceiling in ceilings.items() if name
         }
-        multipliers: dict[Ceiling, dict[str, Ints]] = defaultdict(dict)
+        multipliers: dict[Ceiling, dict[str, Ints]] = defaultdict(dict)  # by ceiling, kind of row and domain
         multipliers.update((ceiling, {}) for ceiling, multiplier in last_steps.items() if multiplier)
         for name, multiplier in self._unused.items():
             match = _DOMAIN_ROW.fullmatch(name)
             if match is None or (ceiling := ceilings.get(match[2])) is None:
                 raise InvalidCertificate(f"the input has no row {name}")
-            selected = ceiling.by_domain(np.arange(len(ceiling.domain))) > 0
-            if match[3] is not None:
-                number = self._model.cluster.domains(ceiling.key).numbers.get(match[3], -1)
+            kind, _, domain_name = match.groups()
+            selected = ceiling.has_nodes()
+            if domain_name is not None:
+                number = self._model.cluster.domains(ceiling.key).numbers.get(domain_name, -1)
                 selected &= np.arange(len(selected)) == number
             if not selected.any():
                 raise InvalidCertificate(f"the input has no row {name}")
-            multipliers[ceiling][match[1]] = multipliers[ceiling].get(match[1], 0) + selected * multiplier
+            multipliers[ceiling][kind] = multipliers[ceiling].get(kind, 0) + selected * multiplier
         for ceiling, rows in multipliers.items():
             zero = np.zeros_like(self._placements.occupancy[ceiling].running)
             absolute, skew, minimum = (rows.get(kind, zero) for kind in ("ceiling", "skew", "minimum"))
@@ -167,7 +178,10 @@ class Lagrangian:
     def _add_ceiling(
         self, ceiling: Ceiling, absolute: Ints, skew: Ints, minimum: Ints, last_step: int
     ) -> None:
-        """Add three rows for each domain. `new` counts carriers, and the minimum is low + t·(high − low).
+        """Add a ceiling's rows, whose multipliers by domain are `absolute`, `skew` and `minimum`.
+
+        `low`, `high`, `running` and `staying` are those of `Occupancy`, and `new` counts the placed carriers.
+        A variable t in [0, 1] gives the minimum over all domains as low + t·(high − low). Each domain has:
 
         ceiling:  new                            <= max(limit + high − staying, 0)
         skew:     new − evicted                  <= (1 − t)·free(low) + t·free(high)
@@ -185,23 +199,22 @@ class Lagrangian:
             (skew, at_low),
             (minimum, running - low),
         ):
-            self.constant -= sum(
-                y * limit for y, limit in zip(multipliers.tolist(), limits.tolist(), strict=True)
-            )
-        growth = sum(y * slack for y, slack in zip(skew.tolist(), (at_high - at_low).tolist(), strict=True))
+            self.constant -= _exact_dot(multipliers, limits)
+        growth = _exact_dot(skew, at_high - at_low)  # how much the rows' limits grow from t = 0 to t = 1
         if last_step:
             intercept, slope = self._last_step_line(ceiling)
             self.constant -= last_step * intercept
             growth += last_step * slope * (high - low)
-            skew = skew + last_step * (np.arange(len(skew)) < len(skew) - 1)
+            is_domain = np.arange(len(skew)) < len(skew) - 1  # the last entry is for uncounted nodes
+            skew = skew + last_step * is_domain
+        # The Lagrangian is linear in t, so its minimum is at t = 0 or t = 1.
         self.constant += min((high - low) * sum(minimum.tolist()) - growth, 0)
         for cls in set(ceiling.carriers).intersection(ceiling.counted):
             self._local_profit[cls] -= (absolute + skew)[ceiling.domain]
         for cls in ceiling.raising or ():
             self._local_profit[cls] += minimum[ceiling.domain]
-        self._eviction_cost[ceiling.running] -= skew[
-            ceiling.domain[self._model.initial_nodes[ceiling.running]]
-        ]
+        running_domains = ceiling.domain[self._model.initial_nodes[ceiling.running]]
+        self._eviction_cost[ceiling.running] -= skew[running_domains]
 
     def _last_step_line(self, ceiling: Ceiling) -> tuple[int, int]:
         """Return the intercept and slope of a linear upper bound on the carriers that all domains admit.
@@ -210,7 +223,7 @@ class Lagrangian:
         the slope of the last rise, which admits only the pods that remain to be placed.
         """
         low, high, running, _ = self._placements.occupancy[ceiling]
-        running = running[ceiling.by_domain(np.arange(len(ceiling.domain))) > 0]
+        running = running[ceiling.has_nodes()]
         pods = int(self._model.sizes[list(set(ceiling.carriers).intersection(ceiling.counted))].sum())
         admitted = [
             min(int(np.maximum(ceiling.limit + level - running, 0).sum()), pods)
@@ -218,3 +231,8 @@ class Lagrangian:
         ]
         slope = pods - max((count for count in admitted if count < pods), default=pods)
         return max(count - slope * rise for rise, count in enumerate(admitted)), slope
+
+
+def _exact_dot(first: Ints, second: Ints) -> int:
+    """Return the dot product in Python's integers, which cannot overflow."""
+    return sum(a * b for a, b in zip(first.tolist(), second.tolist(), strict=True))

@@ -70,14 +70,15 @@ class NodeModel:
         self.class_of = {pod: cls for cls, pods in enumerate(self.classes) for pod in pods}
         self.sizes = np.array([len(pods) for pods in self.classes], dtype=np.int64)
         self.demand = self.amounts[[pods[0] for pods in self.classes]]
-        self.masks = np.array([masks[pods[0]] for pods in self.classes], np.bool_).reshape(
-            -1, cluster.n_nodes
-        )
+        class_masks = [masks[pods[0]] for pods in self.classes]
+        self.masks = np.array(class_masks, np.bool_).reshape(-1, cluster.n_nodes)
         self.gains = self._gains()
         self.evictions = self._evictions()
         limits = {f"pdb[{budget.key}]": budget.allowed for budget in budgets(cluster)}
-        overall = {"maxEvictions": cluster.snapshot.limits.evictions}
-        overall["maxViolations"] = cluster.snapshot.limits.violations
+        overall = {
+            "maxEvictions": cluster.snapshot.limits.evictions,
+            "maxViolations": cluster.snapshot.limits.violations,
+        }
         self.limits = limits | {name: limit for name, limit in overall.items() if limit is not None}
         self._by_labels: dict[int, list[int]] = defaultdict(list)
         for pod in (*cluster.bound, *(pods[0] for pods in self.classes)):
@@ -106,6 +107,7 @@ class NodeModel:
         for ways, pods in self.evictions.items():
             if usable := tuple(way for way in ways if forbidden.isdisjoint(way)):
                 ways_of.update(dict.fromkeys(pods, usable))
+        # A group that is evicted whole must stay if one of its members must.
         for group in units(self.cluster):
             if not all(pod in ways_of for pod in group.unit):
                 for pod in group.unit:
@@ -116,6 +118,7 @@ class NodeModel:
         return result
 
     def _classes(self, masks: dict[int, Bools]) -> list[list[int]]:
+        """Group the pending pods that no constraint and no tier can tell apart."""
         cluster, weights = self.cluster, weights_of(self.cluster).of_pod
         classes: dict[Hashable, list[int]] = defaultdict(list)
         for pod, mask in masks.items():
@@ -154,27 +157,30 @@ class NodeModel:
         for (terminating, priority, guard, charged), pods in equivalent.items():
             level = charged_level(cluster.levels, priority)
             if terminating or level is None:
-                result[((),)] += pods
+                result[((),)] += pods  # one way, which counts in no row
                 continue
             pdbs = (f"pdb[{every_budget[budget].key}]" for budget in charged)
             ways = [("maxEvictions", tiers.evicted(level, priority), *pdbs)]
-            if charged and (level := charged_level(cluster.levels, priority, guard)) is not None:
-                violation = ("maxViolations", tiers.violations(level))
-                ways.append(("maxEvictions", tiers.evicted(level, priority), *violation))
+            violation_level = charged_level(cluster.levels, priority, guard) if charged else None
+            if violation_level is not None:
+                violation = ("maxViolations", tiers.violations(violation_level))
+                ways.append(("maxEvictions", tiers.evicted(violation_level, priority), *violation))
             result[tuple(ways)] += pods
         return result
 
 
 def _evictable(cluster: Cluster, masks: dict[int, Bools]) -> Bools:
     """Return the running pods that some pending pod could preempt, or wait for."""
-    max_preemptor_priority, protected = np.full(cluster.n_nodes, -(2**40)), never_evict_mask(cluster)
+    max_preemptor_priority = np.full(cluster.n_nodes, -(2**40))  # below every priority
     preemptors = {
         (cluster.pods[i].priority, id(mask)): mask for i, mask in masks.items() if cluster.pods[i].preempts
     }
     for (priority, _), mask in preemptors.items():
         np.maximum(max_preemptor_priority, priority, out=max_preemptor_priority, where=mask)
-    evictable, on_node = np.zeros(len(cluster.pods), dtype=np.bool_), max_preemptor_priority.tolist()
+    on_node = max_preemptor_priority.tolist()
+    evictable = np.zeros(len(cluster.pods), dtype=np.bool_)
     for pod in cluster.bound:
         highest = max(on_node[node] for node in preemptor_nodes(cluster, pod))
         evictable[pod] = highest >= min_preemptor_priority(cluster, pod)
+    protected = never_evict_mask(cluster)
     return evictable if protected is None else evictable & ~protected

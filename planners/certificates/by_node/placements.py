@@ -66,8 +66,8 @@ class Placements:
         self.capacity = np.maximum(model.free, 0) + released
         self.copies = self._fitting(np.maximum(model.free + released, 0))
         self.occupancy = {ceiling: self._occupancy(ceiling) for ceiling in ceilings}
+        # By pod: the ceilings that it carries, and those that count it. A class is its first pod.
         self._carried: dict[int, list[Ceiling]] = defaultdict(list)
-        # Both are indexed by pod; a class is represented by its first pod.
         self._counting: dict[int, list[Ceiling]] = defaultdict(list)
         for ceiling in ceilings:
             self._apply_ceiling(ceiling)
@@ -95,7 +95,8 @@ class Placements:
         ]
         counts, carries = np.zeros((2, len(pods), len(shared)), dtype=np.int64)
         for rule, ceiling in enumerate(shared):
-            counts[counted[ceiling], rule] = carries[carriers[ceiling], rule] = 1
+            counts[counted[ceiling], rule] = 1
+            carries[carriers[ceiling], rule] = 1
         spare = [self.spare(ceiling)[ceiling.domain[node]] for ceiling in shared]
         return Rules(counts, carries, np.array(spare, dtype=np.int64))
 
@@ -115,9 +116,8 @@ class Placements:
         for cls, demand in enumerate(model.demand):
             if (key := demand.tobytes()) not in fitting:
                 fitting[key] = (free[:, demand > 0] // demand[demand > 0]).min(axis=1, initial=2**31)
-            has_topology_keys = nodes_with_keys(
-                model.cluster, hard_constraints(model.cluster, model.classes[cls][0])
-            )
+            constraints = hard_constraints(model.cluster, model.classes[cls][0])
+            has_topology_keys = nodes_with_keys(model.cluster, constraints)
             copies[cls] = np.minimum(fitting[key], model.sizes[cls]) * (model.masks[cls] & has_topology_keys)
         return copies
 
@@ -132,20 +132,19 @@ class Placements:
         staying = ceiling.by_domain(model.initial_nodes[pods[~self.is_victim[pods]]])
         if ceiling.raising is None:
             return Occupancy(0, 0, running, staying)
-        exists, max_counts = ceiling.by_domain(np.arange(len(ceiling.domain))) > 0, running.copy()
+        exists = ceiling.has_nodes()
+        max_counts = running.copy()
         for cls in ceiling.raising:
             max_counts += model.sizes[cls] * (ceiling.by_domain(np.flatnonzero(self.copies[cls])) > 0)
         # A carrier is filtered before it is bound, so it does not count itself.
-        max_earlier_pods = model.sizes[ceiling.raising].sum() - (
-            len(ceiling.counted) == len(ceiling.carriers)
-        )
+        max_earlier_pods = model.sizes[ceiling.raising].sum()
+        if len(ceiling.counted) == len(ceiling.carriers):
+            max_earlier_pods -= 1
+        # For each k, the minimum is at most the mean of the k lowest domains with all these pods in them.
         sorted_counts = np.sort(running[exists])
-        filled_level = (
-            (np.cumsum(sorted_counts) + max_earlier_pods) // np.arange(1, len(sorted_counts) + 1)
-        ).min()
-        return Occupancy(
-            int(sorted_counts[0]), int(min(filled_level, max_counts[exists].min())), running, staying
-        )
+        means = (np.cumsum(sorted_counts) + max_earlier_pods) // np.arange(1, len(sorted_counts) + 1)
+        high = min(means.min(), max_counts[exists].min())
+        return Occupancy(int(sorted_counts[0]), int(high), running, staying)
 
     def _apply_ceiling(self, ceiling: Ceiling) -> None:
         """Limit the `copies` of the ceiling's carriers, and record the pods that it involves."""
@@ -156,10 +155,8 @@ class Placements:
             allowed = np.clip(spare, 0, copies) if cls in counted else copies * (spare >= 0)
             self.copies[cls] = np.where(inside, allowed, copies)
             self._carried[classes[cls][0]].append(ceiling)
-        for pod in (
-            *(classes[cls][0] for cls in counted),
-            *(p for p in ceiling.running if self.is_victim[p]),
-        ):
+        counted_victims = [pod for pod in ceiling.running if self.is_victim[pod]]
+        for pod in (*(classes[cls][0] for cls in counted), *counted_victims):
             self._counting[pod].append(ceiling)
 
     def _apply_affinity(self) -> None:
@@ -186,10 +183,9 @@ class Placements:
         for group in groups(model.cluster):
             classes = sorted({model.class_of[pod] for pod in group.pending if pod in model.class_of})
             if classes and (group.constrained or group.waits is not None):
-                domain = joint_domains(model.cluster, group) + 1
+                domain = joint_domains(model.cluster, group) + 1  # 0 for a node in no domain
                 slots = np.zeros((domain.max() + 1, len(classes)), dtype=np.int64)
                 np.add.at(slots, domain, self.copies[classes].T)
                 members = np.minimum(slots, model.sizes[classes]).sum(axis=1) + len(group.running)
-                self.copies[classes] *= (
-                    (members >= group.quorum)[domain] & (domain > 0) & (group.waits is None)
-                )
+                can_start = (members >= group.quorum)[domain] & (domain > 0)
+                self.copies[classes] *= can_start & (group.waits is None)

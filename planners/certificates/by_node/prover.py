@@ -1,5 +1,8 @@
 """Find certificates of version 3 with the solver's node relaxation.
 
+The relaxation keeps its best dual values (prices) for each tier as a *cut*: a bound on the tier's cost that
+is linear in the costs of the tiers above, which are called `given`. `export` turns a cut into a certificate.
+
 An error here cannot prove a false bound, because every certificate is verified before it is returned.
 """
 
@@ -42,10 +45,12 @@ class Prover:
     """
 
     def __init__(self, cluster: Cluster, plan: Plan) -> None:
-        self._cluster, self._plan, cached = cluster, plan, kept_relaxations(cluster)
+        self._cluster = cluster
+        self._plan = plan
+        cached = kept_relaxations(cluster)
         self._relaxation = cached.pop() if cached else None
         self._verifier = NodeVerifier(cluster)
-        self._refused: set[str] = set()
+        self._refused: set[str] = set()  # certificates that failed, as JSON
 
     def from_known_prices(self, tier: Tier, deadline: Deadline) -> Certificate | None:
         """Certify a tier's bound with the best dual values found so far; return None if that fails.
@@ -55,14 +60,15 @@ class Prover:
         if self._relaxation is not None:
             *given, target = self._costs(self._relaxation, tier)
             model, program, cut = self._relaxation.best_cut(given)
-            if target > program.forced[len(given) + 1]:
+            if target > program.forced[len(given) + 1]:  # more than the cost of pods without a feasible node
                 if cut is None or cut.bound(given) < target:
                     return None
                 multipliers = PriceNames(model, program, self._verifier).multipliers(cut.prices, given)
+                # Costs are multiples of the step, so the cut must only exceed the last one below the target.
                 margin = cut.value(given) - (target - 1) // cut.step * cut.step
                 certificate = certificate_of(tier.name, multipliers, margin, len(self._cluster.pods))
                 return self._verified(tier, certificate, deadline)
-        return self._verified(tier, certificate_of(tier.name, {}, 1, 1), deadline)
+        return self._verified(tier, certificate_of(tier.name, {}, margin=1, n_pods=1), deadline)
 
     def from_new_prices(self, tier: Tier, deadline: Deadline) -> Certificate | None:
         """Run column generation until the relaxation reaches the tier's bound, then try to certify it."""
@@ -80,23 +86,25 @@ class Prover:
             model = array_model(build_problem(self._cluster, deadline.enforcing()))
         except OutOfTime:
             return None
-        return None if model is None else NodeRelaxation(model, kernel, 0)
+        return None if model is None else NodeRelaxation(model, kernel, seed=0)
 
     @cached_property
     def _start(self) -> Assignment:
+        """The plan as an assignment of the array model, from which column generation starts."""
         cluster, plan = self._cluster, self._plan
         assert self._relaxation is not None
         outcome = outcome_of(plan, moves_of(cluster, plan), chosen_devices(cluster, plan))
-        return assignment_of(self._relaxation.best_cut(())[0], outcome)
+        model, _, _ = self._relaxation.best_cut(())
+        return assignment_of(model, outcome)
 
     def _above(self, tier: Tier) -> tuple[Tier, ...]:
         return tuple(self._plan.tiers[: self._plan.tiers.index(tier)])
 
     def _costs(self, relaxation: NodeRelaxation, tier: Tier) -> list[int]:
         """Return the array model's costs of the plan's values above a tier, and of the tier's bound."""
-        costs = relaxation.best_cut(())[0].costs
+        model, _, _ = relaxation.best_cut(())
         values = (*(other.value for other in self._above(tier)), tier.bound or 0)
-        return [costs.cost(position, value) for position, value in enumerate(values, start=1)]
+        return [model.costs.cost(position, value) for position, value in enumerate(values, start=1)]
 
     def _verified(self, tier: Tier, certificate: Certificate, deadline: Deadline) -> Certificate | None:
         """Return the certificate if the verifier accepts it before the deadline, otherwise None."""

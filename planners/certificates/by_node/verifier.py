@@ -1,6 +1,7 @@
 """Verify a certificate of version 3.
 
-The nodes' knapsacks are solved only as far as is needed to confirm the bound.
+The certificate's multipliers give a `Lagrangian`: a constant, minus the profit of one knapsack for each node.
+The bound holds if the total profit is low enough. The knapsacks are solved only as far as is needed for that.
 """
 
 from __future__ import annotations
@@ -34,7 +35,9 @@ MAX_WORK: Final = 200_000_000
 """The work, roughly in states of knapsacks, after which a certificate is refused."""
 
 _DECIMAL: Final = re.compile(rf"-?\d{{1,18}}(\.\d{{1,{MAX_DECIMALS}}})?", re.ASCII)
+# The limit on the sum of the integer multipliers, which keeps profits within 64 bits.
 _MAX_TOTAL: Final = 2**60
+# The work that is charged for building one knapsack.
 _KNAPSACK_WORK: Final = 2_000
 
 
@@ -65,17 +68,19 @@ class NodeVerifier:
             raise InvalidCertificate(f"the input has no row {tier.name}")
         scale, multipliers = _as_integers(certificate.cases[0].multipliers)
         lagrangian = self._lagrangian(tier, above, {**multipliers, tier.name: scale})
-        step, spend = self._step(tier.name), _limited(spend)
+        step = self._step(tier.name)
+        spend = _limited(spend)
         # Costs are multiples of the step, so it suffices to exceed the last multiple below the bound.
         needed = (cost_of(tier, tier.bound) - 1) // step * step * scale + 1
-        knapsacks, limit = [], lagrangian.constant - needed
+        max_profit = lagrangian.constant - needed
+        knapsacks = []
         for node in lagrangian.nodes():
-            if isinstance(node, int):
-                limit -= node
+            if isinstance(node, int):  # the node's exact profit
+                max_profit -= node
             else:
                 spend(_KNAPSACK_WORK)
                 knapsacks.append(node)
-        if not _profit_is_at_most(knapsacks, limit, spend):
+        if not _profit_is_at_most(knapsacks, max_profit, spend):
             raise InvalidCertificate("its multipliers do not prove the bound")
 
     def _lagrangian(self, tier: Tier, above: Sequence[Tier], multipliers: Mapping[str, int]) -> Lagrangian:
@@ -98,7 +103,8 @@ class NodeVerifier:
         model = self.model
         if tier not in model.gains or any(gang.tier == tier for gang in weights_of(model.cluster).gangs):
             return 1
-        gains, totals = Counter(model.gains[tier]), []
+        gains = Counter(model.gains[tier])
+        totals = []  # the gain of each such gang, which replaces the gains of its classes
         for group in groups(model.cluster):
             classes = [model.class_of[pod] for pod in group.pending if pod in model.class_of]
             if group.quorum >= len(group.running) + len(classes):
@@ -140,8 +146,12 @@ def _profit_is_at_most(knapsacks: list[Knapsack], limit: int, spend: Callable[[i
 
     Each pass asks every unfinished knapsack to lower its bound by twice its share of the excess.
     """
-    excess, amount = sum(knapsack.bound for knapsack in knapsacks) - limit, 0
-    while excess > 0 and (knapsacks := [knapsack for knapsack in knapsacks if not knapsack.finished]):
+    excess = sum(knapsack.bound for knapsack in knapsacks) - limit
+    amount = 0
+    while excess > 0:
+        knapsacks = [knapsack for knapsack in knapsacks if not knapsack.finished]
+        if not knapsacks:
+            break
         amount = max(2 * excess // len(knapsacks), amount)
         for knapsack in knapsacks:
             before = knapsack.bound
