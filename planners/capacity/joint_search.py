@@ -1,4 +1,9 @@
-"""CP-SAT on a purchase and its round together, for provisioning and consolidation."""
+"""The search method that chooses new nodes and places pods in one CP-SAT model, the *master problem*.
+
+Provisioning and consolidation share it, each with its own master problem and `BuyingState`. A *purchase*
+(`Counts`) is a number of new nodes for each offer. The master problem is a relaxation, so each purchase that
+it proposes is checked by solving the round on those nodes, and is then excluded.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +23,7 @@ if TYPE_CHECKING:
     from ...solver.plans.objective import TierValue
     from .provision.trial import Counts
 
-# Pairs of a class and a node up to which the model pays, and up to which it has the first turn.
+# Pairs of a class and a node up to which the model is worth solving, and up to which it has the first turn.
 _MAX_PAIRS: Final = 20_000
 _FEW_PAIRS: Final = 1_200
 
@@ -83,7 +88,7 @@ class JointModel(Method):
         return self.state.master_size(self.state.useful_nodes())
 
     def applies(self, tier: int) -> bool:
-        """Whether the model is small enough to pay. It works on all tiers at once."""
+        """Whether the model is small enough, and this is the first open tier. It solves all tiers."""
         return not any(self.state.gaps()[:tier]) and self._size() <= _MAX_PAIRS
 
     def is_urgent(self, tier: int) -> bool:
@@ -91,12 +96,16 @@ class JointModel(Method):
         return not self.state.tally(self.name).turns and self._size() <= _FEW_PAIRS
 
     def first_budget(self, tier: int) -> float:
-        """Return a good share of the time: a turn does not continue the previous one."""
+        """Return a long first turn, because a turn does not continue the previous one."""
         size = self._size()
-        return (0.1 * self.state.options.time_limit if size <= _FEW_PAIRS else 0) + 1 + 2e-4 * size
+        extra_for_small_model = 0.1 * self.state.options.time_limit if size <= _FEW_PAIRS else 0
+        return extra_for_small_model + 1 + 2e-4 * size
 
     def run(self, tier: int, deadline: Deadline) -> bool:
-        """Evaluate proposals until the model's optimum is no better than the best plan."""
+        """Evaluate proposals until the model's optimum is no better than the best plan.
+
+        Return whether the turn used nearly all its time, in which case a longer one may help.
+        """
         state = self.state
         state.flush()
         state.begin("round and purchase as one model")
@@ -104,6 +113,7 @@ class JointModel(Method):
         master = state.master(max_nodes)
         deadline = min(deadline, state.deadline.reserving(1.5 * state.trial_seconds))
         while not (deadline.expired or state.interrupted):
+            # A purchase with more nodes than the model has cannot be proposed anyway.
             master.excluded = [counts for counts in state.solved if all(map(int.__le__, counts, max_nodes))]
             result, counts = master.search(deadline)
             state.interrupted |= result.interrupted
@@ -133,7 +143,10 @@ class JointModel(Method):
 
 
 def bounds_of_all_purchases(best: Sequence[TierValue], master_bounds: Mapping[str, int]) -> dict[str, int]:
-    """Extend bounds to the excluded purchases, which are proven no better than the `best` plan."""
+    """Turn the master problem's bounds into bounds for all purchases, including the excluded ones.
+
+    Those are proven no better than the `best` plan. The result ends at the first tier that has a gap.
+    """
     bounds: dict[str, int] = {}
     for tier in best:
         if tier.name not in master_bounds:

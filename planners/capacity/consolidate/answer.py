@@ -57,13 +57,13 @@ def consolidate(
     Parameters
     ----------
     change : callable
-        Makes changes of a cluster (`instances.what_if.apply.apply_changes`).
+        Applies changes to a cluster (`instances.what_if.apply.apply_changes`).
     moves : MoveOptions, optional
         Overrides of which pods may move.
     group_label : str
         The label whose value is the name of a node's group; empty for the labels of the templates.
     options : SolveOptions, optional
-        `time_limit` is for everything but the replay. Nothing is evicted but to move.
+        `time_limit` covers everything except the replay. A pod is evicted only in order to move it.
     begin : callable
         Called with a description of each step as it begins.
     waited : float
@@ -82,19 +82,14 @@ def consolidate(
     state, baseline = search(request, Deadline(start + options.time_limit), begin, watch)
     best = state.best
     round_ = best.round
-    best = replace(
-        best,
-        outcome=with_soft_constraints(
-            round_.problem,
-            in_batches(round_.problem, best.outcome),
-            "none",
-            Deadline.after(0.05 * options.time_limit),
-        ),
-    )
+    batched = in_batches(round_.problem, best.outcome)
+    polishing_deadline = Deadline.after(0.05 * options.time_limit)
+    best = replace(best, outcome=with_soft_constraints(round_.problem, batched, "none", polishing_deadline))
     plan = _plan_document(request, best, {name: state.bound(name) for name in state.names}, watch)
     placed = {binding.pod for binding in plan.bindings}
-    cluster, given = round_.round.cluster, {pod.key for pod in snapshot.pods}
-    unqueued = given.intersection(cluster.pods[i].key for i in (*cluster.gated, *cluster.untried))
+    cluster = round_.round.cluster
+    input_pods = {pod.key for pod in snapshot.pods}  # without the DaemonSet pods of new nodes
+    unqueued = input_pods.intersection(cluster.pods[i].key for i in (*cluster.gated, *cluster.untried))
     names = cluster.node_names
 
     def solve(other: Snapshot, limits: SolveOptions) -> tuple[PurchaseTier, ...]:
@@ -112,11 +107,7 @@ def consolidate(
         heuristic=_plan_document(request, baseline, None, watch),
         waiting=tuple(sorted(pod for pod in {*request.provisioning.pending, *unqueued} if pod not in placed)),
         unmovable=tuple(
-            Unmovable(
-                pod=round_.round.cluster.pods[i].key,
-                node=names[round_.round.cluster.pods[i].initial_node],
-                reason=reason,
-            )
+            Unmovable(pod=cluster.pods[i].key, node=names[cluster.pods[i].initial_node], reason=reason)
             for i, reason in sorted(round_.round.unmovable.items())
         ),
         protected=tuple(_protected(request, round_, plan)),
@@ -147,9 +138,8 @@ def build_request(
     provisioning = ProvisioningProblem(
         replace(snapshot, pods=pods), remaining, options, change, listener=listener, probes=1
     )
-    return ConsolidationRequest(
-        provisioning, owned, {item.name: item.minimum for item in catalogue.limits}, moves
-    )
+    group_minimums = {group.name: group.minimum for group in catalogue.limits}
+    return ConsolidationRequest(provisioning, owned, group_minimums, moves)
 
 
 def _plan_document(
@@ -162,7 +152,7 @@ def _plan_document(
     round_, offers = plan.round, request.provisioning.catalogue.offers
     cluster = round_.round.cluster
     reported = rebalancing(round_.round, plan.outcome, (), listener)
-    end = outcome_of(round_.problem, plan.outcome.moves)[1]
+    _, end = outcome_of(round_.problem, plan.outcome.moves)
     free = free_nodes(cluster, round_.round.mobility, end)
     new_pods = _new_pods_by_node(round_.round.state, end)
     return ConsolidationPlan(
@@ -203,6 +193,7 @@ def _plan_document(
 def _protected(
     request: ConsolidationRequest, round_: PurchaseRound, plan: ConsolidationPlan
 ) -> Iterator[Protected]:
+    """Return the existing nodes that may not be removed, each with the reason."""
     reasons = dict(round_.round.protected)
     returned = {item.node for item in plan.returned}
     for group, members in request.members(round_.expanded).items():

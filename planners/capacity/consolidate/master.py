@@ -1,7 +1,8 @@
-"""Purchase, removals and moves as one model: it bounds the price of every consolidation.
+"""The master problem of consolidation: new nodes, removed nodes and moves in one CP-SAT model.
 
-The model omits the order of moves and the PDBs along it, so its optimum is a bound. `search` evaluates the
-purchase that it proposes.
+The model omits the order of moves and the PodDisruptionBudgets along it, so its optimum is only a bound.
+`JointModel` checks the purchase that it proposes, by searching for moves on those nodes. A purchase
+(`Counts`) is a number of new nodes for each offer.
 """
 
 from __future__ import annotations
@@ -32,7 +33,12 @@ class ConsolidationMaster:
     Parameters
     ----------
     max_nodes : tuple of int
-        How many nodes of each offer may be of use.
+        The most nodes of each offer that can be useful; more are not modelled.
+
+    Attributes
+    ----------
+    excluded : list
+        The purchases that `search` must not propose.
     """
 
     def __init__(self, request: ConsolidationRequest, max_nodes: Counts, listener: ProgressListener) -> None:
@@ -52,11 +58,11 @@ class ConsolidationMaster:
         """Find the best purchase that is not excluded, with bounds of the tiers."""
         model = RoundModel(self.problem, replace(self._provisioning.options, prefer="none"))
         add_final_spread_rows(model.context)
-        names = [*(tiers.scheduled(level) for level in self._provisioning.levels), tiers.PRICE, tiers.MOVES]
-        goals = [
-            model.goals.get(name) or Goal(name, "max" if name in names[:-2] else "min", Terms(), 0, 0)
-            for name in names
-        ]
+        placed = [tiers.scheduled(level) for level in self._provisioning.levels]
+        # The model lacks a tier that no variable affects; its value is 0.
+        goals = [model.goals.get(name) or Goal(name, "max", Terms(), 0, 0) for name in placed]
+        for name in (tiers.PRICE, tiers.MOVES):
+            goals.append(model.goals.get(name) or Goal(name, "min", Terms(), 0, 0))
         offers = purchase_rows(model.context, self._nodes, self._provisioning.catalogue, self.excluded)
         nodes = Terms()
         for terms in offers:

@@ -35,13 +35,19 @@ def one_by_one(
     request: ConsolidationRequest, round_: PurchaseRound, listener: ProgressListener, deadline: Deadline
 ) -> tuple[PurchaseRound, list[Move]]:
     """Visit each node once; return the purchase and its moves. Replacements stop at the deadline."""
-    catalogue, moves = request.provisioning.catalogue, list(round_.greedy)
-    state = outcome_of(round_.problem, moves)[1]
+    catalogue = request.provisioning.catalogue
+    first_cluster = round_.round.cluster  # `round_` changes with each replacement, and so do the numbers
+    moves = list(round_.greedy)
+    _, state = outcome_of(round_.problem, moves)
     in_use = ~free_nodes(round_.round.cluster, round_.round.mobility, state)
-    first_cluster, targets = round_.round.cluster, {node for _, _, node in round_.named(moves)}
+    receiving_nodes = {node for _, _, node in round_.named(moves)}
     round_after = lru_cache(maxsize=_CACHED_ROUNDS)(lambda counts: PurchaseRound(request, counts, listener))
 
     def options(name: str) -> Iterator[tuple[PurchaseRound, list[Move], State, Bools]]:
+        """Yield the rounds in which to try emptying a node: the current one, then each with a cheaper node.
+
+        Each comes with the moves so far, the state after them, and the nodes in use.
+        """
         yield round_, moves, state, in_use.copy()
         for k, offer in sorted(enumerate(catalogue.offers), key=lambda item: item[1].price):
             counts_with_offer = (*round_.counts[:k], round_.counts[k] + 1, *round_.counts[k + 1 :])
@@ -50,21 +56,23 @@ def one_by_one(
             if catalogue.allows(counts_with_offer):
                 other = round_after(counts_with_offer)
                 earlier_moves = other.numbered(round_.named(moves))
-                end = outcome_of(other.problem, earlier_moves)[1]
+                _, end = outcome_of(other.problem, earlier_moves)
                 yield other, earlier_moves, end, ~free_nodes(other.round.cluster, other.round.mobility, end)
 
     for number, pods in candidates(round_.problem):
         name = first_cluster.node_names[number]
-        if name not in targets:
-            for other, earlier_moves, before, within in options(name):
-                cluster = other.round.cluster
-                if other.round.mobility.at_floor(cluster.node_index[name], within):
-                    continue
-                within[cluster.node_index[name]] = False
-                evicted = [cluster.pod_index[first_cluster.pods[i].key] for i in pods]
-                after, steps = try_moving(other.problem, before, evicted, within, first)
-                if steps is not None:
-                    round_, moves, state, in_use = other, earlier_moves + steps, after, within
-                    targets.update(node for _, _, node in round_.named(steps))
-                    break
+        if name in receiving_nodes:
+            continue
+        for other, earlier_moves, before, destinations in options(name):
+            cluster = other.round.cluster
+            if other.round.mobility.at_floor(cluster.node_index[name], destinations):
+                continue  # its node group is at the minimum size
+            destinations[cluster.node_index[name]] = False
+            evicted = [cluster.pod_index[first_cluster.pods[i].key] for i in pods]
+            after, steps = try_moving(other.problem, before, evicted, destinations, first)
+            if steps is not None:
+                round_, state, in_use = other, after, destinations
+                moves = earlier_moves + steps
+                receiving_nodes.update(node for _, _, node in round_.named(steps))
+                break
     return round_, moves

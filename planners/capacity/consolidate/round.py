@@ -1,4 +1,9 @@
-"""The round after a purchase: new nodes are paid for, and existing nodes are removed if emptied."""
+"""A consolidation request, and the rebalancing round that follows each purchase of new nodes.
+
+In that round the new nodes are already paid for, and an existing node is removed if it becomes empty. A
+purchase (`Counts`) is a number of new nodes for each offer. An existing node is *owned* if it matches an
+offer, which gives it a price.
+"""
 
 from __future__ import annotations
 
@@ -80,24 +85,26 @@ class ConsolidationRequest:
         request = MoveRequest(goal="cheapest", options=self.moves, waiting=True)
         round_ = move_round(snapshot, request, listener)
         offers = self.provisioning.catalogue.offers
-        new = {
+        new_prices = {
             name: offer.price for offer, names in zip(offers, expanded.nodes, strict=True) for name in names
         }
         names = round_.cluster.node_names
-        stays = [name not in self.owned and (paid or name not in new) for name in names]
+        prices = [new_prices.get(name, self.price_of(name)) for name in names]
+        # An existing node stays if it is protected or has no price. A new one stays if it is paid for.
+        stays = [
+            paid if name in new_prices else is_protected or name not in self.owned
+            for name, is_protected in zip(names, round_.mobility.kept.tolist(), strict=True)
+        ]
+        floors = []  # the nodes of each group with a minimum size, and how many of them may be removed
+        for group, members in self.members(expanded).items():
+            if self.minimum[group]:
+                nodes = tuple(round_.cluster.node_index[name] for name in members)
+                floors.append((nodes, max(len(members) - self.minimum[group], 0)))
         mobility = replace(
             round_.mobility,
-            prices=np.array([new.get(name, self.price_of(name)) for name in names], dtype=np.int64),
-            kept=(round_.mobility.kept & np.array([name not in new for name in names], dtype=np.bool_))
-            | np.array(stays, dtype=np.bool_),
-            floors=tuple(
-                (
-                    tuple(round_.cluster.node_index[name] for name in members),
-                    max(len(members) - self.minimum[group], 0),
-                )
-                for group, members in self.members(expanded).items()
-                if self.minimum[group]
-            ),
+            prices=np.array(prices, dtype=np.int64),
+            kept=np.array(stays, dtype=np.bool_),
+            floors=tuple(floors),
         )
         return replace(round_, mobility=mobility)
 
@@ -108,8 +115,11 @@ class PurchaseRound:
     Attributes
     ----------
     counts : tuple of int
+        The new nodes of each offer.
     expanded : ExpandedCluster
+        The cluster with those nodes.
     round : MoveRound
+        The rebalancing round on that cluster.
     """
 
     def __init__(self, request: ConsolidationRequest, counts: Counts, listener: ProgressListener) -> None:
@@ -130,7 +140,7 @@ class PurchaseRound:
         return tuple(outcome.moves) if outcome.admissible else ()
 
     def named(self, moves: Iterable[Move]) -> list[Named]:
-        """Return moves by names: numbers change from one purchase to the next."""
+        """Return moves with names in place of numbers, which change from one purchase to the next."""
         cluster = self.round.cluster
         named_moves: list[Named] = []
         for move in moves:
@@ -144,7 +154,7 @@ class PurchaseRound:
         return named_moves
 
     def numbered(self, moves: Iterable[Named]) -> list[Move]:
-        """Return moves by number."""
+        """Convert the result of `named`, possibly from another purchase, to this round's numbers."""
         cluster = self.round.cluster
         numbered_moves: list[Move] = []
         for kind, key, node in moves:

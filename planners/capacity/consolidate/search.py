@@ -1,6 +1,8 @@
-"""The cheapest consolidation: the baseline, and then its methods under the scheduler of any round.
+"""Search for the cheapest consolidation.
 
-A purchase is evaluated by searching for moves on the cluster with its nodes.
+The baseline (`one_by_one`) gives a first plan. Three methods then take turns under the solver's scheduler:
+the aggregate relaxation, a search for moves, and CP-SAT on the master problem. A *purchase* (`Counts`) is a
+number of new nodes for each offer. It is evaluated by searching for moves on the cluster with those nodes.
 """
 
 from __future__ import annotations
@@ -49,14 +51,15 @@ def search(
     listener: ProgressListener,
 ) -> tuple[ConsolidationState, PurchasePlan]:
     """Return the final state of the search, and the baseline's plan."""
-    provisioning, limits = request.provisioning, PurchaseLimits(request.provisioning.catalogue, None)
+    provisioning = request.provisioning
+    limits = PurchaseLimits(provisioning.catalogue, budget=None)
     begin("one node at a time")
     estimate = limits.minimum
     if provisioning.pending and provisioning.catalogue.offers:
-        estimate = Estimator(provisioning, sample(provisioning), limits).order("price")[0]
+        estimate, _ = Estimator(provisioning, sample(provisioning), limits).order("price")
     start = monotonic()
     unchanged = PurchasePlan.of(PurchaseRound(request, limits.minimum, listener), ())
-    setup = monotonic() - start
+    setup = monotonic() - start  # the seconds that building one round takes
     deadline = deadline.reserving(min(_SETUPS_FOR_ANSWER * setup, deadline.remaining / 4))
     round_ = unchanged.round if estimate == limits.minimum else PurchaseRound(request, estimate, listener)
     baseline_deadline = deadline.fraction(_BASELINE_SHARE).reserving(setup)
@@ -64,9 +67,9 @@ def search(
     state = ConsolidationState(
         unchanged.round.problem,
         replace(provisioning.options, time_limit=max(deadline.remaining, 1e-6), tiers=None),
-        DEFAULT,
-        None,
-        monotonic(),
+        params=DEFAULT,
+        progress=None,
+        start=monotonic(),
         trial_seconds=setup,
         begin=begin,
         request=request,
@@ -84,7 +87,7 @@ def search(
 
 
 def methods(state: ConsolidationState, purchases: list[Counts]) -> list[Method]:
-    """Return the methods; of those that are urgent, the first goes first."""
+    """Return the methods, in the order in which urgent ones get their turns. They share `purchases`."""
     joint_model = JointModel(state)
     return [AggregateBounds(state, purchases), PurchaseMoves(state, purchases, joint_model), joint_model]
 
@@ -97,8 +100,9 @@ class AggregateBounds(Method):
 
     def __init__(self, state: ConsolidationState, purchases: list[Counts]) -> None:
         super().__init__(state)
-        self._purchases, self._bounded = purchases, set[tuple[int, ...]]()
-        self._limits = PurchaseLimits(state.request.provisioning.catalogue, None)
+        self._purchases = purchases
+        self._bounded: set[tuple[int, ...]] = set()  # the costs above each tier that has been bounded
+        self._limits = PurchaseLimits(state.request.provisioning.catalogue, budget=None)
 
     @cached_property
     def _relaxation(self) -> tuple[MoveRelaxation, list[list[int]]]:
@@ -106,17 +110,19 @@ class AggregateBounds(Method):
         state, provisioning = self.state, self.state.request.provisioning
         expanded = provisioning.stripped(tuple(max(count, 1) for count in self._limits.minimum))
         round_ = state.request.round_on(expanded.snapshot, expanded, state.listener, paid=False)
-        cluster, problem = round_.cluster, build_problem(round_.cluster, state.listener, round_.mobility)
+        cluster = round_.cluster
+        problem = build_problem(cluster, state.listener, round_.mobility)
         provisioning.expect_only(cluster.pods[i].key for c in problem.classes if c.mask.any() for i in c.pods)
         for name in map(tiers.scheduled, provisioning.levels):
             state.add_bound(name, state.trivial_bound(name), ())
         nodes = [[cluster.node_index[name] for name in names] for names in expanded.nodes]
-        copies = {node: 1 for each in nodes for node in each}
-        copies |= {each[0]: n - len(each) + 1 for each, n in zip(nodes, state.useful_nodes(), strict=True)}
+        copies = {node: 1 for offer_nodes in nodes for node in offer_nodes}
+        for offer_nodes, max_nodes in zip(nodes, state.useful_nodes(), strict=True):
+            copies[offer_nodes[0]] = max_nodes - len(offer_nodes) + 1
         return MoveRelaxation(problem, state.names, copies), nodes
 
     def applies(self, tier: int) -> bool:
-        """Whether it covers the tier, and has yet to bound it for the values above."""
+        """Whether the tier is not the last, and has no bound yet for the current values above it."""
         return self.state.names[tier] != self.state.names[-1] and self.state.costs[:tier] not in self._bounded
 
     def is_urgent(self, tier: int) -> bool:
@@ -127,12 +133,13 @@ class AggregateBounds(Method):
         """Bound a tier."""
         state = self.state
         state.begin("aggregate relaxation bound")
-        (relaxation, _), name = self._relaxation, state.names[tier]
+        relaxation, _ = self._relaxation
+        name = state.names[tier]
         seconds = max(_RELAXATION_SHARE * state.deadline.remaining, 1.0)
         if not self._bounded:
-            self._purchases[1:1] = [
-                c for c in self._propose(Deadline.after(seconds)) if c not in self._purchases
-            ]
+            proposals = self._propose(Deadline.after(seconds))
+            # They are tried after the autoscaler's estimate, which is the first purchase.
+            self._purchases[1:1] = [counts for counts in proposals if counts not in self._purchases]
         self._bounded.add(state.costs[:tier])
         bound = relaxation.solve(name, state.above(tier), state.options, Deadline.after(seconds)).bound
         if bound is not None:
@@ -140,12 +147,15 @@ class AggregateBounds(Method):
         return False
 
     def _propose(self, deadline: Deadline) -> list[Counts]:
-        """Return the purchases that place all pods. The zones of a group get equal shares."""
-        state, limits, (relaxation, nodes) = self.state, self._limits, self._relaxation
+        """Return the relaxation's purchase for placing all pods, rounded down and rounded up.
+
+        The nodes of a group are spread evenly over its offers of equal price, which are its zones.
+        """
+        state, limits = self.state, self._limits
+        relaxation, nodes = self._relaxation
         levels = map(tiers.scheduled, state.request.provisioning.levels)
-        if not (
-            used := relaxation.suggested_use(deadline, [(name, state.bound(name, ())) for name in levels])
-        ):
+        used = relaxation.suggested_use(deadline, [(name, state.bound(name, ())) for name in levels])
+        if not used:
             return []
         equivalent: dict[tuple[str, int], list[int]] = defaultdict(list)
         for k, offer in enumerate(limits.catalogue.offers):
@@ -160,7 +170,7 @@ class AggregateBounds(Method):
 
 
 class PurchaseMoves(Method):
-    """The search of `rebalance` after each of some purchases, and then again after the best one."""
+    """Runs the search of `rebalance` after each purchase in `purchases`, and then again after the best."""
 
     name = "moves"
     state: ConsolidationState
@@ -180,7 +190,7 @@ class PurchaseMoves(Method):
         return bool(self._purchases)
 
     def first_budget(self, tier: int) -> float:
-        """Return a good share of the time: the search restarts in each turn."""
+        """Return a large share of the time, because the search restarts in each turn."""
         return _PURCHASE_SHARE * self.state.options.time_limit
 
     def run(self, tier: int, deadline: Deadline) -> bool:

@@ -1,4 +1,8 @@
-"""The state of a search for a consolidation: that of any round, with the tiers of moves and `nodes`."""
+"""The state of a search for a consolidation: the best plan, the bounds, and the purchases tried so far.
+
+A *purchase* (`Counts`) is a number of new nodes for each offer. The tiers are those of rebalancing, followed
+by `nodes`, the number of new nodes.
+"""
 
 from __future__ import annotations
 
@@ -79,22 +83,25 @@ class ConsolidationState(BuyingState):
         return ObjectiveVector(self.best.tiers, {}, within_limits=True)
 
     def trivial_bound(self, name: str) -> int:
-        """Return the pods that some node takes, or zero cost."""
+        """Return the number of pods that have a feasible node for a placement tier, and 0 for a cost."""
         provisioning = self.request.provisioning
-        return dict(zip(map(tiers.scheduled, provisioning.levels), provisioning.max_placed, strict=True)).get(
-            name, 0
-        )
+        levels = map(tiers.scheduled, provisioning.levels)
+        return dict(zip(levels, provisioning.max_placed, strict=True)).get(name, 0)
 
     @property
     def best_purchase(self) -> Counts:
-        """See `BuyingState`."""
+        """The purchase of the best plan."""
         return self.best.round.counts
 
     def useful_nodes(self) -> Counts:
-        """Each new node has a pod. Once no more pods can be placed, all cost no more than the best plan."""
+        """Return the most nodes of each offer that a plan as good as the best can use.
+
+        Each new node needs a pod. Once no more pods can be placed, the best plan's price is a limit too.
+        """
         provisioning = self.request.provisioning
         catalogue = provisioning.catalogue
-        pods = len(provisioning.pending) + len(self.best.round.round.mobility.successors)
+        movable_pods = len(self.best.round.round.mobility.successors)
+        pods = len(provisioning.pending) + movable_pods
         is_complete = not any(self.gaps()[: len(provisioning.levels)])
         group_limits = {item.name: item.maximum for item in catalogue.limits}
         max_nodes = []
@@ -107,16 +114,19 @@ class ConsolidationState(BuyingState):
         return tuple(max_nodes)
 
     def master_size(self, max_nodes: Counts) -> int:
-        """See `BuyingState`."""
+        """Estimate the pairs of a class and a node in the master problem."""
         classes, new_nodes = len(self.problem.classes), sum(max_nodes)
         return max(classes * (new_nodes + self.problem.cluster.n_nodes), _MIN_PAIRS_PER_NEW_NODE * new_nodes)
 
     def master(self, max_nodes: Counts) -> ConsolidationMaster:
-        """See `BuyingState`."""
+        """Build the master problem."""
         return ConsolidationMaster(self.request, max_nodes, self.listener)
 
     def solve_purchase(self, counts: Counts, seconds: float) -> bool:
-        """See `BuyingState`. A repeated search continues from the purchase's plan, with another seed."""
+        """Search the moves after a purchase, and keep a better plan; return whether the result is proven.
+
+        A repeated search continues from the purchase's plan, with another seed.
+        """
         if counts in self.solved:
             return True
         self.begin(f"moves with {sum(counts)} new nodes")
@@ -126,15 +136,18 @@ class ConsolidationState(BuyingState):
             seed = self.options.seed + self._searches
             options = replace(self.options, time_limit=max(seconds, 1e-6), prefer="none", seed=seed)
             search = MoveSearch(round_.problem, options, None, self.listener)
-            moves = (start and start.outcome.moves) or round_.greedy
-            search.run([outcome_of(round_.problem, moves)[0]])
+            moves = start.outcome.moves if start is not None and start.outcome.moves else round_.greedy
+            outcome, _ = outcome_of(round_.problem, moves)
+            search.run([outcome])
         self._searches += 1
         self.interrupted |= search.state.interrupted
         incumbent = search.state.incumbent
         plan = PurchasePlan(round_, incumbent.best, incumbent.valuation)
         if plan.costs < self.best.costs:
             self.credit_plan(improved=True)
-            self.best = self.starts[counts] = plan
+            self.best = plan
+            self.starts[counts] = plan
+            # The incumbent only tracks the tiers; see `evaluate`.
             self.incumbent.offer(Outcome(), self.evaluate(Outcome()))
         if all(map(search.state.closed, search.state.names)):
             self.solved.append(counts)

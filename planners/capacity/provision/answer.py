@@ -53,7 +53,7 @@ def provision(
     Parameters
     ----------
     change : callable
-        Makes changes of a cluster (`instances.what_if.apply.apply_changes`).
+        Applies changes to a cluster (`instances.what_if.apply.apply_changes`).
     max_price : int, optional
         The most that may be spent, in millionths.
     options : SolveOptions, optional
@@ -87,11 +87,18 @@ def provision(
         for name, trial in result.heuristics.items()
     )
     reported = tuple(_tiers(provisioning, result))
+    # The prices of the autoscaler's purchases that place as many pods as the best.
     as_good = [trial.price for trial in result.heuristics.values() if trial.placed >= best.placed]
     placed = best.plan.placed()
     unqueued = {item.pod for item in best.plan.unschedulable} - provisioning.pending.keys()
     gated = [pod.key for pod in snapshot.pods if pod.key in unqueued and pod.spec.scheduling_gates]
     unmapped = [pod.key for pod in snapshot.pods if pod.key in unqueued and not pod.spec.scheduling_gates]
+    unsteered = None
+    if result.unsteered is not None:
+        unsteered = UnsteeredPurchase(
+            purchase=_purchase(provisioning, result.unsteered),
+            changes=catalogue.change_set(result.unsteered.counts).document(),
+        )
     return Provision(
         instance=snapshot.name,
         max_price=None if max_price is None else max_price / MILLION,
@@ -107,12 +114,7 @@ def provision(
         plan=best.plan,
         greedy_scheduled=sum(best.greedy_placed),
         needs_steering=best.greedy_placed < best.placed,
-        unsteered=None
-        if result.unsteered is None
-        else UnsteeredPurchase(
-            purchase=_purchase(provisioning, result.unsteered),
-            changes=catalogue.change_set(result.unsteered.counts).document(),
-        ),
+        unsteered=unsteered,
         methods=result.methods,
         assumptions=(
             "no running pod moves or is preempted",
@@ -126,6 +128,7 @@ def provision(
 
 
 def _purchase(provisioning: ProvisioningProblem, trial: PurchaseEvaluation) -> Purchase:
+    """Describe a purchase for the document, with the pods on each new node."""
     pods_by_node: dict[str, list[str]] = {}
     for pod, node in trial.plan.placed().items():
         if pod in provisioning.pending:
@@ -152,6 +155,7 @@ def _purchase(provisioning: ProvisioningProblem, trial: PurchaseEvaluation) -> P
 
 
 def _tiers(provisioning: ProvisioningProblem, result: PurchaseResult) -> Iterator[PurchaseTier]:
+    """Yield the tiers for the document. Prices are converted from millionths."""
     best = result.best
     values = [
         *((tiers.scheduled(level), n) for level, n in zip(provisioning.levels, best.placed, strict=True)),
@@ -159,11 +163,12 @@ def _tiers(provisioning: ProvisioningProblem, result: PurchaseResult) -> Iterato
         ("nodes", sum(best.counts)),
     ]
     for name, value in values:
-        bound, unit = result.bounds.get(name), MILLION if name == PRICE else 1
+        bound = result.bounds.get(name)
+        is_price = name == PRICE
         yield PurchaseTier(
             name=name,
             sense="max" if name.startswith("scheduled") else "min",
-            value=value / unit if name == PRICE else value,
-            bound=None if bound is None else bound / unit if name == PRICE else bound,
+            value=value / MILLION if is_price else value,
+            bound=bound / MILLION if is_price and bound is not None else bound,
             proven=bound == value,
         )

@@ -1,4 +1,8 @@
-"""Choose further nodes for pods that stay pending: repeatedly, the node that holds most for its price."""
+"""A greedy covering heuristic that chooses further nodes for pods that stay pending.
+
+It repeatedly fills one node of each offer, and adds the node that holds the most for its price. Array shapes
+use C for pod classes and K for offers.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +21,7 @@ if TYPE_CHECKING:
     from .sample import Sample
     from .trial import Counts
 
-# Classes with which a node is filled; of more, an even sample is taken.
+# The most classes with which a node is filled. If there are more, evenly spaced ones are used.
 _MAX_CLASSES: Final = 96
 
 
@@ -25,7 +29,8 @@ class Covering:
     """Fills new nodes by capacity alone. The caller finds out whether the pods can really go there."""
 
     def __init__(self, sample: Sample, limits: PurchaseLimits) -> None:
-        problem, self._limits = sample.problem, limits
+        problem = sample.problem
+        self._limits = limits
         free, demand = capacity_tables(problem)
         self._capacity, self._demand = free[:, sample.nodes].astype(float), demand.astype(float)
         self.pod_limits = sample.pod_limits(sample.nodes)
@@ -40,28 +45,36 @@ class Covering:
 
         Parameters
         ----------
+        counts : tuple of int
+            The nodes of each offer that are bought so far.
         pods : int64[C]
+            The pods of each class that need a node.
         allowed : bool[C, K], optional
             The offers that each class may use.
         """
         pod_limits = self.pod_limits if allowed is None else self.pod_limits * allowed
-        pods, added = pods * pod_limits.any(axis=1), list[int]()
+        pods = pods * pod_limits.any(axis=1)
+        # A pod's size is its share of the total demand, summed over the dimensions.
         size = self._demand @ (1 / np.maximum(pods @ self._demand, 1)) + 1e-9
         order = np.lexsort((-size, -self._priority))
-        rotating = not self._colocated[pods > 0].any()
+        # Among equally good offers, prefer the least bought. That spreads the nodes over zones.
+        spreads_nodes = not self._colocated[pods > 0].any()
+        added: list[int] = []
         while len(active := order[pods[order] > 0]):
             classes = active[:: 1 + len(active) // _MAX_CLASSES]
             contents = self._fill(classes, pods, pod_limits)
-            useful = np.flatnonzero(contents[0])
-            price = np.round(self._prices[useful] / (size[classes] @ contents)[useful], 3)
-            ranked = useful[np.lexsort((np.array(counts)[useful] * rotating, price))].tolist()
-            choices = ((k, self._limits.with_one_node([k], counts)) for k in ranked)
-            if (choice := next((pair for pair in choices if pair[1] != counts), None)) is None:
+            useful = np.flatnonzero(contents[0])  # the offers that hold a pod of the first class
+            price_per_size = np.round(self._prices[useful] / (size[classes] @ contents)[useful], 3)
+            tie_breaker = np.array(counts)[useful] * spreads_nodes
+            for offer in useful[np.lexsort((tie_breaker, price_per_size))].tolist():
+                larger = self._limits.with_one_node([offer], counts)
+                if larger != counts:
+                    added.append(offer)
+                    counts = larger
+                    pods[classes] -= contents[:, offer]
+                    break
+            else:  # the limits allow no node for the first class
                 pods[classes[0]] = 0
-                continue
-            added.append(choice[0])
-            counts = choice[1]
-            pods[classes] -= contents[:, choice[0]]
         return added
 
     def _fill(self, classes: Ints, pods: Ints, pod_limits: Ints) -> Ints:

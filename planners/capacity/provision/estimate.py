@@ -1,8 +1,9 @@
 """The cluster autoscaler's estimate: new nodes, one group at a time, filled first-fit decreasing.
 
 Pods that fit on existing nodes are placed there. For the rest, each offer is tried: its nodes are added one
-by one, and each takes the remaining pods that fit (`tally`), largest first. The expander
-chooses one offer, its nodes are ordered, and the process repeats for the remaining pods.
+by one, and each takes the remaining pods that fit (`FirstFitPacker`), largest first. The expander, which is
+the autoscaler's selection strategy, chooses one offer, and its nodes are ordered. The process repeats for the
+remaining pods.
 
 Of a large catalogue the most promising offers are tried, and the others only if none of these helps.
 
@@ -34,7 +35,7 @@ OFFERS_PER_STEP: Final = 8
 
 
 class Estimator:
-    """Orders as the autoscaler makes them. Offers are taken while the limits allow them."""
+    """Computes the purchase that the autoscaler would make, within the user's limits."""
 
     def __init__(self, provisioning: ProvisioningProblem, sample: Sample, limits: PurchaseLimits) -> None:
         self._provisioning, self._sample, self._limits = provisioning, sample, limits
@@ -59,12 +60,16 @@ class Estimator:
         return counts, packer.node_names(counts, placed)
 
     def _rank(self, option: ExpansionOption, expander: Expander) -> tuple[float, float, str]:
+        """Return a sort key that is smallest for the option that an expander chooses."""
         offer = self._provisioning.catalogue.offers[option.offer]
         cost = option.nodes * offer.price / len(option.pods)
         return (cost if expander == "price" else option.waste, -len(option.pods), offer.name)
 
     def _ranked_offers(self, pods: Sequence[str], expander: Expander) -> list[int]:
-        """Rank the offers that take a pod by their total capacity alone; zones take turns."""
+        """Return the offers that accept some of `pods`, the most promising first.
+
+        The expander's score is estimated from total demand and capacity. The zones alternate in the result.
+        """
         sample, offers = self._sample, self._provisioning.catalogue.offers
         problem, pod_keys = sample.problem, {*pods}
         pending = [sum(problem.cluster.pods[i].key in pod_keys for i in cls.pods) for cls in problem.classes]
@@ -77,10 +82,11 @@ class Estimator:
             demand = accepted @ requests
             if not accepted.any():
                 continue
+            # How many nodes each resource needs, and how many the pod slots need.
             shares = np.divide(demand, capacity[:, k], out=np.zeros(len(capacity)), where=capacity[:, k] > 0)
             slots = accepted.sum() / max(1, int(problem.slots_now[sample.nodes[k]]))
             nodes = max(1.0, np.ceil(max(slots, *shares)))
-            wasted = 2 - shares[:2].sum() / nodes
+            wasted = 2 - shares[:2].sum() / nodes  # the unused share of CPU plus that of memory
             score = nodes * offer.price / accepted.sum() if expander == "price" else wasted
             ranked.append((score, -int(accepted.sum()), offer.name, k))
         by_zone: dict[str, list[int]] = {}

@@ -1,4 +1,8 @@
-"""Local search over purchases. Each candidate is packed by the local search of `solve`."""
+"""Local search over purchases: add nodes until the pods fit, then exchange nodes for cheaper ones.
+
+A `Packing` is a set of new nodes with a node for each pod; a pod without one is *absent*. Each candidate is
+packed by the local search of `solve`. A *level* is the tier of the placed pods of one priority.
+"""
 
 from __future__ import annotations
 
@@ -37,10 +41,12 @@ class PurchaseSearch(NodeExchange):
     def __init__(self, supply: Supply, covering: Covering, start: Packing, kernel: Kernel) -> None:
         model = base_model(supply.sample.problem)
         super().__init__(model, supply.node_prices, supply.provisioning.options.seed)
-        self._supply, self._covering, self.kernel = supply, covering, kernel
+        self._supply = supply
+        self._covering = covering
+        self.kernel = kernel
         self.best, self.costs = start, supply.costs(start)
         self._n_levels = len(supply.levels)
-        self._all_placed = tuple(-n for n in supply.provisioning.max_placed)
+        self._all_placed = tuple(-n for n in supply.provisioning.max_placed)  # as costs of the levels
         self._attempt_seconds = _FIRST_ATTEMPT + _ATTEMPT_PER_POD * len(supply.pod_class)
 
     def offer(self, packing: Packing) -> bool:
@@ -66,14 +72,17 @@ class PurchaseSearch(NodeExchange):
         """
         supply, covering, levels = self._supply, self._covering, self._n_levels
         current = self._pack(hint, self._all_placed, deadline.remaining / 2)
-        best, zones = current, self.zones[supply.sample.nodes]
-        allowed = np.ones(covering.pod_limits.shape, dtype=np.bool_)
-        has_gained, has_unblocked = False, False
+        best = current
+        zones = self.zones[supply.sample.nodes]  # by offer
+        allowed = np.ones(covering.pod_limits.shape, dtype=np.bool_)  # by class and offer
+        has_gained = False  # whether more pods were placed since `allowed` was last reset
+        has_unblocked = False  # whether nodes were added for blocking and supporting pods since then
         while (absent := supply.absent(current)).any() and not self._is_too_expensive(current):
             counts = supply.counts(current.offers)
             added = covering.additional_nodes(counts, absent, allowed)
             if not added and has_gained:  # drop the useless nodes, and give every zone another chance
-                current, has_gained, has_unblocked = supply.trimmed(best), False, False
+                current = supply.trimmed(best)
+                has_gained = has_unblocked = False
                 allowed[:] = True
                 continue
             if not added and not has_unblocked:
@@ -83,9 +92,11 @@ class PurchaseSearch(NodeExchange):
             if not added:
                 break
             current = self._pack(supply.changed(current, (), added), self._all_placed, self._attempt_seconds)
-            allowed[np.ix_(2 * supply.absent(current) > absent, np.isin(zones, zones[added]))] = False
+            mostly_absent = 2 * supply.absent(current) > absent
+            allowed[np.ix_(mostly_absent, np.isin(zones, zones[added]))] = False
             if supply.costs(current)[:levels] < supply.costs(best)[:levels]:
-                best, has_gained = current, not deadline.expired
+                best = current
+                has_gained = not deadline.expired
         return self._offer_trimmed(best)
 
     def _blocking_pods(self, packing: Packing, absent: Ints) -> Ints:
@@ -112,12 +123,14 @@ class PurchaseSearch(NodeExchange):
                 for carrier in counter.carriers:
                     supporters_of[carrier] += purchasable[:1]
         pods = np.zeros_like(absent)
-        waiting = [k for k in np.flatnonzero(absent).tolist() if supporters_of[k]]
-        while waiting:
-            if not pods[cls := waiting.pop()]:
+        unvisited = [k for k in np.flatnonzero(absent).tolist() if supporters_of[k]]
+        while unvisited:
+            cls = unvisited.pop()
+            if not pods[cls]:
                 pods[cls] = 1
-                waiting += supporters_of[cls]
-        zones, added = self.zones[supply.sample.nodes], list[int]()
+                unvisited += supporters_of[cls]
+        zones = self.zones[supply.sample.nodes]
+        added: list[int] = []
         for zone in np.unique(zones):
             counts = supply.counts(supply.changed(packing, (), added).offers)
             added += covering.additional_nodes(counts, pods, (zones == zone)[None, :])
@@ -132,13 +145,14 @@ class PurchaseSearch(NodeExchange):
 
     @property
     def node_costs(self) -> tuple[int, int]:
-        """See `NodeExchange`."""
+        """The price and the number of the new nodes in the best packing."""
         return self.costs[-2], self.costs[-1]
 
     def layout(self) -> Layout:
-        """See `NodeExchange`. The existing nodes come first."""
+        """Describe the best packing. The existing nodes come first."""
         supply, best = self._supply, self.best
-        nodes, is_placed = supply.sample_nodes(best.offers), best.nodes != OUT
+        nodes = supply.sample_nodes(best.offers)
+        is_placed = best.nodes != OUT
         return Layout(
             nodes=nodes,
             closable=np.arange(len(nodes)) >= len(supply.existing),
@@ -149,13 +163,13 @@ class PurchaseSearch(NodeExchange):
         )
 
     def permits(self, layout: Layout, exchange: Exchange) -> bool:
-        """See `NodeExchange`."""
+        """Whether the purchase after an exchange is within the user's limits."""
         closing, opening = self._in_offers(exchange)
         offers = np.append(np.delete(self.best.offers, closing), opening)
         return self._supply.limits.permit(self._supply.counts(offers))
 
     def attempt(self, layout: Layout, exchange: Exchange, failures: int, deadline: Deadline) -> bool:
-        """See `NodeExchange`."""
+        """Pack the pods after an exchange; keep the result and return True if it is better."""
         seconds = min(self._attempt_seconds * 2**failures, max(deadline.remaining, self._attempt_seconds))
         hint = self._supply.changed(self.best, *self._in_offers(exchange))
         return self._offer_trimmed(self._pack(hint, self.costs[: self._n_levels], seconds))
@@ -176,13 +190,14 @@ class PurchaseSearch(NodeExchange):
         return gained
 
     def _pack(self, hint: Packing, goal: Sequence[int], seconds: float) -> Packing:
-        """Place pods on the nodes of a hint, until each level reaches a cost or the time is up."""
+        """Place pods on the nodes of a hint, until each level's cost reaches `goal` or the time is up."""
         supply = self._supply
         if not len(supply.existing) + len(hint.offers):
             return hint
         priced = supply.fixed_model(hint.offers)
         floors = [priced.cost(name, -cost) for name, cost in zip(supply.levels, goal, strict=True)]
         local = LocalSearch(priced.model, self.kernel, int(self.random.integers(2**24)))
+        # `given` has the costs above a tier, so its length is the tier's index.
         local.floor = lambda given: floors[len(given)] if len(given) < len(floors) else _NO_GOAL
         deadline = Deadline.after(seconds)
         local.construct(priced.assignment(hint.nodes, priced.choice.kept, cards=hint.cards), deadline)

@@ -1,4 +1,4 @@
-"""The round and the purchase as one model: nodes that can be bought, each with a literal.
+"""The master problem of provisioning: the round's CP-SAT model, with a literal for each node on offer.
 
 Every filter of the round applies to the nodes bought. In `encoders`, a node that is not bought has no
 capacity, and a domain without nodes does not count. A solution is a purchase and a placement. The encoders
@@ -70,7 +70,7 @@ class PurchaseMaster:
 
     @property
     def size(self) -> int:
-        """Pairs of a class and a node."""
+        """The number of pairs of a class and a feasible node."""
         return sum(int(cls.mask.sum()) for cls in self.problem.classes)
 
     def search(self, deadline: Deadline) -> tuple[LexicographicResult, Counts | None]:
@@ -126,6 +126,7 @@ def purchase_rows(
             sum(weight * offers[k].expression() for k, weight in shared.weights.items()) <= shared.maximum
         )
     for counts in excluded:
+        # Copies are bought in order, so a count differs from n if copy n + 1 is bought or copy n is not.
         differs: list[cp_model.LiteralT] = []
         for copies, n in zip(nodes, counts, strict=True):
             if n < len(copies):
@@ -158,10 +159,11 @@ def without_daemon_coupling(expanded: ExpandedCluster, movers: Container[str] = 
     cluster = build_cluster(expanded.snapshot)
     new = {name for names in expanded.nodes for name in names}
     on_new_nodes = {i for i in cluster.bound if cluster.node_names[cluster.pods[i].initial_node] in new}
+    # One pod represents all that selectors cannot tell apart, and one represents each class.
     daemons = tuple({cluster.pods[i].unit: i for i in on_new_nodes}.values())
     incoming = [*cluster.pending, *(i for i in cluster.bound if cluster.pods[i].key in movers)]
     classes = {cluster.pods[i].cls: i for i in incoming}
-    relaxed = {kind for kind, i in classes.items() if _depends_on_daemons(cluster, i, daemons)}
+    relaxed = {cls for cls, i in classes.items() if _depends_on_daemons(cluster, i, daemons)}
     if not relaxed:
         return cluster
     keys = {cluster.pods[i].key for i in incoming if cluster.pods[i].cls in relaxed}
@@ -180,16 +182,17 @@ def _without_pod_constraints(pod: Pod) -> Pod:
 
 
 def _depends_on_daemons(cluster: Cluster, i: int, daemons: Sequence[int]) -> bool:
-    wide = [c for c in hard_constraints(cluster, i) if c.topology_key != HOSTNAME]
-    repelled = [term for term in required_anti_affinity(cluster, i) if term.topology_key != HOSTNAME]
-    # whether a pod may be the first of its kind depends on all nodes, whatever the key
-    terms = [*required_affinity(cluster, i), *repelled]
-    return any(
-        any(spread_matches(cluster, constraint, i, j) for constraint in wide)
-        or any(matches_incoming(cluster, term, j) for term in terms)
-        or any(
-            term.topology_key != HOSTNAME and matches_existing(cluster, term, i)
-            for term in required_anti_affinity(cluster, j)
-        )
-        for j in daemons
-    )
+    """Whether one of `daemons` can affect pod i's feasibility on other nodes than its own."""
+    spread = [c for c in hard_constraints(cluster, i) if c.topology_key != HOSTNAME]
+    anti_affinity = [term for term in required_anti_affinity(cluster, i) if term.topology_key != HOSTNAME]
+    # Affinity counts with any key: a pod may ignore its own terms only if no pod on any node matches them.
+    terms = [*required_affinity(cluster, i), *anti_affinity]
+    for daemon in daemons:
+        if any(spread_matches(cluster, constraint, i, daemon) for constraint in spread):
+            return True
+        if any(matches_incoming(cluster, term, daemon) for term in terms):
+            return True
+        for term in required_anti_affinity(cluster, daemon):
+            if term.topology_key != HOSTNAME and matches_existing(cluster, term, i):
+                return True
+    return False

@@ -1,4 +1,8 @@
-"""The methods of a search for a purchase (docs/provision.md)."""
+"""The methods that take turns in the search for the cheapest new nodes (docs/provision.md).
+
+Each is a `Method` of the solver's scheduler. The tiers are the placed pods of each priority (the *levels*),
+then `PRICE`, then `NODES`. The methods share the list `starts`: purchases that local search has yet to pack.
+"""
 
 from __future__ import annotations
 
@@ -39,6 +43,7 @@ class _PurchaseMethod(Method):
     state: PurchaseState
 
     def _is_first_open(self, tier: int) -> bool:
+        """Whether all tiers above this one are proven."""
         return not any(self.state.gaps()[:tier])
 
 
@@ -50,19 +55,22 @@ class AggregateBounds(_PurchaseMethod):
 
     def __init__(self, state: PurchaseState, starts: list[Packing]) -> None:
         super().__init__(state)
-        self._starts, self._turns, self._solved = starts, 0, set[str]()
-        self._priced: set[tuple[int, ...]] = set()
+        self._starts = starts
+        self._turns = 0
+        self._solved: set[str] = set()  # the tiers whose relaxation is solved exactly
+        self._priced: set[tuple[int, ...]] = set()  # the costs of the levels for which the price is bounded
 
     @cached_property
     def _relaxation(self) -> PurchaseRelaxation:
         return PurchaseRelaxation(self.state.supply, self.state.max_nodes)
 
     def _needs_price_bound(self, tier: int) -> bool:
+        """Whether the best plan may place too few pods, and the price of placing that many has no bound."""
         state = self.state
         return state.names[tier] == PRICE and not state.is_complete and state.costs[:tier] not in self._priced
 
     def applies(self, tier: int) -> bool:
-        """Whether it is unsolved, or the price of an incomplete placement has yet to be bounded."""
+        """Whether the relaxation is unsolved, or the price of an incomplete placement has no bound."""
         goal = NODES if self.state.names[tier] == NODES else PRICE
         return (goal not in self._solved and self._is_first_open(tier)) or self._needs_price_bound(tier)
 
@@ -71,7 +79,7 @@ class AggregateBounds(_PurchaseMethod):
         return not self._turns
 
     def first_budget(self, tier: int) -> float:
-        """Return a good share of the time: a turn does not continue the previous one."""
+        """Return a long first turn, because a turn does not continue the previous one."""
         return max(_MIN_SECONDS, _FIRST_BOUND * self.state.options.time_limit)
 
     def run(self, tier: int, deadline: Deadline) -> bool:
@@ -94,8 +102,9 @@ class AggregateBounds(_PurchaseMethod):
             share = 1.0 if state.names[tier] == NODES else _NODES_SHARE
             nodes = self._solve(NODES, [*placed, (PRICE, price.bound)], deadline.fraction(share))
             self._solved |= {PRICE, NODES} if nodes.is_exact else {PRICE}
-            used = nodes.used if nodes.is_exact and nodes.used is not None else used
-        elif price.is_exact:
+            if nodes.is_exact and nodes.used is not None:
+                used = nodes.used
+        elif price.is_exact:  # infeasible
             self._solved |= {PRICE, NODES}
         if used is not None and (price.is_exact or not self._turns):
             self._starts.append(state.supply.empty(relaxation.purchase(used)))
@@ -104,7 +113,8 @@ class AggregateBounds(_PurchaseMethod):
 
     def _bound_placements(self, deadline: Deadline) -> list[tuple[str, int]]:
         """Bound the placed pods of each priority, given the bounds above it."""
-        state, bounds = self.state, list[tuple[str, int]]()
+        state = self.state
+        bounds: list[tuple[str, int]] = []
         for tier, name in enumerate(state.supply.levels):
             bound = state.bound(name, [-value for _, value in bounds])
             if any(state.gaps()[: tier + 1]):
@@ -128,7 +138,9 @@ class PurchaseLocalSearch(_PurchaseMethod):
 
     def __init__(self, state: PurchaseState, starts: list[Packing]) -> None:
         super().__init__(state)
-        self._starts, self._turns, self._stalled_at = starts, 0, tuple[int, ...]()
+        self._starts = starts
+        self._turns = 0
+        self._stalled_at: tuple[int, ...] = ()  # the costs at which no exchange was left to try
 
     def applies(self, tier: int) -> bool:
         """Whether it has something to try. It works on all tiers at once."""
@@ -146,12 +158,14 @@ class PurchaseLocalSearch(_PurchaseMethod):
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Pack the starting purchases, or place more pods in the best and lower its price."""
-        state, local, budget = self.state, self.state.local, deadline.remaining
+        state, local = self.state, self.state.local
+        budget = deadline.remaining  # loading the kernel does not count against the turn
         assert local is not None
         state.begin("local search")
         if self._turns or len(state.supply.pod_class) > _FEW_PODS:
             local.kernel = load_kernel(search_kernel, state.deadline) or local.kernel
-        self._turns, before = self._turns + 1, local.costs
+        self._turns += 1
+        before = local.costs
         if self._starts:
             local.start_from(self._starts.pop(), Deadline.after(min(budget, self.first_budget(tier))))
         else:
@@ -180,18 +194,20 @@ class BestRound(_PurchaseMethod):
         return 1 + 4 * self.state.trial_seconds
 
     def run(self, tier: int, deadline: Deadline) -> bool:
-        """Search the round from the best plan."""
+        """Search the round from the best plan; return whether another turn could help."""
         state = self.state
         state.flush()
         seconds = min(deadline.remaining, state.deadline.remaining - state.trial_seconds)
-        return (
-            seconds > 0
-            and not state.try_purchase(state.best.counts, state.best.plan.placed(), seconds).proven
-        )
+        if seconds <= 0:
+            return False
+        return not state.try_purchase(state.best.counts, state.best.plan.placed(), seconds).proven
 
 
 class PricedPurchases(PricedSearch):
-    """All purchases as one array model. Below the placement tiers, it omits nodes beyond the best price."""
+    """The node relaxation's view of provisioning: one array model with every node that could be bought.
+
+    For `PRICE` and `NODES`, the model has only as many copies of each offer as the best price could buy.
+    """
 
     state: PurchaseState
 
@@ -200,36 +216,38 @@ class PricedPurchases(PricedSearch):
         self._models: dict[int | None, PricedModel] = {}
 
     def _max_price(self, tier: int) -> int | None:
-        """Return the price limit of a tier's model. An earlier one stays while it is not much too high."""
-        if tier < (levels := len(self.state.supply.levels)):
+        """Return the price limit of a tier's model, or None. An earlier limit is reused if it is close."""
+        levels = len(self.state.supply.levels)
+        if tier < levels:
             return None
         price = self.state.costs[levels]
         return next((p for p in self._models if p is not None and price <= p <= 1.3 * price), price)
 
     def describes(self, tier: int) -> bool:
-        """Whether the candidate nodes are few enough. Their number matters only once the price is proven."""
+        """Whether the model has few enough nodes. It is used for `NODES` only once the price is proven."""
         state = self.state
         if state.local is None or (state.names[tier] == NODES and any(state.gaps()[:tier])):
             return False
         return 0 < sum(state.nodes_within(self._max_price(tier))) <= _LARGEST_SUPPLY
 
     def model(self, tier: int) -> PricedModel:
-        """See `PricedSearch`."""
+        """Return a tier's model, building it if needed. It includes the nodes of the best packing."""
         state = self.state
-        if (price := self._max_price(tier)) not in self._models:
+        price = self._max_price(tier)
+        if price not in self._models:
             current = state.supply.counts(state.packing().offers)
-            self._models[price] = state.supply.choice_model(
-                tuple(map(max, state.nodes_within(price), current))
-            )
+            max_nodes = tuple(map(max, state.nodes_within(price), current))
+            self._models[price] = state.supply.choice_model(max_nodes)
         return self._models[price]
 
     def assignment(self, tier: int) -> Assignment:
-        """See `RelaxedProblem`."""
+        """Return the best packing as an assignment of a tier's model."""
         return self.state.supply.assignment(self.model(tier), self.state.packing())
 
     def adopt(self, tier: int, hint: Assignment, deadline: Deadline) -> None:
-        """See `RelaxedProblem`."""
-        state, packing = self.state, self.state.supply.from_assignment(self.model(tier), hint)
+        """Let local search continue from a solution of the relaxation."""
+        state = self.state
+        packing = state.supply.from_assignment(self.model(tier), hint)
         assert state.local is not None
         if state.supply.limits.permit(state.supply.counts(packing.offers)):
             state.credit_plan(state.local.start_from(packing, deadline))

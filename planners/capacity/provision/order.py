@@ -1,4 +1,7 @@
-"""Inputs of the cluster autoscaler's estimator: options, limits and the order of pods."""
+"""The user's limits on a purchase, and the expansion options and pod order of the autoscaler's estimator.
+
+A purchase (`Counts`) is a number of new nodes for each offer.
+"""
 
 from __future__ import annotations
 
@@ -30,18 +33,18 @@ _DECIMALS: Final = 12
 
 @dataclass(frozen=True)
 class ExpansionOption:
-    """Nodes of an offer that are ordered together.
+    """One possible scale-up: some new nodes of one offer.
 
     Attributes
     ----------
     counts : tuple of int
-        All that is ordered then.
+        The whole purchase if this option is chosen.
     nodes : int
-        How many are new.
+        The number of nodes that the option adds.
     pods : mapping
-        The pods on these.
+        The pods that go to those nodes.
     waste : float
-        The share of their cpu and memory that no pod requests.
+        The share of their CPU that no pod requests, plus that of their memory.
     """
 
     offer: int
@@ -53,7 +56,7 @@ class ExpansionOption:
 
 @dataclass(frozen=True)
 class PurchaseLimits:
-    """The limits on an order; `budget` is the maximum price in millionths, or None."""
+    """The limits on a purchase; `budget` is the maximum price in millionths, or None."""
 
     catalogue: Catalogue
     budget: int | None
@@ -88,9 +91,10 @@ class PurchaseLimits:
         return purchase
 
     def with_one_node(self, offers: Iterable[int], counts: Counts) -> Counts:
-        """Add a node of the offer that has fewest, if the limits allow any of them."""
+        """Add one node of the least bought of `offers`; return `counts` itself if the limits allow none."""
         for k in sorted(offers, key=counts.__getitem__):
-            if self.permit(larger := (*counts[:k], counts[k] + 1, *counts[k + 1 :])):
+            larger = (*counts[:k], counts[k] + 1, *counts[k + 1 :])
+            if self.permit(larger):
                 return larger
         return counts
 
@@ -106,7 +110,7 @@ class PurchaseLimits:
 
     @cached_property
     def are_set(self) -> bool:
-        """Whether there are any, in which case offers with equivalent nodes still differ."""
+        """Whether there is any limit at all."""
         limits = self.catalogue.limits
         return (
             self.budget is not None
@@ -117,12 +121,12 @@ class PurchaseLimits:
 
 
 def decreasing(pods: Ints, priorities: Ints, usage: Floats, total_capacity: Floats) -> Ints:
-    """Order pods by importance, then by decreasing sum of their requested resource shares.
+    """Order pods by decreasing priority, then by decreasing sum of their requested resource shares.
 
     Parameters
     ----------
     pods : int array (P,)
-        Numbers, by which pods that are equal are ordered.
+        The pods' numbers, which also break ties.
     priorities : int array (P,)
     usage : float array (P, R)
     total_capacity : float array (R,)

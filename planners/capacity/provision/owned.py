@@ -1,4 +1,8 @@
-"""Match existing nodes to priced node groups; only such nodes can be removed."""
+"""Match existing nodes to the offers of the node groups.
+
+A node that matches an offer is *owned*: it has that offer's price, counts toward the group's size, and can be
+removed by consolidation.
+"""
 
 from __future__ import annotations
 
@@ -53,7 +57,7 @@ def _labels(offer: Offer) -> dict[str, str]:
 
 
 def _matches_offer(node: Node, offer: Offer, group_label: str) -> bool:
-    if offer.copies:
+    if offer.copies:  # the offer was derived from these existing nodes
         return node.name in offer.copies
     labels, template = node.metadata.labels, _labels(offer)
     if offer.zone and labels.get(ZONE) != offer.zone:

@@ -1,4 +1,7 @@
-"""A purchase in the aggregate relaxation. Equivalent offers are one type, and dominated types are omitted."""
+"""Apply the aggregate relaxation (`packing.aggregate`) to provisioning, for a bound and a first purchase.
+
+To keep it small, equivalent offers are merged into one node type, and dominated types are omitted.
+"""
 
 from __future__ import annotations
 
@@ -29,8 +32,12 @@ class _NodeType:
     ----------
     node : int
         A node of the sample that represents them.
-    capacity, pod_limits : int[D], int64[C]
+    capacity : int[D]
+        One node's capacity in each dimension.
+    pod_limits : int64[C]
+        The most pods of each class on one node.
     max_nodes : int
+        The most nodes of all these offers together.
     """
 
     node: int
@@ -54,7 +61,9 @@ class PurchaseRelaxation(AggregateRelaxation):
     """The aggregate relaxation of all purchases with at most `max_nodes` of each offer."""
 
     def __init__(self, supply: Supply, max_nodes: Counts) -> None:
-        self._supply, self._types, sample = supply, _node_types(supply, max_nodes), supply.sample
+        self._supply = supply
+        self._types = _node_types(supply, max_nodes)
+        sample = supply.sample
         offers = {node_type.node: node_type.max_nodes for node_type in self._types}
         budget = supply.limits.budget
         nodes = np.array([*sample.existing, *offers], dtype=np.int64)
@@ -69,7 +78,7 @@ class PurchaseRelaxation(AggregateRelaxation):
         super().__init__(sample.problem, choice, offers, placeable)
 
     def purchase(self, used: Mapping[int, int]) -> Counts:
-        """Return the purchase of a solution.
+        """Return the nodes to buy of each offer, given the `used` copies of each type's node.
 
         The nodes of a type are spread evenly over its offers, unless they take gangs that need one domain.
         """
@@ -87,8 +96,11 @@ class PurchaseRelaxation(AggregateRelaxation):
 
 
 def _node_types(supply: Supply, max_nodes: Counts) -> list[_NodeType]:
-    sample, types = supply.sample, dict["Hashable", _NodeType]()
-    capacity, pod_limits = capacity_tables(sample.problem)[0], sample.pod_limits(sample.nodes)
+    """Merge equivalent offers, and return the types that no other dominates, cheapest first."""
+    sample = supply.sample
+    capacity, _ = capacity_tables(sample.problem)
+    pod_limits = sample.pod_limits(sample.nodes)
+    types: dict[Hashable, _NodeType] = {}
     for offer, (node, price) in enumerate(zip(sample.nodes.tolist(), supply.prices.tolist(), strict=True)):
         if max_nodes[offer] and pod_limits[:, offer].any():
             key = price, *capacity[:, node].tolist(), pod_limits[:, offer].tobytes()
@@ -97,7 +109,8 @@ def _node_types(supply: Supply, max_nodes: Counts) -> list[_NodeType]:
             )
             node_type.offers.append(offer)
             node_type.max_nodes += max_nodes[offer]
-    undominated, sizes = list[_NodeType](), sample.sizes
+    sizes = sample.sizes
+    undominated: list[_NodeType] = []
     for node_type in sorted(types.values(), key=lambda each: (each.price, -int(each.pod_limits.sum()))):
         if not any(other.dominates(node_type, sizes) for other in undominated):
             undominated.append(node_type)

@@ -1,4 +1,8 @@
-"""The cluster plus two nodes of each offer, giving the capacity that each pod class may use."""
+"""The *sample*: the cluster with two new nodes of each offer, which stand for any number of them.
+
+Running the filters on it once tells which pods each offer accepts, and how many. The second node, the *twin*,
+shows which topology domains the nodes of an offer share. Array shapes use K for offers and C for pod classes.
+"""
 
 from __future__ import annotations
 
@@ -40,17 +44,17 @@ class Sample:
     usable: Ints
 
     def pod_limits(self, nodes: Ints) -> Ints:
-        """Return how many pods of each class one of the nodes takes at most, (C, N)."""
+        """Return the most pods of each class on each of `nodes`, with shape (C, len(nodes))."""
         return pod_limits(self.problem)[:, nodes]
 
     @property
     def sizes(self) -> Ints:
-        """Pods of each class, (C,)."""
+        """The number of pods in each class; int64[C]."""
         return np.array([cls.size for cls in self.problem.classes], dtype=np.int64)
 
     @cached_property
     def placeable(self) -> list[tuple[int, ...]]:
-        """Of each class, as many pods as any purchase may place.
+        """The pods of each class, cut to the most that any purchase can place.
 
         Topology spread limits them if domains are fewer than minDomains, or if nothing is offered in one.
         """
@@ -60,10 +64,9 @@ class Sample:
         for group in spread_groups(problem, hard_constraints):
             if group.constraint.topology_key == HOSTNAME:
                 continue
-            domains, running = (
-                [list(group.members(d)) for d in group.domains],
-                group.matching.fixed * ~offered,
-            )
+            domains = [list(group.members(d)) for d in group.domains]
+            running = group.matching.fixed * ~offered
+            # The most matching pods on each node. A domain without offers cannot grow beyond its sum.
             reachable = sum((cls.limit for cls in group.matching.classes), running)
             minima = [reachable[nodes].sum() for nodes in domains if not offered[nodes].any()]
             if minima or group.counts_from_zero:
@@ -73,7 +76,8 @@ class Sample:
                     limit = ceiling if offered[nodes].any() else min(ceiling, reachable[nodes].sum())
                     space += max(limit - running[nodes].sum(), 0)
                 for cls in group.counted_carriers:
-                    if not (cls.mask & ~group.eligible & (group.domain_of >= 0)).any():
+                    uncounted_nodes = cls.mask & ~group.eligible & (group.domain_of >= 0)
+                    if not uncounted_nodes.any():
                         pods[cls.index] = pods[cls.index][:space]
         return pods
 
@@ -95,29 +99,30 @@ class Sample:
         return max(bounds, default=0)
 
     def _for_daemon(self, daemon: int) -> int:
-        cluster, max_copies = self.problem.cluster, 0
+        """Bound the useful copies of a DaemonSet pod: one for an affinity, all matching pods for a spread."""
+        cluster = self.problem.cluster
+        max_copies = 0
         for cls in self.problem.classes:
             if any(matches_incoming(cluster, term, daemon) for term in required_affinity(cluster, cls.pod)):
                 max_copies = max(max_copies, 1)
             for constraint in hard_constraints(cluster, cls.pod):
                 if spread_matches(cluster, constraint, cls.pod, daemon):
-                    max_copies = max(
-                        max_copies,
-                        sum(
-                            spread_matches(cluster, constraint, cls.pod, j) for j in range(len(cluster.pods))
-                        ),
-                    )
+                    all_pods = range(len(cluster.pods))
+                    matching = sum(spread_matches(cluster, constraint, cls.pod, j) for j in all_pods)
+                    max_copies = max(max_copies, matching)
         return max_copies
 
 
 def sample(provisioning: ProvisioningProblem) -> Sample:
-    """Sample two nodes of each offer."""
+    """Build the sample."""
     expanded = provisioning.stripped((2,) * len(provisioning.catalogue.offers))
     cluster = provisioning.cluster_of(expanded)
     problem = build_problem(cluster)
     pairs = np.array([cluster.node_index[n] for names in expanded.nodes for n in names], dtype=np.int64)
-    others = np.setdiff1d(np.arange(cluster.n_nodes), pairs)
-    used = np.zeros(cluster.n_nodes, dtype=np.bool_)
+    existing = np.setdiff1d(np.arange(cluster.n_nodes), pairs)
+    takes_pods = np.zeros(cluster.n_nodes, dtype=np.bool_)
     for cls in problem.classes:
-        used |= cls.mask & (cls.limit > 0)
-    return Sample(problem, pairs[::2], pairs[1::2], others, others[used[others]])
+        takes_pods |= cls.mask & (cls.limit > 0)
+    return Sample(
+        problem, nodes=pairs[::2], twins=pairs[1::2], existing=existing, usable=existing[takes_pods[existing]]
+    )

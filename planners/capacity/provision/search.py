@@ -1,4 +1,7 @@
-"""The cheapest purchase: the autoscaler's orders, and then its methods under the scheduler of any round.
+"""Search for the cheapest purchase, that is, the number of new nodes of each offer.
+
+The cluster autoscaler's estimates give the first purchases. The `methods` then take turns under the solver's
+scheduler. Finally, `UnsteeredSearch` looks for a purchase that works without steering pods to planned nodes.
 
 The incumbent is always a purchase whose round has been solved and replayed (`ProvisioningProblem.evaluate`).
 """
@@ -33,7 +36,7 @@ if TYPE_CHECKING:
     from .supply import Packing
     from .trial import ProvisioningProblem, PurchaseEvaluation
 
-# An autoscaler order may take some seconds, or a share of the remaining time; else no other is compared.
+# The second expander is skipped if the first took more than both these seconds and this share of the time.
 _QUICK_TRIAL: Final = 2.0
 _SHARE_OF_TRIAL: Final = 0.25
 # The time for a purchase that needs no steering: that of some greedy rounds, within a share of the limit.
@@ -96,9 +99,9 @@ def search(
     state = PurchaseState(
         supply.sample.problem,
         replace(provisioning.options, time_limit=max(deadline.remaining - reserve, 1e-6)),
-        DEFAULT,
-        None,
-        monotonic(),
+        params=DEFAULT,
+        progress=None,
+        start=monotonic(),
         supply=supply,
         best=min(orders.values(), key=lambda trial: trial.objective),
         trial_seconds=trial_seconds,
@@ -118,16 +121,18 @@ def search(
             raise
         state.interrupted = True
     if unsteered is not None and unsteered.objective <= state.best.objective:
+        # It is as good as the best purchase, so it replaces that one.
         state.offer_trial(provisioning.evaluations[unsteered.counts])
         unsteered = None
     bounds = {name: state.bound(name) for name in state.names}
-    if highest := max(offer.price for offer in provisioning.catalogue.offers):
-        bounds[NODES] = max(bounds[NODES], -(-bounds[PRICE] // highest))
+    if highest_price := max(offer.price for offer in provisioning.catalogue.offers):
+        nodes_for_price = -(-bounds[PRICE] // highest_price)  # rounded up
+        bounds[NODES] = max(bounds[NODES], nodes_for_price)
     return PurchaseResult(state.best, bounds, orders, unsteered, state.statistics(), state.interrupted)
 
 
 def methods(state: PurchaseState, starts: list[Packing]) -> list[Method]:
-    """Return the methods; of those that are urgent, the first goes first."""
+    """Return the methods, in the order in which urgent ones get their turns."""
     return [
         AggregateBounds(state, starts),
         PurchaseLocalSearch(state, starts),
@@ -140,15 +145,21 @@ def methods(state: PurchaseState, starts: list[Packing]) -> list[Method]:
 def _autoscaler_orders(
     supply: Supply, deadline: Deadline, begin: Callable[[str], None]
 ) -> tuple[dict[Expander, PurchaseEvaluation], list[Packing], float]:
-    """Return greedy's round after each order, the estimator's own packings, and the seconds of a round."""
-    orders, packings, seconds = {}, [], 0.0
+    """Run the autoscaler's estimator with each expander.
+
+    Return each expander's purchase with kube-scheduler's plan, a list with the estimator's best packing, and
+    the seconds that evaluating one purchase takes.
+    """
+    orders = {}
+    packings = []
+    seconds = 0.0
     for expander in EXPANDERS:
         begin(f"autoscaler scale-up ({expander})")
         start = monotonic()
         counts, placed = Estimator(supply.provisioning, supply.sample, supply.limits).order(expander)
         packings.append(supply.packing(counts, placed))
         ordered = monotonic()
-        orders[expander] = supply.provisioning.evaluate(counts, 0)
+        orders[expander] = supply.provisioning.evaluate(counts, seconds=0)
         seconds = max(seconds, monotonic() - ordered)
         if monotonic() - start > max(_QUICK_TRIAL, _SHARE_OF_TRIAL * deadline.remaining):
             break
@@ -156,7 +167,7 @@ def _autoscaler_orders(
 
 
 def _improve(state: PurchaseState, starts: list[Packing]) -> None:
-    """Run the methods. Whatever the time limit, pods that some offer could run then get their nodes."""
+    """Run the methods. Then, even after the deadline, buy nodes for pending pods that some offer accepts."""
     try:
         schedule(state, methods(state, starts))
     except KeyboardInterrupt:

@@ -1,4 +1,9 @@
-"""The state of a search for a purchase: as that of any round, with the tiers `price` and `nodes`."""
+"""The state of the search for the cheapest new nodes: the best purchase, a candidate, and the bounds.
+
+The tiers are the placed pods of each priority, then `price` and `nodes`. A *purchase* (`Counts`) is a number
+of new nodes for each offer. A *trial* is a purchase whose round has been solved and replayed. That is slow,
+so the best packing of local search is first only a *candidate*, and is evaluated from time to time.
+"""
 
 from __future__ import annotations
 
@@ -37,9 +42,14 @@ _ROUND_SECONDS: Final = 0.3
 
 @dataclass(kw_only=True)
 class PurchaseState(BuyingState):
-    """The best purchase and the bounds. `problem` is the sample's.
+    """The best purchase and the bounds. The inherited `problem` is that of the `Sample`.
 
-    The best packing of local search is a candidate until its round has been solved and replayed.
+    Attributes
+    ----------
+    best : PurchaseEvaluation
+        The best trial.
+    local : PurchaseSearch or None
+        The local search, which holds the candidate; None if the problem has no array model.
     """
 
     supply: Supply
@@ -48,7 +58,9 @@ class PurchaseState(BuyingState):
 
     def __post_init__(self) -> None:
         super().__post_init__()
-        self._end, self._evaluated_at, self._interval = self.deadline, monotonic(), _TRIAL_INTERVAL
+        self._end = self.deadline  # `deadline` is shortened to leave time for evaluating a candidate
+        self._evaluated_at = monotonic()
+        self._interval = _TRIAL_INTERVAL
         self.covering = Covering(self.supply.sample, self.supply.limits)
         self.local: PurchaseSearch | None = None
         if has_array_model(self.problem):
@@ -62,7 +74,7 @@ class PurchaseState(BuyingState):
         return ObjectiveVector((*placed, *costs), {}, within_limits=True)
 
     def trivial_bound(self, name: str) -> int:
-        """Return the pods that some node takes, or zero cost."""
+        """Return the number of pods that have a feasible node for a placement tier, and 0 for a cost."""
         return dict(zip(self.supply.levels, self.supply.provisioning.max_placed, strict=True)).get(name, 0)
 
     @property
@@ -74,13 +86,14 @@ class PurchaseState(BuyingState):
         """Return the best plan or candidate."""
         return self._candidate() or self.supply.packing(self.best.counts, self.best.plan.placed())
 
-    # -- the supply --
+    # -- limits on new nodes --
 
     @cached_property
     def max_nodes(self) -> Counts:
         """How many nodes of each offer can be of use."""
-        supply, pods = self.supply, len(self.problem.cluster.pods)
-        catalogue, maxima, minima = supply.provisioning.catalogue, [], []
+        supply, catalogue = self.supply, self.supply.provisioning.catalogue
+        pods = len(self.problem.cluster.pods)
+        maxima, minima = [], []
         groups = {item.name: item for item in catalogue.limits}
         for k, offer in enumerate(catalogue.offers):
             limits = [n for n in (offer.stock, groups[offer.group].maximum) if n is not None]
@@ -92,17 +105,19 @@ class PurchaseState(BuyingState):
 
     def nodes_within(self, price: int | None, max_nodes: Counts | None = None) -> Counts:
         """Return how many nodes of each offer can be of use in a purchase of at most a price."""
-        pairs = zip(
-            self.max_nodes if max_nodes is None else max_nodes, self.supply.prices.tolist(), strict=True
-        )
-        return tuple(n if price is None or not each else min(n, price // each) for n, each in pairs)
+        if max_nodes is None:
+            max_nodes = self.max_nodes
+        if price is None:
+            return max_nodes
+        pairs = zip(max_nodes, self.supply.prices.tolist(), strict=True)
+        return tuple(min(n, price // node_price) if node_price else n for n, node_price in pairs)
 
     def useful_nodes(self) -> Counts:
-        """Once no more pods can be placed, only nodes within the best price are useful."""
+        """Return `max_nodes`, limited by the best price once no more pods can be placed."""
         return self.nodes_within(self.best.price if all(map(self.closed, self.supply.levels)) else None)
 
     def master_size(self, max_nodes: Counts) -> int:
-        """See `BuyingState`."""
+        """Return the pairs of a class and a feasible node in the master problem."""
         sample = self.supply.sample
         return int(
             self._classes_by_node[sample.existing].sum() + self._classes_by_node[sample.nodes] @ max_nodes
@@ -113,18 +128,18 @@ class PurchaseState(BuyingState):
         return np.asarray(np.count_nonzero(pod_limits(self.problem), axis=0))
 
     def master(self, max_nodes: Counts) -> PurchaseMaster:
-        """See `BuyingState`."""
+        """Build the master problem."""
         return PurchaseMaster(self.supply.provisioning, max_nodes, self.supply.limits.budget)
 
     # -- plans --
 
     @property
     def best_purchase(self) -> Counts:
-        """See `BuyingState`."""
+        """The purchase of the best plan."""
         return self.best.counts
 
     def solve_purchase(self, counts: Counts, seconds: float) -> bool:
-        """See `BuyingState`."""
+        """Try a purchase, unless it is too expensive to be better; return whether its plan is proven."""
         too_expensive = (
             self.is_complete and self.supply.provisioning.catalogue.price(counts) > self.best.price
         )
@@ -172,6 +187,7 @@ class PurchaseState(BuyingState):
                 trial = smaller if smaller.placed >= trial.placed else trial
 
     def _candidate(self) -> Packing | None:
+        """Return the best packing of local search if it beats the best trial and has not been evaluated."""
         local = self.local
         if local is None or local.best is self._evaluated or local.costs >= self.incumbent.valuation.costs:
             return None
@@ -190,12 +206,14 @@ class PurchaseState(BuyingState):
     def flush(self) -> None:
         """Solve the candidate's round. If the filters reject pods, local search returns to the best plan."""
         if self.local is not None and (packing := self._candidate()) is not None:
-            self._evaluated, start = packing, monotonic()
+            self._evaluated = packing
+            start = monotonic()
             trial = self.try_purchase(self.supply.counts(packing.offers), self.supply.placed(packing))
             if self.local.costs < self.incumbent.valuation.costs:
                 self.top_up(trial)
                 self.local.restart(self.packing())
             else:
                 self._interval *= _TRIAL_INTERVAL
+            # The next evaluation is delayed by as long as this one took.
             self._evaluated_at = monotonic() + (monotonic() - start)
         self.costs = self.incumbent.valuation.costs

@@ -1,4 +1,9 @@
-"""Purchases as array models: the sample's existing nodes, followed by copies of its offered ones."""
+"""Represent purchases and their placements as arrays, for local search and the node relaxation.
+
+The nodes of a purchase are the existing nodes, followed by the new ones. Each new node is a copy of its
+offer's node in the `Sample`. Array shapes use K for offers, P for pending pods, B for new nodes, E for
+existing nodes and N for the nodes of the sample.
+"""
 
 from __future__ import annotations
 
@@ -30,8 +35,10 @@ class Packing:
     ----------
     offers : int64[B]
         The offer of each new node.
-    nodes, cards : int64[P]
-        Each pod's node or `OUT`, with the existing nodes numbered first; and its shared devices there.
+    nodes : int64[P]
+        Each pod's node, with the existing nodes numbered first; `OUT` if it stays pending.
+    cards : int64[P]
+        Each pod's shared devices on that node, as in `Assignment`.
     """
 
     offers: Ints
@@ -47,8 +54,11 @@ class Supply:
     existing : int64[E]
         The cluster's nodes in the sample.
     pod_class : int64[P]
+        The class of each pending pod. Pods are numbered class by class.
+    levels : list of str
+        The tier that counts the placed pods of each priority, highest first.
     prices : int64[K]
-        By offer.
+        The price of each offer.
     offer_of, node_prices : int64[N]
         The offer and the price of each node of the sample; `OUT` and 0 for an existing node.
     """
@@ -70,7 +80,7 @@ class Supply:
         )
 
     def counts(self, offers: Ints) -> Counts:
-        """Return the purchase of some new nodes."""
+        """Count the new nodes of each offer, given the offer of each new node."""
         return tuple(np.bincount(offers, minlength=len(self.prices)).tolist())
 
     def costs(self, packing: Packing) -> tuple[int, ...]:
@@ -101,18 +111,24 @@ class Supply:
     def changed(
         self, packing: Packing, closing: Sequence[int] | Ints, opening: Sequence[int] | Ints
     ) -> Packing:
-        """Remove some new nodes, by position, and add nodes of some offers. Pods of the former go out."""
+        """Remove the new nodes at the positions `closing`, and add a node of each offer in `opening`.
+
+        The pods of the removed nodes become pending.
+        """
         retained = np.ones(len(self.existing) + len(packing.offers), dtype=np.bool_)
         retained[len(self.existing) + np.array(closing, dtype=np.int64)] = False
-        nodes = np.append(np.where(retained, np.cumsum(retained) - 1, OUT), OUT)[packing.nodes]
+        new_number = np.where(retained, np.cumsum(retained) - 1, OUT)
+        nodes = np.append(new_number, OUT)[packing.nodes]  # `OUT` is -1, so it selects the appended entry
         offers = np.append(packing.offers[retained[len(self.existing) :]], np.array(opening, dtype=np.int64))
         return Packing(offers, nodes, packing.cards * (nodes != OUT))
 
     def trimmed(self, packing: Packing) -> Packing:
         """Remove the empty new nodes, as far as the groups' minimum sizes allow."""
-        first, counts = len(self.existing), list(self.counts(packing.offers))
+        first = len(self.existing)
+        counts = list(self.counts(packing.offers))
         pods = np.bincount(packing.nodes[packing.nodes >= first] - first, minlength=len(packing.offers))
-        empty, closing = np.flatnonzero(pods == 0), []
+        empty = np.flatnonzero(pods == 0)
+        closing = []
         for node in empty[np.argsort(-self.prices[packing.offers[empty]], kind="stable")].tolist():
             counts[packing.offers[node]] -= 1
             if self.limits.reaches_minimum(tuple(counts)):
@@ -130,11 +146,13 @@ class Supply:
 
     def placed(self, packing: Packing) -> dict[str, str]:
         """Return the node name of each placed pod. As in any plan, the first pods of a class are placed."""
-        names, order = self._names(packing.offers), np.lexsort((packing.nodes == OUT, self.pod_class))
+        names = self._names(packing.offers)
+        order = np.lexsort((packing.nodes == OUT, self.pod_class))
         pairs = zip(self._keys, packing.nodes[order].tolist(), strict=True)
         return {key: names[node] for key, node in pairs if node != OUT}
 
     def _names(self, offers: Ints) -> list[str]:
+        """Return the name of each existing and each new node."""
         existing = self.sample.problem.cluster.node_names
         new = [iter(names) for names in self.provisioning.names(self.counts(offers))]
         return [*(existing[n] for n in self.existing.tolist()), *(next(new[k]) for k in offers.tolist())]
@@ -142,7 +160,7 @@ class Supply:
     # -- models --
 
     def fixed_model(self, offers: Ints) -> PricedModel:
-        """Return the model of the round after a purchase."""
+        """Return the model of the round after one purchase, in which all nodes are in use."""
         return self._model(self.levels, offers, is_fixed=True, limits=())
 
     def choice_model(self, max_nodes: Counts) -> PricedModel:
@@ -154,6 +172,7 @@ class Supply:
         self, names: Sequence[str], offers: Ints, *, is_fixed: bool, limits: Sequence[Limit]
     ) -> PricedModel:
         sample, nodes = self.sample, self.sample_nodes(offers)
+        # Whether each node is in use in every plan.
         kept = (np.arange(len(nodes)) < len(self.existing)) | is_fixed
         twins = dict(zip(sample.nodes.tolist(), sample.twins.tolist(), strict=True))
         choice = NodeChoice(
@@ -162,6 +181,7 @@ class Supply:
         return PricedModel(sample.problem, choice)
 
     def _limit_rows(self) -> Iterator[Limit]:
+        """Yield the user's limits: group sizes, limits that groups share, and the maximum price."""
         catalogue, nodes = self.provisioning.catalogue, self.sample.nodes.tolist()
         for group in catalogue.limits:
             members = [nodes[k] for k in catalogue.of_group(group.name)]
@@ -175,19 +195,20 @@ class Supply:
             yield dict(zip(nodes, self.prices.tolist(), strict=True)), self.limits.budget
 
     def assignment(self, model: PricedModel, packing: Packing) -> Assignment:
-        """Return a packing in a model that has its nodes. Terminating pods leave."""
-        nodes, first = model.choice.nodes, len(self.existing)
-        spare = {k: iter(np.flatnonzero(nodes == self.sample.nodes[k])) for k in set(packing.offers.tolist())}
-        position = np.array(
-            [*range(first), *(next(spare[k]) for k in packing.offers.tolist()), OUT], np.int64
-        )
+        """Convert a packing to an assignment of a model that includes its nodes. Terminating pods leave."""
+        nodes, offers = model.choice.nodes, packing.offers.tolist()
+        unused_copies = {k: iter(np.flatnonzero(nodes == self.sample.nodes[k])) for k in set(offers)}
+        new_nodes = [next(unused_copies[k]) for k in offers]
+        # The model's node for each node of the packing. The last entry maps `OUT` (-1) to itself.
+        position = np.array([*range(len(self.existing)), *new_nodes, OUT], np.int64)
         in_use: Bools = np.isin(np.arange(len(nodes)), position)
         return model.assignment(position[packing.nodes], in_use, cards=packing.cards)
 
     def from_assignment(self, model: PricedModel, assignment: Assignment) -> Packing:
         """Return the packing of an assignment."""
         first, count = len(self.existing), len(self._keys)
-        packing = Packing(self.offer_of[model.choice.nodes[first:]], *(each[:count] for each in assignment))
+        offers = self.offer_of[model.choice.nodes[first:]]
+        packing = Packing(offers, assignment.nodes[:count], assignment.cards[:count])
         return self.changed(packing, np.flatnonzero(~model.in_use(assignment)[first:]), ())
 
 

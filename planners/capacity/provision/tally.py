@@ -1,4 +1,7 @@
-"""The autoscaler's first-fit decreasing on counters, without building a cluster for each new node.
+"""First-fit decreasing for the autoscaler's estimator (`estimate`).
+
+Running kube-scheduler's filters would need a new cluster for each added node. This packer uses the nodes of
+the `Sample` instead, and keeps its own counts of pods by topology domain.
 
 It handles capacities, static filters, topology spread, pod affinity and host ports. If pods have no other
 constraints, its result equals that of kube-scheduler's filters.
@@ -38,7 +41,15 @@ Node = tuple[int, int]
 
 @dataclass(eq=False)
 class _Counter:
-    """Counts some pods by domain. `domains` (-1 for none) and `running` are indexed by sample node."""
+    """Describes how one constraint counts pods by domain. `FirstFitPacker` holds the counts.
+
+    Attributes
+    ----------
+    domains, running : list of int
+        For each node of the sample: its domain (-1 for none), and its running pods that count.
+    per_node : bool
+        Whether each copy of a node is a domain of its own.
+    """
 
     domains: list[int]
     running: list[int]
@@ -49,7 +60,7 @@ class _Counter:
 
 
 class FirstFitPacker:
-    """Fills nodes for one order; each call of `place_on_nodes` continues from the previous one."""
+    """Fills the nodes of one growing purchase. Each call of `place_on_nodes` continues from the last."""
 
     def __init__(self, provisioning: ProvisioningProblem, sample: Sample, limits: PurchaseLimits) -> None:
         self._provisioning, self._sample, self._limits = provisioning, sample, limits
@@ -58,8 +69,10 @@ class FirstFitPacker:
         self._allowed = np.array([cls.mask for cls in problem.classes])
         self._class_of = {i: cls.index for cls in problem.classes for i in cls.pods}
         self._priorities = np.array([pod.priority for pod in cluster.pods])
+        # The next three are by class. First, the counters that count its pods.
         self._counted: dict[int, list[_Counter]] = defaultdict(list)
-        # A counter, how far it may exceed its minimum, and the domains below which that minimum is 0.
+        # Its limits: a counter, how far a domain may exceed the minimum, and minDomains. With fewer domains
+        # the minimum is 0, so anti-affinity and host ports have infinite minDomains.
         self._checks: dict[int, list[tuple[_Counter, int, float]]] = defaultdict(list)
         # The counters of a class's affinity terms, and whether it matches them itself.
         self._affinities: dict[int, tuple[list[_Counter], bool]] = {}
@@ -73,6 +86,7 @@ class FirstFitPacker:
         self._pending = sorted(self._class_of.keys() - queued)
 
     def _add_constraints(self) -> None:
+        """Add the counters of topology spread, anti-affinity and host ports."""
         problem, cluster = self._sample.problem, self._sample.problem.cluster
         for group in spread_groups(problem, hard_constraints):
             rule, domains = group.constraint, np.where(group.eligible, group.domain_of, -1)
@@ -81,25 +95,25 @@ class FirstFitPacker:
                 self._counted[cls.index].append(counter)
             for cls in group.carriers:
                 self._allowed[cls.index] &= group.domain_of >= 0
-                skew = rule.max_skew - (cls.index in group.counting)
+                counts_itself = cls.index in group.counting
+                skew = rule.max_skew - 1 if counts_itself else rule.max_skew
                 self._checks[cls.index].append((counter, skew, rule.min_domains))
-        units, fixed = (
-            cluster.unit_of[[c.pod for c in problem.classes]],
-            np.array(problem.fixed_pods, dtype=int),
-        )
-        for key, ids, *sides in conflicts(problem):
-            for marking, avoiding in (sides, sides[::-1]):
-                if avoiding[units].any():
-                    nodes = problem.state.node_of[fixed[marking[cluster.unit_of[fixed]]]]
-                    counter = _Counter(
-                        ids.tolist(), np.bincount(nodes, minlength=len(ids)).tolist(), key == HOSTNAME
-                    )
-                    for c in np.flatnonzero(marking[units]).tolist():
+        count_classes = cluster.unit_of[[c.pod for c in problem.classes]]
+        running = np.array(problem.fixed_pods, dtype=int)
+        for key, ids, carriers, matching in conflicts(problem):
+            # A conflict works both ways: each side avoids the domains that hold a pod of the other.
+            for counted, avoiding in ((carriers, matching), (matching, carriers)):
+                if avoiding[count_classes].any():
+                    nodes = problem.state.node_of[running[counted[cluster.unit_of[running]]]]
+                    on_node = np.bincount(nodes, minlength=len(ids))
+                    counter = _Counter(ids.tolist(), on_node.tolist(), per_node=key == HOSTNAME)
+                    for c in np.flatnonzero(counted[count_classes]).tolist():
                         self._counted[c].append(counter)
-                    for c in np.flatnonzero(avoiding[units]).tolist():
+                    for c in np.flatnonzero(avoiding[count_classes]).tolist():
                         self._checks[c].append((counter, 0, np.inf))
 
     def _add_affinities(self) -> None:
+        """Add the counters of required pod affinity."""
         problem, cluster = self._sample.problem, self._sample.problem.cluster
         for cls in problem.asking(names.INTER_POD_AFFINITY, problem.classes):
             if terms := required_affinity(cluster, cls.pod):
@@ -123,8 +137,11 @@ class FirstFitPacker:
         nodes = [named[name] for name in sorted(named)]
         position: dict[Hashable, int] = {node: k for k, node in enumerate(nodes)}
         rows = [self._free[node] if node in self._free else self._add(node) for node in nodes]
-        free, placements = np.array(rows).reshape(len(nodes), len(self._capacity)), dict(placed)
-        self._free, allowed = dict(zip(nodes, free, strict=True)), self._allowed[:, [n for n, _ in nodes]]
+        free = np.array(rows).reshape(len(nodes), len(self._capacity))
+        self._free = dict(zip(nodes, free, strict=True))  # views of the rows of `free`
+        allowed = self._allowed[:, [n for n, _ in nodes]]
+        placements = dict(placed)
+        # First count the pods that the caller has placed since the last call.
         for i in self._pending:
             if (k := position.get(placed.get(cluster.pods[i].key))) is not None:
                 self._put(self._class_of[i], nodes[k], free[k])
@@ -139,31 +156,45 @@ class FirstFitPacker:
         return placements, [cluster.pods[i].key for i in self._pending]
 
     def expansion_option(self, offer: int, counts: Counts, placed: Placed) -> ExpansionOption | None:
-        """Fill new nodes of an offer as long as each takes a pod."""
-        problem, n = self._sample.problem, int(self._sample.nodes[offer])
-        saved, self._counts = self._counts, {counter: dict(each) for counter, each in self._counts.items()}
+        """Fill new nodes of an offer as long as each takes a pod; None if the first takes none.
+
+        The packer's state does not change.
+        """
+        problem, cluster = self._sample.problem, self._sample.problem.cluster
+        n = int(self._sample.nodes[offer])
+        saved_counts = self._counts
+        self._counts = {counter: dict(by_domain) for counter, by_domain in saved_counts.items()}
         pending = [i for i in self._pending if self._allowed[self._class_of[i], n]]
-        purchase, placements = counts, dict[int, Node]()
+        purchase = counts
+        placements: dict[int, Node] = {}
         while pending and (larger := self._limits.with_one_node([offer], purchase)) != purchase:
-            free, before = self._add(node := (n, purchase[offer])), len(placements)
-            fits = np.all(self._demand <= free, axis=1)
+            node = n, purchase[offer]
+            free = self._add(node)
+            placed_before = len(placements)
+            fits = np.all(self._demand <= free, axis=1)  # by class
             for c, run in self._runs(pending, larger):
-                while fits[c] and self._admits(c, node) and (i := next(run, None)) is not None:
+                for i in run:
+                    if not (fits[c] and self._admits(c, node)):
+                        break
                     self._put(c, node, free)
-                    placements[i], fits = node, np.all(self._demand <= free, axis=1)
-            if len(placements) == before:
+                    placements[i] = node
+                    fits = np.all(self._demand <= free, axis=1)
+            if len(placements) == placed_before:
                 break
-            purchase, pending = larger, [i for i in pending if i not in placements]
-        self._counts = saved
-        if not (new := purchase[offer] - counts[offer]):
+            purchase = larger
+            pending = [i for i in pending if i not in placements]
+        self._counts = saved_counts
+        new_nodes = purchase[offer] - counts[offer]
+        if not new_nodes:
             return None
-        used = new * problem.state.requested[:2, n] + problem.cluster.usage[list(placements), :2].sum(axis=0)
-        waste = sum(
-            1 - a / b for a, b in zip(used, new * problem.cluster.allocatable[:2, n], strict=True) if b
+        # The first two resources are CPU and memory.
+        requested = new_nodes * problem.state.requested[:2, n] + cluster.usage[list(placements), :2].sum(
+            axis=0
         )
-        return ExpansionOption(
-            offer, purchase, new, {problem.cluster.pods[i].key: node for i, node in placements.items()}, waste
-        )
+        allocatable = new_nodes * cluster.allocatable[:2, n]
+        waste = sum(1 - used / total for used, total in zip(requested, allocatable, strict=True) if total)
+        pods = {cluster.pods[i].key: node for i, node in placements.items()}
+        return ExpansionOption(offer, purchase, new_nodes, pods, waste)
 
     def node_names(self, counts: Counts, placed: Placed) -> dict[str, str]:
         """Return the name of each placed pod's node."""
@@ -180,12 +211,14 @@ class FirstFitPacker:
         return self._capacity[:, node[0]].copy()
 
     def _put(self, c: int, node: Node, free: Ints) -> None:
+        """Place a pod of class c: reduce the node's `free` capacity in place, and update the counts."""
         free -= self._demand[c]
         for counter in self._counted[c]:
             if counter.domains[node[0]] >= 0:
                 self._counts[counter][counter.domain(node)] += 1
 
     def _admits(self, c: int, node: Node) -> bool:
+        """Whether spread, anti-affinity, host ports and affinity allow a pod of class c on a node."""
         for counter, skew, min_domains in self._checks[c]:
             counts = self._counts[counter]
             excess = counts.get(counter.domain(node), 0) - skew
@@ -194,6 +227,7 @@ class FirstFitPacker:
         counters, self_matching = self._affinities.get(c, ((), False))
         if all(self._counts[counter].get(counter.domain(node), 0) for counter in counters):
             return True
+        # A pod that matches its own terms may be the first such pod.
         return self_matching and not any(any(self._counts[counter].values()) for counter in counters)
 
     def _runs(self, pods: Sequence[int], counts: Counts) -> Iterator[tuple[int, Iterator[int]]]:

@@ -1,7 +1,8 @@
-"""Evaluate a purchase by solving the round on the cluster with its nodes.
+"""The provisioning problem, which evaluates a purchase by solving the round on the cluster with its nodes.
 
-Purchases are compared by placed pods, from the highest level down, then by price, then by number of nodes. No
-pod is evicted.
+A *purchase* is a number of new nodes for each offer, and a *level* is a priority of pending pods. Purchases
+are compared by placed pods, from the highest level down, then by price, then by number of nodes. No pod is
+evicted.
 """
 
 from __future__ import annotations
@@ -42,7 +43,7 @@ Counts = tuple[int, ...]
 """How many nodes are bought of each offer."""
 
 Objective = tuple[Counts, int, int]
-"""Less is better: pods placed of each level, negative; millionths; nodes."""
+"""The negated placed pods of each level, the price in millionths, and the new nodes. Less is better."""
 
 
 @dataclass(frozen=True)
@@ -110,10 +111,17 @@ class ProvisioningProblem:
     options : SolveOptions
         The options of each round, apart from the time limit.
     change : callable
-        Makes changes of a cluster (`instances.what_if.apply.apply_changes`).
+        Applies changes to a cluster (`instances.what_if.apply.apply_changes`).
     probes : int
-        The nodes of each offer on which DaemonSet pods are tried. That cluster is cached, so this is best the
-        number that the caller samples next.
+        How many nodes of each offer are added to find out whether their DaemonSet pods fit. That cluster is
+        cached, so pass the number that the caller needs next.
+
+    Attributes
+    ----------
+    too_small : dict
+        The reason for each offer whose nodes cannot hold their DaemonSet pods. Its stock is set to 0.
+    evaluations : dict
+        The best evaluation of each purchase so far.
     """
 
     def __init__(
@@ -133,7 +141,7 @@ class ProvisioningProblem:
         self.snapshot = replace(snapshot, limits=self.options.limits)
         self.evaluations: dict[Counts, PurchaseEvaluation] = {}
         self._expanded: dict[Counts, ExpandedCluster] = {}
-        self._last: Cluster | None = None
+        self._last: Cluster | None = None  # the cluster that was indexed last
         self._progress = progress
         self._listener = listener
         self.too_small = self._too_small(probes)
@@ -145,9 +153,8 @@ class ProvisioningProblem:
 
     def _too_small(self, probes: int) -> dict[str, str]:
         """Return the offers whose nodes cannot hold their own DaemonSet and static pods, with the reason."""
-        if not self.snapshot.daemon_sets and not any(
-            is_daemon(p) or is_mirror(p) for p in self.snapshot.pods
-        ):
+        has_node_pods = any(is_daemon(pod) or is_mirror(pod) for pod in self.snapshot.pods)
+        if not self.snapshot.daemon_sets and not has_node_pods:
             return {}
         expanded = self.expanded((probes,) * len(self.catalogue.offers))
         pairs = zip(self.catalogue.offers, expanded.nodes, strict=True)
@@ -199,7 +206,7 @@ class ProvisioningProblem:
         return self._last
 
     def names(self, counts: Counts) -> tuple[tuple[str, ...], ...]:
-        """Return the names of the new nodes of each offer alone."""
+        """Return the names of the new nodes of each offer, without placing their DaemonSet pods."""
         return _by_offer(self._change(self.snapshot, self.catalogue.change_set(counts)), counts)
 
     def stripped(self, counts: Counts) -> ExpandedCluster:
@@ -217,12 +224,13 @@ class ProvisioningProblem:
     ) -> PurchaseEvaluation:
         """Solve the round after a purchase, starting from the nodes that `hint` gives to pods.
 
-        Without time the plan is kube-scheduler's. A purchase with a proven plan is not solved again.
+        With `seconds` at 0, the plan is kube-scheduler's. A purchase with a proven plan is not solved again.
         """
         previous = self.evaluations.get(counts)
         if previous is not None and (previous.proven or seconds <= 0):
             return previous
-        options, expanded = replace(self.options, time_limit=max(seconds, 1e-6)), self.expanded(counts)
+        options = replace(self.options, time_limit=max(seconds, 1e-6))
+        expanded = self.expanded(counts)
         if seconds <= 0:
             plan = greedy = solve_greedy_round(
                 expanded.snapshot, options.prefer, watch=self._listener, like=self._last
@@ -250,6 +258,7 @@ class ProvisioningProblem:
         return self.evaluations[counts]
 
     def _proven(self, plan: Plan) -> bool:
+        """Whether a plan is proven down to the last tier that counts placed pods."""
         placed = {tiers.scheduled(level) for level in self.levels}
         lowest = max((k for k, tier in enumerate(plan.tiers) if tier.name in placed), default=-1)
         return all(tier.proven for tier in plan.tiers[: lowest + 1])

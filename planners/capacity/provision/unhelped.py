@@ -1,4 +1,7 @@
-"""Why no offer helps the pods that a purchase leaves pending."""
+"""Find out why buying another node would not help the pods that stay pending.
+
+One more node of each offer is added to the planned cluster, and kube-scheduler's filters are run on it.
+"""
 
 from __future__ import annotations
 
@@ -31,16 +34,14 @@ def offer_rejections(
     for keys, rejections, quota in _rejections(provisioning, best):
         by_reason: dict[str, list[str]] = defaultdict(list)
         for offer, rejection, limit in zip(offers, rejections, limits, strict=True):
-            by_reason[provisioning.too_small.get(offer.name) or rejection or quota or limit].append(
-                offer.name
-            )
-        yield from (
-            OfferRefusal(pods=keys, offers=tuple(names), reason=reason) for reason, names in by_reason.items()
-        )
+            reason = provisioning.too_small.get(offer.name) or rejection or quota or limit
+            by_reason[reason].append(offer.name)
+        for reason, names in by_reason.items():
+            yield OfferRefusal(pods=keys, offers=tuple(names), reason=reason)
 
 
 def accepting_offers(provisioning: ProvisioningProblem, sample: Sample, trial: PurchaseEvaluation) -> Bools:
-    """Return the offers whose next node accepts a pending pod of each of the sample's classes; (C, K)."""
+    """Return whether one more node would accept a pod that stays pending, by class and offer."""
     cluster, classes = sample.problem.cluster, sample.problem.classes
     class_of = {cluster.pods[i].key: cls.index for cls in classes for i in cls.pods}
     accepted = np.zeros((len(classes), len(sample.nodes)), dtype=np.bool_)
@@ -52,7 +53,11 @@ def accepting_offers(provisioning: ProvisioningProblem, sample: Sample, trial: P
 def _rejections(
     provisioning: ProvisioningProblem, trial: PurchaseEvaluation
 ) -> Iterator[tuple[tuple[str, ...], list[str], str]]:
-    """Yield each pending class, the filters' verdict on a new node of every offer, and its gang's quota."""
+    """Yield the reasons for each class of pods that stay pending.
+
+    The values are the pods' keys, the filters' message for a new node of each offer, and the message of any
+    exceeded quota. An empty message means no objection.
+    """
     placed = trial.plan.placed()
     if provisioning.pending.keys() <= placed.keys():
         return
@@ -64,7 +69,8 @@ def _rejections(
     cluster = provisioning.cluster_of(
         replace(expanded, snapshot=replace(expanded.snapshot, pods=tuple(pods)))
     )
-    state, nodes = State.initial(cluster), [cluster.node_index[names[-1]] for names in expanded.nodes]
+    state = State.initial(cluster)
+    nodes = [cluster.node_index[names[-1]] for names in expanded.nodes]  # the extra node of each offer
     classes: dict[int, list[int]] = defaultdict(list)
     for i in cluster.pending:
         classes[cluster.pods[i].cls].append(i)
@@ -76,6 +82,7 @@ def _rejections(
 
 
 def _limit(provisioning: ProvisioningProblem, counts: Counts, k: int, max_price: int | None) -> str:
+    """Return the limit that forbids another node of offer k, or a general reason if none does."""
     catalogue, offer = provisioning.catalogue, provisioning.catalogue.offers[k]
     if offer.stock is not None and counts[k] >= offer.stock:
         return "out of stock"

@@ -1,6 +1,7 @@
-"""The cheapest purchase found on which kube-scheduler, left to itself, places as many pods as the best plan.
+"""Search for a cheap purchase on which kube-scheduler places as many pods as the best plan does.
 
-kube-scheduler places one pod at a time and prefers empty nodes, so it may need more nodes than a packing.
+The best plan may need *steering*: its pods must go to the planned nodes. kube-scheduler ("greedy") places one
+pod at a time and prefers empty nodes, so left to itself it may need more nodes.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ if TYPE_CHECKING:
     from .supply import Supply
     from .trial import Counts, PurchaseEvaluation
 
-# Purchases that are tried at most, and the number below which the steps are larger.
+# The most purchases that are tried. With time for fewer than `_MANY_TRIALS`, nodes are added faster.
 _MAX_TRIALS: Final = 60
 _MANY_TRIALS: Final = 8
 # Additions in a row that may place no further pod.
@@ -34,31 +35,45 @@ class UnsteeredSearch:
     def __init__(
         self, supply: Supply, covering: Covering, best: PurchaseEvaluation, deadline: Deadline, seconds: float
     ) -> None:
-        self._supply, self._covering, self._best, self._deadline = supply, covering, best, deadline
-        self._seconds, self._trials = seconds, 0
+        self._supply = supply
+        self._covering = covering
+        self._best = best
+        self._deadline = deadline
+        self._seconds = seconds
+        self._trials = 0
 
     def run(self) -> PurchaseEvaluation | None:
         """Return the purchase with greedy's plan, or None if no purchase that was tried suffices."""
         self._add_nodes()
-        return None if (cheapest := self._cheapest()) is None else self._remove_nodes(cheapest)
+        cheapest = self._cheapest()
+        return None if cheapest is None else self._remove_nodes(cheapest)
 
     def _greedy(self, counts: Counts) -> PurchaseEvaluation:
-        start, trial = monotonic(), self._supply.provisioning.evaluate(counts, 0)
-        self._seconds, self._trials = max(self._seconds, monotonic() - start), self._trials + 1
+        """Return a purchase with greedy's plan."""
+        start = monotonic()
+        trial = self._supply.provisioning.evaluate(counts, seconds=0)
+        self._seconds = max(self._seconds, monotonic() - start)
+        self._trials += 1
         return trial.unsteered
 
     def _cheapest(self) -> PurchaseEvaluation | None:
-        sufficient = (
-            t for t in self._supply.provisioning.evaluations.values() if t.greedy_placed >= self._best.placed
-        )
-        return min((t.unsteered for t in sufficient), key=lambda t: t.objective[1:], default=None)
+        """Return the cheapest purchase so far on which greedy places enough pods, if there is one."""
+        trials = self._supply.provisioning.evaluations.values()
+        sufficient = (trial.unsteered for trial in trials if trial.greedy_placed >= self._best.placed)
+        return min(sufficient, key=lambda trial: (trial.price, sum(trial.counts)), default=None)
 
     def _has_time(self) -> bool:
         return self._trials < _MAX_TRIALS and self._deadline.remaining > self._seconds
 
     def _add_nodes(self) -> None:
-        """Greedy gives new nodes to other pods too, so each step buys for more pods than the last."""
-        supply, trial, idle, factor = self._supply, self._best.unsteered, 0, 1
+        """Add nodes until greedy places enough pods.
+
+        Greedy gives new nodes to other pods too, so each step buys for a growing multiple of the absent pods.
+        """
+        supply = self._supply
+        trial = self._best.unsteered
+        idle = 0  # steps in a row that placed no further pod
+        factor = 1
         allowed = np.ones(self._covering.pod_limits.shape, dtype=np.bool_)
         while idle < _PATIENCE and self._has_time():
             if (cheapest := self._cheapest()) is not None and cheapest.price <= trial.price:
@@ -68,19 +83,24 @@ class UnsteeredSearch:
             factor *= 4 if hurried else 2
             pods = absent * min(factor, 1 + len(supply.pod_class) // max(absent.sum(), 1))
             added = self._covering.additional_nodes(trial.counts, pods, allowed)
-            if not (added := added or self._covering.additional_nodes(trial.counts, pods)):
+            if not added:
+                added = self._covering.additional_nodes(trial.counts, pods)
+            if not added:
                 return
-            before, trial = trial, self._greedy(supply.counts(np.append(offers_of(trial.counts), added)))
+            before = trial
+            trial = self._greedy(supply.counts(np.append(offers_of(trial.counts), added)))
             idle = 0 if trial.placed > before.placed else idle + 1
-            allowed[:, added] = not idle
+            allowed[:, added] = idle == 0  # the next step avoids offers that did not help
 
     def _remove_nodes(self, cheapest: PurchaseEvaluation) -> PurchaseEvaluation:
-        """Bisect the number of nodes of each offer, where that can save most first."""
+        """Remove nodes while greedy still places enough pods. An offer's step is halved when it fails."""
         supply, best = self._supply, self._best
         steps = np.maximum((np.array(cheapest.counts) - best.counts + 1) // 2, 1)
         while cheapest.price > best.price and self._has_time():
             steps = np.minimum(steps, cheapest.counts)
-            savings = steps * (supply.prices + 1) * np.where(np.greater(cheapest.counts, best.counts), 1e3, 1)
+            # Try the largest saving first, and strongly prefer offers with more nodes than the best purchase.
+            has_extra_nodes = np.greater(cheapest.counts, best.counts)
+            savings = steps * (supply.prices + 1) * np.where(has_extra_nodes, 1e3, 1)
             if not savings.any():
                 break
             k = int(savings.argmax())
