@@ -66,7 +66,7 @@ def rebalance(
     options : SolveOptions, optional
         `time_limit` covers everything except the baseline and the replay, which always finish.
     frontier : bool
-        Whether the best gain for fewer moves is searched, too, in half of the time.
+        Whether to also search the best gain for each smaller number of moves. That takes half of the time.
     waited : float
         Seconds spent loading the input.
 
@@ -89,7 +89,7 @@ def rebalance(
     round_ = move_round(snapshot, request, watch)
     problem = build_problem(round_.cluster, watch, round_.mobility)
     baseline = _baseline(round_, problem, watch)
-    # For polishing, replaying and the caller's execution check, which scale like the work so far.
+    # Reserve time for the final pass, the replay and the caller's checks. They scale like the setup so far.
     setup = monotonic() - start
     reserve = min(max(_DOCUMENT_SHARE * options.time_limit, 3.5 * setup), options.time_limit / 3)
     limit = options.time_limit - reserve
@@ -109,10 +109,10 @@ def rebalance(
     best, value = state.incumbent.best, state.incumbent.valuation
     bounds = {t.name: state.bound(t.name) for t in value.tiers}
     points: tuple[FrontPoint, ...] | None = None
-    if frontier:
-        points = (
-            () if interrupted else front(problem, search, [baseline], options, Deadline(start + limit), watch)
-        )
+    if frontier and interrupted:
+        points = ()
+    elif frontier:
+        points = front(problem, search, [baseline], options, Deadline(start + limit), watch)
 
     def build_answer() -> Rebalance:
         deadline = Deadline(start if interrupted else start + polish_limit)
@@ -166,20 +166,18 @@ def _baseline(round_: MoveRound, problem: Problem, listener: ProgressListener) -
     if goal == "admit":
         greedy, _ = greedy_outcome(round_.input_cluster, listener=listener)
         return outcome_of(problem, greedy.moves)[0] if greedy.admissible else Outcome()
-    if BASELINES[goal] == BASELINES["free-nodes"]:
+    if goal in ("free-nodes", "cheapest", "pack"):
         plan, _ = outcome_of(problem, one_at_a_time(problem))
         options = SolveOptions()
-        better = (
-            _objective_value(problem, plan, options).costs
-            < _objective_value(problem, Outcome(), options).costs
-        )
-        return plan if better else Outcome()
+        costs = _objective_value(problem, plan, options).costs
+        costs_without_moves = _objective_value(problem, Outcome(), options).costs
+        return plan if costs < costs_without_moves else Outcome()
     return Outcome()
 
 
 def _objective_value(problem: Problem, outcome: Outcome, options: SolveOptions) -> ObjectiveVector:
     assert problem.mobility is not None
-    end = outcome_of(problem, outcome.moves)[1]
+    _, end = outcome_of(problem, outcome.moves)
     return value_of(problem.cluster, problem.mobility, outcome, end, options.prefer)
 
 

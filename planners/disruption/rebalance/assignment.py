@@ -1,4 +1,7 @@
-"""A solution of the model as the pods to evict and the number of each class to bind to each node."""
+"""Reduce a solution to the pods to evict, and the number of pods of each class to bind to each node.
+
+This is the input of `order` and `exhaustive_order`, which look for a valid sequence of those steps.
+"""
 
 from __future__ import annotations
 
@@ -54,8 +57,14 @@ def relocations(problem: Problem, solution: Solution, *, cancel: bool = True) ->
 def balanced(
     problem: Problem, candidates: Collection[int], counts: Mapping[tuple[int, int], int]
 ) -> Relocations | None:
-    """Drop needless moves and surplus pods from a placement; None if a replacement has no node."""
-    evictable, places, evicted = set(candidates), Counter(counts), list[int]()
+    """Make a heuristic's evictions and bindings consistent; None if a replacement has no node.
+
+    `candidates` are the pods to evict, and `counts` the bindings by class and node. A pod stays if one of its
+    class would be bound to its node. Bindings beyond a class's replacements and pending pods are dropped.
+    """
+    evictable = set(candidates)
+    places = Counter(counts)
+    evicted: list[int] = []
     by_class: dict[int, list[tuple[int, int]]] = defaultdict(list)
     for place in sorted(places):
         by_class[place[0]].append(place)
@@ -72,7 +81,8 @@ def balanced(
         surplus -= n_pending(problem, problem.classes[index])
         for place in by_class[index]:
             dropped = min(max(surplus, 0), places[place])
-            places[place], surplus = places[place] - dropped, surplus - dropped
+            places[place] -= dropped
+            surplus -= dropped
     return Relocations(tuple(sorted(evicted)), {place: n for place, n in sorted(places.items()) if n})
 
 

@@ -1,4 +1,8 @@
-"""From a solution of the model to a plan of moves, or to the proof that it has no order."""
+"""Turn a CP-SAT solution into a plan of moves, or prove that its moves have no valid order.
+
+A solution gives only the final placement. A greedy heuristic (`order`) looks for an order first, and an
+exhaustive search (`exhaustive_order`) second. If none exists, the conflict becomes a no-good cut.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +46,7 @@ class DecodedMoves:
     Attributes
     ----------
     outcome, end : Outcome, State
-        The plan, or the part of it that has an order by itself.
+        The plan and its final state. If no order was found, this is the part for which one was.
     is_complete : bool
         Whether it is all of the solution.
     conflict : (Component, Component) or None
@@ -56,10 +60,11 @@ class DecodedMoves:
 
 
 def decode(problem: Problem, solution: Solution, deadline: Deadline) -> DecodedMoves:
-    """Put a solution in an order."""
+    """Find an order for a solution's moves."""
     target = relocations(problem, solution)
     moves, partial, is_infeasible = _order(problem, target, deadline)
     if moves is None and (is_infeasible or problem.devices is not None) and overlaps(problem, solution):
+        # Replacing a pod by an equal one on the same node can unblock other moves, so try that too.
         target = relocations(problem, solution, cancel=False)
         moves, partial, is_infeasible = _order(problem, target, deadline)
     if moves is not None:
@@ -74,17 +79,16 @@ def in_batches(problem: Problem, outcome: Outcome) -> Outcome:
     counts, _ = count_by_class(problem, outcome)
     target = Relocations(tuple(sorted(outcome.victims)), dict(sorted(counts.items())))
     order = greedy_order(problem, target)
-    fewer = (
+    has_fewer_batches = (
         order.is_complete and batches(order.moves) < batches(outcome.moves) and replays(problem, order.moves)
     )
 
     def reorder() -> Sequence[Move] | None:
-        moves = _order(
-            problem, target, NEVER if len(target.victims) <= _MAX_SEARCHED_MOVES else Deadline.after(0)
-        )[0]
+        deadline = NEVER if len(target.victims) <= _MAX_SEARCHED_MOVES else Deadline.after(0)
+        moves, _, _ = _order(problem, target, deadline)
         return moves if moves is not None and replays(problem, moves) else None
 
-    first: Sequence[Move] = order.moves if fewer else outcome.moves
+    first: Sequence[Move] = order.moves if has_fewer_batches else outcome.moves
     moves = problem.mobility.rules.allowances.replicas.with_fewest_outages(first, reorder)
     return outcome if moves is outcome.moves else outcome_of(problem, moves)[0]
 
@@ -102,7 +106,7 @@ def replay_error(problem: Problem, moves: Sequence[Move]) -> str:
 
 
 def batches(moves: Sequence[Move]) -> int:
-    """Count the runs of marks and leaves between binds."""
+    """Count the batches of evictions, that is, the runs of `Mark` and `Leave` steps between bindings."""
     is_eviction = [isinstance(move, Mark | Leave) for move in moves]
     return sum(current and not previous for previous, current in pairwise([False, *is_eviction]))
 
@@ -119,7 +123,11 @@ def outcome_of(problem: Problem, moves: Sequence[Move]) -> tuple[Outcome, State]
 def _order(
     problem: Problem, target: Relocations, deadline: Deadline
 ) -> tuple[Sequence[Move] | None, Sequence[Move], bool]:
-    """Return an order, its longest prefix that replaces all evicted pods, and whether none exists."""
+    """Look for an order.
+
+    Return a complete order or None; if None, the longest partial order that replaces all pods that it evicts;
+    and whether it is proven that no complete order exists.
+    """
     partial: Sequence[Move] = ()
     for in_batches in (True, False):
         if not in_batches and len(target.victims) > _MAX_SINGLE_EVICTIONS:
@@ -136,17 +144,16 @@ def _order(
 
 
 def _conflict(problem: Problem, solution: Solution) -> tuple[Component, Component]:
-    """Return the smallest component known to contain the conflict of a solution without an order.
+    """Return the pods that contain the conflict of a solution without an order, and those that may help.
 
-    Classes are coupled by their filters, by shared budgets, and by nodes that one leaves and another enters.
-    A pod that the solution neither moves nor binds could only help by leaving, so it counts as relaxing if it
-    uses capacity on these nodes.
+    The first value has the classes that the solution moves or binds, and all that are coupled to them by
+    filters, cohorts or PodDisruptionBudgets. The second has the other victims on the target nodes, which
+    could help by leaving.
     """
-    used = {index for index, _ in solution.counts} | {
-        index
-        for index, victims in movable_by_class(problem).items()
-        if any(solution.evictions.get(v.index) for v in victims)
-    }
+    used = {index for index, _ in solution.counts}
+    for index, movable in movable_by_class(problem).items():
+        if any(solution.evictions.get(v.index) for v in movable):
+            used.add(index)
     assert problem.mobility is not None
     rules = problem.mobility.rules
     cohorts = {rules.cohort.get(problem.classes[index].pod) for index in used} - {None}

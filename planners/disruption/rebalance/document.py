@@ -36,7 +36,7 @@ def rebalancing(
     steps = steps_of(cluster, outcome.moves)
     end = replay(round_.moving, steps, watch=listener, admit=mobility.admits)
     before, after = free_nodes(cluster, mobility, round_.state), free_nodes(cluster, mobility, end)
-    origin = round_.moving.original
+    origin = round_.moving.original  # replacement -> the running pod that it replaces
     return Rebalancing(
         tiers=tiers,
         moves=tuple(
@@ -61,7 +61,7 @@ def rebalancing(
 
 
 def tiers_of(value: ObjectiveVector, bounds: Mapping[str, int | None] | None = None) -> tuple[Tier, ...]:
-    """Return tiers with their bounds, or with none."""
+    """Return the tiers for a document. Without `bounds`, none has a bound or is proven."""
     reported = []
     for tier in value.tiers:
         bound = None if bounds is None else bounds.get(tier.name)

@@ -1,5 +1,7 @@
 """Bound how evenly a number of moves can distribute pods, treating all pods as equivalent.
 
+The goal `spread` minimises the sum of the squared loads, where a node's *load* is its number of pods.
+
 The squared load of a node with k pods falls by 2k − 1 when a pod leaves, then by 2k − 3, and so on. It rises
 by 2k + 1 when a pod arrives, then by 2k + 3. With m moves the sum falls by at most the m largest decreases
 minus the m smallest increases: a node in both sets gains less than it costs. Unmovable pods stay, and a node
@@ -20,13 +22,7 @@ if TYPE_CHECKING:
 
 
 def min_squared_loads(problem: Problem, max_moves: int) -> list[int]:
-    """Return the least sum of squared loads after 0, 1, ... moves, as long as it falls.
-
-    Parameters
-    ----------
-    max_moves : int
-        Most moves.
-    """
+    """Bound the sum of squared loads after 0, 1, ... `max_moves` moves, for as long as it falls."""
     cluster = problem.cluster
     movable = np.zeros(cluster.n_nodes, dtype=np.int64)
     for v in problem.victims:
@@ -37,11 +33,11 @@ def min_squared_loads(problem: Problem, max_moves: int) -> list[int]:
     for index in movable_by_class(problem):
         reached |= problem.classes[index].mask
     max_moves = min(max_moves, int(movable.sum()))
-    gains = [
-        2 * k - 1 - 2 * j for k, m in zip(loads.tolist(), movable.tolist(), strict=True) for j in range(m)
-    ]
     slots = np.where(reached, np.clip(cluster.allowed_pods - loads, 0, max_moves), 0)
-    costs = [2 * k + 1 + 2 * j for k, s in zip(loads.tolist(), slots.tolist(), strict=True) for j in range(s)]
+    gains, costs = [], []  # of each further pod that leaves a node, and of each that arrives
+    for load, n_movable, n_slots in zip(loads.tolist(), movable.tolist(), slots.tolist(), strict=True):
+        gains += [2 * load - 1 - 2 * j for j in range(n_movable)]
+        costs += [2 * load + 1 + 2 * j for j in range(n_slots)]
     gains.sort(reverse=True)
     costs.sort()
     sums_of_squares = [int((loads**2).sum())]

@@ -1,4 +1,8 @@
-"""The search space of a rebalancing solution's moves."""
+"""Search all orders of a solution's moves, to find a valid one or prove that none exists.
+
+`decoding` uses it if the greedy heuristic of `order` fails. `ExhaustiveOrder` defines the states and steps
+for `solver.ordering.depth_first`. Each step changes the object's bookkeeping, yields, and then undoes it.
+"""
 
 from __future__ import annotations
 
@@ -35,28 +39,31 @@ class ExhaustiveOrder:
 
     def __init__(self, problem: Problem, target: Relocations, deadline: Deadline) -> None:
         assert problem.mobility is not None
-        self._problem, self._cluster, self._target = problem, problem.cluster, target
+        self._problem = problem
+        self._cluster = problem.cluster
+        self._target = target
         self._deadline = deadline
-        self._successors = successors = problem.mobility.successors
-        class_of = {pod: v for v in problem.victims for pod in v.pods}
+        self._rules = problem.mobility.rules
+        self._successors = problem.mobility.successors
+        self._origin = {self._successors[v]: v for v in target.victims}  # replacement -> evicted pod
+        # By victim class: the pods that still run, those that are terminating, and their replacements' class.
+        victim_class = {pod: v for v in problem.victims for pod in v.pods}
         self._to_evict: dict[int, list[int]] = {}
         for pod in reversed(target.victims):
-            self._to_evict.setdefault(class_of[pod].index, []).append(pod)
+            self._to_evict.setdefault(victim_class[pod].index, []).append(pod)
         self._marked: dict[int, list[int]] = {v: [] for v in self._to_evict}
         self._class_of = {
             v.index: index for index, victims in movable_by_class(problem).items() for v in victims
         }
-        replacements = set(successors.values())
+        # By pod class: the input's pending pods, and the replacements of evicted pods, that are not bound.
+        replacements = set(self._successors.values())
         self._pending = {
             c.index: [i for i in reversed(c.pods) if i not in replacements] for c in problem.classes
         }
         self._unbound: dict[int, list[int]] = {c.index: [] for c in problem.classes}
-        self._places = Counter(target.counts)
-        self._rules = problem.mobility.rules
-        self._below_quorum: frozenset[int] = frozenset()
-        self._origin = {successors[v]: v for v in target.victims}
-        relations = relations_of(problem)
-        self._related = relations.component_of_victim
+        self._places = Counter(target.counts)  # (class, node) -> the pods still to bind
+        self._below_quorum: frozenset[int] = frozenset()  # bound replacements whose gang is not complete
+        self._related = relations_of(problem).component_of_victim  # has the victims that constraints count
         self._has_uniform_pdbs = all(
             len({v.charges for v in victims if v.index in self._to_evict}) <= 1
             for victims in movable_by_class(problem).values()
@@ -75,9 +82,8 @@ class ExhaustiveOrder:
 
     def is_goal(self, state: State) -> bool:
         """Whether every pod has moved."""
-        return not self._below_quorum and not any(
-            any(todo.values()) for todo in (self._to_evict, self._marked, self._places)
-        )
+        has_steps_left = any(any(todo.values()) for todo in (self._to_evict, self._marked, self._places))
+        return not self._below_quorum and not has_steps_left
 
     def key(self, state: State) -> Hashable:
         """Identify a state up to equivalent pods."""
@@ -116,7 +122,8 @@ class ExhaustiveOrder:
         return pending[-1] if pending and to_bind > to_evict + len(unbound) else None
 
     def _binds(self, state: State) -> Iterator[tuple[list[Move], State]]:
-        for index, node in sorted(+self._places):
+        """Yield each possible binding."""
+        for index, node in sorted(place for place, count in self._places.items() if count > 0):
             pod = self._candidate(index, node)
             if pod is None or not self._passes(state, pod, node):
                 continue
@@ -134,11 +141,14 @@ class ExhaustiveOrder:
             state.take_back(pod)
 
     def _evictions(self, state: State) -> Iterator[tuple[list[Move], State]]:
+        """Yield each removal of a terminating pod, and then each whole eviction of a running one."""
         for source, marked in ((self._marked, True), (self._to_evict, False)):
             for v, pods in source.items():
                 if not pods or not (marked or self._rules.allowances.permit(state, pods[-1])):
                     continue
-                after, pod, unbound = state.copy(), pods.pop(), self._unbound[self._class_of[v]]
+                after = state.copy()
+                pod = pods.pop()
+                unbound = self._unbound[self._class_of[v]]
                 steps: list[Move] = [Leave(pod)] if marked else [Mark(pod), Leave(pod)]
                 apply_moves(self._cluster, after, steps)
                 unbound.append(self._successors[pod])
@@ -147,10 +157,14 @@ class ExhaustiveOrder:
                 pods.append(pod)
 
     def _marks(self, state: State) -> Iterator[tuple[list[Move], State]]:
-        """A terminating pod still satisfies affinity, but spread constraints no longer count it."""
+        """Yield each step that only marks a pod as terminating.
+
+        That can help: the pod still satisfies affinity, but spread constraints no longer count it.
+        """
         for v, pods in self._to_evict.items():
             if pods and v in self._related and self._rules.allowances.permit(state, pods[-1]):
-                self._marked[v].append(pod := pods.pop())
+                pod = pods.pop()
+                self._marked[v].append(pod)
                 state.mark(pod)
                 yield [Mark(pod)], state
                 state.unmark(pod)

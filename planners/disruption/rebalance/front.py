@@ -1,4 +1,8 @@
-"""The frontier: the best gain for each number of moves, each point with its bound."""
+"""Compute the frontier of a rebalancing: the best gain for each limit on the moves, with its bound.
+
+The *gain* is the value of the goal's tiers, which rank above the number of moves. Each point is a search of
+its own, and starts from the plan of the previous point.
+"""
 
 from __future__ import annotations
 
@@ -30,6 +34,7 @@ if TYPE_CHECKING:
 #: The most points of a frontier. If there are more move counts, the points are evenly spaced.
 MAX_POINTS: Final = 13
 
+# The time limit of a point after the deadline; a limit must be positive.
 _INSTANT: Final = 1e-6
 
 # The minimum seconds for a point of a large round; the aggregate relaxation takes a tenth of that.
@@ -66,17 +71,18 @@ def front(
     assert mobility is not None
     last = best.state.incumbent
     limits = move_limits(len(last.best.victims))
-    starts, points = list(plans), list[FrontPoint]()
-    for place, max_moves in enumerate(limits[:-1]):
-        remaining = deadline.remaining
+    starts = list(plans)
+    points: list[FrontPoint] = []
+    for position, max_moves in enumerate(limits[:-1]):
+        time_share = deadline.remaining / (len(limits) - position)
         capped = replace(problem, mobility=replace(mobility, most=max_moves, memory=False))
         if best.state.large and last.valuation.tiers[0].name in best.state.relaxation.goals:
-            seconds = max(remaining / (len(limits) - place), _MIN_SECONDS)
+            seconds = max(time_share, _MIN_SECONDS)
             point, plan = _aggregate_point(best, capped, starts, max_moves, seconds)
             points.append(point)
             starts = [*plans, plan]
             continue
-        timed = replace(options, prefer="none", time_limit=max(remaining / (len(limits) - place), _INSTANT))
+        timed = replace(options, prefer="none", time_limit=max(time_share, _INSTANT))
         search = MoveSearch(capped, timed, None, listener)
         search.run(outcome_of(problem, _prefix(problem, outcome, max_moves))[0] for outcome in starts)
         starts = [*plans, search.state.incumbent.best]
@@ -93,13 +99,12 @@ def _aggregate_point(
     """Return a large round's point and its plan, from heuristics and the aggregate relaxation bound."""
     relaxation, mobility = best.state.relaxation, capped.mobility
     assert mobility is not None
-    fixed = [(tiers.MOVES, max_moves)]
+    move_limit = [(tiers.MOVES, max_moves)]
     plans: list[Sequence[Move]] = [(), *(_prefix(capped, outcome, max_moves) for outcome in starts)]
     if relaxation.variables.used:
         deadline = Deadline.after(seconds)
-        plans.append(
-            one_at_a_time(capped, tightest, deadline, only=relaxation.nodes_to_free(deadline, fixed))
-        )
+        nodes = relaxation.nodes_to_free(deadline, move_limit)
+        plans.append(one_at_a_time(capped, tightest, deadline, only=nodes))
     candidates = []
     for moves in plans:
         outcome, end = outcome_of(capped, moves)
@@ -108,13 +113,13 @@ def _aggregate_point(
             candidates.append((value.costs, value, outcome))
     _, value, plan = min(candidates, key=lambda item: item[0])
     first = value.tiers[0].name
-    optimum = relaxation.solve(first, fixed, best.state.options, Deadline.after(seconds / 2))
-    bounds = optimum.bound, best.state.incumbent.bound(first, ())
-    tight = [bound for bound in bounds if bound is not None]
-    tightest_bound = min if value.tiers[0].sense == "max" else max
-    return _front_point(
-        value, {first: tightest_bound(tight)} if tight else {}, max_moves, len(plan.victims)
-    ), plan
+    optimum = relaxation.solve(first, move_limit, best.state.options, Deadline.after(seconds / 2))
+    known_bounds = [
+        bound for bound in (optimum.bound, best.state.incumbent.bound(first, ())) if bound is not None
+    ]
+    tightest_of = min if value.tiers[0].sense == "max" else max
+    bounds = {first: tightest_of(known_bounds)} if known_bounds else {}
+    return _front_point(value, bounds, max_moves, len(plan.victims)), plan
 
 
 def _prefix(problem: Problem, outcome: Outcome, max_moves: int) -> Sequence[Move]:
@@ -122,15 +127,16 @@ def _prefix(problem: Problem, outcome: Outcome, max_moves: int) -> Sequence[Move
     assert problem.mobility is not None
     replacements = frozenset(problem.mobility.successors.values())
     unbound = moved = prefix_length = 0
-    for place, change in enumerate(outcome.moves, start=1):
-        if isinstance(change, Leave):
-            unbound, moved = unbound + 1, moved + 1
-        elif isinstance(change, Bind) and change.pod in replacements:
+    for length, step in enumerate(outcome.moves, start=1):
+        if isinstance(step, Leave):
+            unbound += 1
+            moved += 1
+        elif isinstance(step, Bind) and step.pod in replacements:
             unbound -= 1
         if moved > max_moves:
             break
         if not unbound:
-            prefix_length = place
+            prefix_length = length
     return outcome.moves[:prefix_length]
 
 

@@ -1,4 +1,8 @@
-"""Local search as a method of the search for moves."""
+"""Run local search as a method of the rebalancing search, and turn its placements into plans.
+
+`MoveLocalSearch` improves a *placement*: a node for each pod, without an order of steps. Turning that into a
+plan through the scheduler's filters is slow, so it happens only after a gain.
+"""
 
 from __future__ import annotations
 
@@ -47,8 +51,8 @@ class LocalMoves(Method):
         super().__init__(state)
         self._search: MoveLocalSearch | None = None
         self._n_pods = sum(cls.size for cls in state.problem.classes)
-        self._planning_seconds = 0.0
-        self._offered_costs: tuple[int, ...] = ()
+        self._planning_seconds = 0.0  # how long it took to build the last plan
+        self._offered_costs: tuple[int, ...] = ()  # of the last placement for which a plan was built
 
     def applies(self, tier: int) -> bool:
         """Whether the array model describes the goal and the tier, and there is time to build a plan."""
@@ -74,23 +78,27 @@ class LocalMoves(Method):
         if not self._planning_seconds:  # not measured yet
             end = end.fraction(0.5)
         self._improve(search, tier, min(Deadline.after(seconds), end))
-        if search.costs < self._modelled(state.incumbent.valuation) and search.costs != self._offered_costs:
+        if (
+            search.costs < self._modelled_costs(state.incumbent.valuation)
+            and search.costs != self._offered_costs
+        ):
             if state.names[tier] != tiers.MOVES:
-                self._lower_moves(search, 0, min(Deadline.after(seconds / 2), end))
+                self._lower_moves(search, floor=0, deadline=min(Deadline.after(seconds / 2), end))
             self._offer(search)
         return True
 
     def _prepared_search(self) -> MoveLocalSearch:
         """Return the search, with the first placement built or a better plan loaded."""
-        state, kernel = self.state, None
+        state = self.state
+        kernel = None
         if self._search is not None or self._n_pods > _FEW_PODS:
             kernel = load_kernel(search_kernel, state.deadline)
         if self._search is None:
-            kernel = kernel or search_kernel.run_task
+            kernel = kernel or search_kernel.run_task  # interpreted
             self._search = MoveLocalSearch(state.problem, state.relaxation, kernel, state.options.seed)
             self._search.start(state.deadline.fraction(_START_SHARE))
         self._search.placement.kernel = kernel or self._search.placement.kernel
-        if self._modelled(state.incumbent.valuation) < self._search.costs:
+        if self._modelled_costs(state.incumbent.valuation) < self._search.costs:
             self._load_best_plan(self._search)
         return self._search
 
@@ -98,14 +106,16 @@ class LocalMoves(Method):
         """Take the steps that suit a tier, until it meets its bound or they have nothing left to try."""
         state, name = self.state, self.state.names[tier]
         position = search.names.index(name)
-        floor = state.costs[tier] - state.gaps()[tier]
+        floor = state.costs[tier] - state.gaps()[tier]  # the lower bound on the tier's cost
         price = search.node_costs[0]
         if name == tiers.MOVES:
             self._lower_moves(search, floor, deadline)
         elif name in search.placement.levels:
             while search.costs[position] > floor and not deadline.expired and search.admit(deadline):
                 pass
-        elif position == len(search.placement.levels):  # the tier is the price of `node_costs`
+        elif position == len(
+            search.placement.levels
+        ):  # the first tier about nodes, which is their price or number
             max_saving = search.costs[position] - floor
             if not search.exchange_nodes((price - max_saving, self._n_pods), deadline):
                 self._try_relaxed_optimum(search, tier, deadline)
@@ -132,7 +142,7 @@ class LocalMoves(Method):
             turn = Deadline.after(monotonic() - start) if can_gain else deadline
             can_gain |= search.exchange_nodes((search.node_costs[0], floor), min(turn, deadline))
 
-    def _modelled(self, value: ObjectiveVector) -> tuple[int, ...]:
+    def _modelled_costs(self, value: ObjectiveVector) -> tuple[int, ...]:
         """Return a plan's costs in the tiers that local search describes."""
         costs = {tier.name: tier.cost for tier in value.tiers}
         return tuple(costs[name] for name in self.state.relaxation.choice.names)
@@ -141,13 +151,18 @@ class LocalMoves(Method):
         search.load(_nodes_in(search.placement, self.state.incumbent.best), self.state.nodes_in_use())
 
     def _offer(self, search: MoveLocalSearch) -> None:
-        """Offer the placement's plan. If the filters keep pods from following it, those are fixed."""
-        state, placement, start = self.state, search.placement, monotonic()
+        """Build and offer the placement's plan.
+
+        If the filters reject some moves, those pods become unmovable, and the search reloads the best plan.
+        """
+        state, placement = self.state, search.placement
+        start = monotonic()
         self._offered_costs = search.costs
         outcome, end = outcome_of(state.problem, moves_towards(placement, state.deadline))
-        if search.costs < self._modelled(state.offer(outcome, end)):
+        value = state.offer(outcome, end)
+        if search.costs < self._modelled_costs(value):  # the plan falls short of the placement
             self._offer_with_waiting_pods(placement)
-            if search.costs < self._modelled(state.incumbent.valuation):
+            if search.costs < self._modelled_costs(state.incumbent.valuation):
                 stayed = _nodes_in(placement, outcome) == placement.origin
                 placement.movable[stayed & (placement.node != placement.origin)] = False
                 self._load_best_plan(search)

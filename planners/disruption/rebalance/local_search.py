@@ -1,4 +1,9 @@
-"""Local search over placements: admit pending pods, free nodes, and cancel moves."""
+"""The steps of rebalancing's local search: admit pending pods, free nodes, and cancel moves.
+
+They work on a `Placement`, and `local_method` chooses among them. A pod without a node (`OUT`) is *absent*.
+A *cohort* is a set of pods whose moves depend on each other, such as a gang. A step's *effort* sets how long
+its repairs may search, and how many further pods they may move.
+"""
 
 from __future__ import annotations
 
@@ -40,6 +45,8 @@ _WHOLE_NODE: Final = 0.2
 
 
 class _Checkpoint(NamedTuple):
+    """A copy of the placement before a step. `absent` and `breaches` are those of `Placement`."""
+
     nodes: Ints
     in_use: Bools
     costs: tuple[int, ...]
@@ -51,7 +58,7 @@ class MoveLocalSearch(NodeExchange):
     """A placement, and the steps that improve it. A step that fails leaves it unchanged.
 
     The kernel does not know the rules of gangs, shared volumes and some devices. Running pods with such rules
-    move only in `start`, through the filters, together with their *cohort*.
+    move only in `start`, through the filters, together with their cohort.
 
     Attributes
     ----------
@@ -61,16 +68,21 @@ class MoveLocalSearch(NodeExchange):
 
     def __init__(self, problem: Problem, relaxation: MoveRelaxation, kernel: Kernel, seed: int) -> None:
         assert problem.mobility is not None
-        self._problem, self._mobility, self._relaxation = problem, problem.mobility, relaxation
-        self.names, self._kept = relaxation.choice.names, relaxation.choice.kept
+        self._problem = problem
+        self._mobility = problem.mobility
+        self._relaxation = relaxation
+        self.names = relaxation.choice.names
+        self._kept = relaxation.choice.kept  # the nodes that cannot be freed
         prices = relaxation.choice.prices
-        super().__init__(
-            base_model(problem), prices if tiers.PRICE in self.names else np.ones_like(prices), seed
-        )
+        if tiers.PRICE not in self.names:
+            prices = np.ones_like(prices)
+        super().__init__(base_model(problem), prices, seed)
         self.placement = placement = Placement(problem, kernel, seed)
+        # The position of each running pod in the placement's arrays.
         self._position = {old: placement.position[new] for old, new in self._mobility.successors.items()}
         self._cohorts = self._find_cohorts()
         placement.movable[[self._position[pod] for cohort in self._cohorts for pod in cohort]] = False
+        # The limits of Jobs and quotas. Each charge is a limit, a pod, and the amount that its move uses.
         limits = list(eviction_limits(self._mobility))
         charges = [(k, self._position[i], n) for k, (pods, _) in enumerate(limits) for i, n in pods.items()]
         self._charges = np.array(charges, dtype=np.int64).reshape(-1, 3).T
@@ -119,24 +131,36 @@ class MoveLocalSearch(NodeExchange):
 
     def _move_cohorts(self, deadline: Deadline) -> list[int]:
         """Move the cohorts off a suggested set of nodes; return the nodes that none of them stays on."""
-        placement, blocked, starts = self.placement, list[int](), list[tuple["Bools", "Ints"]]()
+        placement = self.placement
+        blocked: list[int] = []  # suggested nodes that a cohort could not leave
+        starts: list[tuple[Bools, Ints]] = []  # the nodes in use, and the new node of each pod or `OUT`
         for _ in range(_STARTS):
             suggested = self._relaxation.nodes_to_free(deadline, keep=blocked)
             in_use = ~np.isin(np.arange(len(self._kept)), suggested)
-            starts.append((in_use, self._cohort_targets(in_use, deadline)))
+            targets = self._cohort_targets(in_use, deadline)
+            starts.append((in_use, targets))
             blocked += [node for node in suggested if in_use[node]]
             if not in_use[suggested].any() or deadline.expired:
                 break
+        # Take the cheapest start, and of those the one with the fewest moves.
         in_use, targets = min(starts, key=lambda start: (self.prices @ start[0], (start[1] != OUT).sum()))
         placement.assign_accepted(np.where(targets == OUT, placement.node, targets))
         return [*np.flatnonzero(~in_use).tolist()]
 
     def _cohort_targets(self, in_use: Bools, deadline: Deadline) -> Ints:
-        """Return the new nodes of the cohorts' pods that leave unused nodes; else those become `in_use`."""
-        problem, state, homes = self._problem, self._problem.state.copy(), self._problem.state.node_of
+        """Move the cohorts' pods off the unused nodes, and return each pod's new node or `OUT`.
+
+        If some pods of a cohort cannot leave alone, the whole cohort is tried. If that fails too, their nodes
+        are added to `in_use`.
+        """
+        problem = self._problem
+        state = problem.state.copy()
+        homes = problem.state.node_of
         for cohort in self._cohorts:
-            leaving, steps = [pod for pod in cohort if not in_use[homes[pod]]], None
-            for pods in [leaving] if leaving == cohort else [leaving, cohort]:
+            leaving = [pod for pod in cohort if not in_use[homes[pod]]]
+            attempts = [leaving] if leaving == cohort else [leaving, cohort]
+            steps = None
+            for pods in attempts:
                 if steps is None and not deadline.expired:
                     state, steps = try_moving(problem, state, pods, in_use, tightest)
             in_use[homes[leaving]] = steps is None
@@ -158,17 +182,21 @@ class MoveLocalSearch(NodeExchange):
 
         A pod may go to a closed node, which opens it.
         """
-        placement, effort = self.placement, self._next_effort() if effort is None else effort
+        placement = self.placement
+        if effort is None:
+            effort = self._next_effort()
         for rank in range(1, len(placement.absent)):
             for patience, extra_moves in _escalation(effort):
-                absent, failed = self._absent_pods(rank), set[int]()
+                absent = self._absent_pods(rank)
+                failed: set[int] = set()  # classes
                 noise = self.random.uniform(1, 1.5, len(self.model.size))[placement.pod_class[absent]]
                 for p in absent[np.argsort(placement.size[absent] * noise, kind="stable")].tolist():
                     if deadline.expired:
                         return True
                     if placement.node[p] != OUT or placement.pod_class[p] in failed:
                         continue
-                    before, placement.open[:] = self._checkpoint(), True
+                    before = self._checkpoint()
+                    placement.open[:] = True
                     spare_moves = self._mobility.limit - placement.n_moves
                     placement.insert(np.array([p]), 0, patience, min(extra_moves, spare_moves), deadline)
                     placement.open[:] = before.in_use
@@ -181,18 +209,20 @@ class MoveLocalSearch(NodeExchange):
 
     @property
     def node_costs(self) -> tuple[int, int]:
-        """See `NodeExchange`. Without a tier for the price each node costs 1, and the moves break ties."""
+        """The price of the nodes in use, and the number of moves. Without prices, each node costs 1."""
         return int(self.prices @ self.placement.open), self.placement.n_moves
 
     def layout(self) -> Layout:
-        """See `NodeExchange`. Using a node saves the moves of the pods that are on it or can return to it."""
-        placement, count = self.placement, len(self._kept)
-        nodes, is_placed = np.flatnonzero(placement.open), placement.node != OUT
+        """Describe the placement. A node's tie cost is minus the moves that using it saves."""
+        placement = self.placement
+        nodes = np.flatnonzero(placement.open)
+        is_placed = placement.node != OUT
         closable = ~self._kept
         closable[placement.node[is_placed & ~placement.movable]] = False
         is_running = (placement.origin != OUT) & placement.movable
+        # Using a node saves the moves of the pods that are still on it, or could return once it opens.
         saved = is_running & (~placement.moved | ~placement.open[placement.origin])
-        tie_costs = -np.bincount(placement.origin[saved], minlength=count)
+        tie_costs = -np.bincount(placement.origin[saved], minlength=len(self._kept))
         if {tiers.PRICE, tiers.FREE_NODES} <= set(self.names):  # free nodes rank between price and moves
             tie_costs += len(saved) + 1
         return Layout(
@@ -205,13 +235,16 @@ class MoveLocalSearch(NodeExchange):
         )
 
     def permits(self, layout: Layout, exchange: Exchange) -> bool:
-        """See `NodeExchange`."""
-        placement, in_use = self.placement, self.placement.open.copy()
-        in_use[layout.nodes[exchange.closing]], in_use[exchange.opening] = False, True
-        return self._within_limits(in_use, (placement.origin != OUT) & ~in_use[placement.origin])
+        """Whether the limits allow the nodes after an exchange, and the moves off all closed nodes."""
+        placement = self.placement
+        in_use = placement.open.copy()
+        in_use[layout.nodes[exchange.closing]] = False
+        in_use[exchange.opening] = True
+        must_move = (placement.origin != OUT) & ~in_use[placement.origin]
+        return self._within_limits(in_use, must_move)
 
     def attempt(self, layout: Layout, exchange: Exchange, failures: int, deadline: Deadline) -> bool:
-        """See `NodeExchange`."""
+        """Apply an exchange; keep the result and return True if it is no worse."""
         closing = layout.nodes[exchange.closing].tolist()
         return self._exchange(closing, exchange.opening, max(failures, self._next_effort()), deadline)
 
@@ -223,9 +256,11 @@ class MoveLocalSearch(NodeExchange):
         return self._exchange(closing, opening, max(_FIRST_EFFORT, self._next_effort()), deadline)
 
     def _exchange(self, closing: list[int], opening: list[int], effort: int, deadline: Deadline) -> bool:
-        """Empty some nodes, and let the pods of others return; return whether that is no worse."""
-        placement, before = self.placement, self._checkpoint()
-        placement.open[closing], placement.open[opening] = False, True
+        """Empty the `closing` nodes and return pods to the `opening` ones; keep that if it is no worse."""
+        placement = self.placement
+        before = self._checkpoint()
+        placement.open[closing] = False
+        placement.open[opening] = True
         nodes = np.where(np.isin(before.nodes, closing), OUT, before.nodes)
         returning = np.isin(placement.origin, opening) & placement.movable
         placement.assign(np.where(returning, placement.origin, nodes))
@@ -238,9 +273,9 @@ class MoveLocalSearch(NodeExchange):
         """Try once to return each moved pod whose node is in use; return whether there was such a pod."""
         placement, effort = self.placement, self._next_effort()
         moved = np.flatnonzero(placement.moved & placement.open[placement.origin] & placement.movable)
-        units = [[p] for p in self.random.permutation(moved).tolist()]
-        units += ([self._position[pod] for pod in cohort] for cohort in self._cohorts)
-        for pods in units:
+        pod_sets = [[p] for p in self.random.permutation(moved).tolist()]
+        pod_sets += ([self._position[pod] for pod in cohort] for cohort in self._cohorts)
+        for pods in pod_sets:
             if deadline.expired:
                 break
             homes = placement.origin[pods]
@@ -253,10 +288,11 @@ class MoveLocalSearch(NodeExchange):
                 nodes[(placement.origin == homes[0]) & placement.movable] = homes[0]
             nodes[pods] = homes
             placement.assign(nodes)
-            spare_moves = before.costs[-1] - placement.n_moves
-            if placement.repair(_RETURN_PATIENCE, 0) or placement.repair(
-                _RETURN_PATIENCE << effort, spare_moves
-            ):
+            spare_moves = before.costs[-1] - placement.n_moves  # the last cost is the number of moves
+            is_repaired = placement.repair(_RETURN_PATIENCE, extra_moves=0)
+            if not is_repaired:
+                is_repaired = placement.repair(_RETURN_PATIENCE << effort, spare_moves)
+            if is_repaired:
                 self._reinsert(before, effort, deadline)
                 self._commit(before)
             else:
@@ -268,7 +304,8 @@ class MoveLocalSearch(NodeExchange):
     def _next_effort(self) -> int:
         """Return the next of 0, 1, 0, 2, 0, 1, 0, 3, ..., which gives each effort the same total time."""
         self._steps += 1
-        return min((self._steps & -self._steps).bit_length() - 1, _MAX_EFFORT)
+        trailing_zeros = (self._steps & -self._steps).bit_length() - 1
+        return min(trailing_zeros, _MAX_EFFORT)
 
     def _absent_pods(self, rank: int) -> Ints:
         placement = self.placement
@@ -281,9 +318,10 @@ class MoveLocalSearch(NodeExchange):
         max_moves = self._mobility.limit if is_cheaper else before.costs[-1]
         settings = list(_escalation(effort))
         for rank, goal in enumerate(before.absent):
-            level = 0
+            level = 0  # the position in `settings`; it rises after each failure
             while (n_absent := placement.absent[rank]) > goal:
-                pods, spare_moves = self._absent_pods(rank), max_moves - placement.n_moves
+                pods = self._absent_pods(rank)
+                spare_moves = max_moves - placement.n_moves
                 if level == len(settings) or spare_moves < 0 or not len(pods) or deadline.expired:
                     return
                 pods = pods[np.lexsort((-placement.size[pods], before.nodes[pods] == OUT))]
@@ -300,6 +338,7 @@ class MoveLocalSearch(NodeExchange):
     def _commit(self, before: _Checkpoint) -> bool:
         """Keep the placement if it is valid and no worse than a checkpoint; otherwise restore that."""
         placement = self.placement
+        # Rank 0 has the running pods, which must all have a node.
         is_valid = not placement.absent[0] and placement.breaches <= before.breaches
         if is_valid and self.costs <= before.costs and self._within_limits(placement.open, placement.moved):
             return True

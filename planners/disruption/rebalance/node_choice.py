@@ -1,4 +1,7 @@
-"""A round with moves as a choice of nodes, for both relaxations."""
+"""Describe a rebalancing problem as a `NodeChoice`: the nodes that may be freed, their prices and limits.
+
+The aggregate relaxation (`relaxation`) and the node relaxation (`priced_moves`) both take it as input.
+"""
 
 from __future__ import annotations
 
@@ -35,6 +38,7 @@ def move_choice(problem: Problem, names: Sequence[str]) -> NodeChoice:
         nodes=np.arange(count),
         kept=_kept_nodes(problem),
         prices=np.zeros(count, dtype=np.int64) if mobility.prices is None else mobility.prices,
+        # A group's minimum size, negated to make it an upper limit.
         limits=[(dict.fromkeys(nodes, -1), max_freed - len(nodes)) for nodes, max_freed in mobility.floors],
     )
 
@@ -48,6 +52,7 @@ def eviction_limits(mobility: Mobility) -> Iterator[tuple[dict[int, int], int]]:
 
 
 def _kept_nodes(problem: Problem) -> Bools:
+    """Return the nodes that count as in use in every plan. If the goal frees no nodes, these are all."""
     mobility, count = problem.mobility, problem.cluster.n_nodes
     assert mobility is not None
     if mobility.goal == "pack":

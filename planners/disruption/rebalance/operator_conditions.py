@@ -1,4 +1,8 @@
-"""Conditions on an optimum: closed PodDisruptionBudgets that their operators may open."""
+"""Find the PodDisruptionBudgets that make an optimal rebalancing conditional.
+
+A budget is *closed* if it allows no eviction. Some operators, such as those of databases, keep theirs closed
+and open it when a node is drained. A better plan may then exist, so the result names those budgets.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +38,7 @@ def operator_conditions(
     options: SolveOptions,
     start: float,
 ) -> tuple[VerdictCondition, ...]:
-    """Return a condition for each such budget, unless the optimum without them is proven to be the same.
+    """Return a condition for each such budget, unless a second search without them proves the same optimum.
 
     Parameters
     ----------
@@ -68,11 +72,12 @@ def _by_budget(round_: MoveRound) -> dict[str, VerdictCondition]:
         return {}
     snapshot, budgets = cluster.snapshot, eviction_budgets(cluster)
     kinds, owners = KindTable(snapshot.custom_resources), Owners(snapshot)
-    return {
-        budgets[index].key: VerdictCondition(
-            cause=f"PDB {budgets[index].key} is closed, but the operator of {operator} may open it",
-            pods=tuple(pod.key for pod in pods),
-        )
-        for index, pods in blocked_pods.items()
-        if (operator := managing_kind(kinds, owners, budgets[index].source, pods, snapshot.pods))
-    }
+    conditions = {}
+    for index, pods in blocked_pods.items():
+        budget = budgets[index]
+        if operator := managing_kind(kinds, owners, budget.source, pods, snapshot.pods):
+            conditions[budget.key] = VerdictCondition(
+                cause=f"PDB {budget.key} is closed, but the operator of {operator} may open it",
+                pods=tuple(pod.key for pod in pods),
+            )
+    return conditions

@@ -1,7 +1,9 @@
-"""A partial order of moves, and a greedy heuristic that completes most orders.
+"""A greedy heuristic that puts the evictions and bindings of a target placement in a valid order.
 
 A step either evicts one pod, or binds a replacement or pending pod of a class to one of the class's nodes.
-Pods of a class are equivalent, so the specific pod is chosen at binding time.
+Pods of a class are equivalent, so the specific pod is chosen at binding time. A *place* is a pair of a class
+and a node on which pods of that class are still to be bound. A *cohort* is a set of pods whose moves depend
+on each other, such as a gang.
 """
 
 from __future__ import annotations
@@ -56,7 +58,7 @@ class MoveOrder:
         self.unbound: dict[int, deque[int]] = {c.index: deque() for c in problem.classes}
         replacements = set(self.successors.values())
         self.pending = {c.index: deque(i for i in c.pods if i not in replacements) for c in problem.classes}
-        self._origin = {self.successors[v]: v for v in target.victims}
+        self._origin = {self.successors[v]: v for v in target.victims}  # replacement -> evicted pod
         self._n_unbound = 0
         self._evictions_left = Counter(self.class_of[self.successors[v]] for v in target.victims)
         self._bindings_left: Counter[int] = Counter()
@@ -96,6 +98,7 @@ class MoveOrder:
         )
         if replacement is not None:
             return replacement
+        # A pending pod may take only a binding that no replacement needs.
         spare = self._bindings_left[index] - self._evictions_left[index] - len(unbound)
         return pending[0] if pending and spare > 0 else None
 
@@ -141,19 +144,24 @@ class _GreedyOrder:
     def __init__(self, order: MoveOrder, *, in_batches: bool) -> None:
         self._order, self._in_batches = order, in_batches
         self._relations = relations_of(order.problem)
+        # The stale places, which must be checked again: single ones, those of some components of classes
+        # that constrain each other, or all.
         self._stale = set(order.places)
         self._stale_components: set[int] = set()
         self._all_stale = False
+        # The places, indexed in four ways.
         self._on_node: dict[int, list[tuple[int, int]]] = {}
         self._of_class: dict[int, list[tuple[int, int]]] = {}
         self._in_component: dict[int, list[tuple[int, int]]] = {}
         self._in_cohort: dict[int, list[tuple[int, int]]] = {}
         for place in order.places:
-            if (cohort := order.rules.cohort.get(order.problem.classes[place[0]].pod)) is not None:
+            index, node = place
+            cohort = order.rules.cohort.get(order.problem.classes[index].pod)
+            if cohort is not None:
                 self._in_cohort.setdefault(cohort, []).append(place)
-            self._on_node.setdefault(place[1], []).append(place)
-            self._of_class.setdefault(place[0], []).append(place)
-            component = self._relations.component_of_class.get(place[0])
+            self._on_node.setdefault(node, []).append(place)
+            self._of_class.setdefault(index, []).append(place)
+            component = self._relations.component_of_class.get(index)
             if component is not None:
                 self._in_component.setdefault(component, []).append(place)
 
@@ -171,7 +179,7 @@ class _GreedyOrder:
 
     def _changed(self, node: int, component: int | None) -> None:
         """Record that a pod was bound to a node or left it."""
-        self._all_stale = self._order.problem.devices is not None
+        self._all_stale = self._order.problem.devices is not None  # devices can serve other nodes too
         self._stale.update(self._on_node.get(node, ()))
         if component is not None:
             self._stale_components.add(component)
@@ -184,7 +192,7 @@ class _GreedyOrder:
         return stale
 
     def _bind_all(self) -> None:
-        """Bind whatever passes, carriers of rules about other pods first."""
+        """Bind every pod that passes the filters. Pods with constraints on other pods go first."""
         order, relations = self._order, self._relations
         while stale := self._take_stale():
             for index, node in sorted(stale, key=lambda place: (not self._carries(place[0]), place)):
@@ -202,6 +210,7 @@ class _GreedyOrder:
             return True
         if not rules.groups_of(pod) or pod not in order.unbound[order.class_of[pod]]:
             return True
+        # Try binding the rest of the cohort to its places, and undo that afterwards.
         places = Counter({place: order.places[place] for place in self._in_cohort[rules.cohort[pod]]})
         places[order.class_of[pod], node] -= 1
         placed = [pod]
@@ -217,6 +226,7 @@ class _GreedyOrder:
         return complete
 
     def _carries(self, index: int) -> bool:
+        """Whether a class has constraints on other pods."""
         return self._relations.is_carrier(self._order.problem.classes[index])
 
     def _open_places(self, index: int) -> int:

@@ -1,7 +1,10 @@
-"""A round with moves as a state of the compiled local search (`solver.kernel`).
+"""The node of each pod during rebalancing's local search, held in a state of the compiled kernel.
 
 The kernel enforces capacities, topology spread, pod affinity and host ports. The other constraints are left
-to the filters that turn a placement into a plan.
+to the filters that turn a placement into a plan (`placement_moves`).
+
+The kernel's `cost` array is indexed by tier. Entry 0 (`FORBIDDEN`) counts broken constraints, entry r + 1 the
+absent pods of rank r, and the last entry the pods that are on another node than in the input.
 """
 
 from __future__ import annotations
@@ -67,8 +70,10 @@ class Placement:
 
     def __init__(self, problem: Problem, kernel: Kernel, seed: int) -> None:
         assert problem.mobility is not None
-        self.problem, self.kernel, model = problem, kernel, base_model(problem)
-        count = int(model.first_item[model.n_pending])
+        self.problem = problem
+        self.kernel = kernel
+        model = base_model(problem)
+        count = int(model.first_item[model.n_pending])  # the model lists the running pods after these
         self.pods, self.pod_class = model.pods[:count], model.item_class[:count]
         self.position = {pod: p for p, pod in enumerate(self.pods.tolist())}
         running = [self.position[problem.mobility.successors[pod]] for pod in model.pods[count:].tolist()]
@@ -83,7 +88,8 @@ class Placement:
         self.rank = np.array(ranks, dtype=np.int64)[home_class]
         # Replicas that attract each other can move one by one within their domain, so they need no counter.
         counters = [each for each in model.counters if each.rule < Rule.AFFINITY or each.necessary]
-        items, self.allowed = Items(home_class, self.pod_class, self.origin), _allowed_nodes(model, counters)
+        items = Items(home_class, self.pod_class, self.origin)
+        self.allowed = _allowed_nodes(model, counters)
         state = build_state(_with_costs(model, ranks, self.levels), items, self.allowed, counters, kernel)
         self._state = copy_state(state, seed)
         self.node, self.movable, self.open = self._state.node, self._state.movable, self._state.open
@@ -117,7 +123,7 @@ class Placement:
         self._run(search.ASSIGN, changed)
 
     def assign_accepted(self, nodes: Ints) -> None:
-        """Assign nodes that the filters have accepted. Where the model sees an overload, it is too strict."""
+        """Assign nodes that the filters have accepted, and forgive any overload that the model sees there."""
         self.assign(nodes)
         set_free_capacity(self._state, np.maximum(self._state.free, 0))
 
@@ -128,9 +134,11 @@ class Placement:
         `patience` steps without a gain. It may take `extra_moves` running pods off their original nodes, and
         unplace pods of later ranks.
         """
-        state, tier = self._state, int(self.rank[pods[0]]) + 1
+        state = self._state
+        tier = int(self.rank[pods[0]]) + 1
         state.floor[tier] = goal
-        state.scalars[EXTRA_MOVES] = extra_moves + (tier == 1)  # the kernel counts the inserted pod too
+        # The kernel counts an inserted running pod as a move too.
+        state.scalars[EXTRA_MOVES] = extra_moves + 1 if tier == 1 else extra_moves
         patience = self._capped(patience)
         while len(pods) and state.cost[tier] > goal:
             n_absent = state.cost[tier]
@@ -140,13 +148,14 @@ class Placement:
             pods = pods[tried:]
 
     def repair(self, patience: int, extra_moves: int) -> bool:
-        """Remove all overload in the same way, or change nothing; return whether that succeeded."""
+        """Remove all overload as `insert` does, or change nothing; return whether that succeeded."""
         return bool(self._run(search.REPAIR, self.node[:0], 0, self._capped(patience), extra_moves))
 
     def _capped(self, patience: int) -> int:
         return min(patience, _INTERPRETED_PATIENCE) if self.kernel is search.run_task else patience
 
     def _run(self, task: int, pods: Ints, tier: int = 0, patience: int = 0, steps: int = 0) -> int:
+        """Run a task of the kernel, and charge its steps to the work limit."""
         before = int(self._state.scalars[STEPS])
         result = self.kernel(self._state, task, pods, tier, patience, steps)
         slowdown = _INTERPRETED_SLOWDOWN if self.kernel is search.run_task else 1

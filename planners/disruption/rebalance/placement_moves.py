@@ -1,4 +1,8 @@
-"""Turn a placement of local search into moves, through the scheduler's filters."""
+"""Turn a placement of local search into a sequence of moves that passes the scheduler's filters.
+
+A pod's *planned* node is its node in the placement. A *cohort* is a set of pods whose moves depend on each
+other, such as a gang; any other pod is a cohort of its own.
+"""
 
 from __future__ import annotations
 
@@ -40,11 +44,14 @@ class _PlanBuilder:
     def __init__(self, placement: Placement) -> None:
         problem, origin = placement.problem, placement.origin
         assert problem.mobility is not None
-        self._placement, self._problem, self._rules = placement, problem, problem.mobility.rules
-        self._state, self._in_use = problem.state.copy(), placement.open.copy()
+        self._placement = placement
+        self._problem = problem
+        self._rules = problem.mobility.rules
+        self._state = problem.state.copy()
+        self._in_use = placement.open.copy()
         self.moves: list[Move] = []
         self.follows_plan = True
-        self._planned: dict[int, Counter[int]] = defaultdict(Counter)
+        self._planned: dict[int, Counter[int]] = defaultdict(Counter)  # the bindings left, by class and node
         for p in np.flatnonzero(placement.node != origin).tolist():
             self._planned[placement.pod_class[p]][int(placement.node[p])] += 1
         # Pods that the kernel cannot move go first, then those that free capacity on nodes in use.
@@ -89,6 +96,7 @@ class _PlanBuilder:
         return OUT if self.follows_plan else tightest(state, pod, nodes)
 
     def _place_pending(self, state: State, pod: int, allowed: Bools) -> int:
+        """Choose a node in use for a pending pod. In the last pass, fall back on the closed nodes."""
         node = choose_node(state, pod, self._choose, allowed & self._in_use, groups=False)
         if node == OUT and not self.follows_plan and not self._in_use.all():
             return choose_node(state, pod, self._choose, allowed, groups=False)

@@ -1,4 +1,7 @@
-"""A round with moves in the node relaxation."""
+"""Apply the node relaxation to rebalancing, for bounds and placements of large rounds.
+
+`packing.priced_model` describes how moves and freed nodes are modelled.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +27,10 @@ _LARGEST_MODEL: Final = 400_000
 
 
 class PricedMoves(PricedSearch):
-    """The model is valid for the goals that admit pods or free nodes. It omits the order of the moves."""
+    """Converts between plans of moves and the relaxation's model.
+
+    The model is valid for the goals that admit pods or free nodes. It omits the order of the moves.
+    """
 
     state: MoveState
 
@@ -33,7 +39,7 @@ class PricedMoves(PricedSearch):
         return PricedModel(self.state.problem, move_choice(self.state.problem, self.state.names))
 
     def describes(self, tier: int) -> bool:
-        """Whether the tier is modelled. CP-SAT gets the small rounds, and the aggregate bound huge ones."""
+        """Whether the tier is modelled, and the round is too large for CP-SAT but not huge."""
         state, mobility = self.state, self.state.problem.mobility
         assert mobility is not None
         name = state.names[tier]
@@ -47,20 +53,20 @@ class PricedMoves(PricedSearch):
         )
 
     def model(self, tier: int) -> PricedModel:
-        """See `PricedSearch`."""
+        """Return the model, which is the same for all tiers."""
         return self._model
 
     def assignment(self, tier: int) -> Assignment:
-        """See `RelaxedProblem`."""
+        """Return the best plan as an assignment of the model."""
         problem, best = self.state.problem, self.state.incumbent.best
         pods = [pod for cls in problem.classes for pod in cls.pods]
         nodes = np.array([best.placed.get(pod, OUT) for pod in pods], dtype=np.int64)
         return self._model.assignment(nodes, self.state.nodes_in_use(), best.victims)
 
     def adopt(self, tier: int, hint: Assignment, deadline: Deadline) -> None:
-        """See `RelaxedProblem`."""
+        """Order the moves of a solution of the relaxation, and offer the plan."""
         model = self._model
-        count, classes = model.model.first_item[len(self.state.problem.classes)], model.model.item_class
-        pairs = zip(classes[:count].tolist(), hint.nodes[:count].tolist(), strict=True)
-        counts = Counter(pair for pair in pairs if pair[1] != OUT)
+        n_pods = model.model.first_item[len(self.state.problem.classes)]  # without placeholders and victims
+        pairs = zip(model.model.item_class[:n_pods].tolist(), hint.nodes[:n_pods].tolist(), strict=True)
+        counts = Counter((cls, node) for cls, node in pairs if node != OUT)
         self.state.offer_placement(model.evictions(hint), counts, deadline)

@@ -1,4 +1,8 @@
-"""A round with moves in the aggregate relaxation, with the limits on moves and the bounds of other goals."""
+"""Apply the aggregate relaxation (`packing.aggregate`) to rebalancing.
+
+It bounds the tiers, and suggests which nodes local search should free. This module adds the limits on moves,
+and bounds for the goals `admit` and `spread`.
+"""
 
 from __future__ import annotations
 
@@ -43,7 +47,8 @@ class MoveRelaxation(AggregateRelaxation):
         self, problem: Problem, names: Sequence[str], offers: Mapping[int, int] | None = None
     ) -> None:
         assert problem.mobility is not None
-        self._mobility, choice = problem.mobility, move_choice(problem, names)
+        self._mobility = problem.mobility
+        choice = move_choice(problem, names)
         limits = [*_group_minima(problem, offers or {}), *_eviction_rows(problem)]
         super().__init__(problem, replace(choice, limits=limits), offers)
         if self._mobility.goal == "admit":
@@ -52,7 +57,7 @@ class MoveRelaxation(AggregateRelaxation):
             self.variables.add_at_most(self.goals[tiers.MOVES].terms, self._mobility.most)
 
     def solve(self, name: str, above: TierValues, options: SolveOptions, deadline: Deadline) -> Optimum:
-        """See `AggregateRelaxation`. The goal `spread` has a bound of its own."""
+        """Bound a tier, given the values `above` it. The goal `spread` is bounded by `evenness` instead."""
         if self._mobility.goal != "spread" or self._mobility.waiting:
             return super().solve(name, above, options, deadline)
         squares = self._min_squares
@@ -74,7 +79,10 @@ class MoveRelaxation(AggregateRelaxation):
     def suggested_use(
         self, deadline: Deadline, above: TierValues = (), keep: Iterable[int] = ()
     ) -> dict[int, float]:
-        """Return each optional node's fractional use, at the lowest cost and then with the fewest moves."""
+        """Return each optional node's fractional use, at the lowest cost and then with the fewest moves.
+
+        The nodes in `keep` stay in use. The result is empty if the linear program has no solution in time.
+        """
         rows = rows_of(self.restricted(self._model_within_domains, above))
         rows.low[[self.variables.used[node].index for node in keep]] = 1
         goal = self.goals.get(tiers.PRICE) or self.goals.get("pack") or self.goals[tiers.FREE_NODES]
@@ -86,6 +94,7 @@ class MoveRelaxation(AggregateRelaxation):
 
     @cached_property
     def _model_within_domains(self) -> cp_model.CpModel:
+        """The model with more rows, which keep spread pods in their domains. It serves no bound."""
         variables = self.variables.cloned()
         coverage = Coverage(self.problem, variables, within_domains=True)
         for dimension in capacity_dimensions(self.problem):
@@ -93,7 +102,7 @@ class MoveRelaxation(AggregateRelaxation):
         return variables.model
 
     def _add_admission_moves(self) -> None:
-        """Admitting more pods than fit now requires moves.
+        """Add a row that requires moves if more pending pods are placed than fit now.
 
         Take the smallest request of any pending pod, and on each node the resource that admits the fewest
         such pods. A pod that leaves makes way for at most its usage divided by that request, rounded up.
@@ -102,12 +111,16 @@ class MoveRelaxation(AggregateRelaxation):
         classes = [problem.classes[c] for c in variables.placed]
         if not classes or not all(cls.bounded for cls in classes):
             return
-        requests = [[*(0 if r in c.served else n for r, n in enumerate(c.request)), 1] for c in classes]
+        requests = []
+        for cls in classes:
+            amounts = [0 if r in cls.served else amount for r, amount in enumerate(cls.request)]
+            requests.append([*amounts, 1])  # the pod slot counts as a last resource
         smallest = np.min(requests, axis=0)
         resources = np.flatnonzero(smallest > 0)
         free = np.maximum(np.vstack((problem.free_now, problem.slots_now)), 0)
         fitting = (free[resources] // smallest[resources, None]).astype(np.int64)
-        fitting_now, pods_by_gain = 0, Counter[int]()
+        fitting_now = 0
+        pods_by_gain: Counter[int] = Counter()  # running pods, by how many pending pods each makes way for
         for node in np.flatnonzero(np.logical_or.reduce([cls.mask for cls in classes])).tolist():
             fitting_now += int(fitting[:, node].min())
             scarcest = int(resources[fitting[:, node].argmin()])
@@ -115,7 +128,8 @@ class MoveRelaxation(AggregateRelaxation):
                 usage = int((*victim.usage, 1)[scarcest])
                 pods_by_gain[-(-usage // int(smallest[scarcest]))] += victim.size
         indices = np.array(list(variables.placed))
-        moves, excess = Terms(), variables.placed_terms(indices, np.ones_like(indices))
+        moves = Terms()
+        excess = variables.placed_terms(indices, np.ones_like(indices))  # placed pods, less the moves' gains
         for gain, pods in sorted(pods_by_gain.items()):
             variable = variables.model.new_int_var(0, pods, f"moved[{gain}]")
             moves.add(variable, pods)
@@ -135,7 +149,8 @@ def _eviction_rows(problem: Problem) -> Iterator[Limit]:
     """Yield the retry limits of Jobs and the quotas. The pods of an unused node count against them."""
     assert problem.mobility is not None
     for amounts, limit in eviction_limits(problem.mobility):
-        weights = Counter[int]()
+        # A limit weighs the nodes in use, so each subtracts its pods' amounts from the amount of all pods.
+        weights: Counter[int] = Counter()
         for pod, amount in amounts.items():
             weights[int(problem.state.node_of[pod])] -= amount
         yield weights, limit + weights.total()

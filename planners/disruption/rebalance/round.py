@@ -1,4 +1,8 @@
-"""A round with moves: the cluster plus a pending replacement for each movable pod."""
+"""Build the round that rebalancing solves: the cluster plus a pending replacement for each movable pod.
+
+Moving a pod then means evicting it and binding its replacement. This module also finds the pods that cannot
+move and the nodes that cannot be freed, and reads the nodes' prices.
+"""
 
 from __future__ import annotations
 
@@ -50,7 +54,7 @@ class MoveRequest:
     most : int or None
         The maximum number of moves.
     memory : bool
-        Whether fewer bytes moved break ties of equally many moves.
+        Whether to prefer, among plans with equally many moves, the one that moves the least memory.
     price : str
         The node label or annotation that holds the price; empty for none.
     options : MoveOptions
@@ -82,6 +86,7 @@ class MoveRound:
     unmovable : mapping
         Unmovable running pod -> the reason. Pods that belong to their node or are about to end are omitted.
     price_unit : str or None
+        The price that 1 represents in `mobility.prices`, such as "0.001"; None without prices.
     protected : mapping
         Name of a node that is never freed -> the reason.
     """
@@ -185,7 +190,7 @@ def _blocked_by_pdbs(cluster: Cluster, options: MoveOptions) -> dict[int, str]:
 
 
 def _prices(nodes: tuple[Node, ...], request: MoveRequest) -> tuple[Ints | None, str | None]:
-    """Return the node prices as integers, and their unit."""
+    """Return the node prices as integers, and the price that 1 represents; None for both without prices."""
     if not request.price:
         return None, None
     prices = [_price(node, request.price) for node in nodes]

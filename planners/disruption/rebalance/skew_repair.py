@@ -1,10 +1,17 @@
-"""The goal `skew` without a model: a descent through the filters, and bounds from each constraint alone."""
+"""A heuristic and bounds for the goal `skew`, which repairs violated topology spread constraints.
+
+A constraint's *excess* is the number of pods by which its domains exceed the minimum count plus maxSkew. The
+goal minimises the total excess. `Descent` moves pods through the scheduler's filters, and `SkewBounds`
+bounds the excess and the moves. Neither needs a CP-SAT model.
+
+`Skew.domain_of` is -1 for a node that is not counted, so arrays by domain get an extra last entry.
+"""
 
 from __future__ import annotations
 
 from collections import defaultdict
 from functools import cached_property
-from itertools import starmap, takewhile
+from itertools import takewhile
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -34,21 +41,21 @@ _CANDIDATES: Final = 12
 
 
 class SkewRepair(Method):
-    """One descent, and the bounds of both tiers."""
+    """The search method that runs one descent, and bounds the tiers `skew` and `moves`."""
 
     name = "skew repair"
     state: MoveState
 
     def __init__(self, state: MoveState) -> None:
         super().__init__(state)
-        self._bounded: set[int] = set()
+        self._bounded: set[int] = set()  # the values of the skew for which the moves are bounded
 
     def applies(self, tier: int) -> bool:
         """Whether the goal is `skew`, and the moves have no bound for its present value."""
         return self.state.names[0] == tiers.SKEW and self.state.costs[0] not in self._bounded
 
     def is_urgent(self, tier: int) -> bool:
-        """It is cheap, and often ends the search."""
+        """Return True: the method is cheap, and often ends the search."""
         return True
 
     @cached_property
@@ -56,19 +63,21 @@ class SkewRepair(Method):
         return SkewBounds(self.state.problem)
 
     def run(self, tier: int, deadline: Deadline) -> bool:
-        """Descend in the first turn, and bound."""
+        """Run the descent if this is the first turn. Then bound the moves for the best plan's skew."""
         state, problem = self.state, self.state.problem
         if not self._bounded:
             state.add_bound(tiers.SKEW, self._bounds.min_skew, ())
             moves = Descent(problem).run(state.deadline.fraction(0.7))
             if replays(problem, moves):
                 state.offer(*outcome_of(problem, moves))
-        self._bounded.add(skew := state.update()[0])
+        skew = state.update()[0]
+        self._bounded.add(skew)
         state.add_bound(tiers.MOVES, self._bounds.min_moves(skew), state.above(1))
         return True
 
 
 def _excess(skew: Skew, counts: Ints) -> int:
+    """Return a constraint's excess, given the number of its pods in each domain."""
     lowest = 0 if skew.counts_from_zero else counts.min()
     return int(np.maximum(counts - lowest - skew.constraint.max_skew, 0).sum())
 
@@ -78,27 +87,32 @@ class Descent:
 
     def __init__(self, problem: Problem) -> None:
         assert problem.mobility is not None
-        self._problem, self._mobility, self._skews = problem, problem.mobility, skews_of(problem)
-        self._counts = [skew.running.copy() for skew in self._skews]
-        self._state, self._moves, self._moved = problem.state.copy(), list["Move"](), set[int]()
-        self._coupled = {
-            pod for pods in (*problem.mobility.rules.sharers, *problem.mobility.rules.wholes) for pod in pods
-        }
-        self._counting: dict[int, list[int]] = defaultdict(list)  # by pod or replacement
+        self._problem = problem
+        self._mobility = problem.mobility
+        self._skews = skews_of(problem)
+        self._counts = [skew.running.copy() for skew in self._skews]  # by constraint and domain
+        self._state = problem.state.copy()
+        self._moves: list[Move] = []
+        self._moved: set[int] = set()
+        # Pods that cannot move alone are never tried.
+        rules = problem.mobility.rules
+        self._coupled = {pod for pods in (*rules.sharers, *rules.wholes) for pod in pods}
+        # The constraints that count each running pod or replacement.
+        self._counting: dict[int, list[int]] = defaultdict(list)
         for k, skew in enumerate(self._skews):
             for pods in (*(v.pods for v in skew.matching.victims), *(c.pods for c in skew.matching.classes)):
                 for pod in pods:
                     self._counting[pod].append(k)
 
     def run(self, deadline: Deadline) -> list[Move]:
-        """Return the steps, once no single move gains."""
+        """Move pods until no single move lowers the excess, and return the steps."""
         before = -1
         while before < len(self._moved):
             before = len(self._moved)
             for k, skew in enumerate(self._skews):
                 while _excess(skew, self._counts[k]) and len(self._moved) < self._mobility.limit:
                     candidates = takewhile(lambda _: not deadline.expired, self._candidates(k))
-                    if not any(starmap(self._move, candidates)):
+                    if not any(self._move(pod, changes) for pod, changes in candidates):
                         break
         return self._moves
 
@@ -113,6 +127,7 @@ class Descent:
             yield from sorted(rated, key=lambda item: item[1].min())
 
     def _changes(self, pod: int) -> Ints:
+        """Return how the total excess changes if a pod moves to each node."""
         home, successor = self._problem.state.node_of[pod], self._mobility.successors[pod]
         changes = np.zeros(self._problem.cluster.n_nodes, dtype=np.int64)
         for k in {*self._counting[pod], *self._counting[successor]}:
@@ -120,21 +135,26 @@ class Descent:
             before = _excess(skew, counts)
             if k in self._counting[pod] and skew.domain_of[home] >= 0:
                 counts[skew.domain_of[home]] -= 1
+            # The excess after the replacement arrives in each domain. Equal counts give equal results.
             after = np.full(len(counts) + 1, _excess(skew, counts))
             if k in self._counting[successor]:
                 for count in np.unique(counts).tolist():
                     equal = np.flatnonzero(counts == count)
-                    after[equal] = _excess(skew, counts + (np.arange(len(counts)) == equal[0]))
+                    with_arrival = counts.copy()
+                    with_arrival[equal[0]] += 1
+                    after[equal] = _excess(skew, with_arrival)
             changes += after[skew.domain_of] - before
         return changes
 
     def _move(self, pod: int, changes: Ints) -> bool:
+        """Move a pod to a node on which `changes` is negative; return whether the filters accepted one."""
+
         def choose(state: State, successor: int, nodes: Ints) -> int:
+            """Prefer the largest gain, then the emptiest domains, then the tightest fit."""
             best = nodes[changes[nodes] == changes[nodes].min()]
-            crowding = sum(
-                np.append(self._counts[k], 0)[self._skews[k].domain_of[best]]
-                for k in self._counting[successor]
-            ) + np.zeros_like(best)
+            crowding = np.zeros(len(best), dtype=np.int64)
+            for k in self._counting[successor]:
+                crowding += np.append(self._counts[k], 0)[self._skews[k].domain_of[best]]
             return tightest(state, successor, best[crowding == crowding.min()])
 
         if changes.min() >= 0 or not self._has_retries(pod):
@@ -152,12 +172,15 @@ class Descent:
         return True
 
     def _has_retries(self, pod: int) -> bool:
+        """Whether the pod's Job, if it has one, survives another eviction."""
         job = self._mobility.rules.allowances.job_of.get(pod)
         return job is None or len(self._moved.intersection(job.pods)) < job.retries
 
 
 class SkewBounds:
-    """Each constraint by itself, for every minimum that its domains may end with.
+    """Lower bounds on the total excess (`min_skew`) and on the moves.
+
+    Each constraint is considered alone, for every minimum count that its domains may end with.
 
     A move takes at most one pod from a constraint's domains, and adds at most one. Constraints that count
     different pods need different moves.
@@ -166,13 +189,13 @@ class SkewBounds:
     def __init__(self, problem: Problem) -> None:
         self._skews = skews_of(problem)
         movable = movable_by_class(problem)
-        self._movers = [
-            {v.index for v in s.matching.victims}.union(
-                v.index for cls in s.matching.classes for v in movable.get(cls.index, ())
-            )
-            for s in self._skews
-        ]
-        self._minima, self._floors = [], []
+        # The next three are by constraint. First, the victim classes whose moves can change its counts.
+        self._movers: list[set[int]] = []
+        for skew in self._skews:
+            replaced = {v.index for cls in skew.matching.classes for v in movable.get(cls.index, ())}
+            self._movers.append({v.index for v in skew.matching.victims} | replaced)
+        self._minima: list[Ints] = []  # the minimum counts that it may end with, as a column
+        self._floors: list[int] = []  # a lower bound on its excess
         for skew, movers in zip(self._skews, self._movers, strict=True):
             reachable = np.zeros(len(skew.running) + 1, dtype=np.int64)
             always_counted = int(skew.fixed.sum())  # pods that count wherever they go
@@ -181,10 +204,11 @@ class SkewBounds:
                 reachable[np.unique(skew.domain_of[cls.mask])] += cls.size
                 if (skew.domain_of[cls.mask] >= 0).all():
                     always_counted += sum(v.size for v in movable.get(cls.index, ()) if v.index in counted)
-            ceilings = skew.running + reachable[:-1]
+            ceilings = skew.running + reachable[:-1]  # the most pods in each domain
             pods = int(skew.fixed.sum()) + sum(problem.victims[v].size for v in movers)
             highest = 0 if skew.counts_from_zero else min(int(ceilings.min()), pods // len(ceilings))
             allowed = highest + skew.constraint.max_skew
+            # Unmovable pods above the allowed count are excess, and so are pods that no domain can take.
             floor = max(
                 np.maximum(skew.fixed - allowed, 0).sum(),
                 always_counted - np.minimum(ceilings, allowed).sum(),
@@ -199,8 +223,11 @@ class SkewBounds:
         for skew, minima, floor in zip(self._skews, self._minima, self._floors, strict=True):
             arrivals = np.maximum(minima - skew.running, 0).sum(axis=1)
             evictions = np.maximum(skew.running - minima - skew.constraint.max_skew, 0).sum(axis=1)
-            needed.append(int(np.maximum(arrivals, evictions - floor - (total - self.min_skew)).min()))
-        moves, used = 0, set[int]()
+            max_excess = floor + total - self.min_skew  # if all other constraints are at their floors
+            needed.append(int(np.maximum(arrivals, evictions - max_excess).min()))
+        # Add up the moves of constraints that share no pod, the largest first.
+        moves = 0
+        used: set[int] = set()
         for k in sorted(range(len(needed)), key=lambda k: -needed[k]):
             if used.isdisjoint(self._movers[k]):
                 moves += needed[k]

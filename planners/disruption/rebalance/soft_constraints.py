@@ -1,4 +1,8 @@
-"""A final pass that gives moved pods the targets that their soft constraints prefer, at no cost in a tier."""
+"""The final pass of rebalancing: send moved pods to the nodes that their soft constraints prefer.
+
+The search ignores preferred affinity and similar rules. This pass changes only the targets of bindings, and
+only if the plan still passes the replay with the same value in every tier.
+"""
 
 from __future__ import annotations
 
@@ -33,29 +37,34 @@ def with_soft_constraints(problem: Problem, outcome: Outcome, prefer: str, deadl
     assert mobility is not None
     if len(outcome.placed) <= _SMALL:
         deadline = NEVER
-    end = outcome_of(problem, outcome.moves)[1]
+    _, end = outcome_of(problem, outcome.moves)
     costs = value_of(problem.cluster, mobility, outcome, end, prefer).costs
 
     def retarget(binds: Sequence[Bind]) -> bool:
+        """Replace some bindings of the plan if it stays valid and as good; return whether it does."""
         nonlocal outcome
         changed = {bind.pod: bind for bind in binds}
         moves = [changed.get(move.pod, move) if isinstance(move, Bind) else move for move in outcome.moves]
         if not replays(problem, moves):  # a target that is valid in the end may not be valid at its step
             return False
         candidate, end = outcome_of(problem, moves)
-        if same := value_of(problem.cluster, mobility, candidate, end, prefer).costs == costs:
-            outcome = candidate
-        return same
+        if value_of(problem.cluster, mobility, candidate, end, prefer).costs != costs:
+            return False
+        outcome = candidate
+        return True
 
-    apply_by_bisection(
-        list(_better_targets(mobility, outcome, end, deadline.fraction(0.5))), retarget, deadline
-    )
+    better_binds = list(_better_targets(mobility, outcome, end, deadline.fraction(0.5)))
+    apply_by_bisection(better_binds, retarget, deadline)
     return outcome
 
 
 def _better_targets(mobility: Mobility, outcome: Outcome, end: State, deadline: Deadline) -> Iterator[Bind]:
+    """Yield a binding for each pod that scores better on another node, and apply it to the state `end`."""
     cluster = end.cluster
-    usable = ~free_nodes(cluster, mobility, end) | (mobility.goal in ("admit", "spread", "skew"))
+    if mobility.goal in ("admit", "spread", "skew"):
+        usable = np.ones(cluster.n_nodes, dtype=np.bool_)
+    else:  # freed nodes must stay free
+        usable = ~free_nodes(cluster, mobility, end)
     homes = {new: cluster.pods[old].initial_node for old, new in mobility.successors.items()}
     for pod, current in outcome.placed.items():
         if deadline.expired:
@@ -67,13 +76,15 @@ def _better_targets(mobility: Mobility, outcome: Outcome, end: State, deadline: 
         if mobility.goal == "spread":
             allowed &= end.pod_count == end.pod_count[current]
         nodes = framework.bindable(end, pod)
-        nodes = np.append(current, nodes[allowed[nodes] & ~np.isin(nodes, (current, homes.get(pod, -1)))])
+        others = nodes[allowed[nodes] & ~np.isin(nodes, (current, homes.get(pod, -1)))]
+        nodes = np.append(current, others)  # the current node is first, so it wins ties
         scores = framework.score(end, pod, nodes)
         soft = [scores[name] for name in SOFT_PLUGINS if name in scores] if isinstance(scores, dict) else []
         best = int(nodes[np.sum(soft, axis=0).argmax()])
         if best == current:
-            fixed = end.claims.allocations if end.claims else {}
-            end.place(pod, current, {key: item for key, item in allocations.items() if key not in fixed})
+            # Put the pod back, with the device allocations that its removal released.
+            remaining = end.claims.allocations if end.claims else {}
+            end.place(pod, current, {key: item for key, item in allocations.items() if key not in remaining})
         else:
             apply_moves(cluster, end, [Bind(pod, best)])
             yield Bind(pod, best)

@@ -1,7 +1,7 @@
-"""Rows that hard topology spread implies for the final pod counts of a plan of moves.
+"""Strengthen the CP-SAT model of rebalancing with rows that hard topology spread implies for final counts.
 
 The encoder allows for pods that leave after the last binding. A move, however, ends with a binding. So if all
-matching pods carry the constraint, the final counts obey
+matching pods have the constraint, there is a `level` for which the final count of each domain d obeys
 
     count(d) <= level + maxSkew                       for every domain d that receives a pod
     Σ max(level − count(d), 0) <= Σ growth(d)
@@ -55,11 +55,12 @@ def _add_rows(context: Context, group: SpreadGroup) -> None:
     n_pods = int(group.matching.fixed.sum()) + sum(cls.size for cls in group.matching.classes)
     max_level = max(n_pods - max_skew, 0) // group.n_existing
     level = Terms().add(model.new_int_var(0, max_level, "level"), max_level) if max_level else Terms()
-    net_deficit = Terms()
+    net_deficit = Terms()  # the second row of the module docstring: all deficits minus all growth
     for domain in group.domains:
         nodes = group.members(domain)
-        above_level = group.running_in(context, domain, after_evictions=True)
-        above_level.extend(arrivals := group.matches_in(context, domain)).extend(level, -1)
+        above_level = group.running_in(context, domain, after_evictions=True)  # becomes count(d) − level
+        arrivals = group.matches_in(context, domain)
+        above_level.extend(arrivals).extend(level, -1)
         for cls in group.counted_carriers:
             if (receives := context.lands(cls, nodes)) is not None:
                 context.at_most(above_level, max_skew, when=receives)
@@ -67,6 +68,7 @@ def _add_rows(context: Context, group: SpreadGroup) -> None:
             continue
         deficit = Terms().extend(above_level, -1)
         if max_skew > 1:
+            # With a maxSkew of 1 there is no growth, so the deficit must be 0 and needs no variable.
             variable = model.new_int_var(0, max_level, "deficit")
             deficit.add(variable, max_level, -1)
             net_deficit.add(variable, max_level).extend(_growth(context, above_level, arrivals, max_skew), -1)

@@ -1,4 +1,9 @@
-"""Greedy moves through the scheduler's filters: the baseline, and steps for the other searches."""
+"""Greedy moves through the scheduler's filters.
+
+`one_at_a_time` is the baseline of rebalancing. `try_moving` is the step from which it and the other searches
+build their plans. In these functions, `within` marks the nodes that may receive pods, and `choose` picks one
+of a pod's feasible nodes.
+"""
 
 from __future__ import annotations
 
@@ -72,7 +77,10 @@ def one_at_a_time(
 def try_moving(
     problem: Problem, state: State, pods: list[int], within: Bools, choose: NodeChoice
 ) -> tuple[State, list[Move] | None]:
-    """Move all of these pods or none; return the state afterwards, which may be the same object."""
+    """Move all of these pods or none.
+
+    Return the state afterwards, which may be the same object, and the steps; those are None on failure.
+    """
     assert problem.mobility is not None
     devices = device_index(problem.cluster)
     # A released claim cannot simply be restored, so pods with devices move in a copy of the state.
@@ -80,9 +88,11 @@ def try_moving(
         trial = state.copy()
         steps = move_in_batches(problem, trial, pods, within, choose)
         return (state if steps is None else trial), steps
-    if (steps := move_in_batches(problem, state, pods, within, choose)) is None:
+    steps = move_in_batches(problem, state, pods, within, choose)
+    if steps is None:  # undo the partial result; a pod without a node has -1
         for pod in reversed(pods):
-            if state.node_of[successor := problem.mobility.successors[pod]] >= 0:
+            successor = problem.mobility.successors[pod]
+            if state.node_of[successor] >= 0:
                 state.take_back(successor)
             if state.node_of[pod] < 0:
                 state.place(pod, int(problem.state.node_of[pod]))
@@ -132,7 +142,10 @@ def bind_replacements(
 
 
 def candidates(problem: Problem) -> Iterator[tuple[int, list[int]]]:
-    """Yield the nodes that may be emptied with their pods, the least loaded and the largest first."""
+    """Yield each node that may be emptied, with its movable pods.
+
+    The nodes with the least load per price come first. So do the pods with the highest priority and CPU.
+    """
     mobility, cluster = problem.mobility, problem.cluster
     assert mobility is not None
     on_node: dict[int, list[int]] = {}
@@ -142,7 +155,7 @@ def candidates(problem: Problem) -> Iterator[tuple[int, list[int]]]:
 
     def load(node: int) -> float:
         used = sum((cluster.usage[i] for i in on_node[node]), np.zeros(len(cluster.resources)))
-        share = float((used / size[:, node])[:2].max())
+        share = float((used / size[:, node])[:2].max())  # of CPU or memory
         return share if mobility.prices is None else share / max(float(mobility.prices[node]), 1e-9)
 
     for node in sorted((n for n in on_node if not mobility.kept[n]), key=lambda n: (load(n), n)):

@@ -1,4 +1,8 @@
-"""The state of a search for moves: as that of any round, with tiers and orders of its own."""
+"""The state of the rebalancing search: the best plan of moves and the bounds.
+
+It extends the solver's `SearchState` with rebalancing's tiers (`value`), and with its ways to order a
+solution's moves (`decoding`, `order`).
+"""
 
 from __future__ import annotations
 
@@ -44,7 +48,8 @@ class MoveState(SearchState):
     @property
     def model(self) -> RoundModel:
         """The encoders' model, with the rows that hold only for moves."""
-        is_new, model = not self.has_model, super().model
+        is_new = not self.has_model
+        model = super().model
         if is_new:
             add_final_spread_rows(model.context)
         return model
@@ -74,11 +79,11 @@ class MoveState(SearchState):
         return max_placed.get(name, max_points(cluster) if name == tiers.SCORES else 0)
 
     def offer(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
-        """Value a plan, and keep it if it is the best so far and passes the replay."""
+        """Evaluate a plan, and keep it if it is the best so far and passes the replay."""
         value = self.evaluate(outcome, end)
         if value.within_limits and value.costs < self.incumbent.valuation.costs:
             if error := replay_error(self.problem, outcome.moves):
-                with contained():
+                with contained():  # reports an internal error, and lets the search continue
                     raise RuntimeError(f"a candidate plan failed its replay: {error}")
             value = replace(value, within_limits=not error)
             self.incumbent.offer(outcome, value)
@@ -106,7 +111,7 @@ class MoveState(SearchState):
         assert mobility is not None
         if mobility.goal == "admit":
             return np.ones(cluster.n_nodes, dtype=np.bool_)
-        end = outcome_of(self.problem, self.incumbent.best.moves)[1]
+        _, end = outcome_of(self.problem, self.incumbent.best.moves)
         return end.pod_count > 0 if mobility.goal == "pack" else ~free_nodes(cluster, mobility, end)
 
     def offer_placement(
@@ -121,15 +126,15 @@ class MoveState(SearchState):
         target = balanced(problem, victims, counts)
         if target is not None and len(target.victims) <= mobility.limit and not deadline.expired:
             order = greedy_order(problem, target)
-            outcome, end = outcome_of(
-                problem, order.moves[: None if order.is_complete else order.prefix_length]
-            )
+            moves = order.moves if order.is_complete else order.moves[: order.prefix_length]
+            outcome, end = outcome_of(problem, moves)
             better = self.evaluate(outcome, end).costs < self.incumbent.valuation.costs
             if better and not replay_error(problem, outcome.moves):
                 self.offer(outcome, end)
 
     @property
     def _order_seconds(self) -> float:
+        """The time limit for ordering one solution."""
         return max(1.0, 0.1 * self.options.time_limit)
 
     def evaluate(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:

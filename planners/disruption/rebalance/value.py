@@ -32,12 +32,12 @@ if TYPE_CHECKING:
 def value_of(
     cluster: Cluster, mobility: Mobility, outcome: Outcome, end: State, prefer: str = "none"
 ) -> ObjectiveVector:
-    """Value a plan of moves.
+    """Return the tiers of a plan of moves. It is `within_limits` if it breaks no rule of a pod group.
 
     Parameters
     ----------
     cluster : Cluster
-        With the successors among its pending pods.
+        The cluster in which the replacements of movable pods are pending.
     end : State
         The final state of its steps.
     """
@@ -59,12 +59,13 @@ def free_nodes(cluster: Cluster, mobility: Mobility, end: State) -> Bools:
     free[list(occupied)] = False
     prices = np.zeros(len(free)) if mobility.prices is None else mobility.prices
     for nodes, max_freed in mobility.floors:  # the cheapest empty nodes make up a group's minimum
-        free[sorted((n for n in nodes if free[n]), key=lambda n: (-prices[n], -n))[max_freed:]] = False
+        expensive_first = sorted((n for n in nodes if free[n]), key=lambda n: (-prices[n], -n))
+        free[expensive_first[max_freed:]] = False
     return np.asarray(free)
 
 
 def pending_by_priority(cluster: Cluster, mobility: Mobility) -> Counter[int]:
-    """Priority -> the input's pending pods."""
+    """Count the input's pending pods, without replacements, by priority."""
     replacements = frozenset(mobility.successors.values())
     return Counter(cluster.pods[i].priority for i in cluster.pending if i not in replacements)
 
