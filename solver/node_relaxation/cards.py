@@ -1,8 +1,11 @@
-"""Extra dimensions for shared devices. A sum over a node's cards ignores that a share must fit on one.
+"""Extra knapsack dimensions for devices that pods share, such as GPUs divided by memory.
 
-Let f(a) be the highest value of any shares that fit in the amount a, for some values of the share sizes. Then
-f is superadditive, so the f of a card's shares add up to at most the f of its capacity. The values that make
-this tightest are the dual values of the cutting-stock LP over all cards (Gilmore and Gomory, 1961).
+A *card* is such a device, and a *share* is the amount that a pod takes of one. Adding up a node's cards
+ignores that each share must fit on a single card. So shares and cards are measured with a function f instead.
+
+Give each share size a value, and let f(a) be the highest total value of any shares that fit in the amount a.
+Then f is superadditive, so the f of a card's shares add up to at most the f of its capacity. The values that
+make this tightest are the dual values of the cutting-stock LP over all cards (Gilmore and Gomory, 1961).
 """
 
 from __future__ import annotations
@@ -33,7 +36,7 @@ def card_dimensions(model: ArrayModel) -> Iterator[tuple[Ints, Ints]]:
     shares, classes = model.shares, model.problem.classes
     if not shares.cards:
         return
-    cards = shares.free.copy()
+    cards = shares.free.copy()  # by node and card: the capacity once all victims have left
     np.add.at(cards, model.home[model.n_pending :], shares.release * model.size[model.n_pending :, None])
     step = max(int(np.gcd.reduce(shares.size)), -(-int(cards.max()) // _GRID))
     sizes, cards = shares.size // step, cards // step
@@ -42,16 +45,22 @@ def card_dimensions(model: ArrayModel) -> Iterator[tuple[Ints, Ints]]:
         competing = np.flatnonzero((sizes > 0) & (sizes <= cards.max()) & (priorities >= level))
         values = _best_values(sizes[competing], shares.count[competing], model.size[competing], cards.ravel())
         if values.any():
-            placed = values[np.minimum(sizes, cards.max())] * shares.count
-            yield np.append(placed, values[shares.release // step].sum(axis=1)), values[cards].sum(axis=1)
+            of_pods = values[np.minimum(sizes, cards.max())] * shares.count
+            of_victims = values[shares.release // step].sum(axis=1)
+            yield np.append(of_pods, of_victims), values[cards].sum(axis=1)
 
 
 def _best_values(sizes: Ints, counts: Ints, pods: Ints, cards: Ints) -> Ints:
-    """Maximise the placed pods by column generation, and return f for the final dual values."""
+    """Maximise the placed pods by column generation, and return f, by amount, for the final dual values.
+
+    Class k has `pods[k]` pods, which each take `counts[k]` shares of `sizes[k]`. `cards` are the capacities.
+    """
     distinct, size_of = np.unique(sizes, return_inverse=True)
     capacities, copies = np.unique(cards[cards > 0], return_counts=True)
-    program, values = LinearProgram(maximize=True), np.zeros(cards.max() + 1, dtype=np.int64)
-    size_rows, card_rows = program.add_rows(upper=np.zeros(len(distinct))), program.add_rows(upper=copies)
+    values = np.zeros(cards.max() + 1, dtype=np.int64)
+    program = LinearProgram(maximize=True)
+    size_rows = program.add_rows(upper=np.zeros(len(distinct)))  # shares needed minus shares cut from cards
+    card_rows = program.add_rows(upper=copies)
     for row, count, upper in zip(size_rows[size_of], counts, pods, strict=True):
         program.add_variable(1, (row, count), upper=upper)
     for _ in range(_ROUNDS if len(distinct) else 0):
@@ -59,6 +68,7 @@ def _best_values(sizes: Ints, counts: Ints, pods: Ints, cards: Ints) -> Ints:
             break
         prices = np.rint(np.clip(solution.duals, 0, 1e3) * _SCALE).astype(np.int64)
         values, last = _knapsack(distinct, prices[size_rows], len(values))
+        # The margin covers the rounding of the prices.
         improving = np.flatnonzero(values[capacities] > 1.001 * prices[card_rows] + len(distinct))
         if not len(improving):
             break
@@ -72,12 +82,16 @@ def _best_values(sizes: Ints, counts: Ints, pods: Ints, cards: Ints) -> Ints:
 
 
 def _knapsack(sizes: Ints, prices: Ints, length: int) -> tuple[Ints, Ints]:
-    """Return the best value within each amount, with unlimited copies, and one size of its pattern or -1."""
+    """Solve the knapsack with unlimited copies for every capacity below `length`.
+
+    Return the best value by capacity, and the index of one size in that solution; -1 if it is empty.
+    """
     values, last = np.zeros(length, dtype=np.int64), np.full(length, -1)
     for k in np.flatnonzero(prices).tolist():
         size, price = int(sizes[k]), int(prices[k])
         while size < length:  # doubling covers any number of copies
             better = np.flatnonzero(values[:-size] + price > values[size:])
-            values[better + size], last[better + size] = values[better] + price, k
+            values[better + size] = values[better] + price
+            last[better + size] = k
             size, price = 2 * size, 2 * price
     return values, last

@@ -1,4 +1,6 @@
-"""The dimensions of the relaxation: the array model's and those of cards, without redundant demands.
+"""Choose the capacity dimensions of the node relaxation.
+
+They are those of the array model and of shared devices (`cards`), without the demands that cannot matter.
 
 If a node's GPUs always run out before its CPUs, pods that differ only in CPU are equivalent there. Dropping a
 demand is a relaxation in any case, so rounding errors cannot make a bound wrong.
@@ -23,7 +25,7 @@ _MAX_WORK: Final = 50_000_000
 
 
 class Dimensions(NamedTuple):
-    """Demands by class and capacities by node. `original` gives each dimension's position among all."""
+    """Demands by class and capacities by node. `original` is each dimension's index before the selection."""
 
     demand: Ints
     capacity: Ints
@@ -39,6 +41,7 @@ def relevant_dimensions(model: ArrayModel, region: Ints, masks: Bools) -> Dimens
         binding = _binding(model, demand, capacity, region, masks)
         in_region = np.array([binding[mask].any(axis=0) for mask in masks]).reshape(len(masks), -1)
         demand = demand * np.vstack((in_region[region], binding[model.home[model.n_pending :]]))
+    # If nothing is demanded, one dimension remains so that the arrays are not empty.
     used = np.flatnonzero(demand.any(axis=0)) if demand.any() else np.arange(min(demand.shape[1], 1))
     return Dimensions(demand[:, used], capacity[:, used], used)
 
@@ -49,9 +52,11 @@ def _binding(model: ArrayModel, demand: Ints, capacity: Ints, region: Ints, mask
     homes, sizes = model.home[model.n_pending :], model.size[model.n_pending :]
     binding = np.ones(capacity.shape, dtype=np.bool_)
     for d, other in checked(permutations(range(demand.shape[1]), 2)):
+        # `ratio` is the most of d that a new pod on a node uses per unit of the other dimension.
         by_region = np.zeros(len(masks))
         np.maximum.at(by_region, region, pending[:, d] / np.maximum(pending[:, other], 1e-30))
         ratio = (masks * by_region[:, None]).max(axis=0, initial=0)
+        # `peak` bounds the use of d on a node within its other capacity. Victims may exceed the ratio.
         beyond = np.maximum(victims[:, d] - ratio[homes] * victims[:, other], 0) * sizes
         peak = ratio * np.maximum(capacity[:, other], 1) + np.bincount(homes, beyond, len(capacity))
         binding[:, d] &= ~binding[:, other] | (peak > capacity[:, d])

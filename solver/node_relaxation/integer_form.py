@@ -3,6 +3,9 @@
 It has the rows of the linear form, and rows for the preemptor rule and for affinity by node. Branching closes
 the gaps that gangs leave in both forms of the master, because these may start a fraction of a gang in each of
 several racks.
+
+A *column* here is a CP-SAT variable: one of the program's variables on one node type. `given` holds the
+costs of the tiers above the one being solved.
 """
 
 from __future__ import annotations
@@ -42,7 +45,10 @@ class Row(NamedTuple):
 
 
 class IntegerResult(NamedTuple):
-    """A bound on the tier's cost, and the best solution as rows of (variable, node type, count)."""
+    """A bound on the tier's cost, and the best solution as rows of (variable, node type, count).
+
+    `complete` means that solving again would not help.
+    """
 
     bound: int | None
     solution: Ints | None
@@ -74,8 +80,10 @@ def solve_with_lp(model: cp_model.CpModel, objective: Row, solver: cp_model.CpSo
     model.proto.objective.vars.extend(objective.columns)
     model.proto.objective.coeffs.extend(objective.coefficients)
     parameters = solver.parameters
-    parameters.linearization_level, parameters.cp_model_probing_level = 2, 0
-    parameters.add_lp_constraints_lazily, parameters.root_lp_iterations = False, _ROOT_ITERATIONS
+    parameters.linearization_level = 2
+    parameters.cp_model_probing_level = 0
+    parameters.add_lp_constraints_lazily = False
+    parameters.root_lp_iterations = _ROOT_ITERATIONS
     return cpsat.solve(solver, model, if_infeasible="proof", early_bounds=True)
 
 
@@ -85,16 +93,22 @@ class IntegerForm:
     Attributes
     ----------
     node_type, upper : int64[columns]
+        Each column's node type and upper bound.
     on_node : bool[columns]
         Whether a column counts placements or evictions on its node type.
     objective : Row
-        The tier's cost, without that of pods which have no node, `forced`.
+        The tier's cost, minus `forced`.
+    forced : int
+        The cost of the pods that have no feasible node.
     costly : bool[pending variables]
+        Whether an absent pod costs in this tier or above.
     """
 
     def __init__(self, program: Program, given: Sequence[int]) -> None:
-        self._program, self._part = program, TierProgram(program, given)
-        self.costly, self.forced = self._part.costly, int(program.forced[self._part.tier])
+        self._program = program
+        self._part = TierProgram(program, given)
+        self.costly = self._part.costly
+        self.forced = int(program.forced[self._part.tier])
         self._variable, self.node_type, self.upper = self._pairs().T
         self.on_node = self._variable < len(program.classes) + len(program.victims.values)
         rows = dict(checked(self._rows(self._part.limits(given).tolist())))
@@ -108,8 +122,11 @@ class IntegerForm:
         result = solve_with_lp(model, self.objective, solver)
         if result.infeasible:
             return IntegerResult(cost, None, complete=True)
-        step = int(self._program.steps[self._part.tier])
-        bound = None if result.bound is None else min(-(-(result.bound + forced) // step) * step, cost)
+        bound = None
+        if result.bound is not None:
+            step = int(self._program.steps[self._part.tier])
+            rounded_up = -(-(result.bound + forced) // step) * step
+            bound = min(rounded_up, cost)
         if not result.has_solution:
             return IntegerResult(bound, None, complete=result.invalid)
         return IntegerResult(bound, self.counts(cpsat.values(solver)), complete=result.optimal)
@@ -121,6 +138,7 @@ class IntegerForm:
     def values(self, placements: Ints, evictions: Ints) -> Ints:
         """Return a plan's column values; the arguments are those of `Master.start_from`."""
         program, types = self._program, len(self._program.capacity)
+        # Encode each pair of a variable and a node type as one number, and count each column's pods.
         placed = np.sort(placements[:, 0] * types + program.type_of[placements[:, 1]])
         keys = self._variable * types + self.node_type
         values = np.searchsorted(placed, keys, "right") - np.searchsorted(placed, keys)
@@ -130,27 +148,26 @@ class IntegerForm:
 
     def _pairs(self) -> Ints:
         """Return rows of (variable, node type, upper bound), the placements first."""
-        program, upper, pending = self._program, self._part.upper, len(self._program.classes)
-        capacity, nodes = self._part.staying_victims()[0], np.diff(program.nodes.start)
+        program, upper = self._program, self._part.upper
+        pending = len(program.classes)
+        capacity, _ = self._part.staying_victims()
+        n_nodes = np.diff(program.nodes.start)  # by node type
         pairs = []
         for variable in checked(np.flatnonzero(upper[:pending]).tolist()):
-            types, demand = (
-                np.flatnonzero(program.allowed[program.region[variable]]),
-                program.demand[variable],
+            types = np.flatnonzero(program.allowed[program.region[variable]])
+            demand = program.demand[variable]
+            fitting = capacity[types][:, demand > 0] // demand[demand > 0]
+            per_node = np.minimum(
+                fitting.min(axis=1, initial=upper[variable]), self._node_limit(variable, types)
             )
-            copies = (capacity[types][:, demand > 0] // demand[demand > 0]).min(
-                axis=1, initial=upper[variable]
-            )
-            copies = np.minimum(
-                np.minimum(copies, self._node_limit(variable, types)) * nodes[types], upper[variable]
-            )
+            copies = np.minimum(per_node * n_nodes[types], upper[variable])
             pairs.append(np.column_stack((np.full(len(types), variable), types, copies))[copies > 0])
         others = pending + np.flatnonzero(upper[pending:])
         pairs.append(np.column_stack((others, program.node_type[others], upper[others])))
         return np.concatenate(pairs).astype(np.int64)
 
     def _node_limit(self, variable: int, types: Ints) -> Ints:
-        """Return how many pods of a variable its own node rules allow on one node of some types."""
+        """Return the most pods of a variable that its anti-affinity, ports and spread allow on one node."""
         program, limit = self._program, np.full(len(types), self._part.upper[variable])
         start, end = program.rules.start[variable : variable + 2]
         for rule, matches, carries in program.rules.values[start:end].tolist():
@@ -165,15 +182,15 @@ class IntegerForm:
         pattern = np.column_stack((self._variable, ones))
         column, row, amount = Columns.of(ones, self.node_type, 0, ones, pattern).entries(self._program)
         active = part.active_rows(patterns=True) | part.active_rows(patterns=False)
+        # Add up the entries with equal row and column, which also sorts them by row.
         keys, position = np.unique(row * len(ones) + column, return_inverse=True)
         amount = np.bincount(position, amount).astype(np.int64)
         row, column = np.divmod(keys, len(ones))
-        kept = active[row] & (amount != 0)
-        row, column, amount = row[kept], column[kept], amount[kept]
-        rows, first = np.unique(row, return_index=True)
-        for r, start, end in zip(
-            rows.tolist(), first.tolist(), [*first[1:].tolist(), len(row)], strict=False
-        ):
+        retained = active[row] & (amount != 0)
+        row, column, amount = row[retained], column[retained], amount[retained]
+        rows, starts = np.unique(row, return_index=True)
+        ends = [*starts[1:].tolist(), len(row)]
+        for r, start, end in zip(rows.tolist(), starts.tolist(), ends, strict=False):
             columns, amounts = column[start:end].tolist(), amount[start:end]
             if r == part.tier:
                 yield r, Row(columns, amounts.tolist(), 0)
@@ -182,18 +199,25 @@ class IntegerForm:
                 yield r, Row(columns, (amounts // divisor).tolist(), int(limits[r]) // divisor)
 
     def _requirement_rows(self) -> Iterator[Row]:
-        """A victim's node gets a pod that may preempt it, and a pod with affinity gets its supporter."""
-        program, variable, priority = self._program, self._variable, self._part.priorities()[self._variable]
+        """Yield the rows `column <= upper · Σ required columns` on the same node type.
+
+        An eviction requires a new pod that may preempt the victim. A pod with affinity by node requires its
+        *supporter*, the pending pod that satisfies the affinity, unless a running pod does.
+        """
+        program, variable = self._program, self._variable
+        priority = self._part.priorities()[variable]
+        supporter = program.supporter[variable]
         is_placement = variable < len(program.classes)
         by_type = group_by(self.node_type[is_placement], np.flatnonzero(is_placement), len(program.capacity))
-        supporter = program.supporter[variable]
-        unsupported = (supporter != NONE) & ~program.allowed[
-            program.supported_region[variable], self.node_type
-        ]
-        for column in checked(np.flatnonzero(np.where(is_placement, unsupported, priority != NO_PRIORITY))):
-            on_node = by_type.values[slice(*by_type.start[self.node_type[column] :][:2])]
+        is_supported = program.allowed[program.supported_region[variable], self.node_type]
+        needs_supporter = (supporter != NONE) & ~is_supported
+        needs_row = np.where(is_placement, needs_supporter, priority != NO_PRIORITY)
+        for column in checked(np.flatnonzero(needs_row)):
+            node_type = self.node_type[column]
+            on_node = by_type.values[by_type.start[node_type] : by_type.start[node_type + 1]]
             if is_placement[column]:
                 required = on_node[variable[on_node] == supporter[column]].tolist()
             else:
                 required = on_node[priority[on_node] >= priority[column]].tolist()
-            yield Row([int(column), *required], [1, *[-int(self.upper[column])] * len(required)], 0)
+            coefficients = [1] + [-int(self.upper[column])] * len(required)
+            yield Row([int(column), *required], coefficients, 0)

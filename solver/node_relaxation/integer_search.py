@@ -1,4 +1,8 @@
-"""Bounds and starting points from the integer form: whole, or a few racks at a time."""
+"""Run CP-SAT on the relaxation's integer program (`integer_form`), for bounds and starting points.
+
+It solves either the whole program, or a few racks at a time. A tier is identified by `given`, the costs of
+the tiers above it. Solutions are returned as assignments, which local search may still have to repair.
+"""
 
 from __future__ import annotations
 
@@ -26,13 +30,15 @@ if TYPE_CHECKING:
 
 @dataclass
 class _TierSearch:
+    """The integer program of one tier, valid while the costs above it equal `given`."""
+
     given: tuple[int, ...]
     form: IntegerForm
     neighbourhoods: RackNeighbourhoods | None = None
 
 
 class IntegerSearch:
-    """The integer forms of one round. Tiers are given by the costs above them.
+    """Builds and caches the integer program of each tier of one round.
 
     Attributes
     ----------
@@ -41,7 +47,9 @@ class IntegerSearch:
     """
 
     def __init__(self, model: ArrayModel, program: Program, random: np.random.Generator) -> None:
-        self._model, self._program, self._random = model, program, random
+        self._model = model
+        self._program = program
+        self._random = random
         keys = sorted({label.key for label in program.labels if label.kind == "quorum"})
         self.divisions = [np.array(program.domain[key], dtype=np.int64) for key in keys]
         self._searches: dict[int, _TierSearch] = {}
@@ -57,7 +65,8 @@ class IntegerSearch:
         """Solve a tier; return a bound, a solution below a plan's `cost`, and whether it is solved."""
         search = self._search_of(given)
         bound, counts, complete = search.form.solve(cost, solver)
-        return bound, None if counts is None else self._assignment(search.form, counts, plan), complete
+        solution = None if counts is None else self._assignment(search.form, counts, plan)
+        return bound, solution, complete
 
     def search_racks(
         self, given: Sequence[int], cost: int, plan: Assignment, new_solver: SolverFactory, deadline: Deadline
@@ -65,9 +74,8 @@ class IntegerSearch:
         """Solve a few racks at a time, until a solution is below a plan's `cost` or time is up."""
         search = self._search_of(given)
         form = search.form
-        search.neighbourhoods = search.neighbourhoods or RackNeighbourhoods(
-            form, self.divisions, self._random
-        )
+        if search.neighbourhoods is None:
+            search.neighbourhoods = RackNeighbourhoods(form, self.divisions, self._random)
         start = form.values(*counts_of(self._model, self._program, plan))
         values = search.neighbourhoods.improve(start, cost - form.forced, new_solver, deadline)
         return None if values is None else self._assignment(form, form.counts(values), plan)
@@ -75,7 +83,8 @@ class IntegerSearch:
     def _search_of(self, given: Sequence[int]) -> _TierSearch:
         search = self._searches.get(len(given))
         if search is None or search.given != tuple(given):
-            search = self._searches[len(given)] = _TierSearch(tuple(given), IntegerForm(self._program, given))
+            search = _TierSearch(tuple(given), IntegerForm(self._program, given))
+            self._searches[len(given)] = search
         return search
 
     def _assignment(self, form: IntegerForm, counts: Ints, plan: Assignment) -> Assignment:

@@ -7,6 +7,9 @@ The master has two forms, with the same coupling rows:
 - **Patterns**: a block is a node type, a column is one node's new pods and victims, and class sizes are rows.
   Pricing solves the node's knapsack, so the bound knows that pods are indivisible.
 
+A *free variable* belongs to no block, and has a fixed column. The restricted master is solved approximately,
+by the augmented Lagrangian method in the compiled kernel; `MasterArrays` describes its arrays.
+
 For any dual values y >= 0, the cheapest column of each block and the cheapest value of each free variable,
 minus y times the limits, bound the tier from below. The rounding error is subtracted.
 """
@@ -45,7 +48,7 @@ _TIER_PENALTY: Final = 20.0
 _SWEEPS: Final = 30
 # Above the relative error of a sum of some thousand floats; longer sums are exact.
 _ROUNDING: Final = 1e-12
-# What the knapsacks together may leave to the bound, in units of the tier.
+# The total gain, in units of the tier, that the knapsacks need not search for. The bound allows for it.
 _TOLERANCE: Final = 0.005
 # Dual values are capped, so that they stay finite if the columns so far allow no solution.
 _MAX_DUAL: Final = 1e4
@@ -65,8 +68,17 @@ _VISITED: Final = 2**16
 class Cut:
     """A bound of a tier as a linear function of the costs above it.
 
-    It holds for every plan whose cost is at most `tight[t]` in the tiers t of that mapping. `prices` are
-    the dual values behind it, without capacity rows; in the linear form, a class row has its block's cost.
+    Attributes
+    ----------
+    constant, multipliers : float, tuple of float
+        The bound is `constant − Σ multiplier · cost`, over the tiers above.
+    tight : dict
+        Tier -> cost. The bound holds only for plans that cost no more in these tiers.
+    step : int
+        Every cost of the tier is a multiple of it.
+    prices : float array
+        The dual values behind it, without capacity rows. In the linear form, a class row has its
+        block's cost.
     """
 
     constant: float
@@ -83,7 +95,7 @@ class Cut:
         return self.constant - total * (1 + _ROUNDING)
 
     def bound(self, given: Sequence[int]) -> int:
-        """Round that to the next cost that the tier can have."""
+        """Return `value`, rounded up to a cost that the tier can have."""
         return self.step * math.ceil(max(self.value(given), 0) / self.step)
 
 
@@ -94,6 +106,12 @@ class Master:
     ----------
     prices : float[R]
         The latest dual values.
+    value : float[J]
+        The latest values of the free variables.
+    limit : float[R]
+        The limit of each row.
+    tier, tight, costly, upper
+        As in `TierProgram`.
     multiplicity : int64[blocks]
         The nodes, or pods, of each block that are not fixed.
     objective, violation : float
@@ -105,17 +123,24 @@ class Master:
     def __init__(
         self, program: Program, given: Sequence[int], kernel: Kernel, seed: int, *, patterns: bool
     ) -> None:
-        self.program, self.patterns, self._kernel = program, patterns, kernel
+        self.program = program
+        self.patterns = patterns
+        self._kernel = kernel
         self._part = part = TierProgram(program, given)
         self.tier, self.tight, self.costly, self.upper = part.tier, part.tight, part.costly, part.upper
-        self._n_tiers, self._n_pending = len(program.forced), len(program.classes)
+        self._n_tiers = len(program.forced)
+        self._n_pending = len(program.classes)
         self.set_given(given)
         self._active = part.active_rows(patterns=patterns)
-        self.prices, self.value = np.zeros(len(self.limit)), np.zeros(len(self.upper))
-        self.prices[self.tier] = 1
+        self.prices = np.zeros(len(self.limit))
+        self.prices[self.tier] = 1  # the tier's row is the objective
+        self.value = np.zeros(len(self.upper))
         self.multiplicity = np.diff(program.nodes.start) if patterns else self.upper[: self._n_pending].copy()
-        self.columns, self.rounds = Columns.none(), 0
-        self.violation, self.hidden, self._free_cost = math.inf, 0.0, 0.0
+        self.columns = Columns.none()
+        self.rounds = 0
+        self.violation = math.inf
+        self.hidden = 0.0
+        self._free_cost = 0.0  # the free variables' part of the bound
         self._slack = np.zeros(len(self.limit))
         self._arrays = self._allocate(seed)
 
@@ -126,7 +151,9 @@ class Master:
 
     def set_given(self, given: Sequence[int]) -> None:
         """Limit the tiers above; the `tight` ones must keep their costs."""
-        self.given, self.limit, self.objective = tuple(given), self._part.limits(given), math.inf
+        self.given = tuple(given)
+        self.limit = self._part.limits(given)
+        self.objective = math.inf
 
     def patterns_of(self, placements: Ints, evictions: Ints) -> Columns:
         """Return a plan's pattern for each node; the arguments are those of `start_from`."""
@@ -156,12 +183,12 @@ class Master:
     def solve_restricted(self) -> None:
         """Improve the weights of the known columns, and the dual values."""
         columns, program, part = self.columns, self.program, self._part
-        kept = np.flatnonzero((columns.age <= _MAX_AGE) & (self.multiplicity[columns.block] > 0))
-        self.columns = columns = columns.select(kept[np.argsort(columns.block[kept], kind="stable")])
-        entries, penalty = (
-            int(np.diff(self._arrays.terms.start)[columns.pattern[:, 0]].sum()),
-            self._penalties(),
-        )
+        # Drop old columns and those of finished blocks, and sort the others by block.
+        retained = np.flatnonzero((columns.age <= _MAX_AGE) & (self.multiplicity[columns.block] > 0))
+        columns = columns.select(retained[np.argsort(columns.block[retained], kind="stable")])
+        self.columns = columns
+        entries = int(np.diff(self._arrays.terms.start)[columns.pattern[:, 0]].sum())
+        penalty = self._penalties()
         self._arrays = m = self._arrays._replace(
             penalty=penalty,
             pattern_start=np.concatenate(([0], np.cumsum(columns.length))),
@@ -173,12 +200,15 @@ class Master:
             entry_row=np.empty(entries, dtype=np.int64),
             entry_value=np.empty(entries),
         )
-        m.multiplier[:], m.dual[:] = self.prices, self.prices - penalty * self.limit
+        m.multiplier[:] = self.prices
+        m.dual[:] = self.prices - penalty * self.limit
         self._run(tasks.LOAD)
-        self._run(tasks.SWEEP, None, _SWEEPS)
+        self._run(tasks.SWEEP, amount=_SWEEPS)
         self.prices[:] = m.multiplier
+        # The linear form's columns for absent pods never age, because pricing cannot generate them.
         permanent = False if self.patterns else columns.pattern[:, 0] >= program.first_absent
         columns.age[:] = np.where((columns.weight > 0) | permanent, 0, columns.age + 1)
+        # Evaluate the solution: each row's activity comes from the free variables and the weighted columns.
         end, rows = m.entry_start[-1], len(self.limit)
         weights = np.repeat(columns.weight, np.diff(m.entry_start))
         activity = np.bincount(part.row, program.coefficients * self.value[part.owner], rows)
@@ -198,7 +228,7 @@ class Master:
         """
         m = self._arrays
         self._run(tasks.CHEAPEST)
-        slopes = m.item_values[: len(m.free_variables), 0]
+        slopes = m.item_values[: len(m.free_variables), 0]  # the free variables' reduced costs
         self._free_cost = math.fsum((np.minimum(slopes, 0) * self.upper[m.free_variables]).tolist())
         types = np.flatnonzero(self.multiplicity) if self.patterns else np.arange(len(m.capacity))
         return self._cut() if self._generate(types, effort, deadline) else None
@@ -208,7 +238,9 @@ class Master:
 
         At fixed prices, all nodes choose the same pods. This gives columns that fit together, but no bound.
         """
-        prices, nodes = self.prices.copy(), self.multiplicity
+        prices = self.prices.copy()
+        nodes = self.multiplicity
+        # Each node type gets its share of `_REPEATS` patterns, rounded up.
         repeats = np.minimum(nodes, -(-_REPEATS * nodes // max(nodes.sum(), 1)))
         types = random.permutation(np.repeat(np.arange(len(nodes)), repeats))
         self._generate(types, effort, deadline, tasks.IMPROVE_NODES)
@@ -222,7 +254,7 @@ class Master:
     def refine(self, effort: int, deadline: Deadline) -> Cut:
         """Search the knapsacks that the last `price` left unsolved again; return the new bound."""
         m = self._arrays
-        for block in np.flatnonzero(m.block_gap * self.multiplicity)[:, None]:
+        for block in np.flatnonzero(m.block_gap * self.multiplicity)[:, None]:  # arrays of one block
             if not deadline.expired:
                 m.block_cost[block] += m.block_gap[block]
                 self._generate(block, effort, NEVER)
@@ -230,23 +262,22 @@ class Master:
 
     def reduced_costs(self, columns: Columns) -> FloatVector:
         """Return how much more some columns cost than the best known ones of their blocks."""
-        column, rows, amounts = columns.entries(self.program)
-        costs = np.bincount(column, self.prices[rows] * amounts, len(columns.block))
         best = np.full(len(self.multiplicity), math.inf)
-        column, rows, amounts = self.columns.entries(self.program)
-        np.minimum.at(
-            best,
-            self.columns.block,
-            np.bincount(column, self.prices[rows] * amounts, len(self.columns.block)),
-        )
-        return np.asarray(costs - best[columns.block])
+        np.minimum.at(best, self.columns.block, self._priced(self.columns))
+        return np.asarray(self._priced(columns) - best[columns.block])
+
+    def _priced(self, columns: Columns) -> FloatVector:
+        """Return the cost of each column at the latest dual values."""
+        column, rows, amounts = columns.entries(self.program)
+        return np.asarray(np.bincount(column, self.prices[rows] * amounts, len(columns.block)), dtype=float)
 
     def capacity_prices(self, dimensions: int) -> FloatMatrix:
         """Return the dual values of the linear form's capacities, by node and array model dimension."""
         program = self.program
         by_type = self.prices[program.first_capacity_row :].reshape(-1, len(program.capacity)).T
-        prices, own = np.zeros((len(by_type), dimensions)), program.dimensions < dimensions
-        prices[:, program.dimensions[own]] = by_type[:, own]
+        prices = np.zeros((len(by_type), dimensions))
+        in_model = program.dimensions < dimensions  # the others are those of `cards`
+        prices[:, program.dimensions[in_model]] = by_type[:, in_model]
         return prices[program.type_of]
 
     def copy_for_dive(self) -> Master:
@@ -265,13 +296,16 @@ class Master:
         return dive
 
     def usage(self) -> tuple[Lists, Ints]:
-        """Return what each column takes of each row, as (row, amount), and how much the columns may take.
+        """Return each column's positive entries as (row, amount), and the amount available in each row.
 
-        That is what they take in the latest solution plus the slack, rounded up; for a class, its pods.
+        A dive uses them to fix only columns that fit together. The available amount is the columns' use in
+        the latest solution plus the slack, rounded up. For a class's row it is the number of its pods.
         """
         m, program, columns = self._arrays, self.program, self.columns
-        end, classes = m.entry_start[-1], slice(program.first_class_row, program.first_capacity_row)
-        column, rows = np.repeat(np.arange(len(columns.block)), np.diff(m.entry_start)), m.entry_row[:end]
+        classes = slice(program.first_class_row, program.first_capacity_row)
+        end = m.entry_start[-1]
+        column = np.repeat(np.arange(len(columns.block)), np.diff(m.entry_start))
+        rows = m.entry_row[:end]
         amounts = np.where(rows < classes.start, m.entry_value[:end], -m.entry_value[:end])
         taken = (amounts > 0) & (rows >= self._n_tiers)
         available = np.bincount(rows[taken], (amounts * columns.weight[column])[taken], len(self.limit))
@@ -288,6 +322,7 @@ class Master:
         variables, counts = fixed.pattern[fixed.pattern[:, 0] < self._n_pending].T
         np.subtract.at(self.upper, variables, counts)
         np.maximum(self.upper, 0, out=self.upper)
+        # Rescale the weights of each block to its remaining nodes.
         weight, block, pattern = self.columns.weight, self.columns.block, self.columns.pattern
         np.maximum(weight, 1e-9, out=weight, where=weight < 0)
         totals = np.bincount(block, weight, len(self.multiplicity))
@@ -295,10 +330,12 @@ class Master:
         np.minimum(pattern[:, 1], self.upper[pattern[:, 0]], out=pattern[:, 1])
 
     def _relevant(self, placements: Ints, evictions: Ints) -> tuple[Ints, Ints]:
-        most = self.upper[self._n_pending : self._n_pending + len(evictions)]
-        return placements[self.upper[placements[:, 0]] > 0], np.minimum(evictions, most)
+        """Remove the placements and evictions that this tier's `upper` bounds rule out."""
+        max_evictions = self.upper[self._n_pending : self._n_pending + len(evictions)]
+        return placements[self.upper[placements[:, 0]] > 0], np.minimum(evictions, max_evictions)
 
     def _run(self, task: int, node_types: Ints | None = None, amount: int = 0) -> None:
+        """Run a task of the kernel, and charge its work plus a constant for the call."""
         m = self._arrays
         before = int(m.scalars[WORK])
         self._kernel(m, task, m.order[:0] if node_types is None else node_types, amount, 0, 0)
@@ -320,12 +357,17 @@ class Master:
         self, node_types: Ints, effort: int, deadline: Deadline, task: int = tasks.PRICE_NODES
     ) -> bool:
         """Price on some node types, and keep the new columns; return whether there was time for all."""
-        m, complete = self._arrays, True
-        m.scalars[NEW_COLUMNS] = m.new_weight[:] = 0
-        for first in range(0, len(node_types) * self.patterns, _CHUNK):
-            if complete := complete and not deadline.expired:
+        m = self._arrays
+        m.scalars[NEW_COLUMNS] = 0
+        m.new_weight[:] = 0
+        complete = True
+        if self.patterns:
+            for first in range(0, len(node_types), _CHUNK):
+                if deadline.expired:
+                    complete = False
+                    break
                 self._run(task, node_types[first : first + _CHUNK], effort)
-        if not self.patterns:
+        else:
             self._run(tasks.PRICE_PODS, node_types)
         if count := int(m.scalars[NEW_COLUMNS]):
             lengths, pattern = np.diff(m.new_start[: count + 1]), m.new_pattern[: m.new_start[count]]
@@ -335,13 +377,16 @@ class Master:
         return complete
 
     def _cut(self) -> Cut:
-        m, program, blocks = self._arrays, self.program, np.flatnonzero(self.multiplicity)
+        """Return the Lagrangian bound of the last pricing; see the module docstring."""
+        m, program = self._arrays, self.program
+        blocks = np.flatnonzero(self.multiplicity)
         priced = np.flatnonzero(self.prices[self._n_tiers :]) + self._n_tiers
         terms = (
             m.block_cost[blocks] * self.multiplicity[blocks],
             -self.prices[priced] * self.limit[priced],
             self.prices[: self._n_tiers] * program.forced,
         )
+        # An upper bound on the size of the terms, to which the rounding error is proportional.
         magnitude = self.prices @ (np.abs(self.limit) + self._part.norms * (self.upper.sum() + 1))
         constant = math.fsum([self._free_cost, *np.concatenate(terms).tolist()]) - _ROUNDING * magnitude
         prices = self.prices[: program.first_capacity_row].copy()
@@ -353,19 +398,23 @@ class Master:
 
     def _allocate(self, seed: int) -> MasterArrays:
         """Return the kernel's arrays; `solve_restricted` supplies the columns."""
-        program, rows, variables = self.program, len(self.limit), len(self.upper)
+        program = self.program
+        rows, variables = len(self.limit), len(self.upper)
         capacity, fixed_counts = self._part.staying_victims()
-        n_placed, dimensions = self._n_pending + len(program.victims.values), capacity.shape[1]
+        dimensions = capacity.shape[1]
+        n_placed = self._n_pending + len(program.victims.values)  # the variables of pods and victims
+        # Auxiliary variables are always free, evictions in the linear form, and absent pods with patterns.
         free = np.zeros(variables, dtype=np.bool_)
         free[n_placed if self.patterns else self._n_pending : program.first_absent] = True
         free[program.first_absent :] = self.costly & self.patterns
-        blocks, slots = len(self.multiplicity), _VISITED if self.patterns else 1
+        blocks = len(self.multiplicity)
+        slots = _VISITED if self.patterns else 1
         new_columns = blocks + (_REPEATS if self.patterns else len(capacity))
+        # A knapsack has an item for each variable, and for each number of pods bundled with a supporter.
         bundles = self.upper[program.supporter != NONE]
-        items, pods = (
-            variables + int(bundles.sum()),
-            int(self.upper[:n_placed].sum() + bundles @ (bundles + 1)) + 1,
-        )
+        items = variables + int(bundles.sum())
+        pods = int(self.upper[:n_placed].sum() + bundles @ (bundles + 1)) + 1
+        # The shapes of the arrays that start as zeros.
         floats = {
             "new_weight": new_columns,
             **dict.fromkeys(("penalty", "multiplier", "dual", "row_scratch"), rows),

@@ -10,6 +10,11 @@ auxiliary. Every row has the form `activity <= limit`. In order, the rows are:
 
 Constraints without a row or a node rule are dropped, which keeps every bound valid. Among them are the
 domains of trees of groups, and affinity by node among more than two pending classes.
+
+A constraint with a row for each topology domain has consecutive rows. A variable's *term* names the first of
+them and the topology *key*, and the node's domain selects the row. `CLUSTER_KEY` has one domain with all
+nodes. A *node rule* is a limit within one node, which pricing enforces. `rules` defines *ceiling* and
+*carrier*. A pod's *supporter* is the pending pod that satisfies its affinity by node.
 """
 
 from __future__ import annotations
@@ -71,14 +76,17 @@ class Program:
     nodes : Lists
         The nodes of each node type.
     type_of : int64[N]
+        The type of each node.
     supporting : bool[pending variables]
         Whether placing such pods can let others be placed.
     gang_key : int64[pending variables]
-        The key of the domains if each class belongs to a gang of its own, and else `CLUSTER_KEY`.
+        If the variable merges members of equivalent gangs, their topology key; else `CLUSTER_KEY`.
     dimensions : int64[D]
-        The position of each dimension in the array model; those of cards come after all of its own.
+        The position of each dimension in the array model; the extra ones of `cards` follow the model's.
     limit : float[R]
+        The limit of each row.
     first_class_row, first_capacity_row : int
+        Where the last two groups of rows in the module docstring start.
     first_absent : int
         The variable that counts the absent pods of pending variable 0; the others follow.
     forced : int64[T]
@@ -134,12 +142,13 @@ class _ProgramBuilder:
         self._limits: list[int] = [0] * (len(model.costs.names) + 1)
         self._terms: list[list[Term]] = [[] for _ in model.size]  # auxiliary variables are appended
         self._upper: list[int] = model.size.tolist()
-        self._rules: list[Ceiling] = []
+        self._rules: list[Ceiling] = []  # the node rules
         self._supporting: set[int] = set()
         self._labels: list[RowLabel] = []
         limits = list(ceilings(model))
         self._masks = possible_nodes(model, limits)
-        self._regions, self._gang_keys = Regions(), dict[int, int]()
+        self._regions = Regions()
+        self._gang_keys: dict[int, int] = {}  # `Program.gang_key`, by class
         self._region = np.array([self._regions.number(mask) for mask in checked(self._masks)], dtype=np.int64)
         self._dimensions = relevant_dimensions(model, self._region, np.array(self._regions.masks))
         self._add_evictions()
@@ -153,7 +162,7 @@ class _ProgramBuilder:
                 self._rules.append(ceiling)
             self._add_ceiling(ceiling)
         self._supports: dict[int, tuple[int, int]] = {}  # by class: its supporter, and `supported_region`
-        self._bundled: set[int] = set()
+        self._bundled: set[int] = set()  # the classes that have or are a supporter
         for affinity in affinities(model):
             self._add_affinity(affinity)
         self._links = self._rule_links()
@@ -166,6 +175,7 @@ class _ProgramBuilder:
         return self._region[cls], model.costs.absence[cls], model.problem.classes[cls].preempts, demand, rows
 
     def _variable(self, upper: int, terms: Iterable[Term] = ()) -> int:
+        """Add an auxiliary variable, and return its number."""
         self._terms.append(list(terms))
         self._upper.append(upper)
         return len(self._upper) - 1
@@ -184,6 +194,7 @@ class _ProgramBuilder:
         self._labels.append(RowLabel(kind, subject, len(self._limits), key))
 
     def _add_evictions(self) -> None:
+        """Add the costs and limits of evictions, PodDisruptionBudgets, and groups that are evicted whole."""
         model, costs = self._model, self._model.costs
         for k in range(model.n_pending, len(model.size)):
             self._terms[k] += _in_tiers(costs.absence[k])
@@ -196,6 +207,7 @@ class _ProgramBuilder:
             row = self._rows([budget.limit], CLUSTER_KEY, (budget.classes, 1))
             for k in budget.classes:
                 budget_rows[k].append(row)
+        # Victims with equal costs and budgets share a variable for violations, which relaxes those budgets.
         equivalent: dict[tuple[Cost, tuple[int, ...]], list[int]] = defaultdict(list)
         for k, cost in costs.violation.items():
             equivalent[cost, tuple(budget_rows[k])].append(k)
@@ -219,7 +231,7 @@ class _ProgramBuilder:
                 self._rows([0], CLUSTER_KEY, (members, -1), ([evicted], gang.quorum))
 
     def _add_quotas(self) -> None:
-        """A pod may take a quota on some nodes only. They are the one domain of its term's key."""
+        """Add a row for each quota. If a class uses it only on some nodes, these form its term's domain."""
         model = self._model
         for _, placed, released, limit in checked(model.costs.quotas):
             unit = gcd(*(amount for _, _, amount in placed), *(amount for _, amount in released)) or 1
@@ -230,6 +242,7 @@ class _ProgramBuilder:
                 self._terms[cls.index].append((row, key, amount // unit))
 
     def _add_weighted_gangs(self) -> None:
+        """For each gang that a tier counts, add a variable that costs 1 unless the gang has its quorum."""
         for tier, classes, needed in self._model.costs.gang_tiers:
             absent = self._variable(1, [(tier, CLUSTER_KEY, 1)])
             self._supporting.update(classes)
@@ -237,8 +250,9 @@ class _ProgramBuilder:
             self._rows([-needed], CLUSTER_KEY, (classes, -1), ([absent], -needed))
 
     def _equivalent_gangs(self) -> list[list[Gang]]:
-        """Group the gangs that choose a domain. Those with spare members are unlike any other."""
-        model, groups = self._model, defaultdict(list)
+        """Group the equivalent gangs that choose a domain. One with more pods than its quorum stays alone."""
+        model = self._model
+        groups = defaultdict(list)
         for number, gang in checked(enumerate(model.gangs.gangs)):
             if gang.key != CLUSTER_KEY and gang.quorum > 1 and not gang.is_tree:
                 classes = gang.leaves[0].classes
@@ -253,7 +267,7 @@ class _ProgramBuilder:
         return np.asarray(limits * self._masks[cls], dtype=np.int64)
 
     def _add_gang_domains(self) -> None:
-        """A gang starts in at most one domain, with its quorum. Only there may a node hold its members.
+        """Add rows so that a gang starts in at most one domain, with its quorum, and has no pod elsewhere.
 
         Equivalent gangs share their rows, and a variable counts those that start in a domain. Each pool of
         interchangeable nodes has a row too, so that a fraction of a gang cannot take only the best nodes.
@@ -267,16 +281,21 @@ class _ProgramBuilder:
         if sum(len(gangs[0].leaves[0].classes) for gangs in groups) * len(first_nodes) > _MAX_ROWS:
             return
         for gangs in checked(groups):
-            gang, roles = gangs[0], list(zip(*(gang.leaves[0].classes for gang in gangs), strict=True))
-            classes, domains = [c for role in roles for c in role], model.keys.domains[gang.key]
-            usable = np.unique(
-                domains[np.logical_or.reduce([self._masks[role[0]] for role in roles])]
-            ).tolist()
+            gang = gangs[0]
+            # A role is the corresponding class of each of the equivalent gangs.
+            roles = list(zip(*(each.leaves[0].classes for each in gangs), strict=True))
+            classes = [c for role in roles for c in role]
+            domains = model.keys.domains[gang.key]
+            feasible_nodes = np.logical_or.reduce([self._masks[role[0]] for role in roles])
+            usable = np.unique(domains[feasible_nodes]).tolist()
+            # Members that count in a lower tier may be needed for the quorum of those in a higher one.
             if len({model.costs.absence[c][-1] for c in classes}) > 1 or model.problem.cluster.kept:
                 self._supporting.update(classes)
-            zeros, starts = [0] * model.keys.sizes[gang.key], self._rows([len(gangs)], CLUSTER_KEY)
+            zeros = [0] * model.keys.sizes[gang.key]
+            starts = self._rows([len(gangs)], CLUSTER_KEY)
             self._label("quorum", roles[0], gang.key)
             quorum = self._rows(zeros, gang.key, (classes, -1))
+            # The terms of the variable that counts the gangs which start in each domain.
             terms = {d: [(starts, CLUSTER_KEY, 1), (quorum + d, CLUSTER_KEY, gang.quorum)] for d in usable}
             for role in roles:
                 size = int(model.size[role[0]])
@@ -291,16 +310,23 @@ class _ProgramBuilder:
                     terms[domains[first_nodes[pool]]].append(
                         (on_nodes + pool, CLUSTER_KEY, -int(limits[pool]))
                     )
-                self._gang_keys.update(dict.fromkeys(role if len(gangs) > 1 else (), gang.key))
+                if len(gangs) > 1:
+                    self._gang_keys.update(dict.fromkeys(role, gang.key))
             for each in terms.values():
                 self._variable(len(gangs), each)
 
     def _add_ceiling(self, ceiling: Ceiling) -> None:
-        """Limit the carriers that count, domain by domain if there are few domains, and else in total."""
+        """Limit the new carriers that count toward a ceiling: by domain if there are few, else in total.
+
+        For topology spread, a variable in [0, 1] says how much of its possible `rise` the minimum makes. The
+        labelled rows are those of `planners.certificates.by_node.lagrangian`, which has their formulas.
+        """
         model, counter, minimum = self._model, ceiling.counter, ceiling.minimum
         carriers = sorted(set(counter.carriers).intersection(counter.matching))
-        key, victims = counter.key, [k for k in counter.matching if k >= model.n_pending]
-        domains, pods = model.keys.sizes[key], int(model.size[carriers].sum())
+        victims = [k for k in counter.matching if k >= model.n_pending]
+        key = counter.key
+        domains = model.keys.sizes[key]
+        pods = int(model.size[carriers].sum())
         if not carriers or (model.keys.is_per_node(key) and minimum is None):
             return
         fixed = by_domain(model, key, counter.fixed_nodes)
@@ -308,17 +334,19 @@ class _ProgramBuilder:
         rise = 0 if minimum is None else minimum.high - minimum.low
         outside = model.keys.domains[key] < 0
         confined = not any((self._masks[c] & outside).any() for c in carriers)
-        if domains > _MAX_DOMAINS and not (rise and len(self._limits) + 3 * domains <= _MAX_ROWS):
+        fits_row_limit = len(self._limits) + 3 * domains <= _MAX_ROWS
+        if domains > _MAX_DOMAINS and not (rise and fits_row_limit):
             if confined and not model.keys.is_per_node(key):
                 self._label("total", counter)
                 self._rows([int(np.maximum(counter.limit - fixed, 0).sum())], CLUSTER_KEY, (carriers, 1))
             return
         if pods + running.max(initial=0) <= counter.limit - rise:
-            return
+            return  # no domain can reach the limit
         if victims or rise:
             self._label("ceiling", counter, key)
             self._rows(np.maximum(counter.limit - fixed, 0).tolist(), key, (carriers, 1))
         self._label("skew", counter, key)
+        # The pods that each domain can take with the lowest minimum, and with the highest.
         at_low, at_high = (np.maximum(counter.limit - less - running, 0) for less in (rise, 0))
         first = self._rows(at_low.tolist(), key, (carriers, 1), (victims, -1))
         if minimum is not None and rise:
@@ -326,11 +354,12 @@ class _ProgramBuilder:
             raised = self._rows((minimum.running - minimum.low).tolist(), key, (minimum.raising, -1))
             self._supporting.update(minimum.raising)
             rows = [*enumerate((at_low - at_high).tolist(), first), *enumerate([rise] * domains, raised)]
-            share = self._variable(1, ((row, CLUSTER_KEY, amount) for row, amount in rows if amount))
+            rising = self._variable(1, ((row, CLUSTER_KEY, amount) for row, amount in rows if amount))
             capacities = np.maximum(counter.limit - np.arange(rise, -1, -1)[:, None] - running, 0).sum(axis=1)
             if confined and (cut := _last_step(capacities.tolist(), pods)) is not None:
                 self._label("lastStep", counter)
-                self._rows([cut[0]], CLUSTER_KEY, (carriers, 1), (victims, -1), ([share], -cut[1] * rise))
+                intercept, slope = cut
+                self._rows([intercept], CLUSTER_KEY, (carriers, 1), (victims, -1), ([rising], -slope * rise))
 
     def _add_affinity(self, affinity: Affinity) -> None:
         """Require a pending match in each domain without a running one: by rows, or by a rule of patterns.
@@ -338,8 +367,10 @@ class _ProgramBuilder:
         Class rows let the master place more pods than exist, which would supply matches for nothing. So each
         matching class gets an upper limit too. That row also keeps it from being merged with another class.
         """
-        model, (counter, matching, supported) = self._model, affinity
-        classes, pods = {*counter.carriers, *matching}, int(model.size[list(counter.carriers)].sum())
+        model = self._model
+        counter, matching, supported = affinity
+        classes = {*counter.carriers, *matching}
+        pods = int(model.size[list(counter.carriers)].sum())
         is_pair = len(classes) == 2 and pods <= _MAX_BUNDLE and classes.isdisjoint(self._bundled)
         if model.keys.is_per_node(counter.key) and is_pair:
             self._supports[counter.carriers[0]] = matching[0], self._regions.number(supported)
@@ -354,6 +385,7 @@ class _ProgramBuilder:
             self._rows([int(model.size[cls])], CLUSTER_KEY, ([cls], 1))
 
     def _rule_links(self) -> list[list[tuple[int, int, int]]]:
+        """Return, by class, its node rules as (rule, whether it matches, whether it carries)."""
         links: list[list[tuple[int, int, int]]] = [[] for _ in self._model.size]
         for rule, ceiling in checked(enumerate(self._rules)):
             matching, carriers = set(ceiling.counter.matching), set(ceiling.counter.carriers)
@@ -372,16 +404,13 @@ class _ProgramBuilder:
         numbers = np.column_stack((unique, capacity, *(model.keys.domains[key] for key in keys)))
         flags = np.packbits(np.array([*masks, *inside], dtype=np.bool_), axis=0).T
         types: dict[bytes, int] = {}
-        return np.array(
-            [
-                types.setdefault(a.tobytes() + b.tobytes(), len(types))
-                for a, b in zip(numbers, flags, strict=True)
-            ]
-        )
+        signatures = (a.tobytes() + b.tobytes() for a, b in zip(numbers, flags, strict=True))
+        return np.array([types.setdefault(signature, len(types)) for signature in signatures])
 
     def _steps(self) -> Ints:
-        """A gang without spare members comes whole."""
-        model, steps = self._model, [0] * (len(self._model.costs.names) + 1)
+        """Return a divisor of each tier's cost. A gang that needs all its pods is placed as a whole."""
+        model = self._model
+        steps = [0] * (len(model.costs.names) + 1)
         whole = {
             c
             for gang in model.gangs.gangs
@@ -391,15 +420,15 @@ class _ProgramBuilder:
         for k, absence in enumerate(model.costs.absence):
             for tier, amount in absence:
                 steps[tier] = gcd(steps[tier], amount * int(model.size[k]) if k in whole else amount)
-        for cost in (
-            *model.costs.violation.values(),
-            *(((tier, 1),) for tier, _, _ in model.costs.gang_tiers),
-        ):
+        for cost in model.costs.violation.values():
             for tier, _ in cost:
                 steps[tier] = 1
+        for tier, _, _ in model.costs.gang_tiers:
+            steps[tier] = 1
         return np.maximum(steps, 1)
 
     def program(self) -> Program:
+        """Merge equivalent classes and nodes, add the rows of classes and capacities, and pack the arrays."""
         model, links, regions = self._model, self._links, self._regions
         demand, capacity, _ = self._dimensions
         merged: dict[Hashable, list[int]] = defaultdict(list)
@@ -407,30 +436,35 @@ class _ProgramBuilder:
             merged[self._signature(c)].append(c)
         classes = list(merged.values())
         region = self._region[[members[0] for members in classes]]
+        # The builder's number of each variable, from before the merging.
         originals = [*(members[0] for members in classes), *range(model.n_pending, len(self._upper))]
-        terms, upper = [list(self._terms[k]) for k in originals], [self._upper[k] for k in originals]
-        forced, first_class_row, first_absent = (
-            np.zeros(len(model.costs.names) + 1, np.int64),
-            len(self._limits),
-            len(terms),
-        )
+        terms = [list(self._terms[k]) for k in originals]
+        upper = [self._upper[k] for k in originals]
+
+        # Add each class's row, and the variable that counts its absent pods.
+        forced = np.zeros(len(model.costs.names) + 1, np.int64)
+        first_class_row = len(self._limits)
+        first_absent = len(terms)
         for j, members in checked(enumerate(classes)):
             size = int(model.size[members].sum())
-            upper[j] = sum(model.problem.classes[c].placeable for c in members) * bool(
-                regions.masks[region[j]].any()
-            )
-            for tier, amount in model.costs.absence[members[0]]:
+            has_nodes = regions.masks[region[j]].any()
+            upper[j] = sum(model.problem.classes[c].placeable for c in members) if has_nodes else 0
+            absence = model.costs.absence[members[0]]
+            for tier, amount in absence:
                 forced[tier] += amount * (size - upper[j])
-            terms[j].append((first_class_row + j, CLUSTER_KEY, -1))
-            terms.append(
-                [(first_class_row + j, CLUSTER_KEY, -1), *_in_tiers(model.costs.absence[members[0]])]
-            )
+            class_term = first_class_row + j, CLUSTER_KEY, -1
+            terms[j].append(class_term)
+            terms.append([class_term, *_in_tiers(absence)])
             upper.append(upper[j])
+
+        # Merge the nodes into types, and add a capacity row for each dimension and type.
         keys = sorted({key for each in terms for _, key, _ in each})
         type_of = self._node_types(capacity, regions.masks, keys)
         nodes = group_by(type_of, np.arange(len(type_of)), int(type_of.max()) + 1)
-        first, n_placed = nodes.values[nodes.start[:-1]], len(classes) + len(model.problem.victims)
-        first_capacity_row, by_type = first_class_row + len(classes), len(model.keys.domains)
+        first = nodes.values[nodes.start[:-1]]  # one node of each type
+        n_placed = len(classes) + len(model.problem.victims)  # the variables of pods and victims
+        first_capacity_row = first_class_row + len(classes)
+        by_type = len(model.keys.domains)  # an extra key, whose domains are the node types
         variable_demand = np.zeros((len(terms), demand.shape[1]))
         variable_demand[:n_placed] = demand[originals[:n_placed]]
         for j, amounts in checked(enumerate(variable_demand[:n_placed].astype(np.int64).tolist())):
@@ -439,9 +473,11 @@ class _ProgramBuilder:
                 (first_capacity_row + d * len(first), by_type, sign * a) for d, a in enumerate(amounts) if a
             ]
         node_type = np.zeros(len(terms), dtype=np.int64)
-        node_type[len(classes) : n_placed] = homes = type_of[model.home[model.n_pending :]]
+        homes = type_of[model.home[model.n_pending :]]
+        node_type[len(classes) : n_placed] = homes
         free = capacity[first] * np.diff(nodes.start)[:, None].astype(float)
         np.subtract.at(free, homes, (demand * model.size[:, None].astype(float))[model.n_pending :])
+
         flat = np.array([term for each in terms for term in each], dtype=np.int64).reshape(-1, 3)
         supporter, supported_region = self._supporters(classes, len(terms))
         return Program(
@@ -482,7 +518,7 @@ class _ProgramBuilder:
         )
 
     def _priorities(self, classes: Sequence[int], variables: int) -> Ints:
-        """A victim has a priority only if its preemptor must be on its own node."""
+        """Return `Program.priority`. A victim has one only if its preemptor must be on its own node."""
         problem, priority = self._model.problem, np.full(variables, NO_PRIORITY)
         for j, cls in enumerate(problem.classes[c] for c in classes):
             priority[j] = cls.priority if cls.preempts else NO_PRIORITY
@@ -496,10 +532,12 @@ class _ProgramBuilder:
         supporter, region = np.full(variables, NONE), np.zeros(variables, dtype=np.int64)
         variable_of = {members[0]: j for j, members in enumerate(classes)}
         for carrier, (cls, supported) in self._supports.items():
-            supporter[variable_of[carrier]], region[variable_of[carrier]] = variable_of[cls], supported
+            supporter[variable_of[carrier]] = variable_of[cls]
+            region[variable_of[carrier]] = supported
         return supporter, region
 
     def _fixed_counts(self, type_of: Ints, types: int) -> Lists:
+        """Return, by node type, a row (rule, 1) for each matching pod that runs there in every plan."""
         nodes = [ceiling.counter.fixed_nodes for ceiling in self._rules]
         rules = np.repeat(np.arange(len(nodes)), [len(each) for each in nodes]).astype(np.int64)
         owners = type_of[np.concatenate([np.zeros(0, dtype=np.int64), *nodes])]
@@ -520,4 +558,5 @@ def _last_step(capacities: Sequence[int], pods: int) -> tuple[int, int] | None:
 
 
 def _in_tiers(cost: Cost) -> list[Term]:
+    """Return the terms that add a cost to the rows of its tiers."""
     return [(tier, CLUSTER_KEY, amount) for tier, amount in cost if tier != FORBIDDEN]

@@ -1,4 +1,8 @@
-"""Large-neighbourhood search on the integer form: solve a few racks exactly, with all other nodes fixed."""
+"""Large-neighbourhood search on the relaxation's integer program, for gangs with a topology constraint.
+
+Each step lets CP-SAT solve a few racks exactly, with all other nodes fixed. A *rack* is a domain of one of
+the gangs' topology keys. The number of racks adapts to what CP-SAT can solve within a step.
+"""
 
 from __future__ import annotations
 
@@ -22,17 +26,24 @@ _STEP_SECONDS: Final = 0.4
 _FIRST_SIZE: Final = 3.0
 _GROWTH: Final = 1.05
 _SHRINKAGE: Final = 0.8
+# The least size. It rounds to two racks, so that pods can move between them.
+_MIN_SIZE: Final = 1.6
 
 
 class RackNeighbourhoods:
-    """A walk among solutions that cost no more. Each of the `divisions` gives every node type a domain."""
+    """Moves among solutions of equal cost until it finds a cheaper one.
+
+    `divisions` has an array for each topology key, with the domain of each node type.
+    """
 
     def __init__(self, form: IntegerForm, divisions: Sequence[Ints], random: np.random.Generator) -> None:
         self._form, self._random = form, random
         self._model = new_model(form.upper, form.rows)
-        self._domains = [domains[form.node_type] for domains in divisions]
-        self._sizes = [_FIRST_SIZE] * len(divisions)
-        self._values, self._cost = np.zeros_like(form.upper), -1
+        self._domains = [domains[form.node_type] for domains in divisions]  # by key and column
+        self._sizes = [_FIRST_SIZE] * len(divisions)  # the racks of a step, by key
+        # The current solution and its cost; -1 until there is one.
+        self._values = np.zeros_like(form.upper)
+        self._cost = -1
 
     def improve(self, plan: Ints, cost: int, new_solver: SolverFactory, deadline: Deadline) -> Ints | None:
         """Return column values whose objective is below a plan's `cost`, or None if time runs out first."""
@@ -43,7 +54,9 @@ class RackNeighbourhoods:
         return None if self._cost == cost else self._values
 
     def _step(self, new_solver: SolverFactory) -> None:
-        form, random, k = self._form, self._random, self._random.integers(len(self._domains))
+        """Solve some random racks of a random key, for a solution that costs no more."""
+        form, random = self._form, self._random
+        k = random.integers(len(self._domains))
         domains = np.unique(self._domains[k][form.on_node])
         free = np.isin(self._domains[k], random.permutation(domains)[: round(self._sizes[k])])
         model = self._model.clone()
@@ -63,4 +76,4 @@ class RackNeighbourhoods:
             self._values = cpsat.values(solver)
             self._cost = int(self._values[form.objective.columns] @ form.objective.coefficients)
         size = self._sizes[k] * (_GROWTH if result.optimal or result.infeasible else _SHRINKAGE)
-        self._sizes[k] = min(max(size, 1.6), len(domains))
+        self._sizes[k] = min(max(size, _MIN_SIZE), len(domains))

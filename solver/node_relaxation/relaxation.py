@@ -1,4 +1,10 @@
-"""Bounds of every tier from the node relaxation, and starting points from its solutions."""
+"""The entry point of the node relaxation: bounds for each tier, and starting points for local search.
+
+For each tier it runs the master's linear form, and then its pattern form (`master`). A *round* solves the
+restricted master and prices once, which gives a bound as a `Cut`. Dives (`rounding`) turn the fractional
+solution into assignments. A tier is identified by `given`, the costs of the tiers above it, and `cost` is the
+best plan's cost in it.
+"""
 
 from __future__ import annotations
 
@@ -48,6 +54,7 @@ _NEARLY_SOLVED: Final = 0.15
 _ROUNDS_BEFORE_DIVE: Final = 12
 # Successive dives. Small steps are slow, but seldom miss a tier above. After a better solution, the same
 # style is repeated.
+# Each has the fields of `DiveStyle`: the nodes to free, the share to fix in each step, and the reserve.
 _QUICK_DIVES: Final = ((250, 0.2, 0.0), (50, 0.2, 0.0), (100_000, 0.2, 0.5), (25, 0.2, 0.0), (100, 0.2, 0.5))
 _SLOW_DIVES: Final = ((50, 0.05, 0.0), (100, 0.07, 0.5), (30, 0.03, 0.0), (250, 0.07, 0.0), (60, 0.03, 0.5))
 _DIVES: Final = tuple(map(DiveStyle._make, _QUICK_DIVES + _SLOW_DIVES))
@@ -57,9 +64,18 @@ _DIVES: Final = tuple(map(DiveStyle._make, _QUICK_DIVES + _SLOW_DIVES))
 class _TierSearch:
     """The masters of one tier. The pattern form starts once the linear form has converged.
 
-    The other fields describe the work since the costs above last changed. `estimate` is the best bound if all
-    knapsacks were solved. `plateau` is a dive's result that costs as much as the plan, and that cost.
-    `dived_at` is the plan's cost at the last dive.
+    The other fields describe the work since the costs above last changed.
+
+    Attributes
+    ----------
+    rounds, refined, idle : int
+        The rounds of the current form, the last round that refined the bound, and the rounds since progress.
+    dives, dived_at : int
+        The position of the next style in `_DIVES`, and the plan's cost at the last dive.
+    estimate : float
+        The best bound if all knapsacks were solved to optimality.
+    plateau : tuple or None
+        The patterns from which the next dive starts, and their cost, which equals the plan's.
     """
 
     linear: Master
@@ -83,10 +99,12 @@ class _TierSearch:
 
 
 class NodeRelaxation:
-    """The relaxation of one round. Tiers are given by the costs above them."""
+    """The relaxation of one scheduling round. Its dictionaries are indexed by `len(given)`."""
 
     def __init__(self, model: ArrayModel, kernel: Kernel, seed: int) -> None:
-        self._model, self._kernel, self._random = model, kernel, np.random.default_rng(seed)
+        self._model = model
+        self._kernel = kernel
+        self._random = np.random.default_rng(seed)
         self._program = build_program(model)
         self._is_wide = len(self._program.capacity) > 2 * _SAMPLED_NODES
         self._searches: dict[int, _TierSearch] = {}
@@ -150,14 +168,18 @@ class NodeRelaxation:
     ) -> Assignment | None:
         """Dive from a plan with some nodes freed; return the result unless it is clearly no better."""
         search = self._searches[len(given)]
-        master, number = search.patterns, search.dives - (cost < search.dived_at)
-        search.dives, search.dived_at = number + 1, cost
+        master = search.patterns
+        has_improved = cost < search.dived_at
+        number = search.dives - 1 if has_improved else search.dives  # repeat a style that succeeded
+        search.dives = number + 1
+        search.dived_at = cost
         assert master is not None
         if search.plateau is None or search.plateau[1] != cost:
             search.plateau = master.patterns_of(*counts_of(self._model, self._program, plan)), cost
         style = _DIVES[number % len(_DIVES)]
-        kept = keep_best(master, search.plateau[0], style.nodes, self._random)
-        if (result := dive(master, kept, cost + 0.5, style, self._random, deadline)) is None:
+        unchanged = keep_best(master, search.plateau[0], style.nodes, self._random)
+        result = dive(master, unchanged, cost + 0.5, style, self._random, deadline)  # costs are integers
+        if result is None:
             return None
         if result.violation < _FEASIBLE and result.cost > cost - 0.5:
             search.plateau = result.patterns, cost
@@ -184,12 +206,14 @@ class NodeRelaxation:
         return master
 
     def _search_of(self, given: tuple[int, ...], start: Assignment) -> _TierSearch:
+        """Return a tier's search. If the costs above have changed, its counts restart from zero."""
         if not self.has_started(given):
             self._searches[len(given)] = _TierSearch(self._new_master(given, start, patterns=False))
         search = self._searches[len(given)]
         if search.master.given != given:
             search.master.set_given(given)
-            search = self._searches[len(given)] = _TierSearch(search.linear, search.patterns)
+            search = _TierSearch(search.linear, search.patterns)
+            self._searches[len(given)] = search
         return search
 
     def _is_linear_spent(self, search: _TierSearch, cost: int) -> bool:
@@ -205,30 +229,43 @@ class NodeRelaxation:
     def _take_round(self, search: _TierSearch, deadline: Deadline) -> None:
         """Solve the restricted master and price. Refine the bound if unsolved knapsacks hide a better one."""
         master = search.master
-        for _ in range(_SAMPLED_ROUNDS if not master.patterns and self._is_wide else 0):
-            master.solve_restricted()
-            master.price_on(self._random.permutation(len(self._program.capacity))[:_SAMPLED_NODES])
-        for _ in range(_SEQUENTIAL_PASSES if master.patterns else 0):
-            master.solve_restricted()
-            master.improve_patterns(_QUICK_EFFORT // 2, self._random, deadline)
+        if master.patterns:
+            for _ in range(_SEQUENTIAL_PASSES):
+                master.solve_restricted()
+                master.improve_patterns(_QUICK_EFFORT // 2, self._random, deadline)
+        elif self._is_wide:
+            for _ in range(_SAMPLED_ROUNDS):
+                master.solve_restricted()
+                master.price_on(self._random.permutation(len(self._program.capacity))[:_SAMPLED_NODES])
         master.solve_restricted()
         if (cut := master.price(_QUICK_EFFORT, deadline)) is None:
             return
         search.rounds += 1
         estimate = cut.value(master.given) + master.hidden
         progress = estimate > search.estimate + 0.1 + 1e-3 * abs(estimate) or master.violation > 1
-        search.idle, search.estimate = 0 if progress else search.idle + 1, max(search.estimate, estimate)
+        search.idle = 0 if progress else search.idle + 1
+        search.estimate = max(search.estimate, estimate)
         self._keep(cut, master.given)
-        gain, effort = estimate - self.bound(master.given), _QUICK_EFFORT
+        gain = estimate - self.bound(master.given)
         if gain > 0 and (gain > 2 * search.distance or search.rounds >= search.refined + _REFINE_EVERY):
-            while master.hidden > _FEASIBLE and gain > 0 and effort < _MAX_EFFORT and not deadline.expired:
-                effort, search.refined, hidden = 8 * effort, search.rounds, master.hidden
-                cut = self._keep(master.refine(effort, deadline), master.given)
-                gain = cut.value(master.given) + master.hidden - self.bound(master.given)
-                search.estimate = max(cut.value(master.given) + master.hidden, self.bound(master.given) - 1)
-                is_minor = master.hidden < 0.25 * search.distance
-                if is_minor or (master.hidden > 0.8 * hidden and search.distance > _FEASIBLE):
-                    break
+            self._refine(search, gain, deadline)
+
+    def _refine(self, search: _TierSearch, gain: float, deadline: Deadline) -> None:
+        """Search the unsolved knapsacks with growing effort, while the bound has a possible `gain`."""
+        master = search.master
+        effort = _QUICK_EFFORT
+        while master.hidden > _FEASIBLE and gain > 0 and effort < _MAX_EFFORT and not deadline.expired:
+            effort *= 8
+            search.refined = search.rounds
+            hidden_before = master.hidden
+            cut = self._keep(master.refine(effort, deadline), master.given)
+            estimate = cut.value(master.given) + master.hidden
+            gain = estimate - self.bound(master.given)
+            search.estimate = max(estimate, self.bound(master.given) - 1)
+            # Stop if the master's own distance matters more, or if more effort reveals little.
+            is_minor = master.hidden < 0.25 * search.distance
+            if is_minor or (master.hidden > 0.8 * hidden_before and search.distance > _FEASIBLE):
+                break
 
     def _keep(self, cut: Cut, given: Sequence[int]) -> Cut:
         """Store a cut if it is the best one. A few earlier ones stay, for other costs above."""

@@ -1,4 +1,9 @@
-"""Turn the master's fractional solutions into assignments. Local search then repairs what they break."""
+"""Turn the master's fractional solutions into assignments. Local search then repairs what they break.
+
+A *dive* fixes the patterns with the highest weights for some nodes at a time, and generates columns for the
+remaining (*free*) nodes in between. The other functions convert between the relaxation's variables and the
+array model's assignments.
+"""
 
 from __future__ import annotations
 
@@ -65,7 +70,7 @@ def counts_of(model: ArrayModel, program: Program, assignment: Assignment) -> tu
 
 def dive(
     master: Master,
-    kept: Columns,
+    unchanged: Columns,
     cutoff: float,
     style: DiveStyle,
     random: np.random.Generator,
@@ -73,27 +78,35 @@ def dive(
 ) -> DiveResult | None:
     """Fix the heaviest patterns for some nodes at a time, generating columns in between.
 
-    The dive starts with the `kept` patterns fixed. It gives None once its cost clearly exceeds the `cutoff`.
+    The dive starts with the `unchanged` patterns fixed. It returns None once its cost clearly exceeds
+    `cutoff`.
     """
-    master, fixed = master.copy_for_dive(), kept
-    master.fix(kept)
-    with_slack, step = [tier for tier in range(1, master.tier) if tier not in master.tight], style.step
+    master = master.copy_for_dive()
+    master.fix(unchanged)
+    fixed = unchanged
+    with_slack = [tier for tier in range(1, master.tier) if tier not in master.tight]
+    step = style.step
     reserve = 0.0
     while nodes := int(master.multiplicity.sum()):
-        previous, reserve = reserve, style.reserve * (nodes > _LAST_NODES)
-        master.limit[with_slack] += previous - reserve
-        for round_ in range(0 if deadline.expired else _DIVE_ROUNDS * (1 + (fixed is kept))):
+        previous_reserve = reserve
+        reserve = style.reserve if nodes > _LAST_NODES else 0.0
+        master.limit[with_slack] += previous_reserve - reserve
+        is_first_step = fixed is unchanged
+        rounds = 2 * _DIVE_ROUNDS if is_first_step else _DIVE_ROUNDS
+        for round_ in range(0 if deadline.expired else rounds):
             master.solve_restricted()
-            if round_ and master.violation < _DIVE_VIOLATION and fixed is not kept:
+            if round_ and master.violation < _DIVE_VIOLATION and not is_first_step:
                 break
             master.improve_patterns(_DIVE_EFFORT, random, deadline)
         master.solve_restricted()
+        # `fix` has subtracted the cost of the fixed patterns from the limit of the tier's row.
         if master.objective - master.limit[master.tier] - master.violation > cutoff:
             return None
         integral = min(int(np.floor(master.columns.weight + 0.01).sum()), int(_WHOLE_STEP * step * nodes))
         count = nodes if deadline.expired else max(1 + int(step * nodes), integral)
         chosen = _heaviest(master, count, random)
-        patterns, fixed = master.columns.select(chosen), fixed.joined(master.columns.select(chosen))
+        patterns = master.columns.select(chosen)
+        fixed = fixed.joined(patterns)
         np.subtract.at(master.columns.weight, chosen, 1)
         master.fix(patterns)
     master.limit[with_slack] += reserve
@@ -113,12 +126,14 @@ def _heaviest(master: Master, count: int, random: np.random.Generator) -> Ints:
     columns = master.columns
     copies = np.ceil(columns.weight - 1e-6).astype(np.int64) * (master.multiplicity[columns.block] > 0)
     candidates = np.repeat(np.arange(len(copies)), copies)
-    weights = np.minimum(
-        columns.weight[candidates] - np.arange(len(candidates)) + (np.cumsum(copies) - copies)[candidates], 1
-    )
+    # A column of weight 2.4 gives three candidates, with the weights 1, 1 and 0.4.
+    first_candidate = (np.cumsum(copies) - copies)[candidates]
+    weights = np.minimum(columns.weight[candidates] - np.arange(len(candidates)) + first_candidate, 1)
     order = candidates[np.argsort(-weights - 0.05 * random.random(len(weights)))].tolist()
     usage, available = master.usage()
-    nodes, chosen, start = master.multiplicity.tolist(), list[int](), usage.start.tolist()
+    nodes = master.multiplicity.tolist()  # the free nodes of each block
+    start = usage.start.tolist()
+    chosen: list[int] = []
     for column in order[: 2 * count]:
         rows, amounts = usage.values[start[column] : start[column + 1]].T
         if len(chosen) < count and nodes[columns.block[column]] and (amounts <= available[rows]).all():
@@ -141,11 +156,15 @@ def from_patterns(model: ArrayModel, master: Master, columns: Columns, base: Ass
 def from_counts(
     model: ArrayModel, program: Program, costly: Bools, counts: Ints, base: Assignment
 ) -> Assignment:
-    """Do the same for rows of (variable, node type, count). A type's pods are dealt out, largest first."""
+    """Return the assignment of rows of (variable, node type, count), like `from_patterns`.
+
+    Within a node type, pods go largest first to the first node that fits, or else to the least overloaded.
+    """
     counts = counts[counts[:, 0] < len(program.classes) + len(model.problem.victims)]
     shares = program.demand[counts[:, 0]] / np.maximum(program.capacity[counts[:, 1]], 1)
     order = np.argsort(-shares.max(axis=1, initial=0), kind="stable")
-    free, rows = np.ones((len(program.type_of), shares.shape[1])), []
+    free = np.ones((len(program.type_of), shares.shape[1]))  # by node and dimension, as shares of capacity
+    rows = []
     for (variable, node_type, count), share in checked(
         zip(counts[order].tolist(), shares[order], strict=True)
     ):
@@ -170,6 +189,7 @@ def _assignment(
             targets = _whole_gangs(targets, model.keys.domains[key][targets], model.size[classes[0]])
         items = model.items_of(classes)
         nodes[items] = np.append(targets, np.full(len(items), OUT))[: len(items)]
+    # Evict the first pods of each victim class.
     evictions = np.bincount(rows[start[-1] :, 0] - pending, minlength=len(model.problem.victims))
     first = model.first_item[model.n_pending]
     victims = model.item_class[first:]
@@ -179,7 +199,10 @@ def _assignment(
 
 
 def _whole_gangs(nodes: Ints, domains: Ints, size: int) -> Ints:
-    """Order the nodes of equivalent gangs' members by domain, without those that fill no gang of a size."""
+    """Sort the target nodes of equivalent gangs by domain, and keep a multiple of `size` in each domain.
+
+    Consecutive runs of `size` nodes then go to one gang each, so that every gang is within one domain.
+    """
     order = np.argsort(domains, kind="stable")
     first, end = (np.searchsorted(domains[order], domains[order], side) for side in ("left", "right"))
     return nodes[order[np.arange(len(order)) - first < (end - first) // size * size]]

@@ -1,7 +1,11 @@
-"""Necessary conditions of the array model's counters and gangs, in the forms that the relaxation uses.
+"""Derive necessary conditions from topology constraints and gangs, in the forms that the relaxation uses.
 
-A counter becomes a *ceiling*: a limit on the matching pods in each domain that receives a carrier. Within one
-node, pricing enforces it exactly. Across nodes it becomes linear rows (`program`).
+The array model describes a constraint between pods as a *counter* of the *matching* pods in each topology
+domain. A *carrier* is a pod that has the constraint in its spec, and a *fixed* pod runs in every plan.
+
+Spread, anti-affinity and host ports become a *ceiling*: a limit on the matching pods in each domain that
+receives a carrier. Within one node, pricing enforces it exactly. Across nodes it becomes rows of `program`.
+A node outside all domains has the domain -1, so arrays by domain get an extra last entry for it.
 """
 
 from __future__ import annotations
@@ -85,7 +89,10 @@ def _spread_ceiling(model: ArrayModel, counter: DomainCounter) -> Ceiling:
     for k in pending:
         reachable += model.size[k] * (by_domain(model, counter.key, np.flatnonzero(_mask(model, k))) > 0)
     # A carrier that matches sees the minimum without itself.
-    pods = max(int(model.size[pending].sum()) - (len(counted) == len(counter.carriers)), 0)
+    pods = int(model.size[pending].sum())
+    if len(counted) == len(counter.carriers):
+        pods = max(pods - 1, 0)
+    # For each k, the minimum is at most the mean of the k lowest domains with all these pods in them.
     level = ((np.cumsum(np.sort(running)) + pods) // np.arange(1, len(running) + 1)).min()
     high = int(min(level, (running + reachable).min()))
     return Ceiling(
@@ -99,7 +106,8 @@ def affinities(model: ArrayModel) -> Iterator[Affinity]:
         if counter.rule is Rule.AFFINITY and counter.necessary:
             victims = [k for k in counter.matching if k >= model.n_pending]
             running = by_domain(model, counter.key, np.append(counter.fixed_nodes, model.home[victims])) > 0
-            if (matching := [k for k in counter.matching if k < model.n_pending]) and not running.all():
+            matching = [k for k in counter.matching if k < model.n_pending]
+            if matching and not running.all():
                 yield Affinity(counter, matching, np.append(running, True)[model.keys.domains[counter.key]])
 
 
@@ -108,7 +116,10 @@ def _mask(model: ArrayModel, cls: int) -> Bools:
 
 
 def possible_nodes(model: ArrayModel, limits: Sequence[Ceiling]) -> list[Bools]:
-    """Return each pod class's nodes, without the domains that pods which stay rule out."""
+    """Return each pod class's feasible nodes, without the domains in which no plan can place it.
+
+    Those are full of fixed pods, cannot satisfy its affinity, or cannot hold its gang.
+    """
     masks = [_mask(model, c) for c in range(model.n_pending)]
 
     def keep(cls: int, key: int, domains: Bools) -> None:
@@ -117,9 +128,11 @@ def possible_nodes(model: ArrayModel, limits: Sequence[Ceiling]) -> list[Bools]:
 
     for counter in (ceiling.counter for ceiling in limits):
         if len(counter.fixed_nodes) and not model.keys.is_per_node(counter.key):
-            fixed, matching = by_domain(model, counter.key, counter.fixed_nodes), set(counter.matching)
+            fixed = by_domain(model, counter.key, counter.fixed_nodes)
+            matching = set(counter.matching)
             for cls in counter.carriers:
-                keep(cls, counter.key, fixed + (cls in matching) <= counter.limit)
+                with_new_pod = fixed + 1 if cls in matching else fixed
+                keep(cls, counter.key, with_new_pod <= counter.limit)
     for counter in checked(model.counters):
         if counter.rule is Rule.AFFINITY and counter.necessary:
             nodes = [

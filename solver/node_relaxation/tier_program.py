@@ -1,4 +1,9 @@
-"""The part of the relaxation that matters to one tier, given the costs of the tiers above."""
+"""Restrict the relaxation's `Program` to one tier, given the costs of the tiers above.
+
+The tiers above become rows with those costs as limits, and the rows of the tiers below are inactive.
+Variables that the limits rule out, and pods that cannot affect the tier, are fixed at zero. Row t belongs to
+tier t, and row 0 is unused. Array shapes use J for variables, R for rows and T for tiers.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +23,7 @@ if TYPE_CHECKING:
 
 
 class TierProgram:
-    """The limits of the rows and variables for the tier below the `given` costs.
+    """The limits of the rows and variables for the `tier` below the `given` costs.
 
     Attributes
     ----------
@@ -37,7 +42,8 @@ class TierProgram:
     """
 
     def __init__(self, program: Program, given: Sequence[int]) -> None:
-        self.program, self.tier = program, len(given) + 1
+        self.program = program
+        self.tier = len(given) + 1
         self._n_tiers, self._n_pending = len(program.forced), len(program.classes)
         self.owner = np.repeat(np.arange(len(program.upper)), np.diff(program.terms.start))
         offset = program.domain[program.terms.values[:, 1], program.node_type[self.owner]]
@@ -68,14 +74,15 @@ class TierProgram:
     def terms_of(self, rows: Bools) -> tuple[Lists, FloatVector]:
         """Return the terms, and their coefficients, whose first row is among some rows."""
         terms = self.program.terms
-        kept = rows[terms.values[:, 0]]
-        start = np.concatenate(([0], np.cumsum(kept)))[terms.start]
-        return Lists(start, terms.values[kept]), self.program.coefficients[kept]
+        selected = rows[terms.values[:, 0]]
+        start = np.concatenate(([0], np.cumsum(selected)))[terms.start]
+        return Lists(start, terms.values[selected]), self.program.coefficients[selected]
 
     def priorities(self) -> Ints:
-        """Return the program's priorities, but none for victims whose preemptor pricing could overlook.
+        """Return the program's priorities, with the preemptor rule waived where pricing cannot enforce it.
 
-        That is a pod which the tier leaves out, or a supporter, whose bundles are listed only if they gain.
+        Pricing does not see the pods that this tier omits, and sees a supporter only in profitable bundles.
+        A victim that one of those could preempt gets `NO_PRIORITY`, so it needs no preemptor.
         """
         priority, pending = self.program.priority.copy(), slice(self._n_pending)
         ignored = (self.upper[pending] == 0) & (self.program.upper[pending] > 0)
@@ -85,30 +92,41 @@ class TierProgram:
         return priority
 
     def staying_victims(self) -> tuple[FloatMatrix, Lists]:
-        """Return the node types' capacities and fixed counts, with the victims that may not be evicted."""
+        """Return the program's `capacity` and `fixed_counts`, updated for the victims that must stay."""
         program, victims = self.program, self.program.victims.values
         staying = victims[self.upper[victims] == 0]
-        homes, pods, capacity = program.node_type[staying], program.upper[staying], program.capacity.copy()
+        homes, pods = program.node_type[staying], program.upper[staying]
+        capacity = program.capacity.copy()
         np.subtract.at(capacity, homes, program.demand[staying] * pods[:, None])
         counts = np.diff(program.rules.start)[staying]
         links = program.rules.values[ranges(program.rules.start[staying], counts)]
         types = np.repeat(np.arange(len(capacity)), np.diff(program.fixed_counts.start))
-        rows = np.vstack(
-            (program.fixed_counts.values, np.column_stack((links[:, 0], links[:, 1] * pods.repeat(counts))))
-        )
+        # A link is (rule, whether the victim matches, whether it carries).
+        victim_counts = np.column_stack((links[:, 0], links[:, 1] * pods.repeat(counts)))
+        rows = np.vstack((program.fixed_counts.values, victim_counts))
         return capacity, group_by(np.append(types, homes.repeat(counts)), rows, len(capacity))
 
     def _fix_variables(self, limits: FloatVector) -> None:
-        """Fix the variables of a row without slack at zero, unless another one could make up for them."""
-        program, rows = self.program, np.arange(len(limits))
-        placed, negative = self.owner < self._n_pending, program.coefficients < 0
+        """Fix evictions and auxiliary variables at zero if they have a positive term in a closed row.
+
+        A row is *closed* if its limit is at most 0, and no variable that can still be positive has a negative
+        term in it. Fixing variables can close further rows, so this repeats.
+        """
+        program = self.program
+        rows = np.arange(len(limits))
+        # These masks are by term.
+        is_placement = self.owner < self._n_pending
+        negative, positive = program.coefficients < 0, program.coefficients > 0
+        above = (rows > 0) & (rows < self.tier)
         coupling = (rows >= self._n_tiers) & (rows < program.first_class_row)
-        usable = (((rows > 0) & (rows < self.tier)) | coupling) & (limits <= 0)
-        usable[self._rows_of(placed & negative)] = False
+        closable = (above | coupling) & (limits <= 0)
+        closable[self._rows_of(is_placement & negative)] = False
         while True:
-            live, closed = ~placed & (self.upper[self.owner] > 0), usable.copy()
-            closed[self.row[live & negative]] = False
-            if not len(fixed := self.owner[live & (program.coefficients > 0) & closed[self.row]]):
+            is_unfixed = ~is_placement & (self.upper[self.owner] > 0)
+            closed = closable.copy()
+            closed[self.row[is_unfixed & negative]] = False
+            fixed = self.owner[is_unfixed & positive & closed[self.row]]
+            if not len(fixed):
                 return
             self.upper[fixed] = 0
 
@@ -116,15 +134,22 @@ class TierProgram:
         """Return the rows of some terms on any node type."""
         first, key = self.program.terms.values[terms].astype(np.int64).T
         first, unique = np.unique(first, return_index=True)
-        return ranges(first, self.program.domain.max(axis=1, initial=-1).astype(np.int64)[key[unique]] + 1)
+        n_domains = self.program.domain.max(axis=1, initial=-1).astype(np.int64) + 1
+        return ranges(first, n_domains[key[unique]])
 
     def _drop_irrelevant_pods(self) -> None:
-        """Leave out the pods of lower tiers, unless they can raise the minimum of a spread constraint."""
+        """Leave out the pods of lower tiers, unless placing them can let other pods be placed."""
         helpful = self.costly | self.program.supporting
         self.upper[: self._n_pending] *= helpful
 
     def _scales(self) -> tuple[FloatVector, FloatVector]:
-        program, tiers, norms = self.program, self._n_tiers, np.ones(len(self.program.limit))
+        """Return `norms` and `tier_sizes`, with which the master scales its penalties.
+
+        The norm of a capacity or tier row is the root mean square of its coefficients. That of a coupling row
+        is the largest coefficient of a pod.
+        """
+        program, tiers = self.program, self._n_tiers
+        norms = np.ones(len(program.limit))
         demand, pods = program.demand[: program.first_absent], program.upper[: program.first_absent]
         typical = np.sqrt(np.maximum(pods @ demand**2, 1) / np.maximum(pods @ (demand > 0), 1))
         norms[program.first_capacity_row :] = np.repeat(typical, len(program.capacity))
