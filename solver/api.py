@@ -170,6 +170,7 @@ def solve_both_rounds(
 
 
 def _with_unmet(solved: SolvedRound) -> SolvedRound:
+    """Add the count of pods with unmet soft constraints to a round's plan."""
     unmet = unmet_soft_constraints(solved.cluster, solved.end, solved.outcome.placed)
     return replace(solved, plan=solved.plan.model_copy(update={"unmet_soft_constraints": unmet}))
 
@@ -190,12 +191,12 @@ _MAX_FOLLOW_UP_SHARE: Final = 0.1
 # The most of the time limit that is reserved for the final passes, and the seconds that they always get.
 _POLISH_SHARE: Final = 0.1
 _MIN_POLISH_SECONDS: Final = 0.1
-# Seconds after which they are aborted, if less time is left; needless evictions are worth that wait.
+# Seconds before the final passes are aborted, even if less time is left: they undo needless evictions.
 _REPRIEVE_GRACE: Final = 1.0
-# Seconds that they may take beyond a quarter of the time of the greedy baseline.
+# Seconds that the final passes may take beyond a quarter of the time of the greedy baseline.
 _QUICK_POLISH: Final = 2.0
 
-# The share of the time limit that is kept for certificates, and the seconds that their rows take.
+# The share of the time limit that is kept for certificates, and the seconds per pod to build their rows.
 _CERTIFY_SHARE: Final = 0.08
 _CERTIFY_PER_POD: Final = 3e-5
 # Seconds that certificates may take after a short search, within the time limit.
@@ -210,7 +211,11 @@ _INSTANT: Final = 1e-6
 
 
 class _Round:
-    """One instance being solved: greedy's run is shared by both schedulers, and the clock starts with it."""
+    """One round being solved. The constructor starts the clock, indexes the cluster and runs greedy.
+
+    `greedy` and `optimal` then share that run. If `searching`, local search may start in the background, so
+    use the object as a context manager. The other arguments are those of `solve_round`.
+    """
 
     def __init__(
         self,
@@ -233,8 +238,8 @@ class _Round:
         self._start = monotonic()
         begin = Duration.now()
         self._interrupted = False
-        self._reserved = 0.0
-        self._finishing: float | None = None
+        self._reserved = 0.0  # seconds for building and replaying the plan, and for the caller
+        self._finishing: float | None = None  # seconds that building and replaying the last plan took
         snapshot = options.applied_to(snapshot)
         self._cluster = build_cluster(snapshot, listener, like=like if after is None else after.cluster)
         require_supported(self._cluster)
@@ -249,7 +254,7 @@ class _Round:
         except BaseException:
             self.__exit__()
             raise
-        self._spent = begin.since()
+        self._spent = begin.since()  # on indexing and greedy
 
     def __enter__(self) -> _Round:
         return self
@@ -318,7 +323,9 @@ class _Round:
 
     def _certified(self, plan: Plan, certifier: Certifier) -> Plan:
         """Add the certificates that are found in a short time."""
-        begin, interrupted, certificates = monotonic(), False, []
+        begin = monotonic()
+        interrupted = False
+        certificates = []
         with self._limited():
             limit, spent = self._options.time_limit, monotonic() - self._start
             remaining = limit - spent - self._reserved_for_caller
@@ -342,6 +349,7 @@ class _Round:
         seconds = max(_MIN_POLISH_SECONDS, min(remaining, 2 * _POLISH_SHARE * options.time_limit))
         if not metered():  # a round that was proven early should not wait long for this
             seconds = min(seconds, _QUICK_POLISH + self._spent.wall / 4)
+        # Soft constraints are polished until `deadline`. Needless evictions are undone until `end`.
         deadline = Deadline.after(0 if result.interrupted or options.tiers is not None else seconds)
         end = Deadline.after(max(remaining, _REPRIEVE_GRACE))
         try:
@@ -459,9 +467,10 @@ def _bounds_of_greedy(
 ) -> dict[str, tuple[int, bool]]:
     """Return the bounds for an inadmissible greedy outcome that beats every admissible plan found.
 
-    The bounds are kept down to the first tier in which the two differ. If our value was proven there, no
-    admissible plan reaches greedy's, so greedy's outcome is optimal. Otherwise the bounds only have to admit
-    it: each is valid for every plan that is at least as good as ours in the higher tiers, as greedy's is.
+    Each bound comes with whether it proves the tier. The bounds are kept down to the first tier in which the
+    two plans differ. If the `best` value was proven there, no admissible plan reaches greedy's, so greedy's
+    outcome is optimal. Otherwise the bounds only have to admit it: each is valid for every plan that is at
+    least as good as `best` in the higher tiers, as greedy's is.
     """
     merged: dict[str, tuple[int, bool]] = {}
     differs = is_optimal = False
@@ -472,9 +481,8 @@ def _bounds_of_greedy(
         if is_optimal:
             merged[best_tier.name] = (greedy_tier.value, True)
         elif differs:
-            loose = (
-                max(bound, greedy_tier.value) if greedy_tier.sense == "max" else min(bound, greedy_tier.value)
-            )
+            looser_of = max if greedy_tier.sense == "max" else min
+            loose = looser_of(bound, greedy_tier.value)
             merged[best_tier.name] = (loose, loose == greedy_tier.value)
         else:
             merged[best_tier.name] = (bound, proven)

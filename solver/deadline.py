@@ -1,4 +1,7 @@
-"""Time limits: the `Deadline` that searches pass down, and the clock they all read."""
+"""Time limits: the `Deadline` that searches pass down, and the clock they all read.
+
+Under a work limit the clock counts work units instead of seconds (`work`), so the same code serves both.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +33,7 @@ def monotonic() -> float:
 
 
 def peek() -> float:
-    """Return the same for display: under a work limit, looking at progress must not change the search."""
+    """Read the clock without charging work, so that displaying progress cannot change the search."""
     return _clocks[-1]() if (running := meter.get()) is None else running.units
 
 

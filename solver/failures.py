@@ -59,6 +59,7 @@ def contained() -> Iterator[None]:
         if is_interrupt(error) or not _collectors.get() or os.environ.get(STRICT) == "1":
             raise
         frame = traceback.extract_tb(error.__traceback__)[-1]
-        cause = f"{type(error).__name__}: {str(error).strip().rpartition(chr(10))[2]}"
+        last_line = str(error).strip().rpartition("\n")[2]
+        cause = f"{type(error).__name__}: {last_line}"
         place = f"{Path(frame.filename).name}:{frame.lineno}"
         report([f"internal error: {cause} ({place}); a search step was skipped, the result is still valid"])

@@ -39,9 +39,9 @@ class SolveOptions:
     time_limit : float
         Seconds for indexing, greedy, all tiers and the replay, excluding loading. Greedy always finishes.
     workers : int
-        Threads of CP-SAT; one worker with a seed makes a repeatable run.
+        Threads of the search; one worker with a seed makes a repeatable run.
     seed : int
-        Random seed of CP-SAT.
+        Random seed of the search.
     prefer : str
         Last tier: none, scores, pack or spread.
     engine : str

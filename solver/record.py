@@ -44,6 +44,7 @@ def thinned(points: Sequence[SearchPoint], max_points: int = MAX_POINTS) -> list
         return list(points)
     first, *others = points
     width = (points[-1].seconds - first.seconds) / (max_points - 1) or 1.0
+    # A later point of a slice overwrites the earlier ones.
     slices = {min(max_points - 2, int((point.seconds - first.seconds) / width)): point for point in others}
     return [first, *slices.values()]
 

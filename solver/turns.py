@@ -1,4 +1,7 @@
-"""Share time among pairs of a method and an open tier.
+"""The rules by which the search scheduler shares time among pairs of a method and an open tier.
+
+A tier is *open* until its value meets its bound. A *turn* is one run of a method on a tier, and a *stall* is
+a turn that does not improve the tier.
 
 A pair's budget doubles with each of its turns. The next turn goes to the pair that will then have had the
 least time for its weight. A turn without a gain halves that weight, and a change of the plan above the tier
@@ -30,7 +33,18 @@ _MAX_IDLE: Final = 3
 class Account:
     """The turns that one method has had on one tier.
 
-    `finished` holds the costs, down to that tier, at which it said that it can gain no more.
+    Attributes
+    ----------
+    given : tuple of int
+        The costs of the tiers above.
+    spent : float
+        The seconds used so far.
+    growth : float
+        The next turn's budget, as a multiple of the first.
+    idle : int
+        The latest turns without a gain.
+    finished : tuple of int or None
+        The costs, down to that tier, at which the method reported that it can gain no more.
     """
 
     given: tuple[int, ...] = ()
@@ -42,15 +56,19 @@ class Account:
     def follow(self, given: tuple[int, ...]) -> None:
         """Note the costs of the tiers above; a change makes it a new problem."""
         if given != self.given:
-            self.given, self.spent, self.growth, self.idle = given, self.spent / 2, max(self.growth / 2, 1), 0
+            self.given = given
+            self.spent /= 2
+            self.growth = max(self.growth / 2, 1)
+            self.idle = 0
 
     def debt(self, first_budget: float, weight: float) -> float:
-        """Return the time per weight after one more turn."""
+        """Return the time per weight after one more turn. The pair with the least gets the next turn."""
         return (self.spent + self.growth * first_budget) * 2.0**self.idle / weight
 
     def record(self, seconds: float, *, gained: bool) -> None:
         """Note a turn."""
-        self.spent, self.growth = self.spent + seconds, 2 * self.growth
+        self.spent += seconds
+        self.growth *= 2
         self.idle = 0 if gained else min(self.idle + 1, _MAX_IDLE)
 
 
@@ -60,10 +78,12 @@ def tier_weights(values: Sequence[int], gaps: Sequence[int], stalls: Mapping[int
     A tier that still improves keeps most of the time, because each gain voids the work below it. The longer
     it stalls, the more time those tiers get, especially if it is nearly closed.
     """
-    weights, weight = {}, 1.0
+    weights = {}
+    weight = 1.0
     for tier, (value, gap) in enumerate(zip(values, gaps, strict=True)):
         if gap > 0:
             below = _BELOW_IMPROVING * _GROWTH_PER_STALL ** min(stalls.get(tier, 0), _MAX_STALLS)
             weights[tier] = weight
-            weight *= min(below, _BELOW_NARROW if gap <= max(1, _NARROW_GAP * abs(value)) else _BELOW_WIDE)
+            is_nearly_closed = gap <= max(1, _NARROW_GAP * abs(value))
+            weight *= min(below, _BELOW_NARROW if is_nearly_closed else _BELOW_WIDE)
     return weights

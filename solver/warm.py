@@ -116,13 +116,11 @@ def _cost(tier: Tier) -> int:
 def is_restriction(cluster: Cluster, previous: Cluster) -> bool:
     """Whether a round equals another except for the removal of pending pods outside groups."""
     snapshot, earlier = cluster.snapshot, previous.snapshot
-    if any(
-        getattr(snapshot, item.name) is not getattr(earlier, item.name)
-        and getattr(snapshot, item.name) != getattr(earlier, item.name)
-        for item in fields(Snapshot)
-        if item.name not in _MAY_DIFFER
-    ):
-        return False
+    for item in fields(Snapshot):
+        value, earlier_value = getattr(snapshot, item.name), getattr(earlier, item.name)
+        # The identity test avoids comparing large tuples that the two share.
+        if item.name not in _MAY_DIFFER and value is not earlier_value and value != earlier_value:
+            return False
     if snapshot.now != earlier.now and _depends_on_time(earlier):
         return False
     pending, was_pending = frozenset(cluster.pending), frozenset(previous.pending)

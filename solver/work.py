@@ -19,18 +19,16 @@ if TYPE_CHECKING:
 P = ParamSpec("P")
 T = TypeVar("T")
 
-# Units for a reading, a local-search move, a compiled step, a solver call, and a variable or row in it.
-READING: Final = 2e-4
-MOVE: Final = 1e-4
-STEP: Final = 2e-6
-# Units for an operation of the node relaxation's kernel, and for the fixed cost of one of its rounds.
-OPERATION: Final = 4e-9
-ROUND: Final = 1e-3
-CALL: Final = 5e-3
-ENTRY: Final = 3e-5
-# Units for one unit of CP-SAT's deterministic time, and for one simplex iteration on one row.
-CP_SAT: Final = 2.0
-PIVOT: Final = 5e-8
+# The units that are charged for each kind of work.
+READING: Final = 2e-4  # reading the clock
+MOVE: Final = 1e-4  # a move of local search in Python
+STEP: Final = 2e-6  # a step of the compiled local search
+OPERATION: Final = 4e-9  # an operation of the node relaxation's kernel
+ROUND: Final = 1e-3  # the fixed cost of one round of the node relaxation
+CALL: Final = 5e-3  # a call of an external solver
+ENTRY: Final = 3e-5  # a variable or row in that call
+CP_SAT: Final = 2.0  # one unit of CP-SAT's deterministic time
+PIVOT: Final = 5e-8  # one simplex iteration on one row
 
 
 @dataclass
@@ -70,6 +68,8 @@ def thread_pool(workers: int) -> Executor:
 
 
 class _Inline(Executor):
+    """An executor that runs each task when it is submitted."""
+
     def submit(self, fn: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
         future: Future[T] = Future()
         future.set_result(fn(*args, **kwargs))

@@ -1,4 +1,8 @@
-"""Local search in background threads, for the time before the scheduler starts."""
+"""Run local search in background threads while the greedy baseline runs.
+
+On a large round greedy takes long, and would leave the other cores idle. The threads stop when the search
+scheduler takes over, which continues from their best solution.
+"""
 
 from __future__ import annotations
 
@@ -22,8 +26,11 @@ class BackgroundSearch:
     """
 
     def __init__(self, local: LocalSearch, threads: int, tiers: int | None = None) -> None:
-        self.local, self._tiers, self.seconds = local, tiers, 0.0
-        self._stopping, self._errors = threading.Event(), list[Exception]()
+        self.local = local
+        self.seconds = 0.0
+        self._tiers = tiers
+        self._stopping = threading.Event()
+        self._errors: list[Exception] = []
         self.threads = [threading.Thread(target=self._run, daemon=True) for _ in range(threads)]
         for thread in self.threads:
             thread.start()
@@ -54,5 +61,8 @@ class BackgroundSearch:
         """Return the weights of the tiers in which the best solution may improve."""
         local = self.local
         costs = () if local.best is None else local.best.costs[: self._tiers]
-        gaps = [(cost - local.floor(costs[:k])) * local.has_candidates(k + 1) for k, cost in enumerate(costs)]
-        return tier_weights(costs, gaps, {})
+        gaps = [
+            cost - local.floor(costs[:k]) if local.has_candidates(k + 1) else 0
+            for k, cost in enumerate(costs)
+        ]
+        return tier_weights(costs, gaps, stalls={})

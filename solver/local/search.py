@@ -1,4 +1,8 @@
-"""The best solution of local search, and the walks that improve it. Each thread uses a walk of its own."""
+"""The entry point of local search: the best solution, shared by all threads.
+
+Each call borrows a `Walk`, which has a private copy of the kernel's state, and offers its result. Tiers are
+numbered from 1. A *hint* is an assignment that may be invalid; the search follows it as far as it can.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +44,9 @@ class LocalSearch:
     """
 
     def __init__(self, model: ArrayModel, kernel: Kernel, seed: int) -> None:
-        self.model, self._kernel, self._seed = model, kernel, seed
+        self.model = model
+        self._kernel = kernel
+        self._seed = seed
         counters = [*model.counters, *model.gangs.counters]
         self._empty = build_state(model, Items.of(model), usable_nodes(model), counters, kernel)
         self._items = TierItems.of(model)
@@ -50,15 +56,16 @@ class LocalSearch:
         self.pinned: Bools = np.isin(np.arange(len(model.size)), list(model.gangs.running_members))
         self.improvements = 0
         self._idle_walks: list[Walk] = []
-        self._walk_numbers, self._lock = count(), threading.Lock()
+        self._walk_numbers = count()
+        self._lock = threading.Lock()
 
     @property
     def moves(self) -> int:
-        """How many changes the walks have made or tried, while none is in use."""
+        """How many changes the walks have made or tried. Walks that are in use are not counted."""
         return sum(walk.moves for walk in self._idle_walks)
 
     def has_candidates(self, tier: int) -> bool:
-        """Whether any item that may move can change the cost at a position."""
+        """Whether any item that may move can change a tier's cost."""
         return not self.pinned[self.model.item_class[self._items.candidates[tier]]].all()
 
     def load(self, assignment: Assignment, deadline: Deadline) -> None:
@@ -80,7 +87,10 @@ class LocalSearch:
             return self._offer(walk.construct(hint, deadline), pinned)
 
     def adopt(self, hint: Assignment, alternative: Sequence[int], deadline: Deadline) -> bool:
-        """Repair a hint for the first tiers, whose costs should beat `alternative`; return if it gained."""
+        """Repair a hint in the first `len(alternative)` tiers; return whether that gave the best solution.
+
+        The result is discarded if its costs in those tiers are worse than `alternative`.
+        """
         with self._walk() as (walk, pinned):
             return self._offer(walk.adopt(self._with_pinned(hint), alternative, deadline), pinned)
 
@@ -94,6 +104,7 @@ class LocalSearch:
 
     @cached_property
     def _forced(self) -> list[int]:
+        """The cost of the pods that no plan can place, by tier."""
         costs = [0] * (len(self.model.costs.names) + 1)
         for cls, absence in zip(self.model.problem.classes, self.model.costs.absence, strict=False):
             for tier, amount in absence:
@@ -101,19 +112,24 @@ class LocalSearch:
         return costs
 
     def _with_pinned(self, hint: Assignment) -> Assignment:
+        """Return a hint in which the pinned classes have their nodes and cards of the best solution."""
         if (best := self.best) is None:
             return hint
         pinned = self.pinned[self.model.item_class]
-        return Assignment._make(np.where(pinned, *pair) for pair in zip(best.assignment, hint, strict=True))
+        nodes = np.where(pinned, best.assignment.nodes, hint.nodes)
+        cards = np.where(pinned, best.assignment.cards, hint.cards)
+        return Assignment(nodes, cards)
 
     def _unplaceable(self, given: Sequence[int]) -> int:
+        """Return the default `floor`."""
         return self._forced[len(given) + 1]
 
     @contextmanager
     def _walk(self) -> Iterator[tuple[Walk, Bools]]:
         """Borrow an idle walk, or a new one; also give the pinned classes that it respects."""
         with self._lock:
-            pinned, walk = self.pinned, self._idle_walks.pop() if self._idle_walks else None
+            pinned = self.pinned
+            walk = self._idle_walks.pop() if self._idle_walks else None
         if walk is None:
             seed = 32 * self._seed + next(self._walk_numbers)
             walk = Walk(
@@ -121,19 +137,25 @@ class LocalSearch:
                 self._items,
                 self._kernel,
                 seed,
-                lambda g: self.floor(g),
-                lambda g: self.prices(g),
+                # The lambdas look the attributes up at each call, because callers may replace them.
+                floor=lambda given: self.floor(given),
+                prices=lambda given: self.prices(given),
             )
         walk.pin(pinned[self.model.item_class])
         yield walk, pinned
         self._idle_walks.append(walk)
 
     def _offer(self, solution: Solution | None, pinned: Bools, *, credit: bool = True) -> bool:
+        """Keep a solution if it is the best, unless `reset` has replaced the `pinned` classes of its walk.
+
+        With `credit`, it counts in `improvements`.
+        """
         with self._lock:
             if solution is None or pinned is not self.pinned:
                 return False
             if self.best is not None and self.best.costs <= solution.costs:
                 return False
             self.best = solution
-            self.improvements += credit
+            if credit:
+                self.improvements += 1
             return True

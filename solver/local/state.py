@@ -1,4 +1,9 @@
-"""Build the arrays of the compiled local search from the array model."""
+"""Build the arrays of the compiled local search from the array model.
+
+`solver.kernel.search_state` describes each array and its columns, and defines the terms *item*, *card*,
+*region*, *counter* and *leaf*. A *budget* there is any limit on absent items: a PodDisruptionBudget, a limit
+on evictions, or a quota.
+"""
 
 from __future__ import annotations
 
@@ -32,6 +37,7 @@ _SCARCITY: Final = 4
 _TIER_RATIO: Final = 16.0
 # A region with at least this share of the nodes is sampled from the list of all nodes.
 _DENSE_REGION: Final = 0.5
+# The fields from this one on change during a search.
 _FIRST_DYNAMIC: Final = SearchArrays._fields.index("scalars")
 
 
@@ -57,9 +63,11 @@ def usable_nodes(model: ArrayModel) -> list[Bools]:
             masks[c] = masks[c] & ~model.overcommitted[:, demand > 0].any(axis=1)
     for gang in model.gangs.gangs:
         for leaf in gang.leaves:
-            if (nodes := False if gang.blocked else leaf.nodes) is not None:
-                for c in leaf.classes:
-                    masks[c] = masks[c] & nodes
+            for c in leaf.classes:
+                if gang.blocked:
+                    masks[c] = np.zeros_like(masks[c])
+                elif leaf.nodes is not None:
+                    masks[c] = masks[c] & leaf.nodes
     return masks
 
 
@@ -69,11 +77,13 @@ def _quota_allowances(model: ArrayModel) -> Iterator[tuple[Allowance, list[int]]
     Charges that depend on the node, and what evictions give back, are left to the filters.
     """
     for row in model.costs.quotas:
-        amounts = Counter[int]()
+        amounts: Counter[int] = Counter()
         for cls, nodes, amount in row.placed:
-            amounts[cls.index] += amount * bool((cls.mask <= nodes).all())
+            is_charged_everywhere = (cls.mask <= nodes).all()
+            amounts[cls.index] += amount if is_charged_everywhere else 0
         unit = gcd(*amounts.values()) or 1
         scaled = {c: amount // unit for c, amount in amounts.items() if amount}
+        # The quota that is left if all pods are placed. A quota that then holds needs no allowance.
         limit = max(row.limit, 0) // unit - sum(int(model.size[c]) * amount for c, amount in scaled.items())
         if limit < 0 and max(scaled.values()) < 2**31:
             yield Allowance(limit, list(scaled), ((FORBIDDEN, 1),)), list(scaled.values())
@@ -95,6 +105,7 @@ def build_state(
         **builder.counters(counters),
         **builder.assignment(),
     )
+    # Count the pods that run in every plan, given as pairs of a counter and a node.
     pairs = [np.column_stack((np.full(len(c.fixed_nodes), k), c.fixed_nodes)) for k, c in enumerate(counters)]
     if pairs:
         kernel(state, search.COUNT, np.concatenate(pairs).astype(np.int64).ravel(), 0, 0, 0)
@@ -113,21 +124,22 @@ def set_free_capacity(state: SearchArrays, free: FloatMatrix) -> None:
     state.free[:, : free.shape[1]] = free
     state.exceeded[:] = (state.free < 0).sum(axis=1)
     nodes = np.flatnonzero(state.exceeded)
-    state.overloaded[: len(nodes)], state.overloaded_position[nodes] = nodes, np.arange(len(nodes))
+    state.overloaded[: len(nodes)] = nodes
+    state.overloaded_position[nodes] = np.arange(len(nodes))
     state.scalars[columns.OVERLOADED] = len(nodes)
     state.totals[columns.OVERLOAD] = -(np.minimum(state.free[nodes], 0) @ state.scale).sum()
 
 
 class _StateBuilder:
-    """Each method returns some fields of the state."""
+    """Each public method returns some fields of `SearchArrays`. `capacities` must be called first."""
 
     def __init__(self, model: ArrayModel, items: Items) -> None:
         self._model, self._items = model, items
         self._n_items, self._n_classes = len(items.home), len(model.size)
         self._n_nodes, self._n_tiers = len(model.capacity), len(model.costs.names) + 1
         self._by_class = group_by(items.item_class, np.arange(self._n_items), self._n_classes)
-        self._counts = np.diff(self._by_class.start)
-        self._size: FloatVector = np.zeros(0)
+        self._counts = np.diff(self._by_class.start)  # the items of each class
+        self._size: FloatVector = np.zeros(0)  # each class's demand as one number, set by `capacities`
 
     def _items_of(self, classes: Lists) -> Lists:
         """Replace each class in some lists by its items."""
@@ -136,6 +148,7 @@ class _StateBuilder:
         return Lists(start, self._by_class.values[ranges(self._by_class.start[classes.values], counts)])
 
     def capacities(self, masks: Sequence[Bools]) -> dict[str, Any]:
+        """Return the demands, sizes and free capacities. Each card of a node is a further dimension."""
         model, shares = self._model, self._model.shares
         on_cards = np.vstack((np.zeros((model.n_pending, shares.free.shape[1]), np.int64), shares.release))
         cards = shares.free.copy()
@@ -146,6 +159,7 @@ class _StateBuilder:
         if not demand.shape[1]:
             demand, free = np.zeros((self._n_classes, 1)), np.zeros((self._n_nodes, 1))
         first_card = demand.shape[1] - cards.shape[1]
+        # An overload is measured in units of the dimension's mean demand.
         scale = np.maximum(model.size @ (demand > 0), 1) / np.maximum(model.size @ demand, 1)
         scale[first_card:] = scale[first_card - 1]
         self._size = demand[:, :first_card] @ self._scarcity(demand[:, :first_card], free, masks)
@@ -172,7 +186,7 @@ class _StateBuilder:
         }
 
     def _scarcity(self, demand: FloatVector, free: FloatVector, masks: Sequence[Bools]) -> FloatVector:
-        """Return the size of one unit of each dimension."""
+        """Return the size of one unit of each dimension, by its utilisation on the nodes of its users."""
         model, sizes = self._model, np.zeros(demand.shape[1])
         for d in range(len(sizes)):
             nodes = np.zeros(self._n_nodes, dtype=np.bool_)
@@ -186,15 +200,21 @@ class _StateBuilder:
         return sizes
 
     def nodes(self, masks: Sequence[Bools]) -> dict[str, Any]:
-        """The regions, and the gangs with the nodes of their domains."""
-        model, regions, everywhere = self._model, Regions(), np.arange(self._n_nodes)
+        """Return the regions, and the gangs with the nodes of their domains."""
+        model = self._model
+        regions = Regions()
         region = np.array([*map(regions.number, masks), *[0] * len(model.problem.victims)], dtype=np.int64)
-        lists, region_list = [everywhere], []
+        everywhere = np.arange(self._n_nodes)
+        lists = [everywhere]
+        region_list = []
         for mask in regions.masks:
-            sparse = 0 < np.count_nonzero(mask) < _DENSE_REGION * self._n_nodes
-            region_list.append(len(lists) if sparse else 0)
-            lists += [np.flatnonzero(mask)] if sparse else []
-        gangs, first_list = model.gangs.gangs, []
+            if 0 < np.count_nonzero(mask) < _DENSE_REGION * self._n_nodes:
+                region_list.append(len(lists))
+                lists.append(np.flatnonzero(mask))
+            else:
+                region_list.append(0)
+        gangs = model.gangs.gangs
+        first_list = []
         leaves = [(g, leaf) for g, gang in enumerate(gangs) for leaf in gang.leaves]
         gang_keys = {gang.key for gang in gangs} | {leaf.key for _, leaf in leaves}
         for key, domains in enumerate(model.keys.domains):
@@ -208,6 +228,7 @@ class _StateBuilder:
         leaf[leaf_items.values] = np.repeat(np.arange(len(leaves)), np.diff(leaf_items.start))
         tier_of = {classes[0]: tier for tier, classes, _ in model.costs.gang_tiers}
         first_leaf = np.cumsum([0, *(len(gang.leaves) for gang in gangs)]).tolist()
+        # The columns are PARENT, GANG_KEY, QUORUM, GANG_TIER and PRESENT.
         leaf_rows = [(g, each.key, 0, tier_of.get(min(each.classes), 0), 0) for g, each in leaves]
         gang_rows = [(first_leaf[g], gang.key, gang.quorum, 0, 0) for g, gang in enumerate(gangs)]
         return {
@@ -224,15 +245,20 @@ class _StateBuilder:
         }
 
     def costs(self) -> dict[str, Any]:
+        """Return the costs of absence, the budgets, and each tier's cost while all items are absent."""
         costs, items = self._model.costs, self._items
         quotas = list(_quota_allowances(self._model))
         allowances = [*costs.budgets, *costs.limits, *(allowance for allowance, _ in quotas)]
-        cost, largest = np.zeros(self._n_tiers, dtype=np.int64), np.ones(self._n_tiers)
-        absence, members = lists_of(costs.absence, 2), lists_of([each.classes for each in allowances])
+        cost = np.zeros(self._n_tiers, dtype=np.int64)
+        largest = np.ones(self._n_tiers)  # the largest cost of one item, by tier
+        absence = lists_of(costs.absence, width=2)
+        members = lists_of([each.classes for each in allowances])
         tiers, amounts = absence.values.T
         np.add.at(cost, tiers, amounts * np.repeat(self._counts, np.diff(absence.start)))
         np.maximum.at(largest, tiers, amounts)
         budget_items = self._items_of(members)
+        # For each pair of a budget and a class: the budget, and what an absent item uses of it. An eviction
+        # uses 1, and an absent pod gives its amount back to a quota.
         owners = np.repeat(np.arange(len(allowances)), np.diff(members.start))
         uses = np.ones(len(owners), dtype=np.int64)
         uses[members.start[len(allowances) - len(quotas)] :] = [-a for _, amounts in quotas for a in amounts]
@@ -243,16 +269,17 @@ class _StateBuilder:
                 cost[tier] += amount * max(-balance, 0)
         for tier, _, _ in costs.gang_tiers:
             cost[tier] += 1
+        # Weights that fold the tiers into one number. The extreme constants keep many tiers within a float.
         unit_prices = np.maximum(1e100 * np.cumprod(1 / (_TIER_RATIO * largest)), 1e-150).tolist()
 
         def price(each: Cost) -> float:
             return max(sum(unit_prices[tier] * amount for tier, amount in each), 1e-180)
 
         class_price = np.array([price(each) for each in costs.absence]) * (1 + 0.1 * self._size)
-        unused = self._n_tiers - 1 if not any(costs.absence) else FORBIDDEN
-        group = np.array([each[-1][0] if each else unused for each in costs.absence], np.int64)[
-            items.item_class
-        ]
+        # An item's peer group is the last tier in which its absence costs.
+        default_group = FORBIDDEN if any(costs.absence) else self._n_tiers - 1
+        class_group = np.array([each[-1][0] if each else default_group for each in costs.absence], np.int64)
+        group = class_group[items.item_class]
         peers = group_by(group, np.arange(self._n_items), self._n_tiers)
         victims = np.flatnonzero(items.away_class == NONE)
         victims = victims[np.lexsort((self._size[items.item_class[victims]], self._importance()[victims]))]
@@ -283,7 +310,9 @@ class _StateBuilder:
         return rank[self._items.item_class]
 
     def counters(self, counters: Sequence[DomainCounter]) -> dict[str, Any]:
-        model, links = self._model, list[tuple[int, int, int, int]]()
+        """Return the counters of the constraints between pods, with an empty hash table for each."""
+        model = self._model
+        links: list[tuple[int, int, int, int]] = []  # class, counter, whether it matches, whether it carries
         members = []
         for g, counter in checked(enumerate(counters)):
             matching, carriers = set(counter.matching), set(counter.carriers)
@@ -292,23 +321,21 @@ class _StateBuilder:
         table = np.array(links, dtype=np.int64).reshape(-1, 4)
         by_counter = lists_of(members)
         pods = np.concatenate(([0], np.cumsum(model.size[by_counter.values])))[by_counter.start]
-        rows, cells = np.zeros((len(counters), 11), dtype=np.int64), 0
+        rows = np.zeros((len(counters), columns.EXCESS + 1), dtype=np.int64)
+        cells = 0
         for row, counter, occupants in zip(rows, counters, np.diff(pods).tolist(), strict=True):
             domains = model.keys.sizes[counter.key]
-            size = 1 << (min(domains, 2 * (occupants + len(counter.fixed_nodes)) + 1) - 1).bit_length()
-            tier = self._n_tiers - 1 if counter.soft else FORBIDDEN
-            limit = min(counter.limit, 2**31)
-            row[: columns.OCCUPIED] = (
-                counter.rule,
-                counter.key,
-                limit,
-                tier,
-                cells,
-                size - 1,
-                domains,
-                0,
-                domains,
-            )
+            # The table's size is a power of two, with a cell for each domain or two for each pod.
+            needed = min(domains, 2 * (occupants + len(counter.fixed_nodes)) + 1)
+            size = 1 << (needed - 1).bit_length()
+            row[columns.RULE] = counter.rule
+            row[columns.KEY] = counter.key
+            row[columns.LIMIT] = min(counter.limit, 2**31)
+            row[columns.TIER] = self._n_tiers - 1 if counter.soft else FORBIDDEN
+            row[columns.FIRST_CELL] = cells
+            row[columns.CELL_MASK] = size - 1
+            row[columns.DOMAINS] = domains
+            row[columns.AT_MINIMUM] = domains  # all domains are empty
             cells += size
         return {
             "has_soft_counters": any(counter.soft for counter in counters),
@@ -319,7 +346,7 @@ class _StateBuilder:
         }
 
     def assignment(self) -> dict[str, Any]:
-        """The preemptor rule, the empty assignment, and the buffers."""
+        """Return the priorities of the preemptor rule, the empty assignment, and the buffers."""
         problem, n_items, n_nodes = self._model.problem, self._n_items, self._n_nodes
         pending = [cls.priority if cls.preempts else NO_PRIORITY for cls in problem.classes]
         guards = [NO_PRIORITY if v.guard is None else v.guard for v in problem.victims]

@@ -1,4 +1,10 @@
-"""One thread's local search: improve one tier with the lower ones out of the way, then rebuild those."""
+"""One thread's local search, which drives the compiled kernel.
+
+To improve a tier, it *parks* (takes out) the items that only lower tiers count, lowers the tier's cost, and
+then rebuilds the lower tiers. Tiers are numbered from 1; entry 0 of the state's `cost` counts breaches of
+hard limits. *Patience* is the number of steps that a repair may take without a gain.
+`solver.kernel.search_state` defines *item*, *absent* and *footprint*, and describes the state `s`.
+"""
 
 from __future__ import annotations
 
@@ -52,11 +58,12 @@ class TierItems:
     Attributes
     ----------
     candidates : list of int64[K]
-        By position: the items whose absence can cost in that tier, or whose node can.
+        By tier: the items whose absence can cost in that tier, or whose node can.
     first_tier : int64[I]
         The first tier in which an item's absence can cost; one past the last if there is none.
     parkable : bool[I]
-        False for victims that count beyond their node: there, no new pod need be their preemptor.
+        False for victims under a hard limit, and for those that a constraint over several nodes counts: a new
+        pod on another node could come to depend on their eviction without being able to preempt them.
     """
 
     candidates: list[Ints]
@@ -76,10 +83,8 @@ class TierItems:
                 classes[tier].update(budget.classes)
         for tier, members, _ in costs.gang_tiers:
             classes[tier].update(members)
-        first_tier, parkable = (
-            np.full(len(model.size), len(classes)),
-            np.ones(len(model.size), dtype=np.bool_),
-        )
+        first_tier = np.full(len(model.size), len(classes))
+        parkable = np.ones(len(model.size), dtype=np.bool_)
         for tier in reversed(range(1, len(classes))):
             first_tier[list(classes[tier])] = tier
         for counter in model.counters:
@@ -95,7 +100,11 @@ class TierItems:
 
 @dataclass
 class _Effort:
-    """How hard a tier is searched now. `plateau` is where the last search without a gain ended."""
+    """How hard a tier is searched now.
+
+    `chain_ratio` is the steps of ejection chains per step of insertion. `plateau` holds the costs and the
+    assignment at which the last search ended; the next one resumes there if the costs are still the best.
+    """
 
     patience: int = _FIRST_PATIENCE
     chain_ratio: float = 0.5
@@ -116,8 +125,11 @@ class Walk:
     ) -> None:
         self._random = np.random.default_rng(seed)
         self.state = copy_state(empty, int(self._random.integers(2**32)))
-        self._items, self._kernel, self._floor, self._prices = items, kernel, floor, prices
-        self._priced: FloatMatrix | None = None
+        self._items = items
+        self._kernel = kernel
+        self._floor = floor
+        self._prices = prices
+        self._priced: FloatMatrix | None = None  # the dual values that the state holds
         self._footprint = np.zeros(len(empty.size))  # by class, on its cheapest node
         self._all = np.arange(len(empty.node))
         self._last_tier = len(empty.cost) - 1
@@ -129,7 +141,7 @@ class Walk:
         return int(self.state.scalars[MOVES])
 
     def pin(self, pinned: Bools) -> None:
-        """Leave some items as every start has them."""
+        """Forbid moving some items; they keep the nodes of each starting assignment."""
         if not np.array_equal(self.state.movable, ~pinned):
             self.state.movable[:] = ~pinned
             self._efforts = [_Effort() for _ in self.state.cost]
@@ -149,13 +161,16 @@ class Walk:
 
         `alternative` holds costs of those first tiers; a worse result gives None.
         """
-        s, tier = self.state, len(alternative)
+        s = self.state
+        tier = len(alternative)
         self._clear(hint, tier)
         items = np.flatnonzero(s.movable & (self._items.first_tier <= tier))
         items = items[np.lexsort((-s.share[s.item_class[items]], s.home[items] == OUT))]
         lower_victims = np.flatnonzero(s.movable & (self._items.first_tier > tier) & (s.home != OUT))
         self._set_targets(hint)
         self._run(search.ASSIGN, np.append(lower_victims[~s.parked[lower_victims]], items))
+        # Undo steps of the hint that break a rule, those of the lowest tiers first. Overload is undone only
+        # in the second pass, if a repair could not remove it.
         mendable = self._random.permutation(np.append(lower_victims, items))
         mendable = mendable[np.argsort(-self._items.first_tier[mendable], kind="stable")]
         for overload in range(2):
@@ -177,16 +192,18 @@ class Walk:
         self._assign(Assignment(np.where(s.movable, s.home, hint.nodes), np.where(s.movable, 0, hint.cards)))
         self._park(tier)
 
-    def _regain(self, wanted: Ints, alternative: tuple[int, ...], deadline: Deadline) -> None:
-        """Bring back the `wanted` items that are absent, or others, until the first tiers beat a rival.
+    def _regain(self, hinted: Ints, alternative: tuple[int, ...], deadline: Deadline) -> None:
+        """Place the `hinted` items that are absent, or others, until the first tiers match `alternative`.
 
         Unlike a search of one tier, this keeps the costs of all those tiers in every move.
         """
-        s, tier, patience = self.state, len(alternative), _FIRST_PATIENCE
-        s.floor[tier] = -1
+        s = self.state
+        tier = len(alternative)
+        patience = _FIRST_PATIENCE
+        s.floor[tier] = -1  # below every cost, so that the kernel does not stop early
         self._set_prices(alternative[:-1])
         while patience <= _ALTERNATIVE_PATIENCE:
-            absent = self._random.permutation(wanted[s.node[wanted] == OUT])
+            absent = self._random.permutation(hinted[s.node[hinted] == OUT])
             behind = [k for k, cost in enumerate(self._costs()[:tier], start=1) if cost > alternative[k - 1]]
             if not behind and patience > _QUICK_PATIENCE:
                 return
@@ -196,13 +213,16 @@ class Walk:
                 others = self._items.candidates[behind[0]]
                 others = self._random.permutation(others[(s.node[others] == OUT) & s.movable[others]])
                 self._run(search.INSERT, others, tier, patience, 8 * patience)
-            if len(absent := absent[s.node[absent] == OUT]):
+            absent = absent[s.node[absent] == OUT]
+            if len(absent):
                 self._run(search.CHAINS, absent, tier, 0, 8 * patience)
             patience = _MAX_PATIENCE if deadline.expired else 2 * patience
 
     def improve(self, start: Solution, tier: int, deadline: Deadline) -> Solution | None:
         """Search for a solution that is better in a tier, or in one above it."""
-        s, effort, given = self.state, self._efforts[tier], start.costs[:tier]
+        s = self.state
+        effort = self._efforts[tier]
+        given = start.costs[:tier]
         resumed = effort.plateau is not None and effort.plateau[0] == given
         self._assign(effort.plateau[1] if effort.plateau and resumed else start.assignment)
         self._park(tier)
@@ -214,6 +234,7 @@ class Walk:
         return self._rebuild(tier, start.assignment, deadline) if self._costs()[:tier] < given else None
 
     def _run(self, task: int, items: Ints, tier: int = 0, patience: int = 0, steps: int = 0) -> int:
+        """Run a task of the kernel, and charge its steps to the work limit."""
         before = int(self.state.scalars[STEPS])
         result = self._kernel(self.state, task, items, tier, patience, steps)
         charge(STEP * (int(self.state.scalars[STEPS]) - before + 10) + STEP * len(items) / 20)
@@ -237,17 +258,22 @@ class Walk:
         """Take out the items that cost nothing down to a tier. Spread may let a pod go only after others."""
         s = self.state
         s.parked[:] = (self._items.first_tier > tier) & self._items.parkable & s.movable
-        while self._run(
-            search.PARK, self._random.permutation(np.flatnonzero(s.parked & (s.node != OUT))), tier
-        ):
-            pass
+        while True:
+            present = self._random.permutation(np.flatnonzero(s.parked & (s.node != OUT)))
+            if not self._run(search.PARK, present, tier):
+                break
         s.parked[s.node != OUT] = False
 
     def _rebuild(self, above: int, hint: Assignment, deadline: Deadline) -> Solution | None:
-        """Bring back the tiers below one, each with a quick search; None if a victim lacks a preemptor."""
+        """Put back the items of the tiers after `above`, following a hint and then searching each briefly.
+
+        Return None if a victim ends up without a preemptor.
+        """
         s, items = self.state, self._items
         for tier in range(above + 1, self._last_tier + 1):
-            if not len(entering := items.candidates[tier][s.movable[items.candidates[tier]]]):
+            candidates = items.candidates[tier]
+            entering = candidates[s.movable[candidates]]
+            if not len(entering):
                 continue
             s.parked[entering] = False
             self._set_targets(hint)
@@ -265,13 +291,17 @@ class Walk:
         return self._solution() if self._run(search.SETTLE, self._all[:0]) else None
 
     def _fill(self, tier: int, items: Ints, deadline: Deadline) -> None:
-        """Place absent items where they fit. The smallest that may all fit go first, largest first."""
+        """Place absent items where they fit.
+
+        The items with the least size per cost come first. As many of them as the total free capacity could
+        hold are placed in reverse order, as in first-fit decreasing.
+        """
         s = self.state
         items = items[(s.node[items] == OUT) & s.movable[items]]
         items = items[np.lexsort((items, s.size[s.item_class[items]] / s.price[s.item_class[items]]))]
         demand = np.cumsum(s.demand[s.item_class[items], : s.first_card], axis=0)
         fitting = int((demand <= s.free[:, : s.first_card].sum(axis=0)).all(axis=1).sum())
-        if len(items) and s.away_class[items[0]] != NONE:
+        if len(items) and s.away_class[items[0]] != NONE:  # pending pods, not victims
             items[:fitting] = items[:fitting][::-1].copy()
         placed = 1
         while placed and len(items):  # affinity and spread may admit a pod only after others
@@ -295,10 +325,12 @@ class Walk:
             s.floor[tier] = self._floor(self._costs()[: tier - 1])
             if self._is_over(tier, deadline):
                 return
-            before, start = self._costs()[:tier], int(s.scalars[STEPS])
+            before = self._costs()[:tier]
+            start = int(s.scalars[STEPS])
             replaced = self._set_prices(before[:-1]) and self._replace(tier, effort.patience, deadline)
             self._insert(tier, candidates, effort.patience, deadline)
-            middle, steps = self._costs()[:tier], max(int(s.scalars[STEPS]) - start, 16 * effort.patience)
+            middle = self._costs()[:tier]
+            steps = max(int(s.scalars[STEPS]) - start, 16 * effort.patience)
             end = s.scalars[STEPS] + int(effort.chain_ratio * steps)
             while s.scalars[STEPS] < end and not self._is_over(tier, deadline):
                 absent = candidates[s.node[candidates] == OUT] if tier < self._last_tier else candidates
@@ -309,7 +341,7 @@ class Walk:
                 by_chains = (middle[-1] - after[-1]) > effort.chain_ratio * (before[-1] - middle[-1])
                 effort.chain_ratio = min(max(effort.chain_ratio * (2 if by_chains else 0.5), 0.1), 8.0)
             elif not (replaced or deadline.expired):
-                effort.chain_ratio **= 0.8
+                effort.chain_ratio **= 0.8  # towards 1
                 effort.patience *= 2
                 if effort.patience > max_patience:
                     effort.patience = _QUICK_PATIENCE
@@ -320,7 +352,9 @@ class Walk:
         """Follow the dual values of a tier's capacities, scaled to the weights of overload; False if none."""
         s, prices = self.state, self._prices(given)
         if prices is not self._priced:
-            self._priced, s.unit_price[:], self._footprint[:] = prices, 0, 0
+            self._priced = prices
+            s.unit_price[:] = 0
+            self._footprint[:] = 0
             if prices is not None:
                 relative = (prices / s.scale[: prices.shape[1]]).sum(axis=1)
                 s.unit_price[:, : prices.shape[1]] = prices * _PRICE_WEIGHT / relative[relative > 0].mean()
@@ -329,11 +363,15 @@ class Walk:
 
     def _replace(self, tier: int, patience: int, deadline: Deadline) -> bool:
         """Lower the footprint by exchanges and relocations; return whether many of them succeeded."""
-        s, best = self.state, self._footprint[self.state.item_class]
+        s = self.state
+        # Each item's footprint on its cheapest node, and on its current one.
+        best = self._footprint[s.item_class]
         now = (s.unit_price[s.node] * s.load[:-1]).sum(axis=1) * (s.node != OUT)
         misplaced = np.flatnonzero((now > 1.05 * best + 1e-3) & s.movable & (s.home == OUT))
+        # Pairs of an item to remove and one to insert. A misplaced item replaces itself, on another node.
         pairs = [np.column_stack((misplaced, misplaced))]
         for group in np.flatnonzero(s.absent[1 : tier + 1]) + 1:
+            # Within a peer group, pair the present items with the largest footprints and the smallest absent.
             items = np.split(s.peers[s.peer_start[group] : s.peer_start[group + 1]], [s.absent[group]])
             absent, present = (some[s.movable[some] & ~s.parked[some]] for some in items)
             absent = absent[np.argsort(best[absent])][: len(present)]
@@ -344,7 +382,8 @@ class Walk:
             )
         candidates = self._random.permutation(np.concatenate(pairs))
         candidates = candidates[now[candidates[:, 0]] > best[candidates[:, 1]] + 1e-3]
-        gains, batch = 0, max(_BATCH // patience, 1)
+        batch = max(_BATCH // patience, 1)
+        gains = 0
         for first in range(0, len(candidates), batch):
             if self._is_over(tier, deadline) or (first and not gains):
                 break
@@ -363,7 +402,8 @@ class Walk:
         end = s.scalars[STEPS] + max(4 * len(candidates), 16 * patience)
         while len(absent) and s.scalars[STEPS] < end and not self._is_over(tier, deadline):
             steps = min(_BATCH, int(end - s.scalars[STEPS]))
-            absent = absent[self._run(search.INSERT, absent, tier, patience, steps) :]
+            tried = self._run(search.INSERT, absent, tier, patience, steps)
+            absent = absent[tried:]
 
 
 def _min_footprints(s: SearchArrays) -> FloatVector:
