@@ -6,6 +6,7 @@ victim evicted. This covers resources, pod slots and devices.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from operator import mul
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -15,7 +16,7 @@ from ..linear import add_at_most
 from ..terms import Terms
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
 
     from ortools.sat.python import cp_model
 
@@ -99,32 +100,40 @@ class DomainCapacity:
         self, devices: DeviceProblem, nodes: Bools, placed: Sequence[PlacedPods], label: str
     ) -> None:
         """For each request's set of candidate devices, bound the demand of all requests within that set."""
-        demand: dict[frozenset[int], Terms] = {}
+        requests: dict[frozenset[int], list[tuple[PlacedPods, int]]] = defaultdict(list)
+        on_node: dict[int, set[int]] = defaultdict(set)
         for pods in placed:
-            for ids, count in _exact_requests(devices, pods.cls, nodes):
-                demand.setdefault(ids, Terms()).add(pods.variable, pods.upper, count * pods.unit)
-        for ids in demand:
-            within = Terms()
-            for other, terms in demand.items():
-                if other <= ids:
-                    within.extend(terms)
-            self._at_most(within, len(ids), f"devices[{label}]")
+            for candidates, count in _exact_requests(devices, pods.cls, nodes):
+                requests[frozenset().union(*candidates.values())].append((pods, count))
+                for node, node_devices in candidates.items():
+                    on_node[node].update(node_devices)
+        for ids in requests:
+            within = [request for other, each in requests.items() if other <= ids for request in each]
+            # Rounding cuts, as for resources: all devices of a request are accessible from one node.
+            sizes = sorted({count for _, count in within if count > 1}, reverse=True)[:_MAX_SIZES]
+            limits = {size: sum(len(each & ids) // size for each in on_node.values()) for size in sizes}
+            for size, limit in {1: len(ids), **limits}.items():
+                usage = Terms()
+                for pods, count in within:
+                    usage.add(pods.variable, pods.upper, count // size * pods.unit)
+                self._at_most(usage, limit, f"devices[{label}]")
 
 
-def _exact_requests(devices: DeviceProblem, cls: PodClass, nodes: Bools) -> list[tuple[frozenset[int], int]]:
-    """Return the devices of the domain that match each exact request of a class, and its count."""
-    requests: list[tuple[frozenset[int], int]] = []
+def _exact_requests(
+    devices: DeviceProblem, cls: PodClass, nodes: Bools
+) -> Iterator[tuple[dict[int, list[int]], int]]:
+    """Yield for each exact request of a class its matching devices by node of the domain, and its count."""
     node_list = np.flatnonzero(nodes & cls.mask).tolist()
     for key in devices.private.get(cls.pod, ()):
         for request in devices.spec(key).requests:
             alternative = request.alternatives[0]
             if len(request.alternatives) > 1 or alternative.admin or alternative.all_devices:
                 continue
-            options = [option for node in node_list for option in devices.options(alternative, node)]
-            if any(kind.shared for kind, _ in options):
+            options = {node: devices.options(alternative, node) for node in node_list}
+            if any(kind.shared for each in options.values() for kind, _ in each):
                 continue
-            ids = frozenset(
-                d.number for kind, kind_devices in options if devices.may_be_free(kind) for d in kind_devices
-            )
-            requests.append((ids, alternative.count))
-    return requests
+            candidates = {
+                node: [d.number for kind, of_kind in each if devices.may_be_free(kind) for d in of_kind]
+                for node, each in options.items()
+            }
+            yield candidates, alternative.count

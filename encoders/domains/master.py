@@ -15,7 +15,8 @@ and for each domain D, over the domains d within it:
                                                                        that the members' profiles check
     Σ floor(request/a)·members[k,d] <= Σ_{n in D} floor(free/a)        for each requested amount a,
                                                                        since a pod cannot be split
-    Σ count·members[k,d] <= devices in D that match a request, summed over it and all narrower requests
+    Σ count·members[k,d] <= devices in D that match a request, summed over it and all narrower requests,
+                            and the same rounding for each requested count
 
 `domains.tree` adds the constraints of trees. The node-level model (`pod_groups`, `composite_pod_groups`,
 `capacity`, `dynamic_resources`) implies all of these, so the optimum is an upper bound on placed members,

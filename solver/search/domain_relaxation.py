@@ -28,7 +28,7 @@ from ..ordering.components import relations_of
 from ..ordering.decoding import assign_pods
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Collection, Iterable, Mapping
 
     from ortools.sat.python import cp_model
 
@@ -46,24 +46,52 @@ _DOMAIN_SECONDS = 2.0  # for placing the pods of one domain
 _MIN_SECONDS = 0.1
 
 
+_Floors = tuple[int, ...]
+"""The group members that a solution must place in each priority above the one that is solved."""
+
+
 class _MasterWithCuts:
-    """A master problem with its no-good cuts: proven ones, and those from unfinished searches."""
+    """A master problem with its no-good cuts, and what earlier solves have shown.
+
+    Attributes
+    ----------
+    refuted, undecided : list
+        The cuts: sets of (group, domain) pairs that did not fit, by proof or after an unfinished search.
+    bounds : dict
+        By floors: an upper bound on the members of the next priority that any plan places.
+    solved : set
+        The floors whose bound is the master's optimum.
+    solutions : dict
+        By floors: an optimal solution with the present cuts.
+    expanded : list
+        The last (group, domain) pairs that were turned into a complete plan.
+    """
 
     def __init__(self, make: Callable[[], DomainMaster]) -> None:
         self._make = make
         self.refuted: list[list[tuple[int, int]]] = []
         self.undecided: list[list[tuple[int, int]]] = []
+        self.bounds: dict[_Floors, int] = {}
+        self.solved: set[_Floors] = set()
+        self.solutions: dict[_Floors, cp_model.CpSolver] = {}
+        self.expanded: list[tuple[int, int]] = []
 
     @cached_property
     def master(self) -> DomainMaster:
         """The master problem over domains."""
         return self._make()
 
-    def model(self, *, proven: bool | None = None) -> cp_model.CpModel:
-        """Copy the model with all cuts, only the proven ones (`proven=True`), or none (`proven=False`)."""
+    def record(self, floors: _Floors, result: cpsat.Result) -> None:
+        """Keep the bound of a search that had no unproven cut. An infeasible master has the bound -1."""
+        if (bound := -1 if result.infeasible else result.bound) is not None:
+            self.bounds[floors] = min(bound, self.bounds.get(floors, bound))
+            if result.optimal or result.infeasible:
+                self.solved.add(floors)
+
+    def model(self, cuts: Iterable[list[tuple[int, int]]]) -> cp_model.CpModel:
+        """Return a copy of the model with some cuts."""
         model = self.master.model.clone()
-        out = [*self.refuted, *self.undecided] if proven is None else self.refuted if proven else []
-        for together in out:
+        for together in cuts:
             self.master.exclude(model, together)
         return model
 
@@ -86,60 +114,57 @@ class DomainRelaxation:
         """Whether some pending groups have a domain to choose."""
         return bool(self._masters)
 
-    def bounds(self, values: Mapping[str, int], deadline: Deadline) -> dict[str, int]:
+    def bounds(
+        self, values: Mapping[str, int], deadline: Deadline, proven: Collection[str] = ()
+    ) -> dict[str, int]:
         """Bound the tiers `scheduled` from the highest priority down, the tiers above keeping their values.
 
-        Stops at the first tier whose bound the plan does not attain: bounds below depend on its value.
+        Stops at the first tier whose bound the plan does not attain: bounds below depend on its value. The
+        `proven` tiers are not solved again.
         """
         bounds: dict[str, int] = {}
         if not self._masters:
             return bounds
-        models: list[tuple[DomainMaster, cp_model.CpModel]] = []
         for level in self.problem.levels:
             name = tiers.scheduled(level)
-            total = sum(cls.size for cls in self.problem.classes if cls.priority == level)
-            if values[name] == total and level == self.problem.levels[-1]:
-                bounds[name] = total
-                break
-            if not models:
-                models = [(each.master, each.model(proven=self._cuts_are_valid)) for each in self._masters]
-            bound = self._bound(models, level, total, deadline)
+            pending = sum(cls.size for cls in self.problem.classes if cls.priority == level)
+            is_closed = name in proven or values[name] == pending
+            bound = values[name] if is_closed else self._bound(values, level, pending, deadline)
             if bound is None:
-                return bounds
-            bounds[name] = bound
-            if values[name] < bounds[name]:
                 break
-            for master, model in models:
-                terms = master.grouped.get(level)
-                if terms is not None:
-                    model.add(terms.expression() >= values[name] - master.single.get(level, 0))
+            bounds[name] = bound
+            if values[name] < bound:
+                break
         return bounds
 
-    def _bound(
-        self, models: list[tuple[DomainMaster, cp_model.CpModel]], level: int, every: int, deadline: Deadline
-    ) -> int | None:
-        """Bound a priority's placed pods over all models; None if time ran out for one of them."""
+    def _bound(self, values: Mapping[str, int], level: int, pending: int, deadline: Deadline) -> int | None:
+        """Bound the placed pods of a priority over all masters; None if time ran out for one of them."""
         bound = -1
-        for master, model in models:
-            best = self._best(master, model, level, deadline)
-            if best is None:
+        for choices in self._masters:
+            members = self._max_members(choices, values, level, deadline)
+            if members is None:
                 return None
-            bound = max(bound, best + master.single.get(level, 0))
-            if bound == every:
+            bound = max(bound, members + choices.master.single.get(level, 0))
+            if bound == pending:
                 break
         return bound
 
-    def _best(
-        self, master: DomainMaster, model: cp_model.CpModel, level: int, deadline: Deadline
+    def _max_members(
+        self, choices: _MasterWithCuts, values: Mapping[str, int], level: int, deadline: Deadline
     ) -> int | None:
-        terms = master.grouped.get(level)
-        if terms is None:
+        """Bound the placed group members of a priority in one master; -1 if it cannot reach the `values`."""
+        master = choices.master
+        if level not in master.grouped:
             return 0
-        model.maximize(terms.expression())
-        result, _ = self._search(model, deadline)
-        if result.infeasible:
-            return -1
-        return result.bound
+        above = [each for each in self.problem.levels if each > level and each in master.grouped]
+        floors = tuple(values[tiers.scheduled(each)] - master.single.get(each, 0) for each in above)
+        if floors not in choices.solved:
+            model = choices.model(choices.refuted if self._cuts_are_valid else ())
+            for each, floor in zip(above, floors, strict=True):
+                model.add(master.grouped[each].expression() >= floor)
+            model.maximize(master.grouped[level].expression())
+            choices.record(floors, self._search(model, deadline)[0])
+        return choices.bounds.get(floors)
 
     def plan(self, deadline: Deadline) -> Assignment | None:
         """Place groups by domains, higher priorities first, then their members node by node."""
@@ -164,33 +189,45 @@ class DomainRelaxation:
         placed: Assignment | None = None
         for _ in range(_CUT_ROUNDS):
             chosen = self._choose(choices, deadline.fraction(0.8))
-            if chosen is None or deadline.expired:
+            if not chosen or chosen == choices.expanded or deadline.expired:
                 return placed
             assignment, complete = self._expand(choices, chosen, deadline)
             if placed is None or self._better(assignment, placed):
                 placed = assignment
             if complete:
+                choices.expanded = chosen
                 return placed
+            choices.solutions.clear()
             choices.master.refine()
         return placed
 
     def _choose(self, choices: _MasterWithCuts, deadline: Deadline) -> list[tuple[int, int]] | None:
         """Solve a model by domains tier by tier; return the (group, domain) pairs chosen."""
-        master, model = choices.master, choices.model()
-        solver = self._solver(model, deadline)
-        for level in self.problem.levels:
-            terms = master.grouped.get(level)
-            if terms is None:
-                continue
-            model.maximize(terms.expression())
-            end = deadline.fraction(1 if level == min(master.grouped) else 0.6)
-            result, solver = self._search(model, end, enough=end.fraction(0.1))
-            if not result.has_solution:
-                return None
-            if not result.optimal:
-                solver = self._improve(master, model, solver, result.bound or 0, end)
-            model.add(terms.expression() >= int(solver.value(terms.expression())))
-        return master.chosen(solver)
+        master, model = choices.master, choices.model([*choices.refuted, *choices.undecided])
+        is_relaxation = not choices.undecided and (self._cuts_are_valid or not choices.refuted)
+        best: cp_model.CpSolver | None = None
+        floors: _Floors = ()
+        for level in sorted(master.grouped, reverse=True):
+            members = master.grouped[level].expression()
+            if floors in choices.solutions:
+                best = choices.solutions[floors]
+            else:
+                model.maximize(members)
+                if best is not None:
+                    _set_hint(model, best)
+                end = deadline.fraction(1 if level == min(master.grouped) else 0.6)
+                result, solver = self._search(model, end, enough=end.fraction(0.1))
+                if is_relaxation:
+                    choices.record(floors, result)
+                if not result.has_solution:
+                    break
+                if result.optimal:
+                    best = choices.solutions[floors] = solver
+                else:
+                    best = self._improve(master, model, solver, result.bound or 0, end)
+            floors = (*floors, int(best.value(members)))
+            model.add(members >= floors[-1])
+        return None if best is None else master.chosen(best)
 
     def _improve(
         self,
@@ -313,6 +350,14 @@ class DomainRelaxation:
             parameters.cp_model_probing_level = 0
             parameters.max_presolve_iterations = 1
         return solver
+
+
+def _set_hint(model: cp_model.CpModel, solver: cp_model.CpSolver) -> None:
+    """Let the next search of a model start from a solver's solution."""
+    values = cpsat.values(solver).tolist()
+    model.clear_hints()
+    model.proto.solution_hint.vars.extend(range(len(values)))
+    model.proto.solution_hint.values.extend(values)
 
 
 def _placing(result: cpsat.Result, solver: cp_model.CpSolver) -> float:

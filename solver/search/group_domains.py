@@ -1,9 +1,9 @@
-"""The method for the pod groups that the node relaxation cannot decide: trees, and very many gangs."""
+"""The method for pod groups that compete for topology domains: trees of groups, and gangs."""
 
 from __future__ import annotations
 
 from functools import cached_property
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ...framework.rules.groups import groups
 from ..ordering.decoding import order_and_complete
@@ -11,10 +11,16 @@ from .domain_relaxation import DomainRelaxation
 from .scheduler import Method
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from ..deadline import Deadline
     from .state import SearchState
+
+# The method's share of the time if all pending pods are in groups and no pod can be evicted.
+_SHARE_WITHOUT_VICTIMS: Final = 48
+# The first turn: a share of the time limit, and at least some seconds.
+_BUDGET_SHARE: Final = 0.2
+_MIN_BUDGET: Final = 2.5
+# The share of a turn that goes to the plan. The bounds get the rest.
+_PLAN_SHARE: Final = 0.7
 
 
 class GroupDomains(Method):
@@ -22,12 +28,11 @@ class GroupDomains(Method):
 
     name = "group domains"
 
-    def __init__(self, state: SearchState, has_integer_form: Callable[[int], bool]) -> None:
+    def __init__(self, state: SearchState) -> None:
         super().__init__(state)
-        self._has_integer_form = has_integer_form
         cluster = state.problem.cluster
-        grouped = sum(len(group.pending) for group in groups(cluster)) / max(len(cluster.pending), 1)
-        self.share = grouped**2 * (1 if state.problem.victims else 48)
+        in_groups = sum(len(group.pending) for group in groups(cluster)) / max(len(cluster.pending), 1)
+        self.share = in_groups**2 * (1 if state.problem.victims else _SHARE_WITHOUT_VICTIMS)
 
     @cached_property
     def _relaxation(self) -> DomainRelaxation:
@@ -36,8 +41,6 @@ class GroupDomains(Method):
     def applies(self, tier: int) -> bool:
         """Whether this is the first open tier of placements, and some groups have a domain to choose."""
         state = self.state
-        if self._has_integer_form(tier) and not state.problem.cluster.snapshot.composite_pod_groups:
-            return False
         placements = (
             k for k, gap in enumerate(state.gaps()) if gap and state.names[k].startswith("scheduled")
         )
@@ -45,14 +48,18 @@ class GroupDomains(Method):
 
     def first_budget(self, tier: int) -> float:
         """Return a good share of the time: a turn does not continue the previous one."""
-        return max(2.0, 0.3 * self.state.options.time_limit)
+        return max(_MIN_BUDGET, _BUDGET_SHARE * self.state.options.time_limit)
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Offer a plan, and bound the tiers of placements."""
         state = self.state
-        if (assignment := self._relaxation.plan(deadline)) is not None:
-            state.offer(*order_and_complete(state.problem, state.sequencer, assignment, deadline))
+        plan_deadline = deadline.fraction(_PLAN_SHARE)
+        assignment = self._relaxation.plan(plan_deadline)
+        is_cut_short = plan_deadline.expired
+        if assignment is not None:
+            state.offer(*order_and_complete(state.problem, state.sequencer, assignment, state.deadline))
         state.flush()
-        for name, bound in self._relaxation.bounds(state.incumbent.valuation.by_name(), deadline).items():
+        values, closed = state.incumbent.valuation.by_name(), set(filter(state.closed, state.names))
+        for name, bound in self._relaxation.bounds(values, deadline, closed).items():
             state.add_bound(name, bound, state.above(state.names.index(name)))
-        return deadline.expired
+        return is_cut_short or deadline.expired

@@ -110,7 +110,7 @@ class RoundSearch:
         exact = [construction, WholeModel(state, arrays.covers)]
         return [
             *(on_arrays + exact if state.large else exact + on_arrays),
-            GroupDomains(state, relaxed.has_integer_form),
+            GroupDomains(state),
             Neighbourhoods(state, arrays.covers),
             LinearRelaxation(state, arrays.covers),
         ]

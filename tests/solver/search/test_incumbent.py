@@ -148,7 +148,7 @@ def wrong_domains(monkeypatch):
     monkeypatch.setattr(GroupDomains, "is_urgent", lambda self, tier: True)
     monkeypatch.setattr(DomainRelaxation, "plan", lambda self, deadline: None)
     monkeypatch.setattr(
-        DomainRelaxation, "bounds", lambda self, values, deadline: {SCHEDULED: values[SCHEDULED] - 1}
+        DomainRelaxation, "bounds", lambda self, values, *_: {SCHEDULED: values[SCHEDULED] - 1}
     )
 
 

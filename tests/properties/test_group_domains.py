@@ -1,0 +1,58 @@
+"""No admissible plan beats a bound of the relaxation to domains, whatever it has solved before."""
+
+from dataclasses import replace
+
+import pytest
+from support.applicable import require, retry_until_applicable
+from support.assertions.plans import OPTIONS
+from support.generators.group_trees import tiny_trees
+from support.generators.groups import tiny_groups
+from support.oracle import exhaustive
+from support.runners.search_params import only_methods
+from support.sweeps import few_or_all
+
+from kubestow.encoders.build import build_problem
+from kubestow.framework.build import build_cluster
+from kubestow.instances.generators.racks import racks
+from kubestow.instances.manifests import snapshot_of
+from kubestow.models import tiers
+from kubestow.solver.api import solve
+from kubestow.solver.deadline import Deadline
+from kubestow.solver.search.domain_relaxation import DomainRelaxation
+from kubestow.solver.search.exact import WholeModel
+from kubestow.solver.work import metering
+
+SEEDS = range(few_or_all(8, 200))
+
+
+def bounds_after_planning(problem, values_of_plans):
+    """Return the bounds for each plan's values. The search for a plan comes first, and leaves its results."""
+    relaxation = DomainRelaxation(problem, replace(OPTIONS, workers=1))
+    require(relaxation.applies)
+    with metering():
+        relaxation.plan(Deadline.after(10))
+        return [relaxation.bounds(values, Deadline.after(10)) for values in values_of_plans]
+
+
+@pytest.mark.parametrize("make", [tiny_groups, tiny_trees])
+@pytest.mark.parametrize("seed", SEEDS)
+@retry_until_applicable
+def test_no_admissible_plan_beats_a_bound(make, seed):
+    problem = build_problem(build_cluster(make(seed)))
+    names = [tiers.scheduled(level) for level in problem.levels]
+    placements = {tuple(plan[name][1] for name in names) for plan in exhaustive.all_tiers(problem.cluster)}
+    plans = [dict(zip(names, values, strict=True)) for values in sorted(placements)]
+    for values, bounds in zip(plans, bounds_after_planning(problem, plans), strict=True):
+        assert bounds
+        assert all(values[name] <= bound for name, bound in bounds.items()), values
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_bounds_of_gangs_that_share_nodes_and_devices_are_the_optimum(seed, monkeypatch):
+    """Members request one or two devices, for which the rounding cuts describe each rack exactly."""
+    only_methods(monkeypatch, WholeModel)
+    snapshot = snapshot_of(racks(seed, racks=2, nodes=3, devices=3, gangs=5))
+    plan = solve(snapshot, OPTIONS)
+    assert plan.status == "OPTIMAL"
+    optimum = {tier.name: tier.value for tier in plan.tiers if tier.name.startswith("scheduled")}
+    assert bounds_after_planning(build_problem(build_cluster(snapshot)), [optimum]) == [optimum]
