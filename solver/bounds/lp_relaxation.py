@@ -56,6 +56,7 @@ def solve_inequalities(
     columns = np.fromiter(chain.from_iterable(terms for terms, _ in rows), np.int64)
     coefficients = np.fromiter(chain.from_iterable(terms.values() for terms, _ in rows), np.int64)
     starts = np.cumsum([0, *(len(terms) for terms, _ in rows)])
+    # Sort the entries of each row by column.
     order = np.argsort(np.repeat(np.arange(len(rows)), np.diff(starts)) * len(upper) + columns)
     matrix = Rows(
         low=np.zeros(len(upper), dtype=np.int64),
@@ -81,16 +82,17 @@ def row_origins(rows: Rows) -> tuple[Ints, Ints, Ints]:
     The blocks are the rows without literals, the upper limits of enforced rows, and their lower limits.
     """
     enforced = np.diff(rows.literals.start) > 0
-    plain = np.flatnonzero(~enforced)
+    unconditional = np.flatnonzero(~enforced)
     upper = np.flatnonzero(enforced & (rows.ceiling != HIGHEST))
     lower = np.flatnonzero(enforced & (rows.floor != LOWEST))
-    return plain, upper, lower
+    return unconditional, upper, lower
 
 
 def linearise(rows: Rows) -> Rows:
     """Replace the enforcement literals of all rows by big-M terms."""
-    plain, upper, lower = row_origins(rows)
+    unconditional, upper, lower = row_origins(rows)
     lowest, highest = _activity_range(rows)
+    # The big-M of a row is how far its activity can exceed its ceiling, or fall below its floor.
     above = np.maximum(highest[upper] - rows.ceiling[upper], 0)
     below = np.minimum(lowest[lower] - rows.floor[lower], 0)
     ceiling_terms, ceiling = _with_big_m(rows, upper, rows.ceiling[upper], above)
@@ -98,18 +100,19 @@ def linearise(rows: Rows) -> Rows:
     return Rows(
         low=rows.low,
         high=rows.high,
-        terms=rows.terms.take(plain).stacked(ceiling_terms, floor_terms).canonical(),
-        floor=np.concatenate((rows.floor[plain], np.full(len(upper), LOWEST), floor)),
-        ceiling=np.concatenate((rows.ceiling[plain], ceiling, np.full(len(lower), HIGHEST))),
-        literals=_no_literals(len(plain) + len(upper) + len(lower)),
+        terms=rows.terms.take(unconditional).stacked(ceiling_terms, floor_terms).canonical(),
+        floor=np.concatenate((rows.floor[unconditional], np.full(len(upper), LOWEST), floor)),
+        ceiling=np.concatenate((rows.ceiling[unconditional], ceiling, np.full(len(lower), HIGHEST))),
+        literals=_no_literals(len(unconditional) + len(upper) + len(lower)),
     )
 
 
 def _activity_range(rows: Rows) -> tuple[Ints, Ints]:
     """Return each row's minimum and maximum activity."""
     column, value = rows.terms.column, rows.terms.value
-    ends = value * rows.low[column], value * rows.high[column]
-    low, high = (Sparse(rows.terms.start, column, f(*ends)) for f in (np.minimum, np.maximum))
+    at_low, at_high = value * rows.low[column], value * rows.high[column]
+    low = Sparse(rows.terms.start, column, np.minimum(at_low, at_high))
+    high = Sparse(rows.terms.start, column, np.maximum(at_low, at_high))
     ones = np.ones_like(rows.low)
     return low.times(ones), high.times(ones)
 

@@ -39,9 +39,8 @@ def safe_bound(rows: Rows, cost: Ints, duals: Floats) -> int:
     """
     y, sides = _usable_duals(rows, duals)
     reduced = reduced_costs(rows.terms.transposed(len(rows.low)), cost, y)
-    return math.ceil(
-        _sum_lower_bound(np.concatenate((y * sides, _min_products(rows.low, rows.high, reduced))))
-    )
+    parts = np.concatenate((y * sides, _min_products(rows.low, rows.high, reduced)))
+    return math.ceil(_sum_lower_bound(parts))
 
 
 def _usable_duals(rows: Rows, duals: Floats) -> tuple[Floats, Floats]:
@@ -57,6 +56,7 @@ def reduced_costs(columns: Sparse, cost: Ints, duals: Floats) -> tuple[Floats, F
     products = columns.value.astype(float) * duals[columns.column]
     reduced = cost - np.bincount(variable, weights=products, minlength=size)
     magnitude = np.abs(cost) + np.bincount(variable, weights=np.abs(products), minlength=size)
+    # One rounding for each term of the sum, and a few for the conversions, products and subtraction.
     error = EPSILON * (np.diff(columns.start) + 4) * magnitude
     return reduced - error, reduced + error
 

@@ -1,4 +1,8 @@
-"""The methods of a round on its array model: local search, and those of the node relaxation."""
+"""The search methods that work on a round's array model: local search, and those of the node relaxation.
+
+`ArraySearch` holds these two compiled *engines*. The search numbers tiers from 0 and the array model from 1,
+hence `tier + 1` in calls of the engines.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +41,7 @@ class LocalSearchMethod(Method):
     def __init__(self, state: SearchState, arrays: ArraySearch) -> None:
         super().__init__(state)
         self._arrays = arrays
-        self.unavailable = False
+        self.unavailable = False  # whether the kernel or the array model will never be there
         self._constructed = False
 
     def resource(self, tier: int) -> Hashable:
@@ -64,11 +68,12 @@ class LocalSearchMethod(Method):
         if not self._arrays.start() or (local := self._arrays.local) is None:
             self.unavailable = not is_compiling()
             return True
-        deadline, improved = min(Deadline.after(budget), self.state.deadline), False
+        deadline = min(Deadline.after(budget), self.state.deadline)  # starting the engines does not count
+        improved = False
         with unlocked():
             if self._constructed:
                 improved = local.improve(tier + 1, deadline)
-            elif not local.improvements:
+            elif not local.improvements:  # otherwise the background threads have built one
                 improved = local.construct(None, deadline)
         self._constructed = True
         self.state.credit_plan(improved)
@@ -89,10 +94,10 @@ class RelaxedRound(RelaxedProblem):
         if any(group.constrained or group.unit for group in groups(problem.cluster)):
             integer_share = _SHARE_FOR_PREEMPTING_GANGS if problem.victims else _SHARE_FOR_GANGS
         return [
-            ColumnGeneration(self, 3.0, urgent=True),
-            Dive(self, 4.0),
-            IntegerProgram(self, integer_share),
-            RackNeighbourhoods(self, 16.0),
+            ColumnGeneration(self, share=3.0, urgent=True),
+            Dive(self, share=4.0),
+            IntegerProgram(self, share=integer_share),
+            RackNeighbourhoods(self, share=16.0),
         ]
 
     @property
@@ -105,15 +110,15 @@ class RelaxedRound(RelaxedProblem):
         return self._arrays.local is not None and tier < self._arrays.n_tiers - 1
 
     def start_relaxation(self, tier: int) -> NodeRelaxation | None:
-        """See `RelaxedProblem`."""
+        """Return the relaxation, which all tiers share, building it if its kernel is ready."""
         return self._arrays.start_relaxation()
 
     def relaxation(self, tier: int) -> NodeRelaxation | None:
-        """See `RelaxedProblem`."""
+        """Return the relaxation if it has been built and describes the tier."""
         return self._arrays.relaxation if self.describes(tier) else None
 
     def costs(self, tier: int) -> tuple[int, ...]:
-        """See `RelaxedProblem`."""
+        """Return the array model's costs of the best plan or candidate, down to a tier."""
         return self._arrays.array_costs(self.state.costs[: tier + 1])
 
     def assignment(self, tier: int) -> Assignment:
@@ -124,12 +129,12 @@ class RelaxedRound(RelaxedProblem):
         return assignment_of(self._local.model, self.state.incumbent.best)
 
     def add_bound(self, tier: int, cost: int) -> None:
-        """See `RelaxedProblem`."""
+        """Record a lower bound on a tier's cost in the array model."""
         state = self.state
         state.add_bound(state.names[tier], self._local.model.costs.value(tier + 1, cost), state.above(tier))
 
     def adopt(self, tier: int, hint: Assignment, deadline: Deadline) -> None:
-        """See `RelaxedProblem`. A gain in the lower tiers alone is not credited."""
+        """Let local search repair a solution. A gain in the lower tiers alone is not credited."""
         local, alternative = self._local, self.costs(tier)
         with unlocked():
             improved = local.adopt(hint, alternative, deadline)

@@ -1,4 +1,9 @@
-"""Connect the engines on the array model to a search: its incumbent, its bounds and its time."""
+"""Connect the two compiled *engines*, local search and the node relaxation, to the search of a round.
+
+They work on the array model, whose solutions become plans only by *decoding*: ordering the steps and passing
+them through the scheduler's filters. That is slow, so the best solution stays a *candidate* for a while. This
+module decides when to decode it, and passes plans and bounds between the engines and the incumbent.
+"""
 
 from __future__ import annotations
 
@@ -55,9 +60,8 @@ def array_model(problem: Problem) -> ArrayModel | None:
             return None
         names = list(evaluate_outcome(cluster, Outcome(), end=problem.state).by_name())
         model = build_model(problem, build_costs(problem, names))
-        return (
-            model if max(model.capacity.max(initial=0), model.demand.max(initial=0)) < _MAX_AMOUNT else None
-        )
+        largest_amount = max(model.capacity.max(initial=0), model.demand.max(initial=0))
+        return model if largest_amount < _MAX_AMOUNT else None
 
     return problem.memo("array model", build)
 
@@ -71,8 +75,10 @@ def kept_relaxations(cluster: Cluster) -> list[NodeRelaxation]:
 def new_local_search(problem: Problem, options: SolveOptions, deadline: Deadline) -> LocalSearch | None:
     """Return a local search, or None if the round has no array model or the kernel is not ready."""
     kernel = load_kernel(search_kernel, deadline)
-    model = None if kernel is None else array_model(problem)
-    return None if kernel is None or model is None else LocalSearch(model, kernel, options.seed)
+    if kernel is None:
+        return None
+    model = array_model(problem)
+    return None if model is None else LocalSearch(model, kernel, options.seed)
 
 
 def bound_open_tiers(problem: Problem, incumbent: Incumbent, seed: int, deadline: Deadline) -> None:
@@ -80,11 +86,9 @@ def bound_open_tiers(problem: Problem, incumbent: Incumbent, seed: int, deadline
     kernel = load_kernel(relaxation_kernel, deadline)
     if kernel is None or (model := array_model(problem)) is None:
         return
-    relaxation, start, names = (
-        NodeRelaxation(model, kernel, seed),
-        assignment_of(model, incumbent.best),
-        model.costs.names,
-    )
+    relaxation = NodeRelaxation(model, kernel, seed)
+    start = assignment_of(model, incumbent.best)
+    names = model.costs.names
     costs = [model.costs.cost(k + 1, incumbent.value(name)) for k, name in enumerate(names)]
     open_tiers = [k for k, name in enumerate(names[:-1]) if incumbent.bound(name) != incumbent.value(name)]
     for done, k in enumerate(open_tiers):
@@ -96,8 +100,13 @@ def bound_open_tiers(problem: Problem, incumbent: Incumbent, seed: int, deadline
 class ArraySearch:
     """Local search and the node relaxation of one search, each started on first use.
 
-    The best solution of local search is a candidate until it is decoded. The filters may then reject pods
-    whose rules have no counter; their classes are pinned to the incumbent from then on.
+    Decoding may show that the filters reject pods whose rules the array model lacks. Their classes are then
+    *pinned*: local search leaves them where the best plan has them.
+
+    Attributes
+    ----------
+    kernel_missing : bool
+        Whether the compiled kernel was unavailable although there was time to load it.
     """
 
     def __init__(self, state: SearchState, local: LocalSearch | None = None) -> None:
@@ -105,10 +114,11 @@ class ArraySearch:
         self.local: LocalSearch | None = None
         self.relaxation: NodeRelaxation | None = None
         self.kernel_missing = False
-        self._loaded: Outcome | None = None
-        self._decoded: Solution | None = None
-        self._decoding_per_step, self._decoded_at = _DECODING_PER_STEP, monotonic()
-        self._end = state.deadline
+        self._loaded: Outcome | None = None  # the last plan that local search knows
+        self._decoded: Solution | None = None  # the last solution that was decoded
+        self._decoding_per_step = _DECODING_PER_STEP
+        self._decoded_at = monotonic()
+        self._end = state.deadline  # `update` shortens the state's deadline, to leave time for decoding
         if local is not None:
             self._attach(local)
 
@@ -154,15 +164,19 @@ class ArraySearch:
         return tuple(cost + ideal for cost, ideal in zip(costs, self.local.model.costs.ideal, strict=False))
 
     def _plan_costs(self, costs: Sequence[int]) -> tuple[int, ...]:
+        """Convert costs of the array model to those of the incumbent."""
         assert self.local is not None
         return tuple(cost - ideal for cost, ideal in zip(costs, self.local.model.costs.ideal, strict=False))
 
     def _attach(self, local: LocalSearch) -> None:
         for name in self._state.names[: self.n_tiers]:
             self._state.bound(name)  # records the trivial bounds, before other threads read them
-        self.local, local.floor, self._state.candidates = local, self._floor, self
+        self.local = local
+        local.floor = self._floor
+        self._state.candidates = self
 
     def _floor(self, given: Sequence[int]) -> int:
+        """Return the best lower bound on the tier below the `given` costs, all in the array model's terms."""
         assert self.local is not None
         name, incumbent = self._state.names[len(given)], self._state.incumbent
         bound = incumbent.bound(name, self._plan_costs(given))
@@ -172,14 +186,12 @@ class ArraySearch:
     # -- candidates --
 
     def _candidate(self) -> Solution | None:
+        """Return the best solution of local search if it beats the incumbent and has not been decoded."""
         best = None if self.local is None else self.local.best
         if best is None or best is self._decoded:
             return None
-        return (
-            best
-            if self._plan_costs(best.costs) < self._state.incumbent.valuation.costs[: self.n_tiers]
-            else None
-        )
+        incumbent_costs = self._state.incumbent.valuation.costs[: self.n_tiers]
+        return best if self._plan_costs(best.costs) < incumbent_costs else None
 
     def _decoding_seconds(self, solution: Solution) -> float:
         assert self.local is not None
@@ -187,24 +199,29 @@ class ArraySearch:
         return self._decoding_per_step * int(changed.sum())
 
     def update(self) -> tuple[int, ...]:
-        """Record bounds for the best costs. Decode them if that is cheap, or would end the search."""
+        """Record the latest bounds, and return the candidate's costs; empty if there is no candidate.
+
+        The candidate is first decoded if that is cheap, or if it attains all bounds.
+        """
         state = self._state
         if (candidate := self._candidate()) is not None:
-            seconds, costs = self._decoding_seconds(candidate), candidate.costs[: state.options.tiers]
+            seconds = self._decoding_seconds(candidate)
+            costs = candidate.costs[: state.options.tiers]
             closed = all(cost <= self._floor(costs[:k]) for k, cost in enumerate(costs))
             state.deadline = self._end.reserving(1.5 * seconds)
             if closed or monotonic() - self._decoded_at >= _DECODING_INTERVAL * seconds:
                 self.flush()
                 candidate = None if closed else self._candidate()
-        lead = () if candidate is None else self._plan_costs(candidate.costs)
-        self.record_bounds(lead or state.incumbent.valuation.costs)
-        return lead
+        candidate_costs = () if candidate is None else self._plan_costs(candidate.costs)
+        self.record_bounds(candidate_costs or state.incumbent.valuation.costs)
+        return candidate_costs
 
     def record_bounds(self, costs: Sequence[int]) -> None:
         """Record the relaxation's bound of each tier, given some costs above it."""
         if self.local is None or self.relaxation is None:
             return
-        state, given, model = self._state, self.array_costs(costs), self.local.model
+        state, model = self._state, self.local.model
+        given = self.array_costs(costs)
         above = [
             (name, state.incumbent.cost(name, cost)) for name, cost in zip(state.names, costs, strict=False)
         ]
@@ -217,20 +234,28 @@ class ArraySearch:
             self._decode_candidate()
 
     def _decode_candidate(self) -> None:
-        state, local, start = self._state, self.local, monotonic()
+        """Offer the candidate's plan. If the filters reject steps, offer the rest and pin those classes."""
+        state, local = self._state, self.local
+        start = monotonic()
         if local is None or (solution := self._candidate()) is None:
             return
         attempt = decode(local.model, solution.assignment, local.pinned, state.incumbent.best)
-        outcome, self._decoded = attempt.outcome(), solution
-        valid = outcome is not None and (value := state.evaluate(outcome, attempt.end)).within_limits
-        if outcome is not None and valid:
-            state.incumbent.offer(outcome, value)  # decoding was its replay
-            self._loaded = outcome if state.incumbent.best is outcome else self._loaded
+        outcome = attempt.outcome()
+        self._decoded = solution
+        valid = False
+        if outcome is not None:
+            value = state.evaluate(outcome, attempt.end)
+            valid = value.within_limits
+            if valid:
+                state.incumbent.offer(outcome, value)  # decoding was its replay
+                if state.incumbent.best is outcome:
+                    self._loaded = outcome
         self._decoding_per_step = (monotonic() - start) / max(len(attempt.moves), 1)
         if not valid or local.pinned[: local.model.n_pending].any():
-            chosen = new_allocations(state.problem.state, attempt.end)
-            kept = attempt.moves if valid else salvage(state.problem, attempt.moves, chosen)
-            state.offer(*complete(state.problem, kept, chosen, deadline=self._end))
+            # Let the filters place the pods that were rejected, or that local search may not move.
+            allocations = new_allocations(state.problem.state, attempt.end)
+            moves = attempt.moves if valid else salvage(state.problem, attempt.moves, allocations)
+            state.offer(*complete(state.problem, moves, allocations, deadline=self._end))
         if not valid:
             self._pin({move.pod for move in attempt.rejected})
         self._decoded_at = monotonic()
@@ -244,7 +269,7 @@ class ArraySearch:
         self._loaded = best
         costs = self.array_costs(state.incumbent.valuation.costs)
         if local.pinned[: local.model.n_pending].any():
-            self._pin(set())
+            self._pin(set())  # the pinned classes must take their nodes in the new plan
         elif local.best is None or costs < local.best.costs or local.best is self._decoded:
             local.load(assignment_of(local.model, best), Deadline.after(0))
 
@@ -258,6 +283,7 @@ class ArraySearch:
         pinned[model.n_pending :] = False
         pinned[list(model.gangs.running_members)] = True
         _pin_gangs(model, pinned)
+        # Victims that are evicted from the nodes of pinned pods must stay evicted.
         nodes = plan.nodes[pinned[model.item_class] & (model.item_class < model.n_pending)]
         evicted = model.item_class[plan.nodes == OUT]
         pinned[evicted[np.isin(model.home[evicted], nodes[nodes != OUT])]] = True
@@ -267,6 +293,7 @@ class ArraySearch:
 
 
 def _pin_gangs(model: ArrayModel, pinned: Bools) -> None:
+    """Extend `pinned` to all classes of each gang that has a pinned class."""
     for gang in model.gangs.gangs:
         classes = [k for leaf in gang.leaves for k in leaf.classes]
         pinned[classes] = pinned[classes].any()

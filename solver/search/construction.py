@@ -1,6 +1,7 @@
-"""Constructive heuristics: repair of greedy's outcome, and the smallest pods first.
+"""Heuristics that build a plan step by step through the scheduler's filters.
 
-Every plan is built by the framework's own filters, step by step.
+`Construction` binds the pending pods in queue order, and again with the smallest first. `repair` turns an
+inadmissible outcome, such as greedy's or a warm start, into a plan.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ _SCARCITY: Final = 4
 
 
 class Construction(Method):
-    """Bind pods in queue order, and also smallest first. It runs once, if `wanted` says so."""
+    """Bind pods in queue order, and also smallest first. It runs once, if `is_needed` returns True."""
 
     name = "construction"
 
@@ -45,7 +46,7 @@ class Construction(Method):
         return not self._done and self._is_needed()
 
     def is_urgent(self, tier: int) -> bool:
-        """It costs about as much as greedy."""
+        """Return True: it takes only about as long as greedy."""
         return True
 
     def first_budget(self, tier: int) -> float:
@@ -54,7 +55,8 @@ class Construction(Method):
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Offer both plans."""
-        state, self._done = self.state, True
+        state = self.state
+        self._done = True
         state.offer(*complete(state.problem, (), deadline=deadline))
         if not all(state.closed(tiers.scheduled(level)) for level in state.problem.levels):
             state.offer(*smallest_first(state.problem, deadline))
@@ -97,7 +99,7 @@ def smallest_first(problem: Problem, deadline: Deadline) -> Completed:
 
 
 def _weights(problem: Problem) -> np.ndarray:
-    """Weight of one unit of each resource."""
+    """Return the weight of one unit of each resource; it is high if demand exceeds the free capacity."""
     free = np.maximum(problem.free_now, 0).sum(axis=1).astype(float)
     demand = np.zeros(len(free))
     for cls in problem.classes:

@@ -1,8 +1,9 @@
-"""The relaxation of rounds with pod groups to domains: domains first, then nodes within each domain.
+"""Place pod groups in two stages: first choose each group's topology domain, then nodes within it.
 
 The master problem (`encoders.domains.master`) bounds the pods that groups can place, tier by tier. Its
 solutions are expanded into plans with one small subproblem per domain. An infeasible subproblem adds a
-no-good cut to the master, which is then solved again.
+no-good cut to the master, which is then solved again. A problem may have several alternative masters, and a
+bound must hold for all of them. A *choice* is a list of (group, domain) pairs, and a *level* is a priority.
 """
 
 from __future__ import annotations
@@ -38,7 +39,7 @@ if TYPE_CHECKING:
 
 _STEP = 0.3  # seconds for one neighbourhood
 _ALTERNATIVE_SHARE = 0.6  # of the time, for each of several alternative models
-_WORKERS = 8  # the CP-SAT strategy that finds the proof varies
+_WORKERS = 8  # at least this many in a parallel search, since any of CP-SAT's strategies may find the proof
 _LARGE_MODEL = 1_500  # variables from which presolve would take most of the time
 _FIRST_TRY = 1.5  # seconds until a restart with another seed; doubled each time
 _CUT_ROUNDS = 20  # rounds of no-good cuts
@@ -83,7 +84,8 @@ class _MasterWithCuts:
 
     def record(self, floors: _Floors, result: cpsat.Result) -> None:
         """Keep the bound of a search that had no unproven cut. An infeasible master has the bound -1."""
-        if (bound := -1 if result.infeasible else result.bound) is not None:
+        bound = -1 if result.infeasible else result.bound
+        if bound is not None:
             self.bounds[floors] = min(bound, self.bounds.get(floors, bound))
             if result.optimal or result.infeasible:
                 self.solved.add(floors)
@@ -91,8 +93,8 @@ class _MasterWithCuts:
     def model(self, cuts: Iterable[list[tuple[int, int]]]) -> cp_model.CpModel:
         """Return a copy of the model with some cuts."""
         model = self.master.model.clone()
-        for together in cuts:
-            self.master.exclude(model, together)
+        for pairs in cuts:
+            self.master.exclude(model, pairs)
         return model
 
 
@@ -105,8 +107,8 @@ class DomainRelaxation:
 
     def __post_init__(self) -> None:
         self._masters = [_MasterWithCuts(make) for make in domain_masters(self.problem)]
-        # A domain alone was too small without evictions. If there are no victims and no filters that depend
-        # on other pods, that is true in every plan.
+        # A cut says that some groups do not fit in their domains, alone and without evictions. That holds in
+        # every plan only if there are no victims, and no filters that depend on other pods.
         self._cuts_are_valid = not self.problem.victims and not relations_of(self.problem).components
 
     @property
@@ -117,7 +119,7 @@ class DomainRelaxation:
     def bounds(
         self, values: Mapping[str, int], deadline: Deadline, proven: Collection[str] = ()
     ) -> dict[str, int]:
-        """Bound the tiers `scheduled` from the highest priority down, the tiers above keeping their values.
+        """Bound the placed pods of each priority, from the highest down, given the plan's `values` above.
 
         Stops at the first tier whose bound the plan does not attain: bounds below depend on its value. The
         `proven` tiers are not solved again.
@@ -157,6 +159,7 @@ class DomainRelaxation:
         if level not in master.grouped:
             return 0
         above = [each for each in self.problem.levels if each > level and each in master.grouped]
+        # `grouped` counts a level's placed group members, and `single` bounds its other placed pods.
         floors = tuple(values[tiers.scheduled(each)] - master.single.get(each, 0) for each in above)
         if floors not in choices.solved:
             model = choices.model(choices.refuted if self._cuts_are_valid else ())
@@ -179,6 +182,8 @@ class DomainRelaxation:
         return best
 
     def _better(self, one: Assignment, other: Assignment) -> bool:
+        """Whether one assignment places more pods than another, from the highest priority down."""
+
         def placed(assignment: Assignment) -> list[int]:
             levels = [self.problem.cluster.pods[i].priority for i in assignment.placed]
             return [levels.count(level) for level in self.problem.levels]
@@ -186,6 +191,7 @@ class DomainRelaxation:
         return placed(one) > placed(other)
 
     def _plan(self, choices: _MasterWithCuts, deadline: Deadline) -> Assignment | None:
+        """Choose domains and expand them, again after each cut; return the best assignment."""
         placed: Assignment | None = None
         for _ in range(_CUT_ROUNDS):
             chosen = self._choose(choices, deadline.fraction(0.8))
@@ -202,7 +208,7 @@ class DomainRelaxation:
         return placed
 
     def _choose(self, choices: _MasterWithCuts, deadline: Deadline) -> list[tuple[int, int]] | None:
-        """Solve a model by domains tier by tier; return the (group, domain) pairs chosen."""
+        """Solve a master level by level, with all its cuts; return its choice, or None if none was found."""
         master, model = choices.master, choices.model([*choices.refuted, *choices.undecided])
         is_relaxation = not choices.undecided and (self._cuts_are_valid or not choices.refuted)
         best: cp_model.CpSolver | None = None
@@ -237,18 +243,27 @@ class DomainRelaxation:
         bound: int,
         deadline: Deadline,
     ) -> cp_model.CpSolver:
-        """Solve again and again for the domains around a few nodes, with all other counts fixed."""
-        random, counts, size = Random(self.options.seed), list(master.counts.values()), 2.0
-        domains = np.array([count.nodes for count in counts])
+        """Improve the solution of `best` by large-neighbourhood search; return the solver with the best one.
+
+        Each step frees the variables of the domains around a few random nodes, and fixes the others.
+        """
+        random = Random(self.options.seed)
+        counts = list(master.counts.values())
+        size = 2.0  # the number of random nodes
+        domains = np.array([count.nodes for count in counts])  # by variable: the mask of its domain's nodes
         nodes = np.flatnonzero(domains.any(axis=0)).tolist()
-        proper = domains[domains.sum(axis=1) < len(nodes)]
+        # A domain with all nodes would free everything.
+        partial_domains = domains[domains.sum(axis=1) < len(nodes)]
         while not deadline.expired and best.objective_value < bound:
-            freed = proper[proper[:, random.choices(nodes, k=round(size))].any(axis=1)].any(axis=0)
+            has_drawn_node = partial_domains[:, random.choices(nodes, k=round(size))].any(axis=1)
+            freed = partial_domains[has_drawn_node].any(axis=0)
             fixed = np.flatnonzero(~domains[:, freed].any(axis=1)) if freed.any() else ()
-            part, solver = model.clone(), self._solver(model, min(deadline, Deadline.after(_STEP)))
+            part = model.clone()
+            solver = self._solver(model, min(deadline, Deadline.after(_STEP)))
             for k in fixed:
                 part.add(counts[k].variable == best.value(counts[k].variable))
-            solver.parameters.num_workers, solver.parameters.random_seed = 1, random.getrandbits(30)
+            solver.parameters.num_workers = 1
+            solver.parameters.random_seed = random.getrandbits(30)
             result = cpsat.solve(solver, part, if_infeasible="no_solution")
             if _placing(result, solver) >= best.objective_value:
                 best = solver
@@ -278,7 +293,8 @@ class DomainRelaxation:
             if result.interrupted:
                 raise KeyboardInterrupt
             if result.solution is None:
-                (choices.refuted if result.infeasible else choices.undecided).append(pairs)
+                cuts = choices.refuted if result.infeasible else choices.undecided
+                cuts.append(pairs)
                 complete = False
                 continue
             assignment = assign_pods(part, result.solution)
@@ -292,11 +308,11 @@ class DomainRelaxation:
         return Assignment(placed, frozenset(), allocations, tuple(sorted(deallocated))), complete
 
     def _start_all(self, model: RoundModel, pairs: list[tuple[int, int]]) -> None:
-        """Hold every chosen group to its quorum."""
-        every, context = groups(self.problem.cluster), model.context
+        """Require every chosen group to reach its quorum."""
+        all_groups, context = groups(self.problem.cluster), model.context
         for g, _ in pairs:
-            placed = context.placed(classes_of(context.problem, every[g]))
-            missing = every[g].quorum - len(every[g].running)
+            placed = context.placed(classes_of(context.problem, all_groups[g]))
+            missing = all_groups[g].quorum - len(all_groups[g].running)
             if missing > 0:
                 context.model.add(placed.expression() >= missing)
 
@@ -313,6 +329,7 @@ class DomainRelaxation:
         return replace(self.problem, classes=classes, victims=(), victims_on={}, levels=levels)
 
     def _narrowed(self, index: int, cls: PodClass, nodes: np.ndarray) -> PodClass:
+        """Return a class with a new index, restricted to some nodes."""
         return replace(
             cls, index=index, mask=np.asarray(cls.mask & nodes), limit=np.where(nodes, cls.limit, 0)
         )

@@ -1,4 +1,8 @@
-"""The methods that use the encoders' CP-SAT model: on the whole round, on a few nodes, and as an LP."""
+"""The search methods that use the encoders' CP-SAT model, which covers every rule and tier.
+
+`WholeModel` solves it at once, `Neighbourhoods` a few nodes at a time, and `LinearRelaxation` as an LP. A
+solution gives only the final placement, so it must be *decoded*, that is, put in a valid order of steps.
+"""
 
 from __future__ import annotations
 
@@ -39,14 +43,14 @@ _LP_OVERRUN: Final = 2.0
 
 
 class ModelMethod(Method):
-    """A method on the CP-SAT model. `covered` says whether other methods describe a tier exactly."""
+    """A method on the CP-SAT model. `covered` says whether local search describes a tier well."""
 
     def __init__(self, state: SearchState, covered: Callable[[int], bool] = lambda _: False) -> None:
         super().__init__(state)
         self._covered = covered
 
     def applies(self, tier: int) -> bool:
-        """Whether the model is small enough to pay."""
+        """Whether the model is small enough to be worth building. The limit is lower for a covered tier."""
         state = self.state
         return not (state.too_large or (state.decisions > state.params.huge_model and self._covered(tier)))
 
@@ -55,24 +59,21 @@ class ModelMethod(Method):
         return 0.25 + _SECONDS_PER_DECISION * self.state.decisions
 
     def _prepare(self, tier: int, deadline: Deadline) -> tuple[list[str], Deadline]:
-        """Hold the tiers above at the plan's values; return the tiers to search together, and until when."""
+        """Fix the tiers above at the plan's values; return the tiers to search together, and a deadline."""
         state = self.state
         model = state.model
         state.flush()
-        name, senses = state.names[tier], {t.name: t.sense for t in state.incumbent.valuation.tiers}
+        name = state.names[tier]
+        senses = {t.name: t.sense for t in state.incumbent.valuation.tiers}
         state.add_bound(name, state.trivial_bound(name), ())
+        # A range is (lowest, highest). The tiers above must be no worse, and this one cannot beat its bound.
         ranges = {n: (value, None) if senses[n] == "max" else (None, value) for n, value in state.above(tier)}
-        model.set_ranges(
-            {
-                **ranges,
-                name: (None, state.bound(name)) if senses[name] == "max" else (state.bound(name), None),
-            }
-        )
+        bound = state.bound(name)
+        model.set_ranges({**ranges, name: (None, bound) if senses[name] == "max" else (bound, None)})
         is_large = state.large or model.variables > state.params.small_model
         reserve = min(_ORDER_SECONDS, _ORDER_SHARE * state.options.time_limit)
-        return combinable_tiers(model.goals, state.names[tier:], separate_placements=is_large), min(
-            deadline, state.deadline.reserving(reserve)
-        )
+        group = combinable_tiers(model.goals, state.names[tier:], separate_placements=is_large)
+        return group, min(deadline, state.deadline.reserving(reserve))
 
     def _is_open(self, tier: int, above: list[tuple[str, int]], deadline: Deadline) -> bool:
         """Whether there is time, the tier has a gap, and the tiers above still have their values."""
@@ -92,7 +93,7 @@ class WholeModel(ModelMethod):
         self._searched_tiers: set[int] = set()
 
     def applies(self, tier: int) -> bool:
-        """Whether CP-SAT can hope to find anything."""
+        """Whether the model is small enough for CP-SAT to solve it whole."""
         state = self.state
         return max(state.decisions, state.size[0]) <= state.params.huge_model
 
@@ -103,22 +104,23 @@ class WholeModel(ModelMethod):
 
     def first_budget(self, tier: int) -> float:
         """Return a share of the time if the model is small."""
-        return (
-            4 * super().first_budget(tier)
-            if self.state.large
-            else _FIRST_SHARE * self.state.options.time_limit
-        )
+        if self.state.large:
+            return 4 * super().first_budget(tier)
+        return _FIRST_SHARE * self.state.options.time_limit
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Search the tier, with as many of those below as fit in one objective."""
-        state, workers = self.state, int(self.is_urgent(tier))
+        state = self.state
+        workers = 1 if self.is_urgent(tier) else 0  # 0 means all; one worker makes the first plan repeatable
         self._searched_tiers.add(tier)
-        (group, deadline), name = self._prepare(tier, deadline), state.names[tier]
+        group, deadline = self._prepare(tier, deadline)
+        name = state.names[tier]
         model, above = state.model, state.above(tier)
         goals = [each for each in group if each in model.goals]
         if deadline.expired:
             return False
         while self._is_open(tier, above, deadline):
+            # Extend the best plan to all variables of the model, as a hint.
             plan = count_by_class(state.problem, state.incumbent.best)
             if model.complete(*plan, goals, state.deadline.remaining) is Completion.REFUSED:
                 raise state.incumbent.contradiction("the model refuses a plan that passes every filter")
@@ -153,13 +155,15 @@ class Neighbourhoods(ModelMethod):
         return LargeNeighbourhoodSearch(self.state.model, self.state.options, self.state.params.lns)
 
     def applies(self, tier: int) -> bool:
-        """Whether a neighbourhood is less than the whole model, and that is small enough to pay."""
+        """Whether a neighbourhood is less than the whole model, and the model is not too large."""
         return self.state.problem.cluster.n_nodes > _FEW_NODES and super().applies(tier)
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Improve the best plan, starting again whenever a decoded plan differs from its solution."""
-        state, (group, deadline) = self.state, self._prepare(tier, deadline)
-        goals, above = [name for name in group if name in state.model.goals], state.above(tier)
+        state = self.state
+        group, deadline = self._prepare(tier, deadline)
+        goals = [name for name in group if name in state.model.goals]
+        above = state.above(tier)
         if deadline.expired:
             return False
         while self._is_open(tier, above, deadline):
@@ -171,18 +175,27 @@ class Neighbourhoods(ModelMethod):
         return True
 
     def _follow(self, tier: int, names: list[str], deadline: Deadline) -> bool:
-        """Take steps from the incumbent; return whether to restart from another one."""
+        """Run the search, and decode its solution from time to time.
+
+        Return True if a decoded plan differs from its solution, so that the search must restart.
+        """
         state, name = self.state, names[tier]
-        improved, decoding, decoded_at = False, 0.0, monotonic()
+        improved = False  # since the last decoding
+        decoding_seconds = 0.0
+        decoded_at = monotonic()
         with closing(self._search.run(deadline)) as steps:
             try:
                 for gain in steps:
-                    improved, now = improved or gain, monotonic()
-                    if not improved or now - decoded_at < max(_DECODE_SECONDS, _DECODE_FACTOR * decoding):
+                    improved = improved or gain
+                    now = monotonic()
+                    interval = max(_DECODE_SECONDS, _DECODE_FACTOR * decoding_seconds)
+                    if not improved or now - decoded_at < interval:
                         continue
                     solution = self._search.solution
                     decoded = state.decode(solution, names)
-                    improved, decoded_at, decoding = False, monotonic(), monotonic() - now
+                    improved = False
+                    decoded_at = monotonic()
+                    decoding_seconds = monotonic() - now
                     state.report_best(name)
                     if decoded is not Decoded.ATTAINED or state.value(name) != solution.goals[name]:
                         return True
@@ -201,7 +214,7 @@ class LinearRelaxation(ModelMethod):
     name = "LP relaxation"
 
     def applies(self, tier: int) -> bool:
-        """Whether nothing else bounds the tier as well."""
+        """Whether the array model does not cover the tier, and the model is not too large."""
         return not self._covered(tier) and super().applies(tier)
 
     def run(self, tier: int, deadline: Deadline) -> bool:
@@ -209,12 +222,14 @@ class LinearRelaxation(ModelMethod):
         state, name = self.state, self.state.names[tier]
         self._prepare(tier, deadline)
         model = state.model
-        rows = model.rows  # read first: what is left of the time counts from there
+        rows = model.rows  # reading them takes time, so do it before computing the time that is left
         seconds = max(deadline.remaining, self.first_budget(tier))
         seconds = min(seconds, state.deadline.remaining - _LP_OVERRUN * model.reading_seconds)
         if seconds <= 0 or name not in model.goals:
             return False
-        stopper, cost, goal, start = new_interrupter(), model.cost(name), model.goals[name], monotonic()
+        stopper = new_interrupter()
+        cost, goal = model.cost(name), model.goals[name]
+        start = monotonic()
         above = state.above(tier)
         with unlocked():
             bound, interrupted = run_interruptibly(

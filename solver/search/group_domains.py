@@ -1,4 +1,7 @@
-"""The method for pod groups that compete for topology domains: trees of groups, and gangs."""
+"""The search method for pod groups that compete for topology domains: trees of groups, and gangs.
+
+It runs `DomainRelaxation`, which chooses a domain for each group, and gives both plans and bounds.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,8 @@
 """The best plan so far and the bounds of every tier; only this module updates them.
 
+A tier's *cost* is its value, negated if the tier is maximised. A bound may be conditional on the costs of
+the tiers above, so each tier keeps all its bounds that no other implies.
+
 A plan that beats a bound is a bug. BoundContradiction is raised as soon as the second of the two is recorded
 (docs/model.md).
 """
@@ -23,7 +26,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class _Bound:
-    """A least cost of a tier.
+    """A lower bound on a tier's cost.
 
     `given` are costs of the first tiers: the bound is valid for every plan that exceeds none of them. If it
     is empty, the bound is valid for all plans.
@@ -44,16 +47,16 @@ class Incumbent:
     def __init__(self, cluster: Cluster, best: Outcome, valuation: ObjectiveVector) -> None:
         self._cluster = cluster
         self.best, self.valuation = best, valuation
-        self._place = {tier.name: k for k, tier in enumerate(valuation.tiers)}
+        self._position = {tier.name: k for k, tier in enumerate(valuation.tiers)}
         self._bounds: list[list[_Bound]] = [[] for _ in valuation.tiers]
-        # for each tier the known plan that is best in it, regardless of the tiers above
+        # For each tier, the lowest cost in any plan so far, and that plan. It checks unconditional bounds.
         self._best_by_tier = [(cost, best) for cost in valuation.costs]
         self._record: Record | None = None
 
     def follow(self, record: Record) -> None:
         """Send every tier's value and bound to a record, now and at each change."""
         self._record = record
-        self._note(*self._place)
+        self._note(*self._position)
 
     def _note(self, *names: str) -> None:
         if self._record is not None:
@@ -61,7 +64,7 @@ class Incumbent:
             self._record.note({name: (self.value(name), self.bound(name, costs)) for name in names})
 
     def offer(self, outcome: Outcome, valuation: ObjectiveVector) -> None:
-        """Record a plan, and keep it if it is better; an outcome that breaks a guard is no plan.
+        """Record a plan, and keep it if it is better; an outcome that is not `within_limits` is ignored.
 
         Raises
         ------
@@ -79,7 +82,7 @@ class Incumbent:
                 self._best_by_tier[k] = costs[k], outcome
         if costs < self.valuation.costs:
             self.best, self.valuation = outcome, valuation
-            self._note(*self._place)
+            self._note(*self._position)
 
     def add_bound(self, name: str, bound: int, given: tuple[int, ...] = ()) -> None:
         """Record a bound.
@@ -95,7 +98,7 @@ class Incumbent:
         BoundContradiction
             If a known plan beats the bound.
         """
-        k = self._place[name]
+        k = self._position[name]
         new = _Bound(self._signed(k, bound), given)
         costs = self.valuation.costs
         if costs[k] < new.cost and new.covers(costs):
@@ -117,22 +120,22 @@ class Incumbent:
         given : sequence of int, optional
             Costs of the first tiers; those of the best plan by default.
         """
-        k = self._place[name]
+        k = self._position[name]
         costs = self.valuation.costs if given is None else given
         tight = max((bound.cost for bound in self._bounds[k] if bound.covers(costs)), default=None)
         return None if tight is None else self._signed(k, tight)
 
     def bounds(self) -> dict[str, int]:
         """Return the bound of every tier that has one."""
-        return {name: bound for name in self._place if (bound := self.bound(name)) is not None}
+        return {name: bound for name in self._position if (bound := self.bound(name)) is not None}
 
     def value(self, name: str) -> int:
         """Return the best plan's value of a tier."""
-        return self.valuation.tiers[self._place[name]].value
+        return self.valuation.tiers[self._position[name]].value
 
     def cost(self, name: str, value: int) -> int:
-        """Return a value of a tier as a cost: smaller is better."""
-        return self._signed(self._place[name], value)
+        """Convert a tier's value to its cost, of which less is better. It also converts a cost back."""
+        return self._signed(self._position[name], value)
 
     def contradiction(self, message: str, outcome: Outcome | None = None) -> BoundContradiction:
         """Return the error that a bound and a plan contradict each other, with all that is known."""

@@ -13,9 +13,12 @@ from ..lns.params import LnsParams
 class SearchParams:
     """Sizes count the placement and eviction variables of the CP-SAT model."""
 
-    small_model: int = 1_200  # up to which CP-SAT goes first, with all tiers in one weighted sum
-    huge_model: int = 60_000  # beyond which CP-SAT gets only the tiers that the array model lacks
-    max_model: int = 500_000  # beyond which a model takes gigabytes
+    # Up to this size CP-SAT goes first, with all tiers in one weighted sum.
+    small_model: int = 1_200
+    # Beyond this, CP-SAT solves only neighbourhoods, and only for the tiers that the array model lacks.
+    huge_model: int = 60_000
+    # Beyond this, no model is built, because it would take gigabytes.
+    max_model: int = 500_000
     lns: LnsParams = LNS
 
 

@@ -1,4 +1,9 @@
-"""The methods of the node relaxation, for `solve` and the planners: bounds, dives and the integer form."""
+"""The search methods that use the node relaxation, for `solve` and the planners.
+
+`ColumnGeneration` raises bounds, and `Dive` rounds the fractional solution. `IntegerProgram` and
+`RackNeighbourhoods` solve the *integer form*, the same program with integer variables. They reach the search
+through a `RelaxedProblem`. `given` holds the costs above a tier, and `cost` is the best plan's cost in it.
+"""
 
 from __future__ import annotations
 
@@ -73,7 +78,8 @@ class ColumnGeneration(RelaxedMethod):
 
     def __init__(self, problem: RelaxedProblem, share: float, *, urgent: bool = False) -> None:
         super().__init__(problem, share)
-        self._urgent, self._unavailable = urgent, False
+        self._urgent = urgent
+        self._unavailable = False  # whether the kernel will never be there
 
     def applies(self, tier: int) -> bool:
         """Whether the problem has a model of the tier, and the kernel is ready or may be."""
@@ -93,7 +99,8 @@ class ColumnGeneration(RelaxedMethod):
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Generate columns."""
-        problem, budget = self._problem, deadline.remaining
+        problem = self._problem
+        budget = deadline.remaining  # building the relaxation does not count against the turn
         if (relaxation := problem.start_relaxation(tier)) is None:
             self._unavailable = not is_compiling()
             return True
@@ -102,7 +109,8 @@ class ColumnGeneration(RelaxedMethod):
         plan = problem.assignment(tier)
         with unlocked(needs_costs_above=False):  # its cuts hold for any costs above
             can_improve = relaxation.improve(given, cost, plan, deadline)
-        self._add_bound(tier, given, bound := relaxation.bound(given))
+        bound = relaxation.bound(given)
+        self._add_bound(tier, given, bound)
         return can_improve and bound < cost
 
 
@@ -115,7 +123,9 @@ class _PlanMethod(RelaxedMethod):
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Adopt solutions until the tier is closed. The turn goes on for as long as they gain."""
-        state, above, lowest = self.state, self.state.costs[:tier], self.state.costs[tier]
+        state = self.state
+        above = state.costs[:tier]
+        lowest = state.costs[tier]
         while not state.deadline.expired:
             self._adopt(tier, self._solution(tier, deadline))
             costs = state.update()  # a solution that the filters reject is no gain
@@ -144,13 +154,17 @@ class Dive(_PlanMethod):
         return _MASTER, tier
 
     def _solution(self, tier: int, deadline: Deadline) -> Assignment | None:
-        (*given, cost), plan = self._problem.costs(tier), self._problem.assignment(tier)
-        relaxation, deadline = self._relaxation(tier), self.state.deadline.fraction(0.7)
+        *given, cost = self._problem.costs(tier)
+        plan = self._problem.assignment(tier)
+        relaxation = self._relaxation(tier)
+        deadline = self.state.deadline.fraction(0.7)  # in place of the turn's
         with unlocked():
             return relaxation.dive(given, cost, plan, deadline)
 
 
 class _IntegerMethod(RelaxedMethod):
+    """A method that runs CP-SAT on the integer form."""
+
     def applies(self, tier: int) -> bool:
         """Whether the tier has an integer form."""
         return self._problem.has_integer_form(tier)
@@ -182,8 +196,10 @@ class IntegerProgram(_IntegerMethod):
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Prove that the plan is optimal in the tier, or find a better one."""
-        (*given, cost), plan = self._problem.costs(tier), self._problem.assignment(tier)
-        integer, solver = self._relaxation(tier).integer, self._solver(deadline.remaining)
+        *given, cost = self._problem.costs(tier)
+        plan = self._problem.assignment(tier)
+        integer = self._relaxation(tier).integer
+        solver = self._solver(deadline.remaining)
         self._searched_tiers.add(tier)
         with unlocked():
             bound, hint, complete = integer.branch(given, cost, plan, solver)
@@ -203,7 +219,8 @@ class RackNeighbourhoods(_IntegerMethod, _PlanMethod):
         return super().applies(tier) and bool(self._relaxation(tier).integer.divisions)
 
     def _solution(self, tier: int, deadline: Deadline) -> Assignment | None:
-        (*given, cost), plan = self._problem.costs(tier), self._problem.assignment(tier)
+        *given, cost = self._problem.costs(tier)
+        plan = self._problem.assignment(tier)
         integer = self._relaxation(tier).integer
         with unlocked():
             return integer.search_racks(given, cost, plan, self._solver, deadline)

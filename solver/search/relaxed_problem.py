@@ -1,4 +1,8 @@
-"""What a search states about its problem, so that the methods of the node relaxation can work on it."""
+"""The interface between a search and the methods of the node relaxation (`relaxation_methods`).
+
+`solve`, `provision` and `rebalance` each implement it, so that they can share those methods. A *candidate*
+is a solution that has not been turned into a plan yet.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +32,7 @@ class RelaxedProblem(ABC):
 
     @abstractmethod
     def describes(self, tier: int) -> bool:
-        """Whether a model is valid for a tier, and small enough to pay."""
+        """Whether a model is valid for a tier, and small enough to be worth solving."""
 
     @abstractmethod
     def start_relaxation(self, tier: int) -> NodeRelaxation | None:
@@ -44,7 +48,7 @@ class RelaxedProblem(ABC):
 
     @abstractmethod
     def assignment(self, tier: int) -> Assignment:
-        """Return an assignment with about those costs."""
+        """Return the best plan or candidate as an assignment of the model; its costs may differ a little."""
 
     @abstractmethod
     def add_bound(self, tier: int, cost: int) -> None:

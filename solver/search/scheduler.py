@@ -75,7 +75,10 @@ class Method(ABC):
 
 @dataclass(eq=False)
 class _Turn:
-    """`given` holds the costs above the tier at the start. `waited` is the time waited for the lock."""
+    """One run of a method on a tier, with a budget of `seconds`.
+
+    `given` holds the costs above the tier at the start. `waited` is the time waited for the lock.
+    """
 
     method: Method
     tier: int
@@ -100,24 +103,29 @@ def unlocked(*, needs_costs_above: bool = True) -> Iterator[None]:
     Its deadlines expire as soon as the turn is obsolete: the search ends, the tier is closed, or, if
     `needs_costs_above`, a cost above it has changed. The best plan may be another one after the block.
     """
-    if (current := _current.get()) is None or current[0].threads == 1:
+    scheduler, turn = _current.get() or (None, None)
+    if scheduler is None or turn is None or scheduler.threads == 1:
         yield
     else:
-        with current[0].released(current[1], needs_costs_above=needs_costs_above):
+        with scheduler.released(turn, needs_costs_above=needs_costs_above):
             yield
 
 
 class _Scheduler:
+    """One run of `schedule`. The calling thread is the main one, and the others are helpers."""
+
     def __init__(self, state: SearchState, methods: Sequence[Method], threads: int) -> None:
-        self._state, self._methods, self.threads = state, methods, threads
+        self._state = state
+        self._methods = methods
+        self.threads = threads
         self._accounts: dict[tuple[Method, int], Account] = defaultdict(Account)
         self._weights: dict[int, float] = {}  # of the open tiers
-        self._stalls: Counter[tuple[int, ...]] = (
-            Counter()
-        )  # turns without a gain, by the costs down to a tier
+        # The turns without a gain, by the costs down to a tier.
+        self._stalls: Counter[tuple[int, ...]] = Counter()
         self._failed: set[Method] = set()
         self._running: list[_Turn] = []
-        self._lock, self._context = threading.Condition(), copy_context()
+        self._lock = threading.Condition()
+        self._context = copy_context()
         self._helpers: list[threading.Thread] = []
         self._errors: list[BaseException] = []
         self._stopping = False
@@ -133,6 +141,7 @@ class _Scheduler:
             raise self._errors[0]
 
     def _take_turns(self, *, is_main: bool) -> None:
+        """Take turns until the search ends. A thread without a turn waits, as running turns may add work."""
         state = self._state
         try:
             self._lock.acquire()
@@ -153,7 +162,8 @@ class _Scheduler:
 
     def _next_turn(self, *, is_main: bool) -> _Turn | None:
         """Choose the method and tier with the least time per weight. Only the main thread heeds urgency."""
-        costs, candidates = self._state.update(), []
+        costs = self._state.update()
+        candidates = []  # debt, the method's position, the tier, and the turn's budget
         stalls = {tier: self._stalls[costs[: tier + 1]] for tier in range(len(costs))}
         self._weights = tier_weights(costs, self._state.gaps(), stalls)
         busy = {turn.method.resource(turn.tier) for turn in self._running}
@@ -166,31 +176,40 @@ class _Scheduler:
                 with self._guarded(method):
                     is_free = (is_main or method.concurrent) and method.resource(tier) not in busy
                     if is_free and method.applies(tier):
-                        budget, urgent = method.first_budget(tier), is_main and method.is_urgent(tier)
+                        budget = method.first_budget(tier)
+                        urgent = is_main and method.is_urgent(tier)
                         debt = 0 if urgent else account.debt(budget, method.share * weight)
                         candidates.append((debt, rank, tier, account.growth * budget))
-        if not (candidates := [each for each in candidates if self._methods[each[1]] not in self._failed]):
+        # A method may have failed on a later tier than that of its candidate.
+        candidates = [each for each in candidates if self._methods[each[1]] not in self._failed]
+        if not candidates:
             return None
-        (_, rank, tier, budget), seconds = min(candidates), self._state.deadline.remaining
+        _, rank, tier, budget = min(candidates)
+        seconds = self._state.deadline.remaining  # all of it, unless something else could use some
         if len(candidates) + len(self._running) > 1 and seconds > _SHORTEST_TURN:
             seconds = min(max(_LONGEST_TURN * seconds, _SHORTEST_TURN), budget)
         return _Turn(self._methods[rank], tier, costs[:tier], seconds)
 
     def _take(self, turn: _Turn) -> None:
-        state, method, account = self._state, turn.method, self._accounts[turn.method, turn.tier]
-        start, token = monotonic(), _current.set((self, turn))
+        """Run a turn, and record its time and gains."""
+        state, method = self._state, turn.method
+        account = self._accounts[method, turn.tier]
+        start = monotonic()
+        token = _current.set((self, turn))
         self._running.append(turn)
         try:
             with state.turn_of(method.name) as tally, self._guarded(method):
                 if not _run(method, turn.tier, Deadline.after(turn.seconds)):
                     costs = state.update()
+                    # The method can gain no more, unless another thread has changed its problem meanwhile.
                     if not turn.was_unlocked or costs[: turn.tier] == turn.given:
                         account.finished = costs[: turn.tier + 1]
         finally:
             self._running.remove(turn)
             _current.reset(token)
         account.record(monotonic() - start - turn.waited, gained=tally.gains > 0)
-        self._stalls[state.costs[: turn.tier + 1]] += tally.gains == 0
+        if not tally.gains:
+            self._stalls[state.costs[: turn.tier + 1]] += 1
 
     @contextmanager
     def released(self, turn: _Turn, *, needs_costs_above: bool) -> Iterator[None]:

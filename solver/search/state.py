@@ -1,4 +1,8 @@
-"""State shared by all methods of a search: the incumbent, the CP-SAT model, and each method's record."""
+"""The state that all methods of a search share: the incumbent, the CP-SAT model, and the statistics.
+
+A tier's *cost* is its value, negated if the tier is maximised. A *candidate* is a solution of local search
+that has not been turned into a plan yet. The planners subclass `SearchState` to add tiers of their own.
+"""
 
 from __future__ import annotations
 
@@ -40,6 +44,7 @@ if TYPE_CHECKING:
     from ..plans.objective import ObjectiveVector
     from .params import SearchParams
 
+# The parts of `sweep_seconds`: a base, and more for each pod.
 _SWEEP_SECONDS: Final = 0.2
 _SECONDS_PER_POD: Final = 2e-5
 # The share of the remaining time for ordering one solution. If that fails, its valid part must be completed.
@@ -52,17 +57,20 @@ class Decoded(Enum):
     ATTAINED = auto()
     """The plan attains the solution's values in the requested tiers."""
     FELL_SHORT = auto()
+    """The plan is worse than the solution, but there is no proof that the solution has no order."""
     EXCLUDED = auto()
     """No order exists, and a nogood excludes the solution."""
 
 
 def decisions(problem: Problem) -> int:
     """Estimate the placement, device and eviction variables of the model."""
-    devices, total = problem.devices, len(problem.victims)
+    devices = problem.devices
+    total = len(problem.victims)
     kinds_per_node = 0 if devices is None else len(devices.kinds) // max(problem.cluster.n_nodes, 1)
     for cls in problem.classes:
-        chooses = devices is not None and devices.index.needs_devices(cls.pod)
-        total += int(np.count_nonzero(cls.mask)) * (1 + kinds_per_node * chooses)
+        needs_devices = devices is not None and devices.index.needs_devices(cls.pod)
+        per_node = 1 + kinds_per_node if needs_devices else 1
+        total += int(np.count_nonzero(cls.mask)) * per_node
     return total
 
 
@@ -70,7 +78,7 @@ class Candidates(Protocol):
     """A search whose best solution may not be a plan yet, because decoding takes time."""
 
     def update(self) -> tuple[int, ...]:
-        """Record what is new; return the costs of the first tiers if they beat the incumbent's, else none."""
+        """Record new bounds; return the first tiers' costs if they beat the incumbent's, else ()."""
 
     def flush(self) -> None:
         """Turn the best solution into a plan."""
@@ -78,7 +86,7 @@ class Candidates(Protocol):
 
 @dataclass
 class Tally:
-    """What a method has done."""
+    """A method's time and turns, and how often it improved the plan or a bound."""
 
     seconds: float = 0.0
     turns: int = 0
@@ -108,6 +116,8 @@ class SearchState:
         Start and end of the search, on the monotonic clock.
     incumbent : Incumbent
         The best plan and the bounds.
+    names : list of str
+        The tiers, in order.
     costs : tuple of int
         The costs of the best plan or candidate, as of the last `update`.
     interrupted : bool
@@ -141,18 +151,19 @@ class SearchState:
         self.decisions = decisions(self.problem)
         nothing = Outcome()
         self.incumbent = Incumbent(self.problem.cluster, nothing, self.evaluate(nothing, self.problem.state))
-        self.names, self.costs = list(self.incumbent.valuation.by_name()), self.incumbent.valuation.costs
+        self.names = list(self.incumbent.valuation.by_name())
+        self.costs = self.incumbent.valuation.costs
 
     # -- the CP-SAT model --
 
     @cached_property
     def sequencer(self) -> Sequencer:
-        """Puts assignments in order."""
+        """The search for a valid order of a solution's steps."""
         return Sequencer(self.problem)
 
     @property
     def model(self) -> RoundModel:
-        """The model node by node, built on first use."""
+        """The encoders' CP-SAT model, built on first use."""
         if self._model is None:
             self._model = RoundModel(self.problem, self.options, self.listener)
         return self._model
@@ -164,7 +175,7 @@ class SearchState:
 
     @property
     def large(self) -> bool:
-        """Whether the decisions alone make the model a large one."""
+        """Whether the round is too large for CP-SAT to go first."""
         return self.decisions > self.params.small_model
 
     @property
@@ -186,8 +197,8 @@ class SearchState:
 
     def update(self) -> tuple[int, ...]:
         """Return the costs of the best plan or candidate."""
-        lead = () if self.candidates is None else self.candidates.update()
-        self.costs = (*lead, *self.incumbent.valuation.costs[len(lead) :])
+        first_costs = () if self.candidates is None else self.candidates.update()
+        self.costs = (*first_costs, *self.incumbent.valuation.costs[len(first_costs) :])
         return self.costs
 
     def flush(self) -> None:
@@ -198,14 +209,13 @@ class SearchState:
 
     def gaps(self) -> list[int]:
         """Return each tier's distance from its bound, given the `costs` above; 0 if it is not optimised."""
-        count = len(self.names[: self.options.tiers])
-        bounds = (self.incumbent.cost(name, self.bound(name, self.costs)) for name in self.names[:count])
-        return [cost - bound for cost, bound in zip(self.costs, bounds, strict=False)] + [0] * (
-            len(self.names) - count
-        )
+        gaps = [0] * len(self.names)
+        for tier, name in enumerate(self.names[: self.options.tiers]):
+            gaps[tier] = self.costs[tier] - self.incumbent.cost(name, self.bound(name, self.costs))
+        return gaps
 
     def above(self, tier: int) -> list[tuple[str, int]]:
-        """Return the tiers above one, with the values that `costs` stand for."""
+        """Return the name and value of each tier above one, in the best plan or candidate."""
         return [
             (name, self.incumbent.cost(name, cost))
             for name, cost in zip(self.names[:tier], self.costs, strict=False)
@@ -236,6 +246,7 @@ class SearchState:
 
     @cached_property
     def _max_scheduled(self) -> dict[str, int]:
+        """The trivial bound of each tier that counts placed pods, or their weight."""
         maxima = {tiers.scheduled(level): 0 for level in self.problem.levels}
         asked = self.problem.cluster.asked
         if asked:
@@ -276,13 +287,15 @@ class SearchState:
 
     def credit_plan(self, improved: bool) -> None:
         """Note whether the current method has improved the best candidate."""
-        self.turn.plans += improved
+        if improved:
+            self.turn.plans += 1
 
     def validate(self, outcome: Outcome) -> None:
         """Raise an internal error unless an outcome passes its replay."""
         cluster = self.problem.cluster
         error = replay_moves(cluster, outcome.moves, outcome.allocations).error
-        if error := error or next(inadmissible(cluster, outcome.moves), ""):
+        error = error or next(inadmissible(cluster, outcome.moves), "")
+        if error:
             raise InternalError(f"a candidate plan fails its replay: {error}", dump(cluster, outcome))
 
     def add_bound(self, name: str, bound: int, above: Sequence[tuple[str, int]]) -> None:
@@ -331,12 +344,17 @@ class SearchState:
     @contextmanager
     def turn_of(self, method: str) -> Iterator[Tally]:
         """Credit the time, plans and bounds of the block to a method."""
-        thread, outer, total, start = threading.get_ident(), self.turn, self._tallies[method], monotonic()
-        self._turns[thread] = tally = Tally(turns=1)
+        thread = threading.get_ident()
+        outer = self.turn
+        total = self._tallies[method]
+        start = monotonic()
+        tally = Tally(turns=1)
+        self._turns[thread] = tally
         try:
             yield tally
         finally:
-            tally.seconds, self._turns[thread] = monotonic() - start, outer
+            tally.seconds = monotonic() - start
+            self._turns[thread] = outer
             total.add(tally)
 
     def statistics(self) -> tuple[MethodStats, ...]:

@@ -1,4 +1,7 @@
-"""The search of one round: its candidates, its methods, and their scheduler (docs/algorithms.md)."""
+"""The entry point of the search of one round (docs/algorithms.md).
+
+It offers the starting plans, such as greedy's, builds the methods, and runs them under the scheduler.
+"""
 
 from __future__ import annotations
 
@@ -43,7 +46,10 @@ NOT_COMPILED: Final = (
 
 @dataclass
 class RoundSearch:
-    """The search for the best admissible outcome of one problem. `head_start` may be running."""
+    """The search for the best admissible outcome of one problem.
+
+    `head_start` is a local search that was started while greedy ran. `run` stops it, and continues from it.
+    """
 
     problem: Problem
     options: SolveOptions
@@ -68,7 +74,7 @@ class RoundSearch:
 
     @property
     def valuation(self) -> ObjectiveVector:
-        """Its tiers."""
+        """The tier values of the best plan."""
         return self.state.incumbent.valuation
 
     @property
@@ -88,22 +94,23 @@ class RoundSearch:
 
     @property
     def interrupted(self) -> bool:
-        """Whether Ctrl-C ended it."""
+        """Whether Ctrl-C ended the search."""
         return self.state.interrupted
 
     def proven(self) -> dict[str, tuple[int, bool]]:
-        """Tier -> (bound, whether the best plan attains it)."""
+        """Return each tier's bound, and whether the best plan attains it."""
         return {name: (bound, bound == self.state.value(name)) for name, bound in self.bounds.items()}
 
     def trivial_bounds(self) -> dict[str, int]:
-        """Each tier's unconditional bound."""
+        """Return each tier's unconditional bound."""
         return {name: self.state.trivial_bound(name) for name in self.state.names}
 
     def methods(self) -> list[Method]:
-        """Return the methods; of those that are urgent, the first goes first."""
+        """Return the methods, in the order in which urgent ones get their turns."""
         state, arrays = self.state, self._arrays
+        # On a large round, local search takes the place of the construction.
         construction = Construction(
-            state, lambda: not (state.large and (arrays.covers(0) or self._local.applies(0)))
+            state, is_needed=lambda: not (state.large and (arrays.covers(0) or self._local.applies(0)))
         )
         relaxed = RelaxedRound(state, arrays)
         on_arrays = [self._local, *relaxed.methods()]
@@ -121,7 +128,8 @@ class RoundSearch:
         An inadmissible candidate is repaired if possible. The warm start is used after the candidates, if
         they leave a tier open.
         """
-        state, waiting = self.state, list(candidates)
+        state = self.state
+        waiting = list(candidates)  # each is removed only after it was offered, in case of Ctrl-C
         try:
             while waiting:
                 self._consider(waiting[0])
@@ -150,7 +158,8 @@ class RoundSearch:
         state = self.state
         if (repaired := repair(self.problem, outcome, state.deadline)) is None:
             return
-        # The final replay checks it. With a head start, a replay takes seconds and a better plan is near.
+        # Skip the replay if time is short, since the final replay checks the plan anyway. A round with a head
+        # start is so large that a replay takes seconds, and local search will soon have a better plan.
         if state.deadline.expired or self.head_start is not None:
             state.incumbent.offer(repaired, state.evaluate(repaired))
         else:
@@ -163,7 +172,7 @@ class RoundSearch:
             with contained():
                 head_start.stop()
             self.state.tally(self._local.name).add(
-                Tally(head_start.seconds, 1, head_start.local.improvements)
+                Tally(seconds=head_start.seconds, turns=1, plans=head_start.local.improvements)
             )
 
     def _finish(self) -> None:
