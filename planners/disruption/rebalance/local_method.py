@@ -113,9 +113,7 @@ class LocalMoves(Method):
         elif name in search.placement.levels:
             while search.costs[position] > floor and not deadline.expired and search.admit(deadline):
                 pass
-        elif position == len(
-            search.placement.levels
-        ):  # the first tier about nodes, which is their price or number
+        elif position == len(search.placement.levels):  # the price or the number of the nodes in use
             max_saving = search.costs[position] - floor
             if not search.exchange_nodes((price - max_saving, self._n_pods), deadline):
                 self._try_relaxed_optimum(search, tier, deadline)
