@@ -351,7 +351,8 @@ class DomainRelaxation:
                 best = result, solver
             if deadline.expired or (best[0].has_solution and enough.expired):
                 return best
-            seconds, seed = 2 * seconds, seed + 1
+            seconds *= 2
+            seed = (seed + 1) % 2**31
 
     def _solver(self, model: cp_model.CpModel, deadline: Deadline) -> cp_model.CpSolver:
         solver = cp_solver(seed=self.options.seed)

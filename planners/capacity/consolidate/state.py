@@ -133,7 +133,7 @@ class ConsolidationState(BuyingState):
         with uninterrupted():
             start = self.starts.get(counts)
             round_ = PurchaseRound(self.request, counts, self.listener) if start is None else start.round
-            seed = self.options.seed + self._searches
+            seed = (self.options.seed + self._searches) % 2**31
             options = replace(self.options, time_limit=max(seconds, 1e-6), prefer="none", seed=seed)
             search = MoveSearch(round_.problem, options, None, self.listener)
             moves = start.outcome.moves if start is not None and start.outcome.moves else round_.greedy

@@ -320,3 +320,10 @@ def test_an_infeasible_master_problem_proves_only_a_solved_purchase(is_solved, s
 
     monkeypatch.setattr(search_module, "methods", methods)
     assert run_consolidate([existing_node("a", "large"), ONE.on("a")], [SMALL, LARGE]).status == status
+
+
+def test_highest_seed_is_accepted():
+    options = replace(OPTIONS, seed=2**31 - 1)
+    objects = cluster(existing_node("a", "large"), ONE.on("a"))
+    result = consolidate(objects, groups(SMALL, LARGE), apply_changes, options=options)
+    assert result.optimal.price == 1
