@@ -373,7 +373,7 @@ class DomainRelaxation:
 def _set_hint(model: cp_model.CpModel, solver: cp_model.CpSolver) -> None:
     """Let the next search of a model start from a solver's solution."""
     values = cpsat.values(solver).tolist()
-    model.clear_hints()
+    model.clear_hints()  # type: ignore[no-untyped-call]
     model.proto.solution_hint.vars.extend(range(len(values)))
     model.proto.solution_hint.values.extend(values)
 
