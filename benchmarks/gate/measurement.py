@@ -42,6 +42,7 @@ def prepare_input(gate_round: GateRound, seed: int, folder: Path) -> GateInput:
     options = dict(gate_round.options)
     content += b"".join(Path(file).read_bytes() for file in options.pop("node_groups", ()))
     content += json.dumps([gate_round.operation, options], sort_keys=True).encode()
+    content += (gate_round.kube_version or "").encode()
     return GateInput(source, hashlib.sha256(content).hexdigest()[:16])
 
 
@@ -51,7 +52,12 @@ def measure(
     """Run a round on one core, with its limit times `scale` and optionally another `kubestow` package."""
     limit = "work_limit" if gate_round.operation == "solve" else "time_limit"
     options = {**gate_round.options, limit: gate_round.limit * scale, "seed": seed, "workers": 1}
-    request = {"operation": gate_round.operation, "instance": source, "options": options}
+    request = {
+        "operation": gate_round.operation,
+        "instance": source,
+        "kube_version": gate_round.kube_version,
+        "options": options,
+    }
     # -P keeps the worker's folder off the module path.
     arguments = ["-P", str(Path(__file__).with_name("worker.py"))]
     result = json.loads(_run_python(arguments, json.dumps(request), python_path))

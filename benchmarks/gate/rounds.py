@@ -23,6 +23,8 @@ class GateRound:
         Whether it is in the quick subset.
     options : mapping
         Further keyword arguments of the operation.
+    kube_version : str, optional
+        The release of kube-scheduler, if it is not the default.
     """
 
     name: str
@@ -31,6 +33,7 @@ class GateRound:
     quick: bool = False
     operation: Literal["solve", "rebalance", "provision", "consolidate"] = "solve"
     options: Mapping[str, Any] = field(default_factory=dict)
+    kube_version: str | None = None
 
     @property
     def is_generated(self) -> bool:
@@ -61,11 +64,15 @@ ROUNDS: Final = (
     GateRound("devices-shared", "devices nodes=60 apps=20 sharing=shared", quick=True),
     GateRound("devices-partitioned", "devices nodes=40 apps=12 sharing=partitioned"),
     GateRound("racks", "racks racks=16 nodes=8 devices=8 gangs=30", quick=True),
+    GateRound("racks-contested", "racks racks=30 nodes=8 devices=8 gangs=100", 6),
     GateRound("group-tree", "tree-makes-room-as-one"),
-    GateRound("group-tree-large", "tree nodes=200"),
+    GateRound("group-tree-large", "tree nodes=200", kube_version="1.37"),
     GateRound("spread-fallback", "fallback-stockout"),
     GateRound("mixed", "mixed nodes=60 apps=20 utilisation=1.1"),
     GateRound("prefer-pack", "deployments nodes=60 apps=15 utilisation=0.6", options={"prefer": "pack"}),
+    GateRound(
+        "prefer-spread", "deployments nodes=200 apps=30 utilisation=0.6", 6, options={"prefer": "spread"}
+    ),
     GateRound("surge", "production nodes=200 situation=surge", 10),
     GateRound("zone-loss", "production nodes=100 situation=zone-loss", 10, quick=True),
     GateRound("gpu-burst", "production nodes=200 situation=gpu-burst", 10),

@@ -10,7 +10,8 @@ import kubestow as ks
 
 def main() -> None:
     request = json.load(sys.stdin)
-    operation, cluster = request["operation"], ks.load(request["instance"])
+    operation = request["operation"]
+    cluster = ks.load(request["instance"], kube_version=request["kube_version"])
     start = process_time()
     result: Any = getattr(ks, operation)(cluster, **request["options"])
     cpu_seconds = process_time() - start
