@@ -25,7 +25,7 @@ from ...models.tiers import PREFERENCES
 from ..deadline import Deadline, monotonic, peek
 from ..model.round_model import RoundModel
 from ..options import Progress
-from ..ordering.decoding import assign_pods, complete, order_and_complete, salvage
+from ..ordering.decoding import assign_pods, complete, salvage
 from ..ordering.sequencer import Sequencer
 from ..plans.objective import evaluate_outcome
 from ..plans.outcome import Outcome, dump
@@ -40,7 +40,6 @@ if TYPE_CHECKING:
     from ...framework.state.state import State
     from ..model.solution import Solution
     from ..options import ProgressCallback, SolveOptions
-    from ..ordering.assignment import Assignment
     from ..plans.objective import ObjectiveVector
     from .params import SearchParams
 
@@ -304,12 +303,6 @@ class SearchState:
         if self.incumbent.cost(name, bound) > self.incumbent.cost(name, self.bound(name, given)):
             self.turn.bounds += 1
             self.incumbent.add_bound(name, bound, given)
-
-    def put_in_order(self, assignment: Assignment, deadline: Deadline) -> None:
-        """Order an assignment, and offer its admissible part."""
-        completed = order_and_complete(self.problem, self.sequencer, assignment, deadline)
-        if not any(True for _ in inadmissible(self.problem.cluster, completed.outcome.moves)):
-            self.offer(*completed)
 
     def decode(self, solution: Solution, names: Sequence[str]) -> Decoded:
         """Turn a solution into a plan, and offer it; `names` are the tiers that the plan is to attain."""
