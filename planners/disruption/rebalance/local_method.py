@@ -52,6 +52,7 @@ class LocalMoves(Method):
         self._search: MoveLocalSearch | None = None
         self._n_pods = sum(cls.size for cls in state.problem.classes)
         self._planning_seconds = 0.0  # how long it took to build the last plan
+        self._costs_above_moves: tuple[int, ...] | None = None  # in the last turn on the moves
         self._offered_costs: tuple[int, ...] = ()  # of the last placement for which a plan was built
 
     def applies(self, tier: int) -> bool:
@@ -109,7 +110,14 @@ class LocalMoves(Method):
         floor = state.costs[tier] - state.gaps()[tier]  # the lower bound on the tier's cost
         price = search.node_costs[0]
         if name == tiers.MOVES:
+            # The relaxation's nodes are tried first, and again whenever no other step is left.
+            is_first_turn = state.costs[:tier] != self._costs_above_moves
+            self._costs_above_moves = state.costs[:tier]
+            if is_first_turn:
+                self._try_relaxed_optimum(search, tier, deadline)
             self._lower_moves(search, floor, deadline)
+            if not is_first_turn and search.placement.n_moves > floor and not deadline.expired:
+                self._try_relaxed_optimum(search, tier, deadline)
         elif name in search.placement.levels:
             while search.costs[position] > floor and not deadline.expired and search.admit(deadline):
                 pass
@@ -123,6 +131,8 @@ class LocalMoves(Method):
     def _try_relaxed_optimum(self, search: MoveLocalSearch, tier: int, deadline: Deadline) -> None:
         """Pack the nodes of the aggregate relaxation's optimum, which no small exchange may reach."""
         state = self.state
+        if not state.relaxation.variables.used:  # the goal frees no nodes
+            return
         options = replace(state.options, seed=int(search.random.integers(2**30)))
         optimum = state.relaxation.solve(
             state.names[tier], state.above(tier), options, deadline.fraction(0.5)

@@ -61,6 +61,12 @@ def test_relaxed_optimum_is_packed_when_no_exchange_is_left(monkeypatch):
     assert search(loaded("1111", "6", "221", "5"), 0.4)[0] == 2
 
 
+def test_relaxed_optimum_replaces_freed_nodes_that_need_more_moves(monkeypatch):
+    monkeypatch.setattr(MoveLocalSearch, "start", lambda self, end: self._close_in_batches([0, 2], end))
+    monkeypatch.setattr(MoveLocalSearch, "exchange_nodes", lambda *_: False)
+    assert search(loaded("1111", "6", "221", "5"), 0.4) == (2, 2, 2)
+
+
 @pytest.mark.slow
 def test_a_pod_of_a_remaining_node_makes_way():
     assert search(loaded("71", "71", "51", "4"), 0.4)[0] == 1
