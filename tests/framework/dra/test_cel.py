@@ -43,6 +43,9 @@ def matches_device(expression):
         f'{ATTRS}.slots == 3 ? {ATTRS}.model != "" : false',
         'device.attributes.exists(domain, domain == "other.io") && device.attributes.size() == 2',
         f'{ATTRS}.model != 3 && {ATTRS}.slots != "3"',
+        # number literals
+        "1e-3 < 0.002 && 1.5e+9 == 1.5E9 && .5 == 5e-1 && -.25e1 == -2.5",
+        "0x1e-3 == 27 && 0xFFu == 255u && 3-1 == 2",
         # domains that the device lacks
         '!has(device.attributes["no.io"].model)',
         '!("no.io" in device.attributes) && !("model" in device.attributes["no.io"])',
