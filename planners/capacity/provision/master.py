@@ -23,9 +23,10 @@ from ....framework.rules.affinity import (
     required_affinity,
     required_anti_affinity,
 )
-from ....framework.rules.spread import hard_constraints, spread_matches
+from ....framework.rules.spread import SOFT, hard_constraints, spread_matches
 from ....models import tiers
 from ....models.kubernetes.node import HOSTNAME
+from ....models.kubernetes.pod import TopologySpreadConstraint
 from ....solver.backends.lexicographic import solve_lexicographic
 from ....solver.model.round_model import RoundModel
 from ...packing.priced_model import NODES
@@ -45,6 +46,9 @@ if TYPE_CHECKING:
     from .trial import Counts, ExpandedCluster, ProvisioningProblem
 
 PRICE = tiers.PRICE
+
+# A constraint that selects no pods. An empty list would enable the profile's defaults, which may be hard.
+_NO_SPREAD = (TopologySpreadConstraint(max_skew=1, topology_key=HOSTNAME, when_unsatisfiable=SOFT),)
 
 
 class PurchaseMaster:
@@ -177,7 +181,7 @@ def _without_pod_constraints(pod: Pod) -> Pod:
     affinity = pod.spec.affinity
     if affinity is not None:
         affinity = affinity.model_copy(update={"pod_affinity": None, "pod_anti_affinity": None})
-    spec = pod.spec.model_copy(update={"affinity": affinity, "topology_spread_constraints": ()})
+    spec = pod.spec.model_copy(update={"affinity": affinity, "topology_spread_constraints": _NO_SPREAD})
     return pod.model_copy(update={"spec": spec})
 
 

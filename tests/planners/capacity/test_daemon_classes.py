@@ -1,10 +1,13 @@
-"""DaemonSet pods that share a label class may still differ in their anti-affinity."""
+"""The master problem relaxes the constraints that depend on the DaemonSet pods of new nodes."""
 
 from types import SimpleNamespace
 
 import pytest
-from support.builders.core import cluster, node, pod
+from support.builders.core import cluster, key, node, pod
+from support.runners.filters import profile
 
+from kubestow.framework.rules.spread import hard_constraints
+from kubestow.models.kubernetes.controllers import Service
 from kubestow.planners.capacity.provision.master import without_daemon_coupling
 
 REPELLING = pod("agent").label(app="agent").anti("zone", {"app": "web"})
@@ -17,3 +20,27 @@ def test_zone_anti_affinity_of_any_daemon_on_a_new_node_is_relaxed(first, second
     snapshot = cluster(node("old", zone="a"), node("new", zone="a"), *daemons, pod("web").label(app="web"))
     relaxed = without_daemon_coupling(SimpleNamespace(snapshot=snapshot, nodes=[["new"]]))
     assert not any(info.terms.required_anti_affinity for info in relaxed.pods)
+
+
+WEB = pod("web").label(app="web")
+
+
+@pytest.mark.parametrize(
+    "pending, daemon",
+    [
+        pytest.param(WEB, PLAIN.label(app="web"), id="a default constraint counts the daemon"),
+        pytest.param(
+            WEB.spread("zone", select={"app": "logger"}), PLAIN, id="its own constraint counts the daemon"
+        ),
+    ],
+)
+def test_a_relaxed_pod_has_no_hard_default_spread(pending, daemon):
+    default = {"maxSkew": 1, "topologyKey": key("zone"), "whenUnsatisfiable": "DoNotSchedule"}
+    arguments = {"PodTopologySpread": {"defaultingType": "List", "defaultConstraints": [default]}}
+    service = Service.model_validate(
+        {"metadata": {"name": "web", "namespace": "default"}, "spec": {"selector": {"app": "web"}}}
+    )
+    nodes = node("old", zone="a"), node("new", zone="a")
+    snapshot = cluster(*nodes, service, daemon.on("new"), pending, configuration=profile(args=arguments))
+    relaxed = without_daemon_coupling(SimpleNamespace(snapshot=snapshot, nodes=[["new"]]))
+    assert [hard_constraints(relaxed, i) for i in relaxed.pending] == [()]
