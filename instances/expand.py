@@ -62,7 +62,7 @@ def expand_controllers(objects: Objects) -> None:
 
 
 def expand_workload(objects: Objects, item: KubeObject) -> None:
-    """Add the pods that one workload of an input lacks; otherwise as `expand_controllers`."""
+    """Add the pods that one workload of an input lacks. The caller limits their number."""
     expansion = _expansion(objects, _PodCounts(objects), item)
     if expansion.missing > 0:
         expansion.create(expansion.missing)

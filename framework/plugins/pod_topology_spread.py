@@ -175,11 +175,11 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         self._soft_by_class: dict[int, _SoftRules | None] = {}
 
     def _rules(self, i: int) -> list[_Rule]:
-        cls = self.cluster.pods[i].but_claims
-        rules = self._by_class.get(cls)
+        claimless_class = self.cluster.pods[i].but_claims
+        rules = self._by_class.get(claimless_class)
         if rules is None:
             constraints = spread.hard_constraints(self.cluster, i)
-            rules = self._by_class[cls] = [_make_rule(self.cluster, i, c) for c in constraints]
+            rules = self._by_class[claimless_class] = [_make_rule(self.cluster, i, c) for c in constraints]
         return rules
 
     def is_settled(self, i: int) -> bool:
@@ -219,7 +219,11 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         return np.concatenate([self.cluster.matched_pods(count.rule.update_matcher) for count in data])
 
     def judge_after(self, data: list[_Count], nodes: Ints, pods: Ints, at: Ints, by: Ints) -> Verdicts:
-        """Filter each node by its first constraint that fails after the change."""
+        """Filter each node by its first constraint that fails once `pods` are added or removed.
+
+        `at` has each pod's position in `nodes`, and `by` is 1 to add it or -1 to remove it. Selectors are
+        matched once for each `PodInfo.unit`, a class of pods with equivalent labels.
+        """
         units = self.cluster.unit_of[pods]
         verdicts: Verdicts = np.zeros(len(nodes), dtype=np.uint8)
         for count in data:
@@ -303,10 +307,10 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         return self._soft_rules(i) is not None
 
     def _soft_rules(self, i: int) -> _SoftRules | None:
-        cls = self.cluster.pods[i].but_claims
-        if cls not in self._soft_by_class:
-            self._soft_by_class[cls] = _make_soft_rules(self.cluster, i)
-        return self._soft_by_class[cls]
+        claimless_class = self.cluster.pods[i].but_claims
+        if claimless_class not in self._soft_by_class:
+            self._soft_by_class[claimless_class] = _make_soft_rules(self.cluster, i)
+        return self._soft_by_class[claimless_class]
 
     def pre_score(self, state: "State", i: int, nodes: Ints) -> _Preference | None:
         """Count matching pods in the domains of the feasible nodes; skips a pod without soft constraints."""

@@ -68,7 +68,7 @@ def deviation(moving: Moving, steps: Sequence[MoveStep], cordoned: Collection[st
                     schedulable[node] = isinstance(change, Uncordon)
                 case Mark(pod):
                     state.mark(pod)
-                    new, owner = moving.replaced_by(pod), cluster.pods[pod].pod.metadata.controller
+                    new, owner = moving.replacement_of(pod), cluster.pods[pod].pod.metadata.controller
                     queue[new] = None
                     # Only a StatefulSet waits for the old pod to terminate.
                     if new != pod and owner and owner.kind != "StatefulSet":

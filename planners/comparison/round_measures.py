@@ -51,7 +51,7 @@ class RoundMeasures(NamedTuple):
     interrupted : bool
         Whether Ctrl-C ended the search early.
     admitted_by_moves : int
-        Pending pods that `rebalance --goal admit` places beyond kube-scheduler without moves or evictions.
+        The extra pods that `rebalance --goal admit` places, compared with a kube-scheduler that evicts none.
     """
 
     pending: int

@@ -304,7 +304,7 @@ class WeightedSum:
         return self._signed((round(total) - self._rest_low) // self.weights[0])
 
     def first_bound(self, lower: int) -> int:
-        """Bound of the first tier, given a lower bound of the sum, rounded towards the weaker bound."""
+        """Bound of the first tier, given a lower bound of the sum. Its cost is whole, so it rounds up."""
         bound = -((self._rest_high - lower) // self.weights[0])  # ceil((lower - rest_high) / weight)
         low, high = _cost_range(self.first)
         return self._signed(min(max(bound, low), high))

@@ -35,11 +35,11 @@ class Relations:
         # Elements are the classes, followed by the victim classes.
         self._n_classes = len(problem.classes)
         self._sets = DisjointSets(self._n_classes + len(problem.victims))
-        self._related: dict[int, None] = {}
-        self._joined: dict[tuple[int, int, bool], Relation] = {}
+        self._related: dict[int, None] = {}  # the elements in any relation, as an ordered set
+        self._joined: dict[tuple[int, int, bool], Relation] = {}  # the first relation with each pair of lists
         self._carriers: set[int] = set()
-        self._supporting: set[int] = set()
-        self._choosing: set[int] = set()
+        self._supporting: set[int] = set()  # victim classes that a filter may need while they run
+        self._choosing: set[int] = set()  # carriers whose filter also depends on the choice of devices
         for family in ENCODERS:
             for relation in family.order_sensitive(problem):
                 self._relate(relation)
@@ -88,7 +88,7 @@ class Relations:
         for group in groups.values():
             classes = frozenset(i for i in group if i < self._n_classes)
             victims = frozenset(i - self._n_classes for i in group if i >= self._n_classes)
-            components.append(Component(classes, victims, not self._choosing.isdisjoint(classes)))
+            components.append(Component(classes, victims, choosing=not self._choosing.isdisjoint(classes)))
         return tuple(components)
 
 
@@ -105,6 +105,7 @@ def _classes_bound_last(problem: Problem) -> frozenset[int]:
             pods = problem.cluster.pods
             by_signature = {(pods[c.pod].scheduler, (c.request > 0).tobytes()): c for c in others}
             samples = list(by_signature.values())
+            # `heedless` tells whether a class uses, without checking it, something that the others check.
             bound_last.update(
                 cls.index
                 for cls in classes

@@ -17,8 +17,9 @@ if TYPE_CHECKING:
     from ..deadline import Deadline
     from .state import SearchState
 
-# The method's share of the time if all pending pods are in groups and no pod can be evicted.
-_SHARE_WITHOUT_VICTIMS: Final = 48
+# The method's weight in the scheduler (`Method.share`) if all pending pods are in groups and no pod can be
+# evicted. With victims, which the method ignores, the weight is 1.
+_WEIGHT_WITHOUT_VICTIMS: Final = 48
 # The first turn: a share of the time limit, and at least some seconds.
 _BUDGET_SHARE: Final = 0.2
 _MIN_BUDGET: Final = 2.5
@@ -34,8 +35,9 @@ class GroupDomains(Method):
     def __init__(self, state: SearchState) -> None:
         super().__init__(state)
         cluster = state.problem.cluster
-        in_groups = sum(len(group.pending) for group in groups(cluster)) / max(len(cluster.pending), 1)
-        self.share = in_groups**2 * (1 if state.problem.victims else _SHARE_WITHOUT_VICTIMS)
+        grouped_share = sum(len(group.pending) for group in groups(cluster)) / max(len(cluster.pending), 1)
+        # The square leaves the method little time if only a few of the pods are in groups.
+        self.share = grouped_share**2 * (1 if state.problem.victims else _WEIGHT_WITHOUT_VICTIMS)
 
     @cached_property
     def _relaxation(self) -> DomainRelaxation:
@@ -50,11 +52,11 @@ class GroupDomains(Method):
         return self.share > 0 and tier == next(placements, None) and self._relaxation.applies
 
     def first_budget(self, tier: int) -> float:
-        """Return a good share of the time: a turn does not continue the previous one."""
+        """Return a long first turn, because a turn that is cut short starts again."""
         return max(_MIN_BUDGET, _BUDGET_SHARE * self.state.options.time_limit)
 
     def run(self, tier: int, deadline: Deadline) -> bool:
-        """Offer a plan, and bound the tiers of placements."""
+        """Offer a plan, and bound the tiers of placements; return whether time ran out for either."""
         state = self.state
         plan_deadline = deadline.fraction(_PLAN_SHARE)
         assignment = self._relaxation.plan(plan_deadline)

@@ -1,6 +1,7 @@
 """Apply the aggregate relaxation (`packing.aggregate`) to provisioning, for a bound and a first purchase.
 
-To keep it small, equivalent offers are merged into one node type, and dominated types are omitted.
+To keep it small, equivalent offers are merged into one node type, and dominated types are omitted. Offers
+are read from the *sample*, a copy of the cluster with two new nodes of each offer (`sample`).
 """
 
 from __future__ import annotations
@@ -64,9 +65,9 @@ class PurchaseRelaxation(AggregateRelaxation):
         self._supply = supply
         self._types = _node_types(supply, max_nodes)
         sample = supply.sample
-        offers = {node_type.node: node_type.max_nodes for node_type in self._types}
+        max_copies = {node_type.node: node_type.max_nodes for node_type in self._types}
         budget = supply.limits.budget
-        nodes = np.array([*sample.existing, *offers], dtype=np.int64)
+        nodes = np.array([*sample.existing, *max_copies], dtype=np.int64)
         choice = NodeChoice(
             names=[*supply.levels, tiers.PRICE, NODES],
             nodes=nodes,
@@ -75,7 +76,7 @@ class PurchaseRelaxation(AggregateRelaxation):
             limits=[] if budget is None else [({each.node: each.price for each in self._types}, budget)],
         )
         placeable = np.array([len(pods) for pods in sample.placeable], dtype=np.int64)
-        super().__init__(sample.problem, choice, offers, placeable)
+        super().__init__(sample.problem, choice, max_copies, placeable)
 
     def purchase(self, used: Mapping[int, int]) -> Counts:
         """Return the nodes to buy of each offer, given the `used` copies of each type's node.
@@ -88,10 +89,11 @@ class PurchaseRelaxation(AggregateRelaxation):
         counts = limits.minimum
         for node_type in self._types:
             offers = node_type.offers
-            choices = [[k] for k in offers] if node_type.pod_limits[colocated].any() else [offers]
+            # Each node goes to the first set of offers that has room for it.
+            offer_sets = [[k] for k in offers] if node_type.pod_limits[colocated].any() else [offers]
             for _ in range(used.get(node_type.node, 0) - sum(limits.minimum[k] for k in offers)):
-                larger = (limits.with_one_node(choice, counts) for choice in choices)
-                counts = next((each for each in larger if each != counts), counts)
+                extended = (limits.with_one_node(offer_set, counts) for offer_set in offer_sets)
+                counts = next((purchase for purchase in extended if purchase != counts), counts)
         return counts
 
 

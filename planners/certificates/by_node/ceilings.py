@@ -59,6 +59,11 @@ class Ceiling:
     running: list[int]
     raising: list[int] | None = None
 
+    @property
+    def counts_every_carrier(self) -> bool:
+        """Whether all classes that have the constraint count toward its limit."""
+        return set(self.carriers) <= set(self.counted)
+
     def by_domain(self, nodes: Ints) -> Ints:
         """Count the entries of `nodes` in each domain.
 

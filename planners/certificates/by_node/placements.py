@@ -138,7 +138,7 @@ class Placements:
             max_counts += model.sizes[cls] * (ceiling.by_domain(np.flatnonzero(self.copies[cls])) > 0)
         # A carrier is filtered before it is bound, so it does not count itself.
         max_earlier_pods = model.sizes[ceiling.raising].sum()
-        if len(ceiling.counted) == len(ceiling.carriers):
+        if ceiling.counts_every_carrier:
             max_earlier_pods -= 1
         # For each k, the minimum is at most the mean of the k lowest domains with all these pods in them.
         sorted_counts = np.sort(running[exists])
@@ -178,7 +178,10 @@ class Placements:
                 self.copies[cls] *= (domain >= 0) & np.isin(domain, domain[hosts])
 
     def _apply_groups(self) -> None:
-        """Exclude the topology domains that cannot hold a pod group's quorum."""
+        """Exclude the topology domains that cannot hold a pod group's quorum.
+
+        A group that `waits`, for example for more members, cannot start anywhere.
+        """
         model = self._model
         for group in groups(model.cluster):
             classes = sorted({model.class_of[pod] for pod in group.pending if pod in model.class_of})

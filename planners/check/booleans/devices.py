@@ -98,7 +98,7 @@ class _DeviceRows:
             except ClaimProblem:
                 booleans.model.add(booleans.placed([i]) == 0)
         for key, pods in users.items():
-            released = self._released.get(key, 1)
+            released = self._released.get(key, 1)  # a claim without an allocation counts as released
             claim = ClaimVariables(booleans, self._devices, key, index.claims[key].spec.devices, pods)
             booleans.model.add(sum(claim.on_node.values()) <= (0 if self._is_refused(key) else released))
             accessible_nodes = self._nodes_with_allocated_devices(key)
@@ -132,13 +132,13 @@ class _DeviceRows:
         """Require that every pod of a claim is on a node that can access its devices."""
         booleans = self._booleans
         nodes = {n for i in pods for n in booleans.nodes_of(i)}
-        for (_, id_), times in claim.uses.items():
+        for (_, id_), n_uses in claim.uses.items():
             nodes_with_access = self._access.with_access(self._published[id_])
             for n in nodes:
                 if booleans.cluster.node_names[n] not in nodes_with_access:
                     for i in pods:
                         if (i, n) in booleans.placement:
-                            booleans.model.add(times == 0).only_enforce_if(booleans.placement[i, n])
+                            booleans.model.add(n_uses == 0).only_enforce_if(booleans.placement[i, n])
 
     def _extended_resource_claims(self) -> Iterator[ClaimVariables]:
         """Yield the claims that the scheduler generates for extended resources.
@@ -194,21 +194,22 @@ class _DeviceRows:
             if not claim.choices[name].admin
         ]
         for key, _ in self._holders(id_, shares=False):
-            for times, choice in uses:
-                booleans.model.add(times <= choice.max_uses * self._released[key])
+            for n_uses, choice in uses:
+                booleans.model.add(n_uses <= choice.max_uses * self._released[key])
         existing_shares = list(self._holders(id_, shares=True))
-        for name, capacity in capacities(published.device, published.driver).items():
-            consumed = [(dict(result.consumed).get(name), key) for key, result in existing_shares]
+        for capacity_name, capacity in capacities(published.device, published.driver).items():
+            consumed = [(dict(result.consumed).get(capacity_name), key) for key, result in existing_shares]
             retained = [(amount, 1 - self._released[key]) for amount, key in consumed if amount]
             terms: list[tuple[Fraction | int, Linear]] = [*retained]
-            terms += [(choice.amounts[id_][name], times) for times, choice in uses]
+            terms += [(choice.amounts[id_][capacity_name], n_uses) for n_uses, choice in uses]
             if len(terms) > len(retained):
                 booleans.at_most(terms, max(capacity.value, sum(amount for amount, _ in retained)))
 
     def _add_counter_rows(self, claims: list[ClaimVariables]) -> None:
         """Limit the consumption of shared counters, counting each used device once.
 
-        Admin access consumes them in addition to the claims of the input.
+        A claim with admin access must fit beside the retained allocations, but does not use up counters for
+        other claims. Each such claim therefore has a row of its own.
         """
         booleans, model = self._booleans, self._booleans.model
         totals, consumers = _counters_of(self._devices.slices)

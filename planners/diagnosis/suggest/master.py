@@ -5,7 +5,7 @@ A *step* is one elementary change to the cluster. Steps that relax the same rule
 cost are broken by the number of steps, then by their levels.
 
 A failed trial also rules out the sets that relax no rule further, provided that they take the same step in
-some series (`StepTrial.exact`). Its no-good cut therefore requires a higher level in any series, or a
+some series (`StepTrial.fixed_series`). Its no-good cut therefore requires a higher level in any series, or a
 different level in one of those.
 """
 

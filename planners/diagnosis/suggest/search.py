@@ -114,7 +114,7 @@ class StepSetSearch:
                 self._master.demand_better(steps)
             else:
                 self._all_cuts_proven &= trial.outcome is not TrialOutcome.OPEN
-                self._master.rule_out(StepLevels.of(self._widened(trial)), trial.exact)
+                self._master.rule_out(StepLevels.of(self._widened(trial)), trial.fixed_series)
 
     def run_among(self, sets: Iterable[tuple[Step, ...]], alternatives: int) -> None:
         """Try the given sets in order, without proving that any is the cheapest.
@@ -139,7 +139,7 @@ class StepSetSearch:
     def _widened(self, trial: StepTrial) -> tuple[Step, ...]:
         """Extend the steps of a failed trial as far as its proof still holds, and time allows."""
         steps = {step.series: step for step in trial.steps}
-        open_series = self._menu.series.keys() - trial.exact
+        open_series = self._menu.series.keys() - trial.fixed_series
         extra_steps = [step for step in self._menu.last_steps(open_series) if step not in trial.steps]
         kinds, used_series = {s.kind for s in trial.steps}, {s.series for s in trial.steps}
         chunks = [
@@ -180,10 +180,11 @@ class StepSetSearch:
         if trial.outcome is TrialOutcome.INFEASIBLE:
             feasibility = self._trials.feasibility(steps)
             both_infeasible = feasibility is Feasibility.INFEASIBLE and trial.feasibility is feasibility
-            if feasibility is Feasibility.NEVER or both_infeasible:
+            if feasibility is Feasibility.NEVER or both_infeasible:  # still no plan places the subject
                 return True
-            if trial.feasibility is not Feasibility.FEASIBLE:
+            if trial.feasibility is not Feasibility.FEASIBLE:  # the trial's proof was that no plan does
                 return False
+            # Otherwise the trial failed only with the protected pods, and a whole trial has to repeat that.
         return self._trials.run(steps).outcome is trial.outcome
 
     def _ordered(self, steps: Iterable[Step]) -> tuple[Step, ...]:

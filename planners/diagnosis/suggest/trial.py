@@ -4,7 +4,7 @@ The *subject* is the pending pod or group in question, and a *step* is one eleme
 
 A set of steps *helps* if such a plan also harms no *protected* pod. The protected pods are those that the
 best plan of the unchanged round places or keeps running, unless `others_may_wait` is set. A set can fail in
-three ways, and the first two also rule out other sets (`StepTrial.exact`):
+three ways, and the first two also rule out other sets (`StepTrial.fixed_series`):
 
 - INFEASIBLE: no plan places the subject without harming a protected pod. The same then holds with fewer
   steps, because a step never invalidates a plan, unless it has `Step.may_harm`.
@@ -79,7 +79,7 @@ class StepTrial:
     ----------
     steps : tuple of Step
     outcome : TrialOutcome
-    exact : frozenset of str
+    fixed_series : frozenset of str
         The series in which another set must have the same step to be ruled out with this one.
     changed : ChangeSet
     placed, evicted
@@ -92,7 +92,7 @@ class StepTrial:
 
     steps: tuple[Step, ...]
     outcome: TrialOutcome
-    exact: frozenset[str]
+    fixed_series: frozenset[str]
     changed: ChangeSet
     placed: Mapping[str, str] = field(default_factory=dict)
     evicted: frozenset[str] = frozenset()
@@ -210,23 +210,25 @@ class TrialRunner:
         moved = {step.moved_pod for step in steps if step.moved_pod}
         protected, running = tuple(sorted(self.protected | moved)), self._protected_running - moved
 
-        def trial(outcome: TrialOutcome, exact: frozenset[str], plan: Plan | None = None) -> StepTrial:
+        def trial(outcome: TrialOutcome, fixed_series: frozenset[str], plan: Plan | None = None) -> StepTrial:
             if plan is None:
-                return StepTrial(steps, outcome, exact, changes)
+                return StepTrial(steps, outcome, fixed_series, changes)
             evicted = frozenset(item.pod for item in plan.evictions)
-            return StepTrial(steps, outcome, exact, changes, plan.placed(), evicted, plan.status == "OPTIMAL")
+            return StepTrial(
+                steps, outcome, fixed_series, changes, plan.placed(), evicted, plan.status == "OPTIMAL"
+            )
 
         if changed is None:
             return trial(TrialOutcome.INVALID, self._all_series)
         # First, can any plan place the subject?
         feasibility = self._feasibility_in(changed, running)
         if feasibility in (Feasibility.INFEASIBLE, Feasibility.NEVER):
-            exact = (
+            fixed_series = (
                 self._harmful_series
                 if feasibility is Feasibility.INFEASIBLE
                 else self._series_harmful_to_subject
             )
-            return replace(trial(TrialOutcome.INFEASIBLE, exact), feasibility=feasibility)
+            return replace(trial(TrialOutcome.INFEASIBLE, fixed_series), feasibility=feasibility)
         if feasibility is Feasibility.OPEN:
             return trial(TrialOutcome.OPEN, self._all_series)
         # Second, does the best plan that the solver finds happen to help?

@@ -23,6 +23,11 @@ if TYPE_CHECKING:
 class Batches:
     """Decides moves batch by batch, and applies them to a state.
 
+    Parameters
+    ----------
+    uncordoned : bool[N], optional
+        The nodes that are not cordoned. If given, topology spread is checked with the others cordoned.
+
     Attributes
     ----------
     state : State
@@ -70,7 +75,7 @@ class Batches:
             waiting = [pod for pod in waiting if pod not in moved_set]
         return waiting
 
-    def run_at_once(self, pods: Iterable[int]) -> bool:
+    def run_without_retries(self, pods: Iterable[int]) -> bool:
         """Move running pods in order; return False as soon as one finds no node."""
         waiting = list(pods)
         while waiting:
@@ -122,15 +127,15 @@ class Batches:
         for pod in batch:
             steps += leave(state, pod)
         bound: dict[int, int] = {}
-        old = {moving.replaced_by(pod): pod for pod in batch}
+        original_of = {moving.replacement_of(pod): pod for pod in batch}
         # A replacement avoids the node that its pod left, unless its whole group restarts (-1).
         avoided = {pod: -1 if pod in self._allowances.restarts else source for pod, source in sources.items()}
-        while pending := {new: avoided[pod] for new, pod in old.items() if pod not in bound}:
+        while pending := {new: avoided[pod] for new, pod in original_of.items() if pod not in bound}:
             binds = place_replacements(moving.rules, state, pending, self._choose, self._uncordoned)
             if not binds:
                 break
             steps += binds
-            bound.update((old[bind.pod], bind.node) for bind in binds)
+            bound.update((original_of[bind.pod], bind.node) for bind in binds)
         if len(bound) == len(batch):
             self.changes += steps
             self._sources += sources.values()
@@ -138,7 +143,7 @@ class Batches:
             self.state = before
         else:
             for pod in reversed(bound):
-                state.remove(moving.replaced_by(pod))
+                state.remove(moving.replacement_of(pod))
             for pod, source in sources.items():
                 state.place(pod, source)
         return bound

@@ -152,7 +152,7 @@ class _StageBuilder:
         if not self._in_evictions:
             self._batches.append([])
         self._in_evictions = True
-        new = self._task.moving.replaced_by(pod)
+        new = self._task.moving.replacement_of(pod)
         number = self._in_transit[new] = len(self._moves)
         self._moves.append((pod, self._node_of[pod], new))
         self._batches[-1].append(number)

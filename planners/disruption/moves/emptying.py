@@ -198,7 +198,7 @@ class NodeEmptier:
                 unmoved = batches.run(order, stop_if_stuck=True)
                 moved_all = not unmoved
             else:
-                moved_all = batches.run_at_once(order)
+                moved_all = batches.run_without_retries(order)
             if moved_all:
                 self._state = batches.state
                 return (*self._cordons(nodes), *batches.changes)
@@ -244,7 +244,7 @@ class NodeEmptier:
                 steps += leave(state, pod)
             self._uncordoned[node] = True
             steps.append(Uncordon(node))
-            pending = dict.fromkeys(map(self._moving.replaced_by, unplaced), -1)  # -1: no node to avoid
+            pending = dict.fromkeys(map(self._moving.replacement_of, unplaced), -1)  # -1: no node to avoid
             binds = place_replacements(rules, state, pending, highest_score, self._uncordoned)
             if len(binds) == len(unplaced):
                 self._state = state

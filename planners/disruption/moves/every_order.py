@@ -106,7 +106,7 @@ class EveryOrder:
             for node in sorted(position.cordoned.difference(node_of.values())):
                 yield [Uncordon(node)], position._replace(cordoned=position.cordoned - {node})
         for pod, steps, after in evictions(moving, position.state, node_of):
-            pending = {**position.pending, moving.replaced_by(pod): (pod, node_of[pod])}
+            pending = {**position.pending, moving.replacement_of(pod): (pod, node_of[pod])}
             yield steps, position._replace(state=after, pending=pending)
         if task.rolling and len(position.cordoned) < task.rolling:
             for node in sorted(position.todo):

@@ -101,7 +101,7 @@ class InNameOrder:
 
     def message(self, old: int) -> str:
         """Return kube-scheduler's message for a stranded pod's replacement at the end."""
-        cluster, new = self._moving.cluster, self._moving.replaced_by(old)
+        cluster, new = self._moving.cluster, self._moving.replacement_of(old)
         with self._rules.reserving(self._state):
             cycle = find_node(framework_for(cluster, new), self._state, new, self._uncordoned)
         if cycle.outcome != "bound":
@@ -125,7 +125,7 @@ class InNameOrder:
         for node in nodes:
             for pod in self._pods_on(node):
                 if self._rules.allowances.refusing_budget(self._state, pod) is None:
-                    self._in_transit[self._moving.replaced_by(pod)] = pod, node
+                    self._in_transit[self._moving.replacement_of(pod)] = pod, node
                     self._result.changes += leave(self._state, pod)
                     any_evicted = True
         return any_evicted

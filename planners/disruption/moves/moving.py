@@ -68,7 +68,7 @@ class Moving:
         mask[list(closed)] = False
         return mask
 
-    def replaced_by(self, i: int) -> int:
+    def replacement_of(self, i: int) -> int:
         """Return the replacement of pod i. A replacement that moves again keeps its own index."""
         return i if i in self.original else self.replacement[i]
 

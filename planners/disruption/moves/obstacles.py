@@ -130,7 +130,7 @@ def capacity_shortage(
     # For each set of feasible nodes, smallest first, add up the pods that can go nowhere else.
     for mask, _ in sorted(groups.values(), key=lambda item: int(item[0].sum())):
         inside = [i for other, members in groups.values() if not (other & ~mask).any() for i in members]
-        shortage = _total_shortage(cluster, state, [moving.replaced_by(i) for i in inside], mask)
+        shortage = _total_shortage(cluster, state, [moving.replacement_of(i) for i in inside], mask)
         if shortage is not None:
             return inside, shortage
     return None
@@ -140,9 +140,9 @@ def _by_class(moving: Moving, pods: Sequence[int]) -> Iterator[tuple[int, list[i
     """Yield a replacement of each class, with the running pods that this class replaces."""
     by_class: dict[int, list[int]] = defaultdict(list)
     for old in pods:
-        by_class[moving.cluster.pods[moving.replaced_by(old)].cls].append(old)
+        by_class[moving.cluster.pods[moving.replacement_of(old)].cls].append(old)
     for members in by_class.values():
-        yield moving.replaced_by(members[0]), members
+        yield moving.replacement_of(members[0]), members
 
 
 def _feasible_nodes(cluster: Cluster, new: int, uncordoned: Bools) -> Bools:

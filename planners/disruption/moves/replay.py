@@ -223,7 +223,7 @@ class _ReplayState:
         if pod not in self._marked:
             return f"removes {self._cluster.pods[pod].key} before it is marked"
         self._marked.remove(pod)
-        self._in_transit[self._moving.replaced_by(pod)] = pod, int(self.state.node_of[pod])
+        self._in_transit[self._moving.replacement_of(pod)] = pod, int(self.state.node_of[pod])
         self.state.remove(pod)
         return ""
 

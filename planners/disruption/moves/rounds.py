@@ -61,7 +61,7 @@ def find_targets(
     reserved = {i for i in moving.rules.nominees if cluster.pods[i].priority >= lowest}
     plan = _solved(moving, round_of(moving, state, pods, closed, reserved), options, progress)
     node_of = plan.placed()
-    old = {cluster.pods[moving.replaced_by(i)].key: i for i in pods}
+    old = {cluster.pods[moving.replacement_of(i)].key: i for i in pods}
     order = [step.bind for step in plan.steps if step.bind is not None]
     return {old[key]: cluster.node_index[node_of[key]] for key in order if key in old and key in node_of}
 
@@ -87,7 +87,7 @@ def max_placeable(
         return len(pods)
     snapshot = round_of(moving, state, pods, closed)
     bound_claims = {item.key for item in snapshot.persistent_volume_claims if item.spec.volume_name}
-    keys = {moving.cluster.pods[moving.replaced_by(i)].key for i in pods}
+    keys = {moving.cluster.pods[moving.replacement_of(i)].key for i in pods}
     relaxed = [
         _without_transient_rules(pod, bound_claims) if pod.key in keys else pod for pod in snapshot.pods
     ]
@@ -129,7 +129,7 @@ def round_of(
     cluster = moving.cluster
     departing = frozenset(pods)
     node_names = cluster.node_names
-    replacements = {moving.replaced_by(i) for i in departing}
+    replacements = {moving.replacement_of(i) for i in departing}
     round_pods: list[Pod] = []
     removed: set[str] = set()
     for pod in cluster.snapshot.pods:

@@ -75,7 +75,7 @@ def sequence(
     if never_evictable(moving.cluster, moving.replacement).keys() & targets.keys():
         return MoveOrder(None, state, proven=True)
     uncordoned = moving.nodes_except(closed)
-    target_of = {moving.replaced_by(pod): node for pod, node in targets.items()}
+    target_of = {moving.replacement_of(pod): node for pod, node in targets.items()}
 
     def target(current: State, new: int, allowed: Bools) -> int:
         node = target_of[new]
@@ -149,7 +149,7 @@ class _FixedTargets:
 
     def successors(self, position: _Position) -> Iterator[tuple[Sequence[Change], _Position]]:
         for pod, node in self.targets.items():
-            bind = Bind(self.moving.replaced_by(pod), node)
+            bind = Bind(self.moving.replacement_of(pod), node)
             if pod in position.away and fits(self.moving, position.state, bind.pod, node, self.uncordoned):
                 after = applied(position.state, [bind])
                 below_quorum = self.moving.rules.below_quorum(after, {*position.below_quorum, bind.pod})
