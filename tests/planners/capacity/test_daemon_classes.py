@@ -1,5 +1,6 @@
 """The master problem relaxes the constraints that depend on the DaemonSet pods of new nodes."""
 
+from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
@@ -41,6 +42,7 @@ def test_a_relaxed_pod_has_no_hard_default_spread(pending, daemon):
         {"metadata": {"name": "web", "namespace": "default"}, "spec": {"selector": {"app": "web"}}}
     )
     nodes = node("old", zone="a"), node("new", zone="a")
-    snapshot = cluster(*nodes, service, daemon.on("new"), pending, configuration=profile(args=arguments))
+    snapshot = cluster(*nodes, daemon.on("new"), pending, configuration=profile(args=arguments))
+    snapshot = replace(snapshot, services=(service,))
     relaxed = without_daemon_coupling(SimpleNamespace(snapshot=snapshot, nodes=[["new"]]))
     assert [hard_constraints(relaxed, i) for i in relaxed.pending] == [()]
