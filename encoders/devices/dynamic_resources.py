@@ -207,14 +207,28 @@ class _ClaimEncoder:
                 )
 
     def _limit_consumers(self, key: str, classes: list[PodClass]) -> None:
-        """Keep the number of pods that reserve a claim within `MAX_CONSUMERS`."""
+        """Keep the number of pods and pod groups that reserve a claim within `MAX_CONSUMERS`."""
+        ctx = self._ctx
         reserved = self._devices.claims.reserved.get(key, frozenset())
-        placed = self._ctx.placed(classes)
-        if len(reserved) + sum(c.size for c in classes) > MAX_CONSUMERS:
-            running = [i for i in reserved if isinstance(i, int) and i not in self._class_of]
-            victims = [v for v in self._ctx.problem.victims if set(v.pods) & set(running)]
-            remaining = Terms(constant=len(running)).extend(self._ctx.evicted(victims), -1)
-            self._ctx.model.add(placed.extend(remaining).expression() <= MAX_CONSUMERS)
+        if len(reserved) + sum(c.size for c in classes) <= MAX_CONSUMERS:
+            return
+        running = {i for i in reserved if isinstance(i, int) and i not in self._class_of}
+        victims = [v for v in ctx.problem.victims if not running.isdisjoint(v.pods)]
+        consumers = Terms(constant=len(running)).extend(ctx.evicted(victims), -1)
+        classes_by_group: dict[str, list[PodClass]] = {}
+        for cls in classes:
+            # A pod reserves the claim for itself or its group; in a profile without PreBind, not at all.
+            consumer = dict(self._devices.index.consumers_of(cls.pod, ())).get(key)
+            if isinstance(consumer, int):
+                consumers.extend(ctx.placed([cls]))
+            elif consumer is not None:
+                classes_by_group.setdefault(consumer, []).append(cls)
+        for group, members in classes_by_group.items():
+            placed = ctx.placed(members)
+            reserves = ctx.model.new_bool_var(f"reserves[{key},{group}]")
+            ctx.at_most(placed.add(reserves, 1, -placed.high), 0)
+            consumers.add(reserves, 1)
+        ctx.at_most(consumers, MAX_CONSUMERS)
 
 
 def _forbid_placement(ctx: Context, cls: PodClass) -> None:
