@@ -2,7 +2,8 @@
 
 Groups have the same type if their pending pods have equal requests, eligible nodes, quorum and topology keys,
 and the same ancestors that choose a domain. Swapping two such groups preserves all capacity constraints. A
-group with running members, or with constraints beyond capacity, is its own type.
+group with running members, host ports, devices or volumes is its own type. Rules that select pods by label,
+such as anti-affinity, are ignored, so they may treat the groups of one type differently.
 """
 
 from __future__ import annotations
@@ -111,7 +112,7 @@ def group_types(problem: Problem, choosing: Collection[int], within: Bools) -> l
 
 
 class _Shapes:
-    """Gives each class a *shape* number; classes of equal shape are interchangeable in any plan."""
+    """Gives each class a *shape* number; classes of equal shape use the same capacity on the same nodes."""
 
     def __init__(self, problem: Problem, within: Bools) -> None:
         self._problem = problem

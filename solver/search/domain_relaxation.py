@@ -15,8 +15,10 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ...encoders import ENCODERS
 from ...encoders.domains.master import DomainMaster, domain_masters
 from ...encoders.pod_groups import classes_of
+from ...framework.definitions import names
 from ...framework.planning.measures.group_rules import broken_groups
 from ...framework.rules.groups import groups
 from ...models import tiers
@@ -107,9 +109,20 @@ class DomainRelaxation:
 
     def __post_init__(self) -> None:
         self._masters = [_MasterWithCuts(make) for make in domain_masters(self.problem)]
-        # A cut says that some groups do not fit in their domains, alone and without evictions. That holds in
-        # every plan only if there are no victims, and no filters that depend on other pods.
-        self._cuts_are_valid = not self.problem.victims and not relations_of(self.problem).components
+
+    def _cuts_are_valid(self, master: DomainMaster) -> bool:
+        """Whether every plan satisfies the `refuted` cuts of a master, so that they may enter a bound.
+
+        A cut says that some groups do not fit in their domains, alone and without evictions. That holds in
+        every plan only if there are no victims, and no filter that other pods can help to pass.
+        """
+        problem = self.problem
+        if problem.victims or relations_of(problem).components:
+            return False
+        # It also excludes all other groups of their types, which these rules may treat differently.
+        rules = (f for f in ENCODERS if f.name == names.INTER_POD_AFFINITY or not f.built_in)
+        has_merged_groups = any(group_type.size > 1 for group_type in master.types)
+        return not (has_merged_groups and any(family.applies(problem) for family in rules))
 
     @property
     def applies(self) -> bool:
@@ -162,7 +175,7 @@ class DomainRelaxation:
         # `grouped` counts a level's placed group members, and `single` bounds its other placed pods.
         floors = tuple(values[tiers.scheduled(each)] - master.single.get(each, 0) for each in above)
         if floors not in choices.solved:
-            model = choices.model(choices.refuted if self._cuts_are_valid else ())
+            model = choices.model(choices.refuted if self._cuts_are_valid(master) else ())
             for each, floor in zip(above, floors, strict=True):
                 model.add(master.grouped[each].expression() >= floor)
             model.maximize(master.grouped[level].expression())
@@ -210,7 +223,7 @@ class DomainRelaxation:
     def _choose(self, choices: _MasterWithCuts, deadline: Deadline) -> list[tuple[int, int]] | None:
         """Solve a master level by level, with all its cuts; return its choice, or None if none was found."""
         master, model = choices.master, choices.model([*choices.refuted, *choices.undecided])
-        is_relaxation = not choices.undecided and (self._cuts_are_valid or not choices.refuted)
+        is_relaxation = not choices.undecided and (not choices.refuted or self._cuts_are_valid(master))
         best: cp_model.CpSolver | None = None
         floors: _Floors = ()
         for level in sorted(master.grouped, reverse=True):
@@ -287,9 +300,9 @@ class DomainRelaxation:
             part = self._part(choices.master, pairs)
             model = RoundModel(part, self.options)
             self._start_all(model, pairs)
-            names = [tiers.scheduled(level) for level in part.levels]
+            placement_tiers = [tiers.scheduled(level) for level in part.levels]
             seconds = max(_MIN_SECONDS, deadline.remaining)
-            result = model.search(names, min(_DOMAIN_SECONDS, seconds), lambda value, bound: None)
+            result = model.search(placement_tiers, min(_DOMAIN_SECONDS, seconds), lambda value, bound: None)
             if result.interrupted:
                 raise KeyboardInterrupt
             if result.solution is None:

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 from support.applicable import require, retry_until_applicable
 from support.assertions.plans import OPTIONS
+from support.builders.core import cluster, group, node, pod
 from support.generators.group_trees import tiny_trees
 from support.generators.groups import tiny_groups
 from support.oracle import exhaustive
@@ -56,3 +57,16 @@ def test_bounds_of_gangs_that_share_nodes_and_devices_are_the_optimum(seed, monk
     assert plan.status == "OPTIMAL"
     optimum = {tier.name: tier.value for tier in plan.tiers if tier.name.startswith("scheduled")}
     assert bounds_after_planning(build_problem(build_cluster(snapshot)), [optimum]) == [optimum]
+
+
+@pytest.mark.parametrize("repelled", ["a", "b"])
+def test_gang_that_fails_by_anti_affinity_does_not_bound_a_gang_of_equal_size(repelled):
+    """The one rack holds one gang, but its running pod repels the members of the other."""
+    gangs = [
+        [group(name, "rack", gang=2), pod(name).req(cpu="1").label(app=name).member(name).times(2)]
+        for name in "ab"
+    ]
+    running = pod("running").anti("rack", {"app": repelled}).on("n")
+    problem = build_problem(build_cluster(cluster(node("n", cpu="2").label(rack="r"), running, gangs)))
+    optimum = {tiers.scheduled(0): 2}
+    assert bounds_after_planning(problem, [optimum]) == [optimum]
