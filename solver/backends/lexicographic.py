@@ -62,18 +62,22 @@ def solve_lexicographic(
         start = best.solution or ()
         model.proto.solution_hint.vars.extend(range(len(start)))
         model.proto.solution_hint.values.extend(start)
+        sign = -1 if maximize else 1  # turns a value into a cost
         for workers, share in runs:
             solver = cpsat.new_solver(replace(options, workers=workers), share * deadline.remaining)
             result = cpsat.solve(solver, model, if_infeasible="proof", if_interrupted="return")
+            if result.bound is not None:
+                # A run that is cut short may end with a worse solution or bound than an earlier one.
+                run = LexicographicResult(solution=cpsat.values(solver).tolist())
+                if best.solution is None or sign * run.value(goal) <= sign * best.value(goal):
+                    best.solution = run.solution
+                known_bound = best.bounds.get(goal.name, goal.high if maximize else goal.low)
+                best.bounds[goal.name] = (min if maximize else max)(result.bound, known_bound)
             if result.interrupted or result.optimal or result.infeasible:
                 break
         best.interrupted = result.interrupted
         best.infeasible = result.infeasible and best.solution is None
-        if result.bound is None:
-            return best
-        best.solution = cpsat.values(solver).tolist()
         if not result.optimal:
-            best.bounds[goal.name] = min(result.bound, goal.high) if maximize else max(result.bound, goal.low)
             return best
         best.bounds[goal.name] = value = best.value(goal)
         model.add(expression >= value if maximize else expression <= value)
