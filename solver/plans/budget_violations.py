@@ -11,7 +11,7 @@ priority. It then counts at the guard's level, as both a violation and an evicti
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from dataclasses import dataclass, replace
 from functools import reduce
 from itertools import zip_longest
@@ -95,16 +95,16 @@ def _choose(
 ) -> list[int] | None:
     """Choose the violating victims for each set of exceeded budgets; None if infeasible."""
     chosen: list[int] = []
+    by_first_budget: dict[int, list[VictimKind]] = {}  # all budgets of a kind are in one component
+    for kind in kinds:
+        by_first_budget.setdefault(kind[0][0], []).append(kind)
     for excess in components:
-        # All budgets of a kind are in one component, so testing the first is enough.
-        covered = sorted(
-            ((budgets, cost) for budgets, cost in kinds if budgets[0] in excess), key=_search_order
-        )
+        covered = sorted((kind for b in excess for kind in by_first_budget.get(b, ())), key=_search_order)
         search = _ViolationSearch(covered, [len(kinds[k]) for k in covered], max_violations)
-        search.descend(excess)
+        search.run(excess)
         if search.best is None:
             return None
-        for kind, count in zip(covered, search.best, strict=False):
+        for kind, count in zip(covered, search.best, strict=True):
             chosen += kinds[kind][len(kinds[kind]) - count :]
     return chosen
 
@@ -153,33 +153,62 @@ class _ViolationSearch:
         self._kinds = kinds
         self._max_violations = max_violations
         self._sizes = sizes
-        # `_available[k][b]` is the number of victims under budget b in kind k and all later kinds.
-        self._available = [Counter[int]() for _ in range(len(kinds) + 1)]
-        for k in range(len(kinds) - 1, -1, -1):
-            self._available[k] = self._available[k + 1] + Counter(dict.fromkeys(kinds[k][0], sizes[k]))
-        self.best: tuple[int, ...] | None = None
+        self._kinds_under: dict[int, list[int]] = defaultdict(list)  # by budget, the cheapest first
+        for k, (budgets, _) in enumerate(kinds):
+            for b in budgets:
+                self._kinds_under[b].append(k)
+        self.best: Sequence[int] | None = None
         self._best_cost: Cost = ()
 
-    def descend(self, excess: Mapping[int, int], counts: tuple[int, ...] = (), cost: Cost = ()) -> None:
-        """Choose how many of the next and of all later kinds violate, given the earlier ones."""
-        k = len(counts)
-        largest_excess = max(excess.values())
-        if any(n > self._available[k][b] for b, n in excess.items() if n > 0):
-            return
-        if self._max_violations is not None and sum(counts) + max(0, largest_excess) > self._max_violations:
-            return
-        if largest_excess <= 0:
-            if self.best is None or cost < self._best_cost:
+    def run(self, excess: Mapping[int, int]) -> None:
+        """Find `best`, given by how much each budget is exceeded."""
+        # Each entry has the counts of the first kinds, and the excess that they leave.
+        stack: list[tuple[tuple[int, ...], Mapping[int, int]]] = [((), excess)]
+        while stack:
+            decided, remaining = stack.pop()
+            counts = self._relaxed_counts(decided, remaining)
+            if counts is None or (self._max_violations is not None and sum(counts) > self._max_violations):
+                continue
+            cost: Cost = ()
+            for (_, unit_cost), count in zip(self._kinds, counts, strict=True):
+                cost = _add_costs(cost, unit_cost, count) if count else cost
+            if self.best is not None and cost >= self._best_cost:
+                continue
+            if all(sum(counts[k] for k in self._kinds_under[b]) >= n for b, n in excess.items()):
                 self.best, self._best_cost = counts, cost
-            return
-        budgets, unit_cost = self._kinds[k]
-        # At least `largest_excess` more victims must violate, and no later kind is cheaper.
-        if self.best is not None and _add_costs(cost, unit_cost, largest_excess) >= self._best_cost:
-            return
-        max_useful = max(0, min(self._sizes[k], max(excess[b] for b in budgets)))
-        for count in range(max_useful, -1, -1):
-            remaining = {b: n - count if b in budgets else n for b, n in excess.items()}
-            self.descend(remaining, (*counts, count), _add_costs(cost, unit_cost, count))
+                continue
+            budgets, _ = self._kinds[len(decided)]
+            max_useful = min(self._sizes[len(decided)], max(remaining.get(b, 0) for b in budgets))
+            for count in range(max_useful + 1):  # the largest count is searched first
+                left = {b: n - count if b in budgets else n for b, n in remaining.items()}
+                stack.append(((*decided, count), {b: n for b, n in left.items() if n > 0}))
+
+    def _relaxed_counts(self, decided: Sequence[int], excess: Mapping[int, int]) -> list[int] | None:
+        """Complete the `decided` counts; no solution with them is cheaper or smaller. None if there is none.
+
+        Only budgets that share no victim are satisfied, the narrowest first. The cheapest other victims then
+        raise the total to the largest excess. That is exact if one budget covers several separate ones.
+        """
+        first = len(decided)
+        counts = [*decided, *[0] * (len(self._kinds) - first)]
+
+        def take_cheapest(kinds: Iterable[int], number: int) -> None:
+            for k in kinds:
+                taken = min(number, self._sizes[k] - counts[k])
+                counts[k] += taken
+                number -= taken
+
+        undecided = {b: [k for k in self._kinds_under[b] if k >= first] for b in excess}
+        claimed: set[int] = set()
+        for b in sorted(excess, key=lambda b: (len(undecided[b]), -excess[b])):
+            if sum(self._sizes[k] for k in undecided[b]) < excess[b]:
+                return None
+            if claimed.isdisjoint(undecided[b]):
+                claimed.update(undecided[b])
+                take_cheapest(undecided[b], excess[b])
+        missing = max(excess.values(), default=0) - sum(counts[first:])
+        take_cheapest(range(first, len(counts)), max(missing, 0))
+        return counts
 
 
 def _add_costs(cost: Cost, unit_cost: Cost, count: int = 1) -> Cost:

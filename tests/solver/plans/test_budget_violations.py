@@ -66,3 +66,14 @@ def test_chain_of_pdbs_gets_cheapest_violating_set():
     cheap = [Charge(k, (k, k + 1), PRICES[0], may_violate=True) for k in range(0, 24, 2)]
     expensive = [Charge(k, (k, k + 1), PRICES[2], may_violate=True) for k in range(1, 23, 2)]
     assert violating_victims([*cheap, *expensive], [1] * 24) == {c.pod for c in cheap}
+
+
+@pytest.mark.parametrize(
+    "n_apps, allowed_overall, n_violating", [(60, 60, 60), (60, 40, 80), (1_100, 2_199, 1_100)]
+)
+def test_pdb_that_covers_many_others_is_solved(n_apps, allowed_overall, n_violating):
+    """Each application loses two pods and may lose one. A further PDB covers all of them."""
+    charges = [Charge(pod, (pod // 2, n_apps), PRICES[0], may_violate=True) for pod in range(2 * n_apps)]
+    violating = violating_victims(charges, [*[1] * n_apps, allowed_overall])
+    assert len(violating) == n_violating
+    assert {pod // 2 for pod in violating} == set(range(n_apps))
