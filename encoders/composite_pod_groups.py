@@ -69,7 +69,7 @@ def encode(ctx: Context) -> None:
 
 
 def _has_all_members(problem: Problem, root: Composite) -> bool:
-    pending = {i for cls in problem.classes for i in cls.pods}
+    pending = {i for cls in problem.classes_among(root.pending) for i in cls.pods}
     return pending.issuperset(root.pending)
 
 
@@ -144,10 +144,9 @@ def _domain_literals(ctx: Context, group: Group, key: str) -> dict[int, cp_model
 
 def couplings(problem: Problem) -> Iterator[Tie]:
     """Couple the pending members of each tree to its evictable ones."""
-    class_of = {p: v for v in problem.victims for p in v.pods}
     for root in composites(problem.cluster):
         classes = [cls for leaf in root.leaves() for cls in classes_of(problem, leaf)]
-        yield Tie(classes, [class_of[p] for p in root.running if p in class_of])
+        yield Tie(classes, problem.victims_among(root.running))
 
 
 FAMILY = Family(name, applies, encode, ties=couplings)

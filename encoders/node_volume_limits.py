@@ -132,8 +132,8 @@ class _DriverLimit:
         attached = {
             (self.driver, handle) for handle in attachments.held.get(self.driver, {}).get(self.node, ())
         }
-        for p in problem.fixed_pods:
-            if problem.state.node_of[p] == self.node:
+        for p in problem.state.pods_on(self.node):
+            if p in problem.staying_pods:
                 attached.update(
                     v.identity for v in attachments.of(p) if attachments.counts_on(v.plugin, self.node)
                 )

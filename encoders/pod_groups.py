@@ -39,6 +39,7 @@ Source: KEP-4671, KEP-5732, KEP-5710, KEP-6012; docs/reference/groups.md.
 
 from __future__ import annotations
 
+from collections import Counter
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -92,8 +93,7 @@ def encode(ctx: Context) -> None:
 
 def classes_of(problem: Problem, group: Group) -> list[PodClass]:
     """Return the classes of a group's pending members: classes never mix groups."""
-    members = set(group.pending)
-    return [c for c in problem.classes if c.pod in members]
+    return problem.classes_among(group.pending)
 
 
 def starts(ctx: Context, group: Group) -> cp_model.IntVar:
@@ -117,10 +117,8 @@ def _chosen_domain(ctx: Context, group: Group, key: str) -> dict[int, cp_model.I
 
 def remaining_members(ctx: Context, group: Group) -> Terms:
     """Count the running members that are not evicted."""
-    running = set(group.running)
-    victims = [v for v in ctx.problem.victims if v.pod in running]
-    terms = Terms(constant=len(running))
-    return terms.extend(ctx.evicted(victims), -1)
+    victims = ctx.problem.victims_among(group.running)
+    return Terms(constant=len(group.running)).extend(ctx.evicted(victims), -1)
 
 
 def _forbid_placement(ctx: Context, classes: Sequence[PodClass]) -> None:
@@ -160,6 +158,7 @@ def _all_or_none(ctx: Context, atomic_gangs: Sequence[tuple[Group, PodClass]]) -
         ctx.model.add(ctx.placed([cls]).expression() <= cls.size * starts(ctx, group))
         key = (cls.priority, cls.size, cls.request.tobytes(), cls.mask.tobytes(), group.topology_keys[:1])
         equivalent.setdefault(key, []).append((group, cls))
+    classes_per_level = Counter(c.priority for c in ctx.problem.classes)
     for entries in equivalent.values():
         gangs = [group for group, _ in entries]
         classes = [cls for _, cls in entries]
@@ -167,8 +166,7 @@ def _all_or_none(ctx: Context, atomic_gangs: Sequence[tuple[Group, PodClass]]) -
             continue
         _count_gangs(ctx, gangs, classes[0])
         level = classes[0].priority
-        classes_of_level = [c for c in ctx.problem.classes if c.priority == level]
-        if len(classes_of_level) == len(classes):
+        if classes_per_level[level] == len(classes):  # the gangs are the only pods of their priority
             size = classes[0].size
             number = ctx.model.new_int_var(0, len(gangs), f"gangs[priority={level}]")
             ctx.model.add(ctx.placed(classes).expression() == size * number)
@@ -243,8 +241,7 @@ def follow_running_members(
 ) -> None:
     """Restrict newly scheduled members to the domain of the running members that stay."""
     problem = ctx.problem
-    running = set(group.running)
-    victim_of = {p: v for v in problem.victims for p in v.pods if p in running}
+    victim_of = problem.victim_of
     for pod in group.running:
         pod_domain = int(ids[problem.state.node_of[pod]])
         for domain, literal in chosen.items():
@@ -258,13 +255,12 @@ def follow_running_members(
 
 def couplings(problem: Problem) -> Iterator[Tie]:
     """Couple each group's pending members to its evictable ones, and the pods that are evicted together."""
-    class_of = {p: v for v in problem.victims for p in v.pods}
     for unit in units(problem.cluster):
         classes = [cls for group in leaves_of(unit) for cls in classes_of(problem, group)]
-        yield Tie(classes, [class_of[p] for p in unit.unit if p in class_of])
+        yield Tie(classes, problem.victims_among(unit.unit))
     for group in groups(problem.cluster):
         if group.pending:
-            yield Tie(classes_of(problem, group), [class_of[p] for p in group.running if p in class_of])
+            yield Tie(classes_of(problem, group), problem.victims_among(group.running))
 
 
 FAMILY = Family(name, applies, encode, ties=couplings)

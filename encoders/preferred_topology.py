@@ -52,8 +52,7 @@ def _extra_domains(ctx: Context, group: Group, key: str) -> Terms:
     problem = ctx.problem
     ids = problem.cluster.domains(key).ids
     classes = classes_of(problem, group)
-    running = set(group.running)
-    victim_of = {p: v for v in problem.victims for p in v.pods if p in running}
+    victim_of = problem.victim_of
     started = starts(ctx, group)
     occupied = Terms()
     for domain in np.unique(ids).tolist():

@@ -232,9 +232,24 @@ class Problem:
             slots[v.node] += v.size
         return slots
 
+    def classes_among(self, pods: Iterable[int]) -> list[PodClass]:
+        """Return the classes that have one of these pending pods, in index order."""
+        return [self.classes[k] for k in sorted({self._class_of[p] for p in pods if p in self._class_of})]
+
+    def victims_among(self, pods: Iterable[int]) -> list[VictimClass]:
+        """Return the victim classes that have one of these running pods, in index order."""
+        return [
+            self.victims[k] for k in sorted({self.victim_of[p].index for p in pods if p in self.victim_of})
+        ]
+
     @cached_property
-    def _victim_pods(self) -> frozenset[int]:
-        return frozenset(p for v in self.victims for p in v.pods)
+    def _class_of(self) -> dict[int, int]:
+        return {p: k for k, cls in enumerate(self.classes) for p in cls.pods}
+
+    @cached_property
+    def victim_of(self) -> dict[int, VictimClass]:
+        """The class of each running pod that may be evicted."""
+        return {p: v for v in self.victims for p in v.pods}
 
     @cached_property
     def staying_pods(self) -> frozenset[int]:
@@ -244,7 +259,7 @@ class Problem:
     @cached_property
     def fixed_pods(self) -> tuple[int, ...]:
         """Running pods that no plan evicts."""
-        return tuple(p for p in self.cluster.bound if p not in self._victim_pods)
+        return tuple(p for p in self.cluster.bound if p not in self.victim_of)
 
     def by_labels(self, matches: Callable[[int], bool]) -> Callable[[int], bool]:
         """Memoise a predicate on pods that depends only on their namespace and labels."""

@@ -104,18 +104,17 @@ def _encode_claim(ctx: Context, key: str, users: list[PodClass], uses: VolumeUse
     problem = ctx.problem
     placed = ctx.placed(users)
     holders = {p for p in uses.users.get(key, ()) if any(u.key == key for u in uses.of(p).named_claims)}
-    if holders & set(problem.fixed_pods):
+    if holders & problem.staying_pods:
         ctx.model.add(placed.expression() == 0).with_name(f"claim[{key}]")
         return
     if placed.high > 1:
         ctx.model.add(placed.expression() <= 1).with_name(f"claim[{key}]")
     everywhere = np.ones(problem.cluster.n_nodes, dtype=np.bool_)
-    for victim in problem.victims:
-        if not holders.isdisjoint(victim.pods):
-            for cls in users:
-                is_placed = ctx.lands(cls, everywhere)
-                if is_placed is not None:
-                    ctx.model.add_implication(is_placed, ctx.all_gone(victim))
+    for victim in problem.victims_among(holders):
+        for cls in users:
+            is_placed = ctx.lands(cls, everywhere)
+            if is_placed is not None:
+                ctx.model.add_implication(is_placed, ctx.all_gone(victim))
 
 
 def must_bind_last(problem: Problem, cls: PodClass, others: Sequence[PodClass]) -> bool:

@@ -38,7 +38,9 @@ if TYPE_CHECKING:
 
     from ortools.sat.python import cp_model
 
+    from ...framework.dra.allocation import DeviceResult
     from ...framework.dra.claims import Alternative
+    from ...framework.dra.devices import DeviceId
     from ..context import Context
     from ..device_problem import DeviceKind, DeviceProblem
     from .assignment import ClaimAssignment, DeviceCount, OptionalDevice
@@ -64,6 +66,12 @@ class _CapacityRows:
         self._devices = devices
         self._released = variables.released
         self._claims = devices.claims.allocations
+        # The claims that consume each device in the input, with their allocation results.
+        self._allocations_of: dict[DeviceId, list[tuple[str, DeviceResult]]] = {}
+        for key, allocation in self._claims.items():
+            for result in allocation.results:
+                if not result.admin:
+                    self._allocations_of.setdefault(result.id, []).append((key, result))
         # the claims of one pod are checked together
         self._assignments_by_pod = [
             *variables.private.values(),
@@ -131,9 +139,8 @@ class _CapacityRows:
         device = self._devices.kinds[index].device
         return [
             (self._is_retained(key), dict(result.consumed).get(name, Fraction(0)))
-            for key, allocation in self._claims.items()
-            for result in allocation.results
-            if result.id == device.id and result.share and not result.admin
+            for key, result in self._allocations_of.get(device.id, ())
+            if result.share
         ]
 
     def _skip_only_if_full(self, optional: OptionalDevice, others: Sequence[DeviceCount]) -> None:
@@ -207,9 +214,8 @@ class _CapacityRows:
         literal = self._ctx.model.new_bool_var(f"used[{device.id}]")
         for count in counts:
             self._ctx.model.add(count.expression() <= count.high * literal)
-        for key, allocation in self._claims.items():
-            if any(result.id == device.id and not result.admin for result in allocation.results):
-                self._ctx.model.add(literal >= self._is_retained(key).expression())
+        for key in dict(self._allocations_of.get(device.id, ())):
+            self._ctx.model.add(literal >= self._is_retained(key).expression())
         return Terms().add(literal, 1)
 
     def _allocated_counter(self, number: int, without: Iterable[int] = ()) -> list[ScaledTerms]:
