@@ -11,10 +11,12 @@ from typing import TYPE_CHECKING
 from ..framework.definitions import names
 from ..framework.planning.measures.weights import placed_weight, weights_of
 from ..models import tiers
-from .family import Family
+from .family import Family, Tie
 from .terms import Terms
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from .context import Context
     from .problem import PodClass, Problem
 
@@ -51,7 +53,7 @@ def _add_weight_tier(ctx: Context, tier: str, classes: list[PodClass]) -> None:
             terms.extend(ctx.placed([cls]), weights.of_pod[cls.pod])
     for gang in weights.gangs:
         if gang.tier == tier:
-            placed = ctx.placed(c for c in ctx.problem.classes if c.pod in gang.members).expression()
+            placed = ctx.placed(ctx.problem.classes_among(gang.members)).expression()
             started = ctx.model.new_bool_var(f"counted[{cluster.pods[gang.members[0]].key}]")
             ctx.model.add(placed >= gang.needed * started)
             ctx.model.add(placed <= len(gang.members) * started)
@@ -70,4 +72,10 @@ def _add_asked_tier(ctx: Context) -> None:
     ctx.goal(tiers.ASKED, "max", placed, most=1)
 
 
-FAMILY = Family(name, applies, encode)
+def couplings(problem: Problem) -> Iterator[Tie]:
+    """Couple the pods of the query: their tier counts at most one, so it is no sum over components."""
+    if asked := problem.cluster.asked:
+        yield Tie([c for c in problem.classes if c.pod in asked], ())
+
+
+FAMILY = Family(name, applies, encode, ties=couplings)

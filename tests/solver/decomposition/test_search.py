@@ -235,3 +235,15 @@ def test_bound_of_lower_tier_accounts_for_open_components(second, expected):
         return SimpleNamespace(values=values, bounds=bounds, trivial_bounds=zeros)
 
     assert list(bounds_of_parts("abc", [part((2, 6, 8), (1, 5, 7)), part(second, second)])) == expected
+
+
+def test_queried_pods_with_separate_nodes_stay_in_one_component():
+    """The tier `asked` is 1 however many of them are placed, so it is no sum over components."""
+    pools = [
+        [node(name).label(pool=name), pod(name).req(cpu="3").select(pool=name).times(40)] for name in "ab"
+    ]
+    snapshot = replace(cluster(pools), asked=("default/a-0", "default/b-0"))
+    check_same(
+        snapshot, solve_in_components(snapshot, NEVER_SPLIT), solve_in_components(snapshot, ALWAYS_SPLIT)
+    )
+    assert len(components_of(snapshot)) == 1
