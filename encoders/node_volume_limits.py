@@ -106,7 +106,7 @@ class _DriverLimit:
             terms,
             limit - n_attached,
             over_limit=int(problem.state.volumes.counts[self.driver][self.node]) > limit,
-            new=attaching,
+            attaching=attaching,
         )
 
     def _volumes_of(self, pod: int) -> tuple[int, list[Attached]]:
@@ -168,14 +168,14 @@ class _DriverLimit:
             and (is_placed := self.ctx.lands(cls, [self.node])) is not None
         ]
 
-    def _add(self, terms: Terms, free: int, *, over_limit: bool, new: list[PodClass]) -> None:
-        """Add `terms <= free`; on a node that is over its limit, only if a class of `new` is placed."""
+    def _add(self, terms: Terms, free: int, *, over_limit: bool, attaching: list[PodClass]) -> None:
+        """Add `terms <= free`; on a node over its limit, only if a class of `attaching` is placed."""
         label = f"{self.driver}[{self.ctx.problem.cluster.node_names[self.node]}]"
         args = (self.ctx.model, terms.coefficients, terms.variables, terms.uppers, free)
         if not over_limit:
             add_at_most(*args, name=label)
             return
-        for cls in {c.index: c for c in new}.values():
+        for cls in {c.index: c for c in attaching}.values():
             add_at_most(*args, when=self.ctx.lands(cls, [self.node]), name=label)
 
 

@@ -313,11 +313,11 @@ def _skew_rows(
     inside = group.members(domain)
     outside = group.excluded_nodes(domain)
     # If the running pods are within the limit, the row holds automatically while no carrier is placed.
-    always = running.high <= limit
-    if always:
+    needs_no_literal = running.high <= limit
+    if needs_no_literal:
         ctx.at_most(counted, limit, name=label)
     for cls in group.carriers:
-        if not always and counted.high > limit:
+        if not needs_no_literal and counted.high > limit:
             is_placed = ctx.lands(cls, inside)
             if is_placed is not None:
                 ctx.at_most(counted, limit, when=is_placed, name=label)

@@ -77,12 +77,12 @@ def pending_group_classes(problem: Problem) -> dict[int, list[PodClass]]:
     return {index: classes for index, classes in classes_by_group.items() if classes}
 
 
-def group_types(problem: Problem, choosing: Collection[int], within: Bools) -> list[GroupType]:
+def group_types(problem: Problem, with_domain_choice: Collection[int], within: Bools) -> list[GroupType]:
     """Divide the constrained groups into types.
 
     Parameters
     ----------
-    choosing : collection of int
+    with_domain_choice : collection of int
         The indices of the CompositePodGroups that have a choice of domain.
     within : bool array (N,)
         The nodes that the model covers.
@@ -93,7 +93,7 @@ def group_types(problem: Problem, choosing: Collection[int], within: Bools) -> l
     for index, classes in pending_group_classes(problem).items():
         group = groups(cluster)[index]
         parents = above(cluster, group)  # its ancestors, nearest first
-        chooser = next((item for item in parents if item.index in choosing), None)
+        chooser = next((item for item in parents if item.index in with_domain_choice), None)
         ordered = sorted(((shapes.of(cls), cls) for cls in classes), key=lambda pair: pair[0])
         type_key = (
             index if group.running else (),  # a group with running members is unique

@@ -173,7 +173,7 @@ class RoundModel:
         for v in sorted(component.victims):
             yield self.context.evictions[v], solution.evictions.get(v, 0)
         devices = device_variables(self.context)
-        if component.choosing and devices is not None and solution.devices is not None:
+        if component.depends_on_devices and devices is not None and solution.devices is not None:
             yield from zip(devices.decision_variables(), solution.devices.values, strict=True)
 
     def _outside(self, variable: cp_model.IntVar, value: int, *, or_below: bool) -> list[cp_model.IntVar]:

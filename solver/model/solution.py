@@ -25,17 +25,19 @@ class Solution:
 class Component:
     """A set of pod classes and victim classes, by index, whose filters depend on each other.
 
-    The order search handles one component at a time, and a nogood involves only its variables. `choosing` is
-    set if a filter also depends on an encoder's own variables, such as the chosen devices.
+    The order search handles one component at a time, and a nogood involves only its variables. With
+    `depends_on_devices`, a filter also depends on which devices the solution has chosen.
     """
 
     classes: frozenset[int]
     victims: frozenset[int]
-    choosing: bool = False
+    depends_on_devices: bool = False
 
     def __or__(self, other: Component) -> Component:
         return Component(
-            self.classes | other.classes, self.victims | other.victims, self.choosing or other.choosing
+            self.classes | other.classes,
+            self.victims | other.victims,
+            self.depends_on_devices or other.depends_on_devices,
         )
 
 

@@ -106,13 +106,13 @@ class IntegerForm:
 
     def __init__(self, program: Program, given: Sequence[int]) -> None:
         self._program = program
-        self._part = TierProgram(program, given)
-        self.costly = self._part.costly
-        self.forced = int(program.forced[self._part.tier])
+        self._tier_program = TierProgram(program, given)
+        self.costly = self._tier_program.costly
+        self.forced = int(program.forced[self._tier_program.tier])
         self._variable, self.node_type, self.upper = self._pairs().T
         self.on_node = self._variable < len(program.classes) + len(program.victims.values)
-        rows = dict(checked(self._rows(self._part.limits(given).tolist())))
-        self.objective = rows.pop(self._part.tier, Row([], [], 0))
+        rows = dict(checked(self._rows(self._tier_program.limits(given).tolist())))
+        self.objective = rows.pop(self._tier_program.tier, Row([], [], 0))
         self.rows = [*rows.values(), *self._requirement_rows()]
 
     def solve(self, cost: int, solver: cp_model.CpSolver) -> IntegerResult:
@@ -124,7 +124,7 @@ class IntegerForm:
             return IntegerResult(cost, None, complete=True)
         bound = None
         if result.bound is not None:
-            step = int(self._program.steps[self._part.tier])
+            step = int(self._program.steps[self._tier_program.tier])
             rounded_up = -(-(result.bound + forced) // step) * step
             bound = min(rounded_up, cost)
         if not result.has_solution:
@@ -148,9 +148,9 @@ class IntegerForm:
 
     def _pairs(self) -> Ints:
         """Return rows of (variable, node type, upper bound), the placements first."""
-        program, upper = self._program, self._part.upper
+        program, upper = self._program, self._tier_program.upper
         pending = len(program.classes)
-        capacity, _ = self._part.staying_victims()
+        capacity, _ = self._tier_program.staying_victims()
         n_nodes = np.diff(program.nodes.start)  # by node type
         pairs = []
         for variable in checked(np.flatnonzero(upper[:pending]).tolist()):
@@ -168,7 +168,7 @@ class IntegerForm:
 
     def _node_limit(self, variable: int, types: Ints) -> Ints:
         """Return the most pods of a variable that its anti-affinity, ports and spread allow on one node."""
-        program, limit = self._program, np.full(len(types), self._part.upper[variable])
+        program, limit = self._program, np.full(len(types), self._tier_program.upper[variable])
         start, end = program.rules.start[variable : variable + 2]
         for rule, matches, carries in program.rules.values[start:end].tolist():
             if matches and carries:
@@ -178,10 +178,10 @@ class IntegerForm:
 
     def _rows(self, limits: Sequence[float]) -> Iterator[tuple[int, Row]]:
         """Yield the active rows by number. All but the tier's are divided by their common divisor."""
-        ones, part = np.ones_like(self._variable), self._part
+        ones, tier_program = np.ones_like(self._variable), self._tier_program
         pattern = np.column_stack((self._variable, ones))
         column, row, amount = Columns.of(ones, self.node_type, 0, ones, pattern).entries(self._program)
-        active = part.active_rows(patterns=True) | part.active_rows(patterns=False)
+        active = tier_program.active_rows(patterns=True) | tier_program.active_rows(patterns=False)
         # Add up the entries with equal row and column, which also sorts them by row.
         keys, position = np.unique(row * len(ones) + column, return_inverse=True)
         amount = np.bincount(position, amount).astype(np.int64)
@@ -192,7 +192,7 @@ class IntegerForm:
         ends = [*starts[1:].tolist(), len(row)]
         for r, start, end in zip(rows.tolist(), starts.tolist(), ends, strict=False):
             columns, amounts = column[start:end].tolist(), amount[start:end]
-            if r == part.tier:
+            if r == tier_program.tier:
                 yield r, Row(columns, amounts.tolist(), 0)
             elif abs(limits[r]) < _MAX_LIMIT:
                 divisor = int(np.gcd.reduce(np.abs(amounts)))
@@ -205,7 +205,7 @@ class IntegerForm:
         *supporter*, the pending pod that satisfies the affinity, unless a running pod does.
         """
         program, variable = self._program, self._variable
-        priority = self._part.priorities()[variable]
+        priority = self._tier_program.priorities()[variable]
         supporter = program.supporter[variable]
         is_placement = variable < len(program.classes)
         by_type = group_by(self.node_type[is_placement], np.flatnonzero(is_placement), len(program.capacity))

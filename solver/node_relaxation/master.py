@@ -126,12 +126,13 @@ class Master:
         self.program = program
         self.patterns = patterns
         self._kernel = kernel
-        self._part = part = TierProgram(program, given)
-        self.tier, self.tight, self.costly, self.upper = part.tier, part.tight, part.costly, part.upper
+        self._tier_program = tier_program = TierProgram(program, given)
+        self.tier, self.tight = tier_program.tier, tier_program.tight
+        self.costly, self.upper = tier_program.costly, tier_program.upper
         self._n_tiers = len(program.forced)
         self._n_pending = len(program.classes)
         self.set_given(given)
-        self._active = part.active_rows(patterns=patterns)
+        self._active = tier_program.active_rows(patterns=patterns)
         self.prices = np.zeros(len(self.limit))
         self.prices[self.tier] = 1  # the tier's row is the objective
         self.value = np.zeros(len(self.upper))
@@ -152,7 +153,7 @@ class Master:
     def set_given(self, given: Sequence[int]) -> None:
         """Limit the tiers above; the `tight` ones must keep their costs."""
         self.given = tuple(given)
-        self.limit = self._part.limits(given)
+        self.limit = self._tier_program.limits(given)
         self.objective = math.inf
 
     def patterns_of(self, placements: Ints, evictions: Ints) -> Columns:
@@ -182,7 +183,7 @@ class Master:
 
     def solve_restricted(self) -> None:
         """Improve the weights of the known columns, and the dual values."""
-        columns, program, part = self.columns, self.program, self._part
+        columns, program, tier_program = self.columns, self.program, self._tier_program
         # Drop old columns and those of finished blocks, and sort the others by block.
         retained = np.flatnonzero((columns.age <= _MAX_AGE) & (self.multiplicity[columns.block] > 0))
         columns = columns.select(retained[np.argsort(columns.block[retained], kind="stable")])
@@ -211,15 +212,15 @@ class Master:
         # Evaluate the solution: each row's activity comes from the free variables and the weighted columns.
         end, rows = m.entry_start[-1], len(self.limit)
         weights = np.repeat(columns.weight, np.diff(m.entry_start))
-        activity = np.bincount(part.row, program.coefficients * self.value[part.owner], rows)
+        activity = np.bincount(tier_program.row, program.coefficients * self.value[tier_program.owner], rows)
         activity += np.bincount(m.entry_row[:end], m.entry_value[:end] * weights, rows)
         self._slack = self.limit - activity
         excess = np.maximum(-self._slack, 0) * self._active
         excess[self.tier] = 0
         self.objective = float(activity[self.tier] + program.forced[self.tier])
-        self.violation = float(excess @ (self.prices + 0.01 / part.norms))
+        self.violation = float(excess @ (self.prices + 0.01 / tier_program.norms))
         self.rounds += 1
-        charge(ROUND + 20 * OPERATION * (rows + entries + len(part.row)))
+        charge(ROUND + 20 * OPERATION * (rows + entries + len(tier_program.row)))
 
     def price(self, effort: int, deadline: Deadline) -> Cut | None:
         """Add the best column of each block; return the bound, or None if the deadline passed first.
@@ -343,10 +344,10 @@ class Master:
 
     def _penalties(self) -> FloatVector:
         """Scale each row's penalty with its dual value, so that large and small duals converge alike."""
-        program, norms = self.program, self._part.norms
+        program, norms = self.program, self._tier_program.norms
         penalty = (0.5 * norms[self.tier] + self.prices * norms) / norms**2
         penalty *= _PATTERN_PENALTY if self.patterns else _LINEAR_PENALTY
-        penalty[: self._n_tiers] *= _TIER_PENALTY / np.sqrt(np.maximum(self._part.tier_sizes, 1))
+        penalty[: self._n_tiers] *= _TIER_PENALTY / np.sqrt(np.maximum(self._tier_program.tier_sizes, 1))
         sizes, nodes = np.maximum(self.upper[: self._n_pending], 1), np.diff(program.nodes.start)
         penalty[program.first_class_row : program.first_capacity_row] /= np.sqrt(sizes)
         penalty[program.first_capacity_row :] /= np.tile(nodes, program.capacity.shape[1])
@@ -387,7 +388,7 @@ class Master:
             self.prices[: self._n_tiers] * program.forced,
         )
         # An upper bound on the size of the terms, to which the rounding error is proportional.
-        magnitude = self.prices @ (np.abs(self.limit) + self._part.norms * (self.upper.sum() + 1))
+        magnitude = self.prices @ (np.abs(self.limit) + self._tier_program.norms * (self.upper.sum() + 1))
         constant = math.fsum([self._free_cost, *np.concatenate(terms).tolist()]) - _ROUNDING * magnitude
         prices = self.prices[: program.first_capacity_row].copy()
         if not self.patterns:
@@ -400,7 +401,7 @@ class Master:
         """Return the kernel's arrays; `solve_restricted` supplies the columns."""
         program = self.program
         rows, variables = len(self.limit), len(self.upper)
-        capacity, fixed_counts = self._part.staying_victims()
+        capacity, fixed_counts = self._tier_program.staying_victims()
         dimensions = capacity.shape[1]
         n_placed = self._n_pending + len(program.victims.values)  # the variables of pods and victims
         # Auxiliary variables are always free, evictions in the linear form, and absent pods with patterns.
@@ -446,9 +447,9 @@ class Master:
         fields = {name: getattr(program, name) for name in MasterArrays._fields if hasattr(program, name)}
         fields |= {name: np.zeros(shape) for name, shape in floats.items()}
         fields |= {name: np.zeros(shape, dtype=np.int64) for name, shape in integers.items()}
-        fields["terms"], fields["coefficients"] = self._part.terms_of(self._active)
+        fields["terms"], fields["coefficients"] = self._tier_program.terms_of(self._active)
         fields |= {"upper": self.upper, "capacity": capacity, "fixed_counts": fixed_counts}
-        fields["priority"] = self._part.priorities()
+        fields["priority"] = self._tier_program.priorities()
         fields["scalars"][MASTER_SEED] = seed
         return MasterArrays(
             **fields,

@@ -39,7 +39,7 @@ class Relations:
         self._joined: dict[tuple[int, int, bool], Relation] = {}  # the first relation with each pair of lists
         self._carriers: set[int] = set()
         self._supporting: set[int] = set()  # victim classes that a filter may need while they run
-        self._choosing: set[int] = set()  # carriers whose filter also depends on the choice of devices
+        self._device_carriers: set[int] = set()  # carriers whose filter also depends on the choice of devices
         for family in ENCODERS:
             for relation in family.order_sensitive(problem):
                 self._relate(relation)
@@ -61,7 +61,7 @@ class Relations:
         self._carriers.add(carrier)
         self._related[carrier] = None
         if relation.choosing:
-            self._choosing.add(carrier)
+            self._device_carriers.add(carrier)
         if not (relation.classes or relation.victims):
             return
         # Carriers of one rule share its lists, whose members need to be joined only once.
@@ -88,7 +88,9 @@ class Relations:
         for group in groups.values():
             classes = frozenset(i for i in group if i < self._n_classes)
             victims = frozenset(i - self._n_classes for i in group if i >= self._n_classes)
-            components.append(Component(classes, victims, choosing=not self._choosing.isdisjoint(classes)))
+            components.append(
+                Component(classes, victims, depends_on_devices=not self._device_carriers.isdisjoint(classes))
+            )
         return tuple(components)
 
 

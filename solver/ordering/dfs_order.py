@@ -51,7 +51,7 @@ class DfsOrder:
         for i in sorted(assignment.placed, key=context.rank.__getitem__, reverse=True):
             index = context.class_of[i].index
             if index in component.classes:
-                devices_key = context.devices_of(i, assignment) if component.choosing else ()
+                devices_key = context.devices_of(i, assignment) if component.depends_on_devices else ()
                 self._groups.setdefault((index, assignment.placed[i], devices_key), []).append(i)
         # Victims of other components can go first: only their own component depends on them.
         for v in sorted(assignment.victims):

@@ -120,7 +120,9 @@ class Sequencer:
         result = DfsOrder(self.context, assignment, component, base, limit, deadline).run()
         if result.verdict is Verdict.FOUND:
             return replace(result, moves=(*moves, *result.moves))
-        if result.verdict is Verdict.LIMIT_REACHED or not (component.choosing and assignment.deallocated):
+        if result.verdict is Verdict.LIMIT_REACHED or not (
+            component.depends_on_devices and assignment.deallocated
+        ):
             return result
         still_allocated = replace(assignment, deallocated=())
         state, _ = self.context.start(still_allocated)
@@ -144,7 +146,7 @@ class Sequencer:
         """
         devices = self._problem.devices
         if verdict is Verdict.LIMIT_REACHED or (
-            devices is not None and component.choosing and devices.ignores_identity
+            devices is not None and component.depends_on_devices and devices.ignores_identity
         ):
             return OrderResult(None, partial=partial)
         return OrderResult(None, component, self._relaxing(component, assignment), partial)

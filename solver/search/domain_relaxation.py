@@ -155,39 +155,39 @@ class DomainRelaxation:
     def _bound(self, values: Mapping[str, int], level: int, pending: int, deadline: Deadline) -> int | None:
         """Bound the placed pods of a priority over all masters; None if time ran out for one of them."""
         bound = -1
-        for choices in self._masters:
-            members = self._max_members(choices, values, level, deadline)
+        for with_cuts in self._masters:
+            members = self._max_members(with_cuts, values, level, deadline)
             if members is None:
                 return None
-            bound = max(bound, members + choices.master.single.get(level, 0))
+            bound = max(bound, members + with_cuts.master.single.get(level, 0))
             if bound == pending:
                 break
         return bound
 
     def _max_members(
-        self, choices: _MasterWithCuts, values: Mapping[str, int], level: int, deadline: Deadline
+        self, with_cuts: _MasterWithCuts, values: Mapping[str, int], level: int, deadline: Deadline
     ) -> int | None:
         """Bound the placed group members of a priority in one master; -1 if it cannot reach the `values`."""
-        master = choices.master
+        master = with_cuts.master
         if level not in master.grouped:
             return 0
         above = [each for each in self.problem.levels if each > level and each in master.grouped]
         # `grouped` counts a level's placed group members, and `single` bounds its other placed pods.
         floors = tuple(values[tiers.scheduled(each)] - master.single.get(each, 0) for each in above)
-        if floors not in choices.solved:
-            model = choices.model(choices.refuted if self._cuts_are_valid(master) else ())
+        if floors not in with_cuts.solved:
+            model = with_cuts.model(with_cuts.refuted if self._cuts_are_valid(master) else ())
             for each, floor in zip(above, floors, strict=True):
                 model.add(master.grouped[each].expression() >= floor)
             model.maximize(master.grouped[level].expression())
-            choices.record(floors, self._search(model, deadline)[0])
-        return choices.bounds.get(floors)
+            with_cuts.record(floors, self._search(model, deadline)[0])
+        return with_cuts.bounds.get(floors)
 
     def plan(self, deadline: Deadline) -> Assignment | None:
         """Place groups by domains, higher priorities first, then their members node by node."""
         best: Assignment | None = None
-        for number, choices in enumerate(self._masters):
+        for number, with_cuts in enumerate(self._masters):
             share = 1.0 if number + 1 == len(self._masters) else _ALTERNATIVE_SHARE
-            assignment = self._plan(choices, deadline.fraction(share))
+            assignment = self._plan(with_cuts, deadline.fraction(share))
             if assignment is not None and (best is None or self._better(assignment, best)):
                 best = assignment
             if best is not None and len(best.placed) == len(self.problem.cluster.pending):
@@ -203,33 +203,33 @@ class DomainRelaxation:
 
         return placed(one) > placed(other)
 
-    def _plan(self, choices: _MasterWithCuts, deadline: Deadline) -> Assignment | None:
+    def _plan(self, with_cuts: _MasterWithCuts, deadline: Deadline) -> Assignment | None:
         """Choose domains and expand them, again after each cut; return the best assignment."""
         placed: Assignment | None = None
         for _ in range(_CUT_ROUNDS):
-            chosen = self._choose(choices, deadline.fraction(0.8))
-            if not chosen or chosen == choices.expanded or deadline.expired:
+            chosen = self._choose(with_cuts, deadline.fraction(0.8))
+            if not chosen or chosen == with_cuts.expanded or deadline.expired:
                 return placed
-            assignment, complete = self._expand(choices, chosen, deadline)
+            assignment, complete = self._expand(with_cuts, chosen, deadline)
             if placed is None or self._better(assignment, placed):
                 placed = assignment
             if complete:
-                choices.expanded = chosen
+                with_cuts.expanded = chosen
                 return placed
-            choices.solutions.clear()
-            choices.master.refine()
+            with_cuts.solutions.clear()
+            with_cuts.master.refine()
         return placed
 
-    def _choose(self, choices: _MasterWithCuts, deadline: Deadline) -> list[tuple[int, int]] | None:
+    def _choose(self, with_cuts: _MasterWithCuts, deadline: Deadline) -> list[tuple[int, int]] | None:
         """Solve a master level by level, with all its cuts; return its choice, or None if none was found."""
-        master, model = choices.master, choices.model([*choices.refuted, *choices.undecided])
-        is_relaxation = not choices.undecided and (not choices.refuted or self._cuts_are_valid(master))
+        master, model = with_cuts.master, with_cuts.model([*with_cuts.refuted, *with_cuts.undecided])
+        is_relaxation = not with_cuts.undecided and (not with_cuts.refuted or self._cuts_are_valid(master))
         best: cp_model.CpSolver | None = None
         floors: _Floors = ()
         for level in sorted(master.grouped, reverse=True):
             members = master.grouped[level].expression()
-            if floors in choices.solutions:
-                best = choices.solutions[floors]
+            if floors in with_cuts.solutions:
+                best = with_cuts.solutions[floors]
             else:
                 model.maximize(members)
                 if best is not None:
@@ -237,11 +237,11 @@ class DomainRelaxation:
                 end = deadline.fraction(1 if level == min(master.grouped) else 0.6)
                 result, solver = self._search(model, end, enough=end.fraction(0.1))
                 if is_relaxation:
-                    choices.record(floors, result)
+                    with_cuts.record(floors, result)
                 if not result.has_solution:
                     break
                 if result.optimal:
-                    best = choices.solutions[floors] = solver
+                    best = with_cuts.solutions[floors] = solver
                 else:
                     best = self._improve(master, model, solver, result.bound or 0, end)
             floors = (*floors, int(best.value(members)))
@@ -278,7 +278,7 @@ class DomainRelaxation:
             solver.parameters.num_workers = 1
             solver.parameters.random_seed = random.getrandbits(30)
             result = cpsat.solve(solver, part, if_infeasible="no_solution")
-            if _placing(result, solver) >= best.objective_value:
+            if _placed_pods(result, solver) >= best.objective_value:
                 best = solver
             if result.optimal and not len(fixed):
                 break
@@ -286,7 +286,7 @@ class DomainRelaxation:
         return best
 
     def _expand(
-        self, choices: _MasterWithCuts, chosen: list[tuple[int, int]], deadline: Deadline
+        self, with_cuts: _MasterWithCuts, chosen: list[tuple[int, int]], deadline: Deadline
     ) -> tuple[Assignment, bool]:
         """Place the chosen pods, separately for each set of overlapping domains; also return if all fit.
 
@@ -296,8 +296,8 @@ class DomainRelaxation:
         allocations: dict[str, Allocation] = {}
         deallocated: set[int] = set()
         complete = True
-        for pairs in _sharing(choices.master, chosen):
-            part = self._part(choices.master, pairs)
+        for pairs in _sharing(with_cuts.master, chosen):
+            part = self._part(with_cuts.master, pairs)
             model = RoundModel(part, self.options)
             self._start_all(model, pairs)
             placement_tiers = [tiers.scheduled(level) for level in part.levels]
@@ -306,7 +306,7 @@ class DomainRelaxation:
             if result.interrupted:
                 raise KeyboardInterrupt
             if result.solution is None:
-                cuts = choices.refuted if result.infeasible else choices.undecided
+                cuts = with_cuts.refuted if result.infeasible else with_cuts.undecided
                 cuts.append(pairs)
                 complete = False
                 continue
@@ -360,7 +360,7 @@ class DomainRelaxation:
             result = cpsat.solve(solver, model, if_infeasible="proof")
             if result.optimal or result.infeasible:
                 return result, solver
-            if best is None or _placing(result, solver) > _placing(*best):
+            if best is None or _placed_pods(result, solver) > _placed_pods(*best):
                 best = result, solver
             if deadline.expired or (best[0].has_solution and enough.expired):
                 return best
@@ -391,7 +391,7 @@ def _set_hint(model: cp_model.CpModel, solver: cp_model.CpSolver) -> None:
     model.proto.solution_hint.values.extend(values)
 
 
-def _placing(result: cpsat.Result, solver: cp_model.CpSolver) -> float:
+def _placed_pods(result: cpsat.Result, solver: cp_model.CpSolver) -> float:
     """Return the number of pods that a search places, or -1 if it found no solution."""
     return solver.objective_value if result.has_solution else -1.0
 
