@@ -9,6 +9,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from ...models.validation.creation.names import decimal_integer
+
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
@@ -76,6 +78,21 @@ class ProofInput:
         host = self.nodes.get(pod.spec.node_name or "")
         return None if host is None else host.metadata.labels.get(key)
 
+    def tolerates(self, taint: Taint) -> bool:
+        """Whether the pod tolerates a taint."""
+        return any(self._matches_taint(item, taint) for item in self.pod.spec.tolerations)
+
+    def _matches_taint(self, toleration: Toleration, taint: Taint) -> bool:
+        if toleration.effect not in ("", taint.effect) or toleration.key not in ("", taint.key):
+            return False
+        if toleration.operator not in ("Lt", "Gt"):
+            return toleration.operator == "Exists" or toleration.value == taint.value
+        are_integers = not (decimal_integer(taint.value) or decimal_integer(toleration.value))
+        if not (are_integers and self.gates.enabled("TaintTolerationComparisonOperators")):
+            return False
+        value, limit = int(taint.value), int(toleration.value)
+        return value < limit if toleration.operator == "Lt" else value > limit
+
     def term_accepts(self, owner: Pod, term: PodAffinityTerm, other: Pod) -> bool:
         """Whether a term of a running pod, `owner`, selects an incoming pod."""
         namespaces = {item.name: item.metadata.labels for item in self.snapshot.namespaces}
@@ -111,10 +128,3 @@ def _selects(
         and term.label_selector is not None
         and term.label_selector.matches(other.metadata.labels)
     )
-
-
-def tolerates(toleration: Toleration, taint: Taint) -> bool:
-    """Whether a toleration matches a taint."""
-    if toleration.effect not in ("", taint.effect) or toleration.key not in ("", taint.key):
-        return False
-    return toleration.operator == "Exists" or toleration.value == taint.value

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 from ...models.kubernetes.label_selectors import requirement
 from ...models.kubernetes.quantity import format_quantity
 from ...models.kubernetes.requests import held_requests, in_units, pod_requests
-from .proof_input import ProofInput, tolerates
+from .proof_input import ProofInput
 from .recount_pods import of_pod_affinity, of_pod_anti_affinity, of_spread
 
 if TYPE_CHECKING:
@@ -134,7 +134,7 @@ def _of_taint(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], ro
     facts = reason["facts"]
     for taint in node.spec.taints:
         if (taint.key, taint.value, taint.effect) == (facts["key"], facts["value"], facts["effect"]):
-            tolerated = any(tolerates(item, taint) for item in proof_input.pod.spec.tolerations)
+            tolerated = proof_input.tolerates(taint)
             return "the taint is tolerated" if tolerated or taint.effect == "PreferNoSchedule" else ""
     return "the node does not have the taint"
 

@@ -10,7 +10,6 @@ from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 from ...models.kubernetes.label_selectors import requirement
-from .proof_input import tolerates
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -148,7 +147,6 @@ def _is_eligible(proof_input: ProofInput, constraint: TopologySpreadConstraint, 
             return False
     if policies_enabled and constraint.node_taints_policy == "Honor":
         return all(
-            taint.effect == "PreferNoSchedule" or any(tolerates(item, taint) for item in spec.tolerations)
-            for taint in node.spec.taints
+            taint.effect == "PreferNoSchedule" or proof_input.tolerates(taint) for taint in node.spec.taints
         )
     return True

@@ -19,6 +19,7 @@ from kubestow.models.errors import KubestowError
 from kubestow.models.eviction_limits import EvictionLimits, PodSelector
 from kubestow.planners.check.documents import check_document
 from kubestow.planners.check.exhaustive import MAX_NODES, places_any
+from kubestow.planners.check.recount import counting_errors
 from kubestow.planners.comparison.compare import compare
 from kubestow.planners.diagnosis.why.question import why
 from kubestow.solver.api import solve
@@ -428,3 +429,23 @@ def test_swapped_arguments_are_explained_in_one_line(files, arguments, message, 
     assert message in result.stderr
     assert "takes the result first, then its input" in result.stderr
     assert result.stderr.count("\n") == 1
+
+
+@pytest.mark.parametrize("operator", ["Lt", "Gt"])
+def test_comparing_toleration_does_not_tolerate_an_equal_value(operator):
+    objects = node("n").taint("sla", "900"), P.tolerate("sla", "900", operator=operator)
+    snapshot = cluster(*objects, gates="TaintTolerationComparisonOperators=true")
+    answer = json.loads(json.dumps(why(snapshot, "p", OPTIONS)))
+    assert answer["proof"]["kind"] == "counting"
+    assert all(item.holds is not False for item in check_document(snapshot, answer))
+
+
+@pytest.mark.parametrize("operator, value", [("Lt", "901"), ("Gt", "899")])
+def test_proof_fails_if_a_comparing_toleration_tolerates_the_taint(operator, value):
+    tainted = node("n").taint("sla", "900")
+    answer = why_document([tainted, P])
+    snapshot = cluster(
+        tainted, P.tolerate("sla", value, operator=operator), gates="TaintTolerationComparisonOperators=true"
+    )
+    errors = counting_errors(snapshot, "default/p", answer["core"], answer["proof"])
+    assert list(errors) == ["n: the taint is tolerated"]
