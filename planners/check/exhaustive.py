@@ -32,6 +32,7 @@ if TYPE_CHECKING:
 
 MAX_NODES = 30
 MAX_STATES = 20_000
+MAX_STEPS = 150  # in one sequence; the search recurses for each
 MAX_TRIALS = 10_000
 """The search gives up beyond these limits. A trial tests one pod on one node, or one device allocation."""
 
@@ -54,7 +55,7 @@ def places_any(cluster: Cluster) -> bool | None:
 
 
 class _SearchTooLarge(Exception):
-    """There are too many states or trials to search."""
+    """There are too many states, steps or trials to search."""
 
 
 @dataclass(eq=False)
@@ -89,7 +90,7 @@ class _ExhaustiveSearch:
         )
         if key in self.seen:
             return False
-        if len(self.seen) >= MAX_STATES:
+        if len(self.seen) >= MAX_STATES or len(moves) > MAX_STEPS:
             raise _SearchTooLarge
         self.seen.add(key)
         if self._is_answer(moves, allocations):

@@ -449,3 +449,10 @@ def test_proof_fails_if_a_comparing_toleration_tolerates_the_taint(operator, val
     )
     errors = counting_errors(snapshot, "default/p", answer["core"], answer["proof"])
     assert list(errors) == ["n: the taint is tolerated"]
+
+
+def test_answer_about_a_cluster_with_many_possible_victims_is_checked():
+    names = ["a", "b", "c", "d"]
+    victims = [pod(f"{name}{k}").on(name) for name in names for k in range(100)]
+    objects = [*(node(name, cpu="1") for name in names), *victims, P]
+    assert not failed_claims(objects, why_document(objects))
