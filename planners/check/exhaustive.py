@@ -126,9 +126,8 @@ class _ExhaustiveSearch:
         if not after.terminating[v]:
             after.mark(v)
             steps = (*steps, Mark(v))
-            if (
-                self.has_spread
-            ):  # a terminating pod no longer counts for spread, so marking is a step by itself
+            # A terminating pod no longer counts for spread, so marking is a step by itself.
+            if self.has_spread:
                 return self.visit(after, steps, allocations)
         after.remove(v)
         return self.visit(after, (*steps, Leave(v)), allocations)
@@ -139,13 +138,15 @@ class _ExhaustiveSearch:
         placements = tuple(
             tuple(sorted(placed[i] for i in members if i in placed)) for members in self.classes.values()
         )
-        # The order of bindings and evictions matters: a preemptor must be bound after its victim left.
-        evictions = tuple(
-            (move.pod, isinstance(move, Leave), tuple(sorted(bound_nodes(moves[k:]).values())))
-            for k, move in enumerate(moves)
-            if isinstance(move, Mark | Leave)
-        )
-        return placements, tuple(sorted(evictions, key=repr))
+        # A preemptor must be bound after its victim left, so each eviction records the bindings after it.
+        evictions = []
+        later: list[tuple[int, int]] = []  # the class and the node of each
+        for move in reversed(moves):
+            if isinstance(move, Bind):
+                later.append((self.cluster.pods[move.pod].cls, move.node))
+            elif isinstance(move, Mark | Leave):
+                evictions.append((move.pod, isinstance(move, Leave), tuple(sorted(later))))
+        return placements, tuple(sorted(evictions))
 
     def _is_answer(self, moves: tuple[Move, ...], allocations: _Allocations) -> bool:
         """Whether the steps so far place a target and form an admissible plan."""

@@ -456,3 +456,18 @@ def test_answer_about_a_cluster_with_many_possible_victims_is_checked():
     victims = [pod(f"{name}{k}").on(name) for name in names for k in range(100)]
     objects = [*(node(name, cpu="1") for name in names), *victims, P]
     assert not failed_claims(objects, why_document(objects))
+
+
+def test_exhaustive_search_distinguishes_which_pod_follows_an_eviction():
+    # The only plans bind `low` beside v, evict v for `high`, and bind the target after `low`.
+    member = pod("low").label(team="x").req(cpu="1").affinity("zone", {"team": "x"})
+    snapshot = cluster(
+        node("n", cpu="4", zone="a"),
+        node("full", cpu="0", zone="b"),
+        pod("v").label(team="x").req(cpu="3").on("n"),
+        pod("other").label(team="x").priority(100).on("full"),
+        member.named("high").priority(10),
+        member.label(role="low"),
+        pod("target").req(cpu="1").affinity("zone", {"role": "low"}),
+    )
+    assert places_any(build_cluster(replace(snapshot, asked=("default/target",))))
