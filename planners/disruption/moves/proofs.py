@@ -14,6 +14,7 @@ import numpy as np
 
 from ....framework.rules.eviction_budgets import charged, possible_gains
 from ....framework.rules.groups import group_of
+from ....framework.rules.spread import hard_constraints
 from ....models.lifecycle.eviction import disruptions_allowed
 from ....models.results.drain import Obstacle
 from ....solver.ordering.depth_first import Verdict
@@ -91,7 +92,8 @@ def search_all_orders(task: DrainTask) -> tuple[tuple[Change, ...] | None, tuple
     result = EveryOrder(task).run()
     if result.verdict is Verdict.FOUND:
         return result.moves, ()
-    if result.verdict is Verdict.LIMIT_REACHED or _terminating_pods_may_help(task):
+    is_incomplete = _terminating_pods_may_help(task) or _slow_evictions_may_help(task)
+    if result.verdict is Verdict.LIMIT_REACHED or is_incomplete:
         return None, ()
     pods = task.moving.cluster.pods
     return None, (
@@ -120,6 +122,19 @@ def _terminating_pods_may_help(task: DrainTask) -> bool:
         or any(term.matches(info.namespace, info.labels) for term in terms)
         for info in (cluster.pods[step.pod] for step in task.first_steps)
     )
+
+
+def _slow_evictions_may_help(task: DrainTask) -> bool:
+    """Whether a valid order might bind a pod while an evicted one is still terminating.
+
+    The exhaustive search removes each evicted pod at once. A terminating pod can help more than a running or
+    an absent one only if it satisfies an affinity while a spread constraint no longer counts it.
+    """
+    cluster, replacements = task.moving.cluster, task.moving.original
+    terms = [term for new in replacements for term in cluster.pods[new].terms.required_affinity]
+    evictable = (cluster.pods[i] for i in (*task.pods, *replacements))
+    has_spread = task.moving.rules.spread.strict or any(hard_constraints(cluster, i) for i in replacements)
+    return bool(has_spread) and any(term.matches(i.namespace, i.labels) for i in evictable for term in terms)
 
 
 def _for_every_first_node(task: DrainTask, prove: Proof) -> Iterator[Obstacle]:

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 import pytest
 from support.builders.core import budget, cluster, node, pod
 from support.builders.devices import claim, device_class, gpu, slice_on, template, user
-from support.builders.movable_pods import moving_of
+from support.builders.movable_pods import moving_of, steps
 from support.builders.storage import claim as volume_claim
 from support.builders.storage import volume
 
@@ -18,6 +18,7 @@ from kubestow.models.results.drain import Shortage
 from kubestow.planners.disruption.moves.drain import DrainOptions, drain
 from kubestow.planners.disruption.moves.drain_steps import check_drained, drain_errors
 from kubestow.planners.disruption.moves.every_order import EveryOrder
+from kubestow.planners.disruption.moves.replay import changes_of
 from kubestow.planners.disruption.moves.task import task_of
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.ordering.depth_first import Verdict
@@ -336,3 +337,16 @@ def test_only_pods_of_the_drain_are_numbered_as_moving():
     )
     assert [task.moving.cluster.pods[i].pod.name for i in task.pods] == ["v"]
     assert len(moving_of(node("a"), node("b"), V, W.on("b")).replacement) == 2
+
+
+def test_drain_that_needs_an_evicted_pod_still_terminating_is_not_impossible():
+    # The follower needs the leader's zone, where only a terminating leader keeps it within the skew.
+    leader = pod("leader").label(app="x", role="leader").owned().on("a")
+    follower = pod("follower").label(app="x").owned().on("a")
+    follower = follower.affinity("zone", {"role": "leader"}).spread("zone", select={"app": "x"})
+    snapshot = cluster(node("a", zone="1"), node("b", zone="1"), node("c", zone="2"), leader, follower)
+    task = task_of(snapshot, ["a"], DrainOptions(), ignore_progress)
+    order = steps("cordon a, mark leader, mark follower, leave follower, bind follower' b")
+    order += steps("leave leader, bind leader' c")
+    check_drained(task, changes_of(task.moving, order), ignore_progress)
+    assert drain(snapshot, ["a"], DrainOptions(), SEARCH).verdict != "impossible"
