@@ -75,6 +75,10 @@ def searched_obstacles(task: DrainTask, max_placeable: MaxPlaceable) -> tuple[Ob
     """Return the capacity obstacles that the solver proves, if any."""
 
     def search(state: State, nodes: tuple[int, ...], need: PlacementNeed) -> Obstacle | None:
+        # The nodes' other pods may leave first, so they must not repel the replacements.
+        state = state.copy()
+        for i in {i for n in nodes for i in task.movable_on(state, n)}.difference(need.pods):
+            state.remove(i)
         upper_bound = max_placeable(state, need.pods, {*nodes, *task.cordoned})
         return (
             _capacity_obstacle(task, nodes, need).model_copy(update={"fit": upper_bound})

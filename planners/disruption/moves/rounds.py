@@ -81,7 +81,7 @@ def max_placeable(
     Parameters
     ----------
     others_stay : bool
-        Whether all other pods stay in place until these are placed.
+        Whether all other pods of `state` stay in place until these are placed.
     """
     if _has_hard_defaults(moving.cluster):
         return len(pods)

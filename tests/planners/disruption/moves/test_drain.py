@@ -1,6 +1,7 @@
 """Drains of tiny clusters: verdicts, move counts and proofs of impossibility."""
 
 from dataclasses import dataclass, field
+from functools import partial
 
 import pytest
 from support.builders.core import budget, cluster, node, pod
@@ -18,7 +19,9 @@ from kubestow.models.results.drain import Shortage
 from kubestow.planners.disruption.moves.drain import DrainOptions, drain
 from kubestow.planners.disruption.moves.drain_steps import check_drained, drain_errors
 from kubestow.planners.disruption.moves.every_order import EveryOrder
+from kubestow.planners.disruption.moves.proofs import searched_obstacles
 from kubestow.planners.disruption.moves.replay import changes_of
+from kubestow.planners.disruption.moves.rounds import max_placeable
 from kubestow.planners.disruption.moves.task import task_of
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.ordering.depth_first import Verdict
@@ -350,3 +353,12 @@ def test_drain_that_needs_an_evicted_pod_still_terminating_is_not_impossible():
     order += steps("leave leader, bind leader' c")
     check_drained(task, changes_of(task.moving, order), ignore_progress)
     assert drain(snapshot, ["a"], DrainOptions(), SEARCH).verdict != "impossible"
+
+
+def test_solver_proves_no_obstacle_if_pods_are_repelled_by_a_pod_that_leaves_too():
+    rival = pod("rival").owned().anti("zone", {"app": "web"}).on("a")
+    nodes = node("a", zone="1"), node("b", zone="1"), node("c", zone="2", cpu="1")
+    snapshot, options = cluster(*nodes, V, W, rival, ONE_WEB), DrainOptions(rolling=1)
+    assert drain(snapshot, ["a"], options, SEARCH).verdict == "possible"
+    task = task_of(snapshot, ["a"], options, ignore_progress)
+    assert not searched_obstacles(task, partial(max_placeable, task.moving, options=SEARCH))
