@@ -114,16 +114,16 @@ def drain(
         exhausted_budgets = frozenset(each.budget for each in drain_search.obstacles)
         seconds_left = max(search.time_limit - (monotonic() - start), _MIN_SECONDS)
         remaining_search = replace(search, time_limit=seconds_left)
-        opened = drain(
-            _with_one_disruption(snapshot, exhausted_budgets),
-            nodes,
-            wanted,
-            remaining_search,
-            progress,
-            watch=watch,
-        )
-        interrupted = opened.stats.interrupted
-        once_open = None if interrupted else opened.verdict
+        with_open_budgets = _with_one_disruption(snapshot, exhausted_budgets)
+        try:
+            opened = drain(with_open_budgets, nodes, wanted, remaining_search, progress, watch=watch)
+        except BaseException as error:
+            if not is_interrupt(error):
+                raise
+            interrupted = True
+        else:
+            interrupted = opened.stats.interrupted
+            once_open = None if interrupted else opened.verdict
     moves = [move for stage in stages for batch in stage.batches for move in batch.moves]
     staying = tuple(_staying(task))
     return Drain(

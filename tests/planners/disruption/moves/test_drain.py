@@ -362,3 +362,17 @@ def test_solver_proves_no_obstacle_if_pods_are_repelled_by_a_pod_that_leaves_too
     assert drain(snapshot, ["a"], options, SEARCH).verdict == "possible"
     task = task_of(snapshot, ["a"], options, ignore_progress)
     assert not searched_obstacles(task, partial(max_placeable, task.moving, options=SEARCH))
+
+
+def test_interrupt_while_computing_once_open_keeps_the_verdict():
+    baselines = []
+
+    def watch(step, *counts):
+        if step == "draining in name order":
+            baselines.append(step)
+            if len(baselines) == 2:
+                raise KeyboardInterrupt
+
+    snapshot = cluster(*CASES["a budget that allows nothing"].objects)
+    answer = drain(snapshot, ["a"], DrainOptions(), SEARCH, watch=watch)
+    assert (answer.verdict, answer.once_open, answer.stats.interrupted) == ("impossible", None, True)
