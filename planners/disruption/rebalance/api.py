@@ -113,6 +113,7 @@ def rebalance(
         points = ()
     elif frontier:
         points = front(problem, search, [baseline], options, Deadline(start + limit), watch)
+        interrupted = state.interrupted
 
     def build_answer() -> Rebalance:
         deadline = Deadline(start if interrupted else start + polish_limit)

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 from ....framework.planning.packing import tightest
 from ....framework.state.moves import Bind, Leave
 from ....models import tiers
+from ....models.errors import is_interrupt
 from ....models.progress import ProgressListener, ignore_progress
 from ....models.results.rebalance import FrontPoint
 from ....solver.deadline import Deadline
@@ -56,7 +57,7 @@ def front(
     deadline: Deadline,
     listener: ProgressListener = ignore_progress,
 ) -> tuple[FrontPoint, ...]:
-    """Search the best gain for each number of moves.
+    """Search the best gain for each number of moves. Ctrl-C skips the rest, and marks `best` interrupted.
 
     Parameters
     ----------
@@ -73,22 +74,27 @@ def front(
     limits = move_limits(len(last.best.victims))
     starts = list(plans)
     points: list[FrontPoint] = []
-    for position, max_moves in enumerate(limits[:-1]):
-        time_share = deadline.remaining / (len(limits) - position)
-        capped = replace(problem, mobility=replace(mobility, most=max_moves, memory=False))
-        if best.state.large and last.valuation.tiers[0].name in best.state.relaxation.goals:
-            seconds = max(time_share, _MIN_SECONDS)
-            point, plan = _aggregate_point(best, capped, starts, max_moves, seconds)
-            points.append(point)
-            starts = [*plans, plan]
-            continue
-        timed = replace(options, prefer="none", time_limit=max(time_share, _INSTANT))
-        search = MoveSearch(capped, timed, None, listener)
-        search.run(outcome_of(problem, _prefix(problem, outcome, max_moves))[0] for outcome in starts)
-        starts = [*plans, search.state.incumbent.best]
-        points.append(_point(search, max_moves))
-        if search.state.interrupted:
-            break
+    try:
+        for position, max_moves in enumerate(limits[:-1]):
+            time_share = deadline.remaining / (len(limits) - position)
+            capped = replace(problem, mobility=replace(mobility, most=max_moves, memory=False))
+            if best.state.large and last.valuation.tiers[0].name in best.state.relaxation.goals:
+                seconds = max(time_share, _MIN_SECONDS)
+                point, plan = _aggregate_point(best, capped, starts, max_moves, seconds)
+                points.append(point)
+                starts = [*plans, plan]
+                continue
+            timed = replace(options, prefer="none", time_limit=max(time_share, _INSTANT))
+            search = MoveSearch(capped, timed, None, listener)
+            search.run(outcome_of(problem, _prefix(problem, outcome, max_moves))[0] for outcome in starts)
+            starts = [*plans, search.state.incumbent.best]
+            points.append(_point(search, max_moves))
+            if search.state.interrupted:
+                raise KeyboardInterrupt
+    except BaseException as error:
+        if not is_interrupt(error):
+            raise
+        best.state.interrupted = True
     points.append(_point(best, limits[-1]))
     return tuple(_tightened(points))
 

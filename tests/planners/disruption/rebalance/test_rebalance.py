@@ -7,6 +7,7 @@ from support.generators.devices import tiny_devices
 from kubestow.models.errors import KubestowError
 from kubestow.models.eviction_limits import PodSelector
 from kubestow.models.moves import MoveOptions
+from kubestow.planners.disruption.rebalance import front
 from kubestow.planners.disruption.rebalance.api import rebalance
 from kubestow.planners.disruption.rebalance.round import MoveRequest
 from kubestow.solver.options import SolveOptions
@@ -253,3 +254,17 @@ def test_a_budget_with_an_empty_selector_covers_its_namespace():
     pods = [WEB.named(name).on(name) for name in "abc"]
     best = run_rebalance(*NODES, *pods, budget("all", allowed=1), goal="free-nodes").optimal
     assert (nonzero_tiers(best), best.batches, best.proven) == ({"freeNodes": 2, "moves": 2}, 2, True)
+
+
+@pytest.mark.parametrize("raises", [False, True])
+def test_interrupt_in_the_front_keeps_the_optimum_and_is_reported(monkeypatch, raises):
+    class Interrupted(front.MoveSearch):
+        def run(self, candidates=()):
+            if raises:
+                raise KeyboardInterrupt
+            self.state.interrupted = True
+
+    monkeypatch.setattr(front, "MoveSearch", Interrupted)
+    answer = run_rebalance(*HALF, BIG, BIG.named("two"), frontier=True)
+    assert answer.stats.interrupted
+    assert answer.front[-1].tiers[0] == answer.optimal.tiers[0]
