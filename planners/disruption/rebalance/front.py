@@ -11,7 +11,7 @@ from itertools import takewhile
 from typing import TYPE_CHECKING, Final
 
 from ....framework.planning.packing import tightest
-from ....framework.state.moves import Bind, Leave
+from ....framework.state.moves import Bind, Mark
 from ....models import tiers
 from ....models.errors import is_interrupt
 from ....models.progress import ProgressListener, ignore_progress
@@ -134,7 +134,7 @@ def _prefix(problem: Problem, outcome: Outcome, max_moves: int) -> Sequence[Move
     replacements = frozenset(problem.mobility.successors.values())
     unbound = moved = prefix_length = 0
     for length, step in enumerate(outcome.moves, start=1):
-        if isinstance(step, Leave):
+        if isinstance(step, Mark):
             unbound += 1
             moved += 1
         elif isinstance(step, Bind) and step.pod in replacements:

@@ -2,14 +2,18 @@
 
 import pytest
 from support.builders.core import budget, cluster, group, node, pod
+from support.builders.movable_pods import steps
 from support.generators.devices import tiny_devices
 
+from kubestow.encoders.build import build_problem
 from kubestow.models.errors import KubestowError
 from kubestow.models.eviction_limits import PodSelector
 from kubestow.models.moves import MoveOptions
+from kubestow.planners.disruption.moves.replay import changes_of
 from kubestow.planners.disruption.rebalance import front
 from kubestow.planners.disruption.rebalance.api import rebalance
-from kubestow.planners.disruption.rebalance.round import MoveRequest
+from kubestow.planners.disruption.rebalance.decoding import outcome_of, replays
+from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
 from kubestow.solver.options import SolveOptions
 
 WEB = pod("web").label(app="web").owned().req(cpu="1", memory="2Gi")
@@ -268,3 +272,12 @@ def test_interrupt_in_the_front_keeps_the_optimum_and_is_reported(monkeypatch, r
     answer = run_rebalance(*HALF, BIG, BIG.named("two"), frontier=True)
     assert answer.stats.interrupted
     assert answer.front[-1].tiers[0] == answer.optimal.tiers[0]
+
+
+def test_prefix_of_a_plan_leaves_no_pod_terminating():
+    round_ = move_round(cluster(*HALF), MoveRequest(goal="pack"))
+    problem = build_problem(round_.cluster, mobility=round_.mobility)
+    order = steps("mark web, mark api, leave api, bind api' c, leave web, bind web' c")
+    plan, _ = outcome_of(problem, changes_of(round_.moving, order))
+    assert replays(problem, plan.moves)
+    assert [len(front._prefix(problem, plan, moves)) for moves in (1, 2)] == [0, 6]
