@@ -196,7 +196,8 @@ def _prices(nodes: tuple[Node, ...], request: MoveRequest) -> tuple[Ints | None,
     prices = [_price(node, request.price) for node in nodes]
     digits = max((-int(p.as_tuple().exponent) for p in prices), default=0)
     digits = max(digits, 0)
-    if digits > _MAX_PRICE_DECIMALS or sum(prices) * 10**digits > _MAX_TOTAL_PRICE:
+    is_huge = any(price > _MAX_TOTAL_PRICE for price in prices)  # the sum could overflow
+    if is_huge or digits > _MAX_PRICE_DECIMALS or sum(prices) * 10**digits > _MAX_TOTAL_PRICE:
         raise KubestowError(
             f"{request.price}: prices cannot be summed exactly with more than {_MAX_PRICE_DECIMALS} "
             "decimals, or a total above 10^15 of the smallest unit; round them"

@@ -190,6 +190,7 @@ def test_most_expensive_node_is_freed_first():
         pytest.param("cheap", "'cheap' is not a price", id="a word"),
         pytest.param("-1", "'-1' is not a price", id="a negative number"),
         pytest.param("NaN", "'NaN' is not a price", id="no number"),
+        pytest.param("1e9999999", "cannot be summed exactly", id="a huge exponent"),
     ],
 )
 def test_missing_or_invalid_price_raises(price, message):
