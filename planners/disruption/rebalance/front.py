@@ -86,7 +86,9 @@ def front(
                 continue
             timed = replace(options, prefer="none", time_limit=max(time_share, _INSTANT))
             search = MoveSearch(capped, timed, None, listener)
-            search.run(outcome_of(problem, _prefix(problem, outcome, max_moves))[0] for outcome in starts)
+            search.run(
+                outcome_of(problem, longest_prefix(problem, outcome, max_moves))[0] for outcome in starts
+            )
             starts = [*plans, search.state.incumbent.best]
             points.append(_point(search, max_moves))
             if search.state.interrupted:
@@ -106,7 +108,7 @@ def _aggregate_point(
     relaxation, mobility = best.state.relaxation, capped.mobility
     assert mobility is not None
     move_limit = [(tiers.MOVES, max_moves)]
-    plans: list[Sequence[Move]] = [(), *(_prefix(capped, outcome, max_moves) for outcome in starts)]
+    plans: list[Sequence[Move]] = [(), *(longest_prefix(capped, outcome, max_moves) for outcome in starts)]
     if relaxation.variables.used:
         deadline = Deadline.after(seconds)
         nodes = relaxation.nodes_to_free(deadline, move_limit)
@@ -128,7 +130,7 @@ def _aggregate_point(
     return _front_point(value, bounds, max_moves, len(plan.victims)), plan
 
 
-def _prefix(problem: Problem, outcome: Outcome, max_moves: int) -> Sequence[Move]:
+def longest_prefix(problem: Problem, outcome: Outcome, max_moves: int) -> Sequence[Move]:
     """Return a plan's longest prefix within the move limit in which every evicted pod is replaced."""
     assert problem.mobility is not None
     replacements = frozenset(problem.mobility.successors.values())

@@ -281,4 +281,4 @@ def test_prefix_of_a_plan_leaves_no_pod_terminating():
     order = steps("mark web, mark api, leave api, bind api' c, leave web, bind web' c")
     plan, _ = outcome_of(problem, changes_of(round_.moving, order))
     assert replays(problem, plan.moves)
-    assert [len(front._prefix(problem, plan, moves)) for moves in (1, 2)] == [0, 6]
+    assert [len(front.longest_prefix(problem, plan, moves)) for moves in (1, 2)] == [0, 6]
