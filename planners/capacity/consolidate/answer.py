@@ -93,12 +93,16 @@ def consolidate(
     names = cluster.node_names
 
     def solve(other: Snapshot, limits: SolveOptions) -> tuple[PurchaseTier, ...]:
-        return consolidate(other, catalogue, change, moves, group_label, limits).optimal.tiers
+        second = consolidate(other, catalogue, change, moves, group_label, limits)
+        if second.interrupted:
+            raise KeyboardInterrupt
+        return second.optimal.tiers
 
+    conditions, interrupted = operator_conditions(
+        snapshot, round_.round, plan.tiers, None if state.interrupted else solve, options, start
+    )
     return Consolidation(
-        conditions=operator_conditions(
-            snapshot, round_.round, plan.tiers, None if state.interrupted else solve, options, start
-        ),
+        conditions=conditions,
         instance=snapshot.name,
         status="OPTIMAL" if all(tier.proven for tier in plan.tiers) else "FEASIBLE",
         price_now=request.current_price / MILLION,
@@ -117,7 +121,7 @@ def consolidate(
             *of_moves(snapshot, round_.round.moving, admit=True),
         ),
         methods=state.statistics(),
-        interrupted=state.interrupted,
+        interrupted=state.interrupted or interrupted,
         seconds=round(waited + monotonic() - start, 3),
     )
 

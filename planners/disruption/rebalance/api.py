@@ -143,21 +143,19 @@ def rebalance(
         )
 
     def solve(other: Snapshot, limits: SolveOptions) -> tuple[Tier, ...]:
-        return rebalance(other, request, limits).optimal.tiers
+        second = rebalance(other, request, limits)
+        if second.stats.interrupted:
+            raise KeyboardInterrupt
+        return second.optimal.tiers
 
     answer, interrupted_again = run_to_the_end(build_answer)
-    conditions = operator_conditions(
-        snapshot,
-        round_,
-        answer.optimal.tiers,
-        None if interrupted or interrupted_again else solve,
-        options,
-        start,
+    interrupted |= interrupted_again
+    conditions, interrupted_again = operator_conditions(
+        snapshot, round_, answer.optimal.tiers, None if interrupted else solve, options, start
     )
+    interrupted |= interrupted_again
     seconds = round(waited + monotonic() - start, 3)
-    stats = answer.stats.model_copy(
-        update={"wall_seconds": seconds, "interrupted": interrupted or interrupted_again}
-    )
+    stats = answer.stats.model_copy(update={"wall_seconds": seconds, "interrupted": interrupted})
     return answer.model_copy(update={"stats": stats, "conditions": conditions})
 
 

@@ -11,6 +11,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ....framework.rules.eviction_budgets import covering, eviction_budgets
+from ....models.errors import is_interrupt
 from ....models.kubernetes.workload_kinds import KindTable
 from ....models.lifecycle.operator_budgets import managing_kind
 from ....models.lifecycle.owners import Owners
@@ -37,8 +38,10 @@ def operator_conditions(
     solve: Callable[[Snapshot, SolveOptions], Sequence[Tier | PurchaseTier]] | None,
     options: SolveOptions,
     start: float,
-) -> tuple[VerdictCondition, ...]:
+) -> tuple[tuple[VerdictCondition, ...], bool]:
     """Return a condition for each such budget, unless a second search without them proves the same optimum.
+
+    The second value is whether Ctrl-C ended that search, which `solve` reports by raising KeyboardInterrupt.
 
     Parameters
     ----------
@@ -52,13 +55,17 @@ def operator_conditions(
     seconds = min(options.time_limit - elapsed, max(elapsed, _MIN_SECONDS))
     if conditions and solve and seconds >= elapsed:
         budgets = tuple(item for item in snapshot.pod_disruption_budgets if item.key not in conditions)
-        opened = solve(
-            replace(snapshot, pod_disruption_budgets=budgets), replace(options, time_limit=seconds)
-        )
+        without_budgets = replace(snapshot, pod_disruption_budgets=budgets)
+        try:
+            opened = solve(without_budgets, replace(options, time_limit=seconds))
+        except BaseException as error:
+            if not is_interrupt(error):
+                raise
+            return tuple(conditions.values()), True
         values = {tier.name: tier.value for tier in tiers}
         if all(tier.proven and tier.value == values.get(tier.name, 0) for tier in opened):
-            return ()
-    return tuple(conditions.values())
+            return (), False
+    return tuple(conditions.values()), False
 
 
 def _by_budget(round_: MoveRound) -> dict[str, VerdictCondition]:

@@ -17,6 +17,7 @@ from kubestow.models.kubernetes.annotations import NON_PREEMPTIBLE
 from kubestow.models.moves import MoveStep
 from kubestow.planners.check.move_answers import moving_of
 from kubestow.planners.disruption.moves.replay import replay
+from kubestow.planners.disruption.rebalance import round as move_rounds
 from kubestow.reports.changes.drain import drain_report
 from kubestow.solver.plans.replay import ReplayFailure
 
@@ -393,3 +394,18 @@ def test_a_pod_that_its_scheduler_never_preempts_can_be_drained():
     item = pod("serve", "n1", "ReplicaSet/serve")
     item["metadata"]["annotations"] = {NON_PREEMPTIBLE: "true"}
     assert evicted(drain(item)) == ["serve"]
+
+
+@pytest.mark.parametrize("plan", [free_nodes, lambda snapshot: ks.consolidate(snapshot, workers=1)])
+def test_interrupt_in_the_second_search_keeps_the_answer_and_its_condition(monkeypatch, plan):
+    blocked_by_pdbs = move_rounds._blocked_by_pdbs  # noqa: SLF001
+
+    def interrupt_without_pdbs(indexed, options):
+        if not indexed.snapshot.pod_disruption_budgets:
+            raise KeyboardInterrupt
+        return blocked_by_pdbs(indexed, options)
+
+    monkeypatch.setattr(move_rounds, "_blocked_by_pdbs", interrupt_without_pdbs)
+    answer = plan(cluster(node("n1", cpu="4"), node("n2", cpu="4"), *brokers(cpu="3"))).answer
+    assert answer.conditions
+    assert getattr(answer, "stats", answer).interrupted
