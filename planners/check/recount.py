@@ -249,7 +249,12 @@ def _of_volume(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], r
     affinity = None if volume is None else volume.spec.node_affinity
     if affinity is None or affinity.required is None:
         return "the volume is accessible from every node"
-    reached = affinity.required.matches(node.metadata.labels, node.name)
+    # kube-scheduler compares only the labels of a node with a volume, so conditions on fields always hold.
+    terms = (term for term in affinity.required.compiled.terms if term.labels or term.fields)
+    reached = any(
+        not term.unparsable and all(item.matches(node.metadata.labels) for item in term.labels)
+        for term in terms
+    )
     return "the volume is accessible from this node" if reached else ""
 
 

@@ -17,6 +17,7 @@ from kubestow.cli import main
 from kubestow.framework.build import build_cluster
 from kubestow.models.errors import KubestowError
 from kubestow.models.eviction_limits import EvictionLimits, PodSelector
+from kubestow.models.kubernetes.storage import PersistentVolume
 from kubestow.planners.check.documents import check_document
 from kubestow.planners.check.exhaustive import MAX_NODES, places_any
 from kubestow.planners.check.recount import counting_errors
@@ -471,3 +472,14 @@ def test_exhaustive_search_distinguishes_which_pod_follows_an_eviction():
         pod("target").req(cpu="1").affinity("zone", {"role": "low"}),
     )
     assert places_any(build_cluster(replace(snapshot, asked=("default/target",))))
+
+
+def test_recount_ignores_the_fields_of_a_volume_affinity():
+    term = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": ["other"]}]}
+    spec = {"nodeAffinity": {"required": {"nodeSelectorTerms": [term]}}}
+    volume = PersistentVolume.model_validate({"metadata": {"name": "disk"}, "spec": spec})
+    snapshot = replace(cluster(node("n"), P), persistent_volumes=(volume,))
+    core = [{"kind": "volumeReach", "facts": {"volume": "disk"}}]
+    proof = {"staying": [], "nodes": [{"node": "n", "reason": 0}]}
+    errors = counting_errors(snapshot, "default/p", core, proof)
+    assert list(errors) == ["n: the volume is accessible from this node"]
