@@ -7,17 +7,19 @@ proof.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from ...models.validation.creation.names import decimal_integer
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from ...models.kubernetes.affinity import PodAffinityTerm
-    from ...models.kubernetes.node import Taint
+    from ...models.kubernetes.node import Node, Taint
     from ...models.kubernetes.pod import Pod, Toleration
     from ...models.snapshot import Snapshot
+
+T = TypeVar("T")
 
 
 class ProofInput:
@@ -49,6 +51,22 @@ class ProofInput:
         keys = frozenset(proof["staying"])
         self.staying = [pod for pod in snapshot.pods if pod.key in keys]
         self.unknown = keys - {pod.key for pod in self.staying}
+        self._staying_by_node: dict[str | None, list[Pod]] = {}
+        for pod in self.staying:
+            self._staying_by_node.setdefault(pod.spec.node_name, []).append(pod)
+        self._namespace_labels = {item.name: item.metadata.labels for item in snapshot.namespaces}
+        self._by_reason: dict[int, Any] = {}
+
+    def once(self, row: Mapping[str, Any], compute: Callable[[], T]) -> T:
+        """Return a value that all rows with the same reason share, computing it for the first of them."""
+        if row["reason"] not in self._by_reason:
+            self._by_reason[row["reason"]] = compute()
+        value: T = self._by_reason[row["reason"]]
+        return value
+
+    def staying_on(self, node: Node) -> list[Pod]:
+        """Return the pods that the proof lists as staying on a node."""
+        return self._staying_by_node.get(node.name, [])
 
     @property
     def max_preemptor_priority(self) -> int | None:
@@ -95,10 +113,13 @@ class ProofInput:
 
     def term_accepts(self, owner: Pod, term: PodAffinityTerm, other: Pod) -> bool:
         """Whether a term of a running pod, `owner`, selects an incoming pod."""
-        namespaces = {item.name: item.metadata.labels for item in self.snapshot.namespaces}
         name_label = {"kubernetes.io/metadata.name": other.namespace}
         return _selects(
-            owner, term, other, {**name_label, **namespaces.get(other.namespace, {})}, try_empty_labels=False
+            owner,
+            term,
+            other,
+            {**name_label, **self._namespace_labels.get(other.namespace, {})},
+            try_empty_labels=False,
         )
 
     def term_matches(self, term: PodAffinityTerm, other: Pod) -> bool:
@@ -106,8 +127,9 @@ class ProofInput:
 
         As in kube-scheduler, a namespace selector that matches empty labels matches every namespace.
         """
-        namespaces = {item.name: item.metadata.labels for item in self.snapshot.namespaces}
-        return _selects(self.pod, term, other, namespaces.get(other.namespace), try_empty_labels=True)
+        return _selects(
+            self.pod, term, other, self._namespace_labels.get(other.namespace), try_empty_labels=True
+        )
 
 
 def _selects(

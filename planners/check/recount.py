@@ -186,25 +186,19 @@ def _of_affinity(
 # -- amounts --
 
 
-def _staying_on(proof_input: ProofInput, node: Node) -> list[Pod]:
-    return [pod for pod in proof_input.staying if pod.spec.node_name == node.name]
-
-
 def _of_request(
     proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]
 ) -> str:
     resource = reason["facts"]["resource"]
     requested = pod_requests(proof_input.pod).get(resource, 0)
     offered = in_units(node.status.allocatable).get(resource, 0)
-    used = sum(
-        held_requests(pod, proof_input.gates).get(resource, 0) for pod in _staying_on(proof_input, node)
-    )
+    used = sum(held_requests(pod, proof_input.gates).get(resource, 0) for pod in proof_input.staying_on(node))
     return _amount_error(row, resource, requested, offered, used)
 
 
 def _of_slot(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
     offered = in_units(node.status.allocatable).get("pods", 0)
-    return _amount_error(row, "pods", 1, offered, len(_staying_on(proof_input, node)))
+    return _amount_error(row, "pods", 1, offered, len(proof_input.staying_on(node)))
 
 
 def _amount_error(row: Mapping[str, Any], resource: str, requested: int, offered: int, used: int) -> str:
@@ -227,7 +221,7 @@ def _of_port(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row
     facts = reason["facts"]
     requested = (facts["port"], facts["protocol"])
     everywhere = {"", "0.0.0.0"}
-    for pod in _staying_on(proof_input, node):
+    for pod in proof_input.staying_on(node):
         sidecars = (item for item in pod.spec.init_containers if item.is_sidecar)
         for container in (*pod.spec.containers, *sidecars):
             for port in container.ports:
@@ -272,20 +266,18 @@ def _of_running_term(
 ) -> str:
     """Look for a pod that stays in the node's domain and whose term selects the pod."""
     key = reason["facts"]["topologyKey"]
-    domain = node.metadata.labels.get(key)
-    for pod in proof_input.staying:
-        host = proof_input.nodes.get(pod.spec.node_name or "")
-        if pod.key not in reason["facts"]["pods"] or host is None or domain is None:
-            continue
-        affinity = pod.spec.affinity.pod_anti_affinity if pod.spec.affinity else None
-        if affinity is not None:
-            for term in affinity.required:
-                if (
-                    term.topology_key == key
-                    and host.metadata.labels.get(key) == domain
-                    and proof_input.term_accepts(pod, term, proof_input.pod)
-                ):
-                    return ""
+
+    def repelling_domains() -> Iterator[str | None]:
+        owners = frozenset(reason["facts"]["pods"])
+        for pod in proof_input.staying:
+            affinity = pod.spec.affinity.pod_anti_affinity if pod.spec.affinity else None
+            if pod.key in owners and affinity is not None:
+                for term in affinity.required:
+                    if term.topology_key == key and proof_input.term_accepts(pod, term, proof_input.pod):
+                        yield proof_input.label(pod, key)
+
+    if node.metadata.labels.get(key) in proof_input.once(row, lambda: set(repelling_domains()) - {None}):
+        return ""
     return "no remaining pod in its domain has anti-affinity to the pod"
 
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from ...models.kubernetes.label_selectors import requirement
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterable, Mapping
 
     from ...models.kubernetes.affinity import PodAffinityTerm
     from ...models.kubernetes.node import Node
@@ -34,13 +34,29 @@ def of_pod_affinity(
     domain = node.metadata.labels.get(term.topology_key)
     if domain is None:
         return ""
-    for pod in (proof_input.pod, *proof_input.other_pending()):
-        if proof_input.term_matches(term, pod):
-            return f"{pod.key} may be scheduled and matches the term"
-    for pod in proof_input.running():
-        if proof_input.label(pod, term.topology_key) == domain and proof_input.term_matches(term, pod):
-            return f"{pod.key} is in its domain and matches the term"
+
+    def find_matches() -> tuple[str | None, dict[str | None, str]]:
+        pending = (proof_input.pod, *proof_input.other_pending())
+        first = next((pod.key for pod in pending if proof_input.term_matches(term, pod)), None)
+        return first, _matches_by_domain(proof_input, term, proof_input.running())
+
+    pending_match, running_matches = proof_input.once(row, find_matches)
+    if pending_match is not None:
+        return f"{pending_match} may be scheduled and matches the term"
+    if domain in running_matches:
+        return f"{running_matches[domain]} is in its domain and matches the term"
     return ""
+
+
+def _matches_by_domain(
+    proof_input: ProofInput, term: PodAffinityTerm, pods: Iterable[Pod]
+) -> dict[str | None, str]:
+    """Return the key of the first running pod that a term selects in each domain."""
+    matches: dict[str | None, str] = {}
+    for pod in pods:
+        if proof_input.term_matches(term, pod):
+            matches.setdefault(proof_input.label(pod, term.topology_key), pod.key)
+    return matches
 
 
 def of_pod_anti_affinity(
@@ -49,10 +65,9 @@ def of_pod_anti_affinity(
     """Check that a pod that cannot be evicted from the node's domain matches the anti-affinity term."""
     term = _term(proof_input, "pod_anti_affinity", reason)
     domain = node.metadata.labels.get(term.topology_key)
-    if domain is not None:
-        for pod in proof_input.staying:
-            if proof_input.label(pod, term.topology_key) == domain and proof_input.term_matches(term, pod):
-                return ""
+    matches = proof_input.once(row, lambda: _matches_by_domain(proof_input, term, proof_input.staying))
+    if domain is not None and domain in matches:
+        return ""
     return "no remaining pod in its domain matches the anti-affinity term"
 
 
@@ -65,16 +80,19 @@ def of_spread(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], ro
         return f"its domain is {domain}"
     if domain is None:
         return ""
-    eligible = {
-        item.name: item.metadata.labels[key]
-        for item in proof_input.snapshot.nodes
-        if _is_eligible(proof_input, constraint, item)
-    }
-    staying_in_domain = sum(
-        _counts(proof_input, constraint, pod) and eligible.get(pod.spec.node_name or "") == domain
-        for pod in proof_input.staying
-    )
-    minimum = _minimum(proof_input, constraint, frozenset(eligible.values()))
+
+    def count() -> tuple[Counter[str | None], int | None]:
+        eligible = {
+            item.name: item.metadata.labels[key]
+            for item in proof_input.snapshot.nodes
+            if _is_eligible(proof_input, constraint, item)
+        }
+        counted = (pod for pod in proof_input.staying if _counts(proof_input, constraint, pod))
+        staying = Counter(eligible.get(pod.spec.node_name or "") for pod in counted)
+        return staying, _minimum(proof_input, constraint, frozenset(eligible.values()))
+
+    staying_by_domain, minimum = proof_input.once(row, count)
+    staying_in_domain = staying_by_domain[domain]
     if minimum is None:
         return "no node is eligible for the constraint"
     if (row.get("counted"), row.get("minimum")) != (staying_in_domain, minimum):

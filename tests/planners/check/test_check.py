@@ -2,6 +2,7 @@
 
 import copy
 import json
+import sys
 from dataclasses import replace
 
 import pytest
@@ -483,3 +484,39 @@ def test_recount_ignores_the_fields_of_a_volume_affinity():
     proof = {"staying": [], "nodes": [{"node": "n", "reason": 0}]}
     errors = counting_errors(snapshot, "default/p", core, proof)
     assert list(errors) == ["n: the volume is accessible from this node"]
+
+
+@pytest.mark.parametrize(
+    "running, pending",
+    [
+        pytest.param(pod("v").req(cpu="3"), P, id="request"),
+        pytest.param(pod("v"), P.affinity("zone", {"app": "none"}), id="affinity"),
+        pytest.param(pod("v").label(app="v"), P.anti("zone", {"app": "v"}), id="anti-affinity"),
+        pytest.param(pod("v").anti("zone", {"app": "p"}), P.label(app="p"), id="running anti-affinity"),
+        pytest.param(pod("v").label(app="p"), P.label(app="p").spread("zone"), id="spread"),
+    ],
+)
+def test_recount_reads_each_pod_a_few_times(running, pending):
+    def count_lines(n_nodes):
+        names = [f"n{k}" for k in range(n_nodes)]
+        objects = [node("small", cpu="1", zone="small"), pending]
+        for name in names:
+            objects += node(name, cpu="4", zone=name), running.named(name).priority(10).on(name)
+        snapshot, answer = cluster(*objects), why_document(objects)
+        assert answer["proof"]["kind"] == "counting"
+        lines = []
+
+        def trace(frame, event, argument):
+            lines.append(event)
+            return trace
+
+        previous = sys.gettrace()
+        sys.settrace(trace)
+        try:
+            errors = list(counting_errors(snapshot, "default/p", answer["core"], answer["proof"]))
+        finally:
+            sys.settrace(previous)
+        assert not errors
+        return len(lines)
+
+    assert count_lines(40) < 2.2 * count_lines(20)
