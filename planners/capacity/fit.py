@@ -210,7 +210,7 @@ def _fitting(
     copies, queued = _copies(plan, round_), len(round_.copies)
     bound = None
     if plan.scheduler == "optimal":
-        bounds = (_bound(plan, template), None if ungrouped is None else ungrouped.bounds(plan, template))
+        bounds = (_bound(plan, template), None if ungrouped is None else ungrouped.max_gangs(plan, template))
         bound = min((upper_bound for upper_bound in bounds if upper_bound is not None), default=None)
         # A bound equal to the number of copies in the round says nothing about a round with more.
         if open_ended and bound == queued:

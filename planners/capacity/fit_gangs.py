@@ -44,7 +44,7 @@ class UngroupedResult:
     plan: Plan
     gang_outcome: Outcome | None
 
-    def bounds(self, plan: Plan, template: Template) -> int | None:
+    def max_gangs(self, plan: Plan, template: Template) -> int | None:
         """Return an upper bound on the gangs, with the higher levels fixed; None if unknown."""
         name = tiers.scheduled(template.level)
         for ungrouped_tier, gang_tier in zip(self.plan.tiers, plan.tiers, strict=False):

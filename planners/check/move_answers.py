@@ -67,12 +67,16 @@ def moving_of(snapshot: Snapshot, steps: Sequence[MoveStep], *, drain: bool = Fa
 
     Nodes that the steps uncordon are indexed as uncordoned, because the replay tracks cordons itself.
     """
-    evicted, returning = {step.leave for step in steps}, {step.uncordon for step in steps}
-    cordoned = [node.name for node in snapshot.nodes if node.name in returning and node.spec.unschedulable]
+    evicted, uncordoned_later = {step.leave for step in steps}, {step.uncordon for step in steps}
+    cordoned = [
+        node.name for node in snapshot.nodes if node.name in uncordoned_later and node.spec.unschedulable
+    ]
     if cordoned:
         changes = ChangeSet(name="uncordon", changes=tuple(CordonNode(name, on=False) for name in cordoned))
         snapshot = replace(snapshot, nodes=apply_changes(snapshot, changes).snapshot.nodes)
     # The answer does not record its options, so let any pod move that the steps evict.
     options = MoveOptions(ignore_annotations=True, delete_emptydir_data=True, ignore_host_path=True)
     cluster = build_cluster(replace(snapshot, limits=EvictionLimits(evictions=0)))
-    return moving_in(cluster, options, lambda pod, _: pod in evicted, drain=drain, rolling=any(returning))
+    return moving_in(
+        cluster, options, lambda pod, _: pod in evicted, drain=drain, rolling=any(uncordoned_later)
+    )

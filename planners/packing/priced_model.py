@@ -117,7 +117,7 @@ class PricedModel:
         prices = choice.prices[self._group_node].tolist()
         min_unit = -(-max(prices, default=0) // _PRICE_STEPS)  # rounded up
         self.price_unit = max(gcd(*prices), min_unit, 1)
-        self._n_pods = len(problem.classes)  # the number of pod classes, which precede the placeholders
+        self._n_pod_classes = len(problem.classes)  # they precede the placeholders
         self._position = np.full(problem.cluster.n_nodes, OUT)  # node of the problem -> node of the model
         self._position[choice.nodes] = np.arange(len(choice.nodes))
         self.model = self._build()
@@ -171,7 +171,7 @@ class PricedModel:
         """Return the nodes that hold no placeholder."""
         first = self.model.first_item
         used = np.ones(len(self.choice.nodes), dtype=np.bool_)
-        nodes = assignment.nodes[first[self._n_pods] : first[self.model.n_pending]]
+        nodes = assignment.nodes[first[self._n_pod_classes] : first[self.model.n_pending]]
         used[nodes[nodes != OUT]] = False
         return used
 
@@ -219,12 +219,12 @@ class PricedModel:
 
     def _shifted(self, classes: Iterable[int]) -> list[int]:
         """Renumber classes of the base model: the victims now follow the placeholders."""
-        return [k if k < self._n_pods else k + len(self.groups) for k in classes]
+        return [k if k < self._n_pod_classes else k + len(self.groups) for k in classes]
 
     def _build(self) -> ArrayModel:
         """Copy the base model onto the nodes of the choice, and insert the placeholder classes."""
         base, problem = self._base, self.problem
-        nodes, n_pods = self.choice.nodes, self._n_pods
+        nodes, n_pod_classes = self.choice.nodes, self._n_pod_classes
         # Classes share their arrays of limits, so each array is copied only once.
         limits = {id(c.limit): c.limit for c in problem.classes}
         limits = {key: limit[nodes] for key, limit in limits.items()}
@@ -240,7 +240,7 @@ class PricedModel:
             classes.append(replace(classes[0], index=len(classes), pods=pods, preempts=False, limit=limit))
 
         def with_placeholders(by_class: Ints, placeholders: Ints) -> Ints:
-            return np.concatenate((by_class[:n_pods], placeholders, by_class[n_pods:]))
+            return np.concatenate((by_class[:n_pod_classes], placeholders, by_class[n_pod_classes:]))
 
         sizes, first = np.array([(len(g), g[0]) for g in self.groups], dtype=np.int64).reshape(-1, 2).T
         # Only a victim that is not `free` needs a preemptor, and a move has none.
@@ -368,10 +368,12 @@ class PricedModel:
         A row has a coefficient by class and an upper limit. It counts placed pods and evicted victims.
         """
         problem, choice = self.problem, self.choice
-        offset = self._n_pods + len(self.groups)  # the first victim class
+        offset = self._n_pod_classes + len(self.groups)  # the first victim class
         for weights, limit in choice.limits:
             total = sum(weights.get(node, 0) for node in choice.nodes.tolist())
-            terms = {k: -weights.get(node, 0) for k, node in enumerate(self._group_node, start=self._n_pods)}
+            terms = {
+                k: -weights.get(node, 0) for k, node in enumerate(self._group_node, start=self._n_pod_classes)
+            }
             if total > limit or min(weights.values(), default=0) < 0:
                 unit = gcd(*terms.values()) or 1
                 yield {k: a // unit for k, a in terms.items() if a}, (limit - total) // unit

@@ -21,8 +21,8 @@ if TYPE_CHECKING:
 
 # The scheduler's weights for column generation, dives and the integer program. They are lower if pods may
 # move: the model omits the order of moves and their rules, so its solutions often fail the replay.
-_SHARES: Final = 3.0, 2.5, 0.5
-_SHARES_WITH_MOVES: Final = 1.0, 0.2, 0.15
+_WEIGHTS: Final = 3.0, 2.5, 0.5
+_WEIGHTS_WITH_MOVES: Final = 1.0, 0.2, 0.15
 
 
 class PricedSearch(RelaxedProblem):
@@ -38,7 +38,7 @@ class PricedSearch(RelaxedProblem):
 
     def methods(self) -> list[Method]:
         """Return the methods of the relaxation."""
-        columns, dive, integer = _SHARES if self.state.problem.mobility is None else _SHARES_WITH_MOVES
+        columns, dive, integer = _WEIGHTS if self.state.problem.mobility is None else _WEIGHTS_WITH_MOVES
         return [ColumnGeneration(self, columns), Dive(self, dive), IntegerProgram(self, integer)]
 
     def start_relaxation(self, tier: int) -> NodeRelaxation | None:

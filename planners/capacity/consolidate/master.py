@@ -63,12 +63,12 @@ class ConsolidationMaster:
         goals = [model.goals.get(name) or Goal(name, "max", Terms(), 0, 0) for name in placed]
         for name in (tiers.PRICE, tiers.MOVES):
             goals.append(model.goals.get(name) or Goal(name, "min", Terms(), 0, 0))
-        offers = purchase_rows(model.context, self._nodes, self._provisioning.catalogue, self.excluded)
+        bought = purchase_rows(model.context, self._nodes, self._provisioning.catalogue, self.excluded)
         nodes = Terms()
-        for terms in offers:
+        for terms in bought:
             nodes.extend(terms)
         goals.append(Goal(NODES, "min", nodes, 0, nodes.high))
         result = solve_lexicographic(model.context.model, goals, self._provisioning.options, deadline)
         if result.solution is None:
             return result, None
-        return result, tuple(result.value(Goal("", "min", terms, 0, terms.high)) for terms in offers)
+        return result, tuple(result.value(Goal("", "min", terms, 0, terms.high)) for terms in bought)

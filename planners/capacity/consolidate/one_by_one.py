@@ -43,7 +43,7 @@ def one_by_one(
     receiving_nodes = {node for _, _, node in round_.named(moves)}
     round_after = lru_cache(maxsize=_CACHED_ROUNDS)(lambda counts: PurchaseRound(request, counts, listener))
 
-    def options(name: str) -> Iterator[tuple[PurchaseRound, list[Move], State, Bools]]:
+    def alternatives(name: str) -> Iterator[tuple[PurchaseRound, list[Move], State, Bools]]:
         """Yield the rounds in which to try emptying a node: the current one, then each with a cheaper node.
 
         Each comes with the moves so far, the state after them, and the nodes in use.
@@ -63,7 +63,7 @@ def one_by_one(
         name = first_cluster.node_names[number]
         if name in receiving_nodes:
             continue
-        for other, earlier_moves, before, destinations in options(name):
+        for other, earlier_moves, before, destinations in alternatives(name):
             cluster = other.round.cluster
             if other.round.mobility.at_floor(cluster.node_index[name], destinations):
                 continue  # its node group is at the minimum size

@@ -83,10 +83,10 @@ class Estimator:
             if not accepted.any():
                 continue
             # How many nodes each resource needs, and how many the pod slots need.
-            shares = np.divide(demand, capacity[:, k], out=np.zeros(len(capacity)), where=capacity[:, k] > 0)
+            needed = np.divide(demand, capacity[:, k], out=np.zeros(len(capacity)), where=capacity[:, k] > 0)
             slots = accepted.sum() / max(1, int(problem.slots_now[sample.nodes[k]]))
-            nodes = max(1.0, np.ceil(max(slots, *shares)))
-            wasted = 2 - shares[:2].sum() / nodes  # the unused share of CPU plus that of memory
+            nodes = max(1.0, np.ceil(max(slots, *needed)))
+            wasted = 2 - needed[:2].sum() / nodes  # the unused share of CPU plus that of memory
             score = nodes * offer.price / accepted.sum() if expander == "price" else wasted
             ranked.append((score, -int(accepted.sum()), offer.name, k))
         by_zone: dict[str, list[int]] = {}

@@ -50,7 +50,7 @@ class PurchaseSearch(NodeExchange):
         self._attempt_seconds = _FIRST_ATTEMPT + _ATTEMPT_PER_POD * len(supply.pod_class)
 
     def offer(self, packing: Packing) -> bool:
-        """Keep a packing if it is the best so far."""
+        """Keep a packing if it is the best so far; return whether it is."""
         costs = self._supply.costs(packing)
         is_best = costs < self.costs and self._supply.limits.permit(self._supply.counts(packing.offers))
         if is_best:

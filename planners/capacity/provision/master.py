@@ -72,11 +72,6 @@ class PurchaseMaster:
         self.problem: Problem = replace(build_problem(cluster), optional=optional)
         self.excluded: list[Counts] = []
 
-    @property
-    def size(self) -> int:
-        """The number of pairs of a class and a feasible node."""
-        return sum(int(cls.mask.sum()) for cls in self.problem.classes)
-
     def search(self, deadline: Deadline) -> tuple[LexicographicResult, Counts | None]:
         """Find the best purchase that is not excluded, with bounds of the tiers."""
         model = RoundModel(self.problem, replace(self._provisioning.options, prefer="none"))
@@ -84,9 +79,9 @@ class PurchaseMaster:
             model.goals.get(tiers.scheduled(level)) or _empty_goal(tiers.scheduled(level))
             for level in self._provisioning.levels
         ]
-        offers = purchase_rows(model.context, self._nodes, self._provisioning.catalogue, self.excluded)
+        bought = purchase_rows(model.context, self._nodes, self._provisioning.catalogue, self.excluded)
         price, nodes = Terms(), Terms()
-        for terms, offer in zip(offers, self._provisioning.catalogue.offers, strict=True):
+        for terms, offer in zip(bought, self._provisioning.catalogue.offers, strict=True):
             price.extend(terms, offer.price)
             nodes.extend(terms)
         if self._budget is not None:
@@ -95,7 +90,7 @@ class PurchaseMaster:
         result = solve_lexicographic(model.context.model, goals, self._provisioning.options, deadline)
         if result.solution is None:
             return result, None
-        return result, tuple(result.value(_cost_goal("", terms)) for terms in offers)
+        return result, tuple(result.value(_cost_goal("", terms)) for terms in bought)
 
 
 def purchase_rows(
@@ -111,23 +106,23 @@ def purchase_rows(
         Purchases that are not to be proposed.
     """
     model = context.model
-    offers = []
+    bought = []
     for copies in nodes:
         literals = [context.bought[n] for n in copies]
         for first, second in pairwise(literals):
             model.add_implication(second, first)
-        offers.append(Terms(literals, [1] * len(literals), [1] * len(literals)))
+        bought.append(Terms(literals, [1] * len(literals), [1] * len(literals)))
     for limits in catalogue.limits:
         total = Terms()
         for k in catalogue.of_group(limits.name):
-            total.extend(offers[k])
+            total.extend(bought[k])
         if limits.maximum is not None and total.high > limits.maximum:
             model.add(total.expression() <= limits.maximum)
         if limits.minimum:
             model.add(total.expression() >= limits.minimum)
     for shared in catalogue.shared:
         model.add(
-            sum(weight * offers[k].expression() for k, weight in shared.weights.items()) <= shared.maximum
+            sum(weight * bought[k].expression() for k, weight in shared.weights.items()) <= shared.maximum
         )
     for counts in excluded:
         # Copies are bought in order, so a count differs from n if copy n + 1 is bought or copy n is not.
@@ -138,7 +133,7 @@ def purchase_rows(
             if n:
                 differs.append(context.bought[copies[n - 1]].negated())
         model.add_bool_or(differs)
-    return offers
+    return bought
 
 
 def _cost_goal(name: str, terms: Terms) -> Goal:

@@ -33,15 +33,14 @@ class Sample:
     ----------
     nodes, twins : int array (K,)
         The two nodes of each offer in the problem.
-    existing, usable : int array
-        The nodes of the cluster, and those of them that take a pod.
+    existing : int array
+        The nodes of the cluster.
     """
 
     problem: Problem
     nodes: Ints
     twins: Ints
     existing: Ints
-    usable: Ints
 
     def pod_limits(self, nodes: Ints) -> Ints:
         """Return the most pods of each class on each of `nodes`, with shape (C, len(nodes))."""
@@ -120,9 +119,4 @@ def sample(provisioning: ProvisioningProblem) -> Sample:
     problem = build_problem(cluster)
     pairs = np.array([cluster.node_index[n] for names in expanded.nodes for n in names], dtype=np.int64)
     existing = np.setdiff1d(np.arange(cluster.n_nodes), pairs)
-    takes_pods = np.zeros(cluster.n_nodes, dtype=np.bool_)
-    for cls in problem.classes:
-        takes_pods |= cls.mask & (cls.limit > 0)
-    return Sample(
-        problem, nodes=pairs[::2], twins=pairs[1::2], existing=existing, usable=existing[takes_pods[existing]]
-    )
+    return Sample(problem, nodes=pairs[::2], twins=pairs[1::2], existing=existing)

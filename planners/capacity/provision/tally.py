@@ -82,8 +82,10 @@ class FirstFitPacker:
         self._counts |= {counter: {} for checks in self._checks.values() for counter, _, _ in checks}
         self._free: dict[Node, Ints] = {}
         self._existing = sample.existing
-        queued = over_quota(cluster, problem.state, (i for i in cluster.pending if i in self._class_of))
-        self._pending = sorted(self._class_of.keys() - queued)
+        without_quota = over_quota(
+            cluster, problem.state, (i for i in cluster.pending if i in self._class_of)
+        )
+        self._pending = sorted(self._class_of.keys() - without_quota)
 
     def _add_constraints(self) -> None:
         """Add the counters of topology spread, anti-affinity and host ports."""
@@ -158,7 +160,7 @@ class FirstFitPacker:
     def expansion_option(self, offer: int, counts: Counts, placed: Placed) -> ExpansionOption | None:
         """Fill new nodes of an offer as long as each takes a pod; None if the first takes none.
 
-        The packer's state does not change.
+        The packer's state does not change. It already includes the earlier placements, `placed`.
         """
         problem, cluster = self._sample.problem, self._sample.problem.cluster
         n = int(self._sample.nodes[offer])

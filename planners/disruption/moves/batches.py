@@ -68,7 +68,7 @@ class Batches:
                 if len(moved) < len(allowed):
                     moved_set = frozenset(moved)
                     return [pod for pod in waiting if pod not in moved_set]
-            moved = moved or self._move_one_unit(waiting)
+            moved = moved or self._move_first_possible(waiting)
             if not moved:
                 break
             moved_set = frozenset(moved)
@@ -110,10 +110,10 @@ class Batches:
             ]
         return batch
 
-    def _move_one_unit(self, waiting: Sequence[int]) -> Sequence[int]:
+    def _move_first_possible(self, waiting: Sequence[int]) -> Sequence[int]:
         """Move the first pod that can move alone, or with the pods that it takes along; return them."""
-        units = (self._allowances.batch(self.state, [pod]) for pod in waiting)
-        return next((unit for unit in units if unit and len(self._try_batch(unit)) == len(unit)), [])
+        batches = (self._allowances.batch(self.state, [pod]) for pod in waiting)
+        return next((batch for batch in batches if batch and len(self._try_batch(batch)) == len(batch)), [])
 
     def _try_batch(self, batch: Sequence[int]) -> dict[int, int]:
         """Evict a batch and bind its replacements, undoing everything unless all are bound.

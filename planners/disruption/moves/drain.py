@@ -97,7 +97,8 @@ def drain(
     watch("draining in name order")
     baseline_run = baseline.run()
     interrupted = not _search_to_the_end(drain_search, baseline_run)
-    original, task = task, drain_search.task
+    # The search may have widened the task by gang members on other nodes.
+    baseline_task, task = task, drain_search.task
     if drain_search.changes is not None:
         order = drain_search.changes
         _, check_interrupted = run_to_the_end(lambda: check_drained(task, order, watch))
@@ -139,8 +140,8 @@ def drain(
         obstacles=drain_search.obstacles,
         once_open=once_open,
         uncordoned=tuple(map(task.name, sorted(task.cordoned))) if drain_search.changes is not None else (),
-        in_name_order=_document(
-            original, baseline, baseline_run, [each for each in _staying(original) if each.blocks]
+        in_name_order=_baseline_document(
+            baseline_task, baseline, baseline_run, [each for each in _staying(baseline_task) if each.blocks]
         ),
         assumptions=tuple(of_drain(snapshot, task, possible=drain_search.changes is not None)),
         stats=DrainStats(
@@ -204,7 +205,7 @@ class _DrainSearch:
         self._deadline = Deadline(start + search.time_limit)
         self.changes: Sequence[Change] | None = None
         self.obstacles: tuple[Obstacle, ...] = ()
-        self._reordered = False
+        self._has_reordered = False
 
     @property
     def verdict(self) -> Verdict:
@@ -226,9 +227,9 @@ class _DrainSearch:
     def _reorder(self) -> Sequence[Change] | None:
         """Search again for an order; after the first time, only while there is time."""
         task = self.task
-        if self._reordered and self._deadline.expired:
+        if self._has_reordered and self._deadline.expired:
             return None
-        self._reordered = True
+        self._has_reordered = True
         emptied = NodeEmptier(task, partial(self._targets, task), self._deadline, self._watch).run()
         changes = None if emptied.remaining else emptied.changes
         if changes is None and len(task.pods) <= _MAX_EXHAUSTIVE_PODS:
@@ -333,7 +334,7 @@ def _staying(task: DrainTask) -> Iterator[UnmovedPod]:
             )
 
 
-def _document(
+def _baseline_document(
     task: DrainTask,
     baseline: in_name_order.InNameOrder,
     run: in_name_order.NameOrderResult,

@@ -182,10 +182,9 @@ def _needs(task: DrainTask, pods: list[int], gains: Counter[int]) -> Iterator[Pl
 
 
 def _capacity_obstacle(task: DrainTask, nodes: tuple[int, ...], need: PlacementNeed) -> Obstacle:
-    keys = [info.key for info in task.moving.cluster.pods]
     return Obstacle(
         kind="room",
-        pods=tuple(keys[i] for i in need.pods),
+        pods=tuple(task.moving.cluster.pods[i].key for i in need.pods),
         nodes=tuple(map(task.name, nodes)),
         budget=need.budget,
         needed=need.number,

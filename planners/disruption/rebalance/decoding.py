@@ -129,10 +129,10 @@ def _order(
     and whether it is proven that no complete order exists.
     """
     partial: Sequence[Move] = ()
-    for in_batches in (True, False):
-        if not in_batches and len(target.victims) > _MAX_SINGLE_EVICTIONS:
+    for is_batched in (True, False):
+        if not is_batched and len(target.victims) > _MAX_SINGLE_EVICTIONS:
             break
-        order = greedy_order(problem, target, in_batches=in_batches)
+        order = greedy_order(problem, target, in_batches=is_batched)
         if order.is_complete:
             return order.moves, (), False
         if order.prefix_length > len(partial):

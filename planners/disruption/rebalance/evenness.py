@@ -29,11 +29,11 @@ def min_squared_loads(problem: Problem, max_moves: int) -> list[int]:
         movable[v.node] += v.size
     fixed = np.bincount(problem.state.node_of[list(problem.fixed_pods)], minlength=cluster.n_nodes)
     loads = fixed + movable
-    reached = np.zeros(cluster.n_nodes, dtype=np.bool_)
+    can_receive = np.zeros(cluster.n_nodes, dtype=np.bool_)
     for index in movable_by_class(problem):
-        reached |= problem.classes[index].mask
+        can_receive |= problem.classes[index].mask
     max_moves = min(max_moves, int(movable.sum()))
-    slots = np.where(reached, np.clip(cluster.allowed_pods - loads, 0, max_moves), 0)
+    slots = np.where(can_receive, np.clip(cluster.allowed_pods - loads, 0, max_moves), 0)
     gains, costs = [], []  # of each further pod that leaves a node, and of each that arrives
     for load, n_movable, n_slots in zip(loads.tolist(), movable.tolist(), slots.tolist(), strict=True):
         gains += [2 * load - 1 - 2 * j for j in range(n_movable)]

@@ -76,9 +76,11 @@ class ExhaustiveOrder:
         if size > _MAX_PODS:
             return DfsResult(Verdict.LIMIT_REACHED)
         result = depth_first(self, problem.state.copy(), _MAX_STATES, self._deadline)
-        # an order may exist with devices other than the allocator's choice
-        complete = self._has_uniform_pdbs and problem.devices is None
-        return result if complete or result.verdict is Verdict.FOUND else DfsResult(Verdict.LIMIT_REACHED)
+        # With devices, an order may exist that needs others than the allocator's choice.
+        is_exhaustive = self._has_uniform_pdbs and problem.devices is None
+        return (
+            result if is_exhaustive or result.verdict is Verdict.FOUND else DfsResult(Verdict.LIMIT_REACHED)
+        )
 
     def is_goal(self, state: State) -> bool:
         """Whether every pod has moved."""

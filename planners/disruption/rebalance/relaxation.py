@@ -139,7 +139,10 @@ class MoveRelaxation(AggregateRelaxation):
 
 
 def _group_minima(problem: Problem, offers: Mapping[int, int]) -> Iterator[Limit]:
-    """Yield the minimum size of each node group, as far as the offers reach it."""
+    """Yield the minimum size of each node group, as far as the offers reach it.
+
+    `offers` has the most copies of each node that can be bought. Any other node is one copy.
+    """
     assert problem.mobility is not None
     for nodes, max_freed in problem.mobility.floors:
         yield dict.fromkeys(nodes, -1), -min(len(nodes) - max_freed, sum(offers.get(n, 1) for n in nodes))
