@@ -87,7 +87,7 @@ def report(study_dir, *arguments):
 @pytest.mark.slow
 def test_progress_shows_each_run_rate_and_time_left(study_dir):
     lines = (study_dir / "first.err").read_text().splitlines()
-    progress_lines = [line for line in lines if " of " in line]
+    progress_lines = [line for line in lines if f" of {RUNS}: " in line]  # not the periodic summaries
     assert len(progress_lines) == RUNS
     assert re.fullmatch(
         rf"kubestow: 1 of {RUNS}: zone-spread-dead-end \(optimal, 1\.36, seed 0\): OPTIMAL, [\d.]+ s; "
