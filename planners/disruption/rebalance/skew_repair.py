@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from functools import cached_property
-from itertools import takewhile
+from itertools import islice, takewhile
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -19,6 +19,7 @@ import numpy as np
 from ....encoders.moves import movable_by_class
 from ....encoders.skew_repair import skews_of
 from ....framework.planning.packing import tightest
+from ....framework.rules.affinity import matches_all, required_affinity
 from ....framework.state.moves import Bind
 from ....models import tiers
 from ....solver.search.scheduler import Method
@@ -26,7 +27,7 @@ from .decoding import outcome_of, replays
 from .starts import try_moving
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from ....encoders.problem import Problem
     from ....encoders.skew_repair import Skew
@@ -38,6 +39,8 @@ if TYPE_CHECKING:
 
 # Pods that are tried for one move, the most promising first.
 _CANDIDATES: Final = 12
+# Pods that are tried as the first move of a pair.
+_SUPPORTERS: Final = 4
 
 
 class SkewRepair(Method):
@@ -83,7 +86,10 @@ def _excess(skew: Skew, counts: Ints) -> int:
 
 
 class Descent:
-    """Repeatedly moves a pod of an overfull domain to the node that lowers the total excess most."""
+    """Repeatedly moves a pod of an overfull domain to the node that lowers the total excess most.
+
+    If the pod's required affinity rules that out, a *supporter*, a pod that satisfies it, may move ahead.
+    """
 
     def __init__(self, problem: Problem) -> None:
         assert problem.mobility is not None
@@ -94,6 +100,7 @@ class Descent:
         self._state = problem.state.copy()
         self._moves: list[Move] = []
         self._moved: set[int] = set()
+        self._supporters_by_class: dict[int, list[int]] = {}
         # Pods that cannot move alone are never tried.
         rules = problem.mobility.rules
         self._coupled = {pod for pods in (*rules.sharers, *rules.wholes) for pod in pods}
@@ -105,16 +112,21 @@ class Descent:
                     self._counting[pod].append(k)
 
     def run(self, deadline: Deadline) -> list[Move]:
-        """Move pods until no single move lowers the excess, and return the steps."""
+        """Move pods until no single move or pair lowers the excess, and return the steps."""
+        self._descend(self._move, deadline)
+        self._descend(self._move_alone_or_in_pair, deadline)
+        return self._moves
+
+    def _descend(self, step: Callable[[int, Ints], bool], deadline: Deadline) -> None:
+        """Apply a step to the candidates of each constraint, until it fails for all of them."""
         before = -1
         while before < len(self._moved):
             before = len(self._moved)
             for k, skew in enumerate(self._skews):
                 while _excess(skew, self._counts[k]) and len(self._moved) < self._mobility.limit:
                     candidates = takewhile(lambda _: not deadline.expired, self._candidates(k))
-                    if not any(self._move(pod, changes) for pod, changes in candidates):
+                    if not any(step(pod, changes) for pod, changes in candidates):
                         break
-        return self._moves
 
     def _candidates(self, k: int) -> Iterator[tuple[int, Ints]]:
         """Yield pods of the fullest domains, each with the change of the total excess on every node."""
@@ -163,13 +175,58 @@ class Descent:
         if steps is None:
             return False
         [bind] = (step for step in steps if isinstance(step, Bind))
-        for each, node, sign in ((pod, self._problem.state.node_of[pod], -1), (bind.pod, bind.node, 1)):
-            for k in self._counting[each]:
-                if (domain := self._skews[k].domain_of[node]) >= 0:
-                    self._counts[k][domain] += sign
+        self._count_move(pod, bind.node, 1)
         self._moves += steps
         self._moved.add(pod)
         return True
+
+    def _count_move(self, pod: int, target: int, sign: int) -> None:
+        """Add a pod's move to the counts, or with `sign` -1, take it out again."""
+        home, successor = self._problem.state.node_of[pod], self._mobility.successors[pod]
+        for counted, node, change in ((pod, home, -sign), (successor, target, sign)):
+            for k in self._counting[counted]:
+                if (domain := self._skews[k].domain_of[node]) >= 0:
+                    self._counts[k][domain] += change
+
+    def _move_alone_or_in_pair(self, pod: int, changes: Ints) -> bool:
+        """Move a pod, if necessary after one of its supporters; return whether the excess fell."""
+        if self._move(pod, changes):
+            return True
+        if changes.min() >= 0 or len(self._moved) + 2 > self._mobility.limit:
+            return False
+        supporters = (other for other in self._supporters(pod) if other != pod and other not in self._moved)
+        return any(self._move_pair(supporter, pod, changes) for supporter in islice(supporters, _SUPPORTERS))
+
+    def _supporters(self, pod: int) -> list[int]:
+        """Return the pods that can move alone and satisfy a pod's required affinity, if it has one."""
+        cluster, successors = self._problem.cluster, self._mobility.successors
+        cls = cluster.pods[successors[pod]].cls
+        if cls not in self._supporters_by_class:
+            terms = required_affinity(cluster, successors[pod])
+            self._supporters_by_class[cls] = [
+                other
+                for other in (successors if terms else ())
+                if other not in self._coupled and matches_all(cluster, terms, successors[other])
+            ]
+        return self._supporters_by_class[cls]
+
+    def _move_pair(self, supporter: int, pod: int, changes: Ints) -> bool:
+        """Move a supporter to a node with room for both, and then the pod; undo it unless the excess fell."""
+        cluster, successors = self._problem.cluster, self._mobility.successors
+        usage = cluster.usage[successors[supporter]] + cluster.usage[successors[pod]]
+        has_room = (usage[:, None] <= np.maximum(cluster.allocatable - self._state.requested, 0)).all(axis=0)
+        supporter_changes = self._changes(supporter)
+        state_before, n_steps = self._state.copy(), len(self._moves)
+        if not self._move(supporter, np.where(has_room & (changes < 0), supporter_changes + changes, 0)):
+            return False
+        target = int(self._state.node_of[successors[supporter]])
+        if self._move(pod, supporter_changes[target] + self._changes(pod)):
+            return True
+        self._state = state_before
+        self._count_move(supporter, target, -1)
+        del self._moves[n_steps:]
+        self._moved.remove(supporter)
+        return False
 
     def _has_retries(self, pod: int) -> bool:
         """Whether the pod's Job, if it has one, survives another eviction."""

@@ -8,9 +8,12 @@ from support.oracle.exhaustive_moves import best_moves
 from support.sweeps import few_or_all
 
 from kubestow.encoders.build import build_problem
+from kubestow.framework.state.moves import Bind
 from kubestow.planners.disruption.rebalance.api import rebalance
+from kubestow.planners.disruption.rebalance.decoding import replays
 from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
-from kubestow.planners.disruption.rebalance.skew_repair import SkewBounds
+from kubestow.planners.disruption.rebalance.skew_repair import Descent, SkewBounds
+from kubestow.solver.deadline import NEVER
 from kubestow.solver.options import SolveOptions
 
 OPTIONS = SolveOptions(time_limit=60, workers=1)
@@ -45,6 +48,27 @@ def test_another_pod_makes_way_in_a_full_zone():
 def test_one_move_serves_zone_and_node_constraints():
     nodes = [node(name, zone=name[0], cpu="8") for name in ("a1", "a2", "b1", "b2")]
     assert repaired(*nodes, *replicas("web", ["a1", "a1", "a2", "b1"], "zone", "hostname")) == (2, 0, 1)
+
+
+@pytest.mark.parametrize("key", ["zone", "hostname"])
+@pytest.mark.parametrize(
+    "blocker, max_moves, expected",
+    [
+        pytest.param("other", None, ["cache", "web"], id="the supporter moves first"),
+        pytest.param("other", 1, [], id="the limit allows no pair"),
+        pytest.param("web", None, [], id="the supporter's move is undone if the pod cannot follow"),
+    ],
+)
+def test_descent_moves_a_pod_after_the_pod_that_its_affinity_needs(key, blocker, max_moves, expected):
+    web = [each.affinity(key, {"app": "cache"}) for each in replicas("web", "aa", "zone")]
+    guard = pod("guard").anti("hostname", {"app": blocker}).on("b")
+    snapshot = cluster(*ZONES[:2], *web, *replicas("cache", "aa"), guard)
+    round_ = move_round(snapshot, MoveRequest(goal="skew", most=max_moves))
+    problem = build_problem(round_.cluster, mobility=round_.mobility)
+    moves = Descent(problem).run(NEVER)
+    assert replays(problem, moves)
+    bound = [round_.cluster.pods[step.pod] for step in moves if isinstance(step, Bind)]
+    assert [info.labels["app"] for info in bound] == expected
 
 
 @pytest.mark.slow
