@@ -24,6 +24,8 @@ _MAX_TRIALS: Final = 60
 _MANY_TRIALS: Final = 8
 # Additions in a row that may place no further pod.
 _PATIENCE: Final = 6
+# How often the whole purchase is doubled after that.
+_DOUBLINGS: Final = 3
 
 
 class UnsteeredSearch:
@@ -45,6 +47,7 @@ class UnsteeredSearch:
     def run(self) -> PurchaseEvaluation | None:
         """Return the purchase with greedy's plan, or None if no purchase that was tried suffices."""
         self._add_nodes()
+        self._multiply_purchase()
         cheapest = self._cheapest()
         return None if cheapest is None else self._remove_nodes(cheapest)
 
@@ -91,6 +94,19 @@ class UnsteeredSearch:
             trial = self._greedy(supply.counts(np.append(offers_of(trial.counts), added)))
             idle = 0 if trial.placed > before.placed else idle + 1
             allowed[:, added] = idle == 0  # the next step avoids offers that did not help
+
+    def _multiply_purchase(self) -> None:
+        """If no purchase suffices yet, double the best one until greedy places enough pods.
+
+        That keeps its mix of offers, and gives room to pods that must follow others.
+        """
+        counts = self._best.counts
+        for _ in range(_DOUBLINGS):
+            if self._cheapest() is not None or not self._has_time():
+                return
+            for offer in offers_of(counts).tolist():
+                counts = self._supply.limits.with_one_node([offer], counts)
+            self._greedy(counts)
 
     def _remove_nodes(self, cheapest: PurchaseEvaluation) -> PurchaseEvaluation:
         """Remove nodes while greedy still places enough pods. An offer's step is halved when it fails."""

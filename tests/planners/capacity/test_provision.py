@@ -23,6 +23,7 @@ from kubestow.planners.capacity.provision.sample import sample
 from kubestow.planners.capacity.provision.search import search
 from kubestow.planners.capacity.provision.supply import Supply
 from kubestow.planners.capacity.provision.trial import ProvisioningProblem
+from kubestow.planners.capacity.provision.unsteered import UnsteeredSearch
 from kubestow.planners.packing.aggregate import relaxation as relaxation_module
 from kubestow.solver.backends.lexicographic import LexicographicResult
 from kubestow.solver.deadline import NEVER, Deadline
@@ -384,6 +385,12 @@ def test_nodes_are_added_through_the_filters_if_no_method_places_a_pod(monkeypat
 def test_steered_purchase_comes_with_unsteered_alternative():
     answer = run_provision(cluster(*SPLIT_BY_GREEDY), groups(SMALL))
     assert (answer.purchase.nodes, answer.greedy_scheduled, answer.needs_steering) == (2, 2, True)
+    assert (answer.unsteered.purchase.nodes, answer.unsteered.purchase.scheduled) == (3, 3)
+
+
+def test_purchase_is_doubled_if_added_nodes_do_not_help_greedy(monkeypatch):
+    monkeypatch.setattr(UnsteeredSearch, "_add_nodes", lambda _: None)
+    answer = run_provision(cluster(*SPLIT_BY_GREEDY), groups(SMALL))
     assert (answer.unsteered.purchase.nodes, answer.unsteered.purchase.scheduled) == (3, 3)
 
 
