@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from ...framework.build import build_cluster
@@ -16,7 +17,7 @@ from ...models.tiers import PREFERENCES
 from ...solver.plans.device_allocations import chosen_devices
 from ...solver.plans.greedy_baseline import greedy_outcome
 from ...solver.plans.objective import evaluate_outcome
-from ...solver.plans.replay import ReplayFailure, inadmissible, moves_of, outcome_of, replay
+from ...solver.plans.replay import ReplayFailure, inadmissible, moves_of, outcome_of, replay, replay_moves
 from ..certificates.by_node.verifier import NodeVerifier
 from ..certificates.verifier import InvalidCertificate, Verifier, certifiable, cost_of
 from ..diagnosis.why.counting import core_by_counting
@@ -32,6 +33,7 @@ if TYPE_CHECKING:
     from ...models.snapshot import Snapshot
 
 
+_EVERY_STEP: Final = "every step passes every filter"
 _STATS: Final = Finding("stats: how the plan was found, how long it took", None, "not examined")
 
 
@@ -40,13 +42,27 @@ def check_plan(snapshot: Snapshot, plan: Plan) -> list[Finding]:
     cluster = build_cluster(snapshot)
     last = plan.tiers[-1].name if plan.tiers else "none"
     prefer = last if last in PREFERENCES else "none"
+    replayed = Finding(_EVERY_STEP, True, f"{len(plan.steps)} steps replayed")
     try:
         replay(cluster, plan, prefer)
-        replayed = Finding("every step passes every filter", True, f"{len(plan.steps)} steps replayed")
     except ReplayFailure as error:
-        replayed = Finding("every step passes every filter", False, str(error))
-        return [replayed, *_bounds(cluster, plan, prefer), _STATS]
+        refuted = Finding(_refuted_claim(cluster, plan, prefer), False, str(error))
+        findings = [refuted] if refuted.claim == _EVERY_STEP else [replayed, refuted]
+        return [*findings, *_bounds(cluster, plan, prefer), _STATS]
     return [replayed, *_admissible(cluster, plan), *_objects(plan), *_bounds(cluster, plan, prefer), _STATS]
+
+
+def _refuted_claim(cluster: Cluster, plan: Plan, prefer: str) -> str:
+    """Return the claim that a failed replay refutes, by replaying the steps alone, then without bounds."""
+    claim = _EVERY_STEP
+    with suppress(ReplayFailure):
+        if replay_moves(cluster, moves_of(cluster, plan), chosen_devices(cluster, plan)).error:
+            return claim
+        claim = "the steps form the stated plan"
+        unbounded = tuple(tier.model_copy(update={"bound": None, "proven": False}) for tier in plan.tiers)
+        replay(cluster, plan.model_copy(update={"tiers": unbounded, "status": "FEASIBLE"}), prefer)
+        claim = "the bounds agree with the values, the proven flags and the status"
+    return claim
 
 
 def _admissible(cluster: Cluster, plan: Plan) -> Iterator[Finding]:

@@ -244,7 +244,7 @@ def test_a_plan_within_limits_holds(limits):
 def test_plan_with_missing_step_fails():
     answer = solve(cluster(*ONE_OF_TWO_FITS), OPTIONS).model_dump(by_alias=True)
     answer["steps"] = answer["steps"][:-1]
-    assert failed_claims(ONE_OF_TWO_FITS, answer) == ["every step passes every filter"]
+    assert failed_claims(ONE_OF_TWO_FITS, answer) == ["the steps form the stated plan"]
 
 
 def test_bound_known_only_to_solver_is_unchecked():

@@ -37,3 +37,31 @@ def test_eviction_bound_of_one_is_not_accepted_by_counting():
 def test_bound_that_greedy_beats_by_one_is_refuted():
     plan = solve(cluster(ONE_NODE, POD.times(3)), OPTIONS)
     assert verdict(cluster(node("a", cpu="3"), POD.times(3)), plan, plan.tiers[0]) is False
+
+
+BOUNDS_CLAIM = "the bounds agree with the values, the proven flags and the status"
+
+
+@pytest.mark.parametrize(
+    "tier_edit, plan_edit, claim",
+    [
+        ({"bound": 99}, {}, BOUNDS_CLAIM),
+        ({"proven": False}, {}, BOUNDS_CLAIM),
+        ({}, {"status": "FEASIBLE"}, BOUNDS_CLAIM),
+        ({}, {"bindings": ()}, "the steps form the stated plan"),
+        ({"value": 3, "bound": 3}, {}, "the steps form the stated plan"),
+    ],
+)
+def test_edit_outside_the_steps_is_not_blamed_on_the_filters(tier_edit, plan_edit, claim):
+    snapshot = cluster(ONE_NODE, POD.times(2))
+    plan = solve(snapshot, OPTIONS)
+    tiers = (plan.tiers[0].model_copy(update=tier_edit), *plan.tiers[1:])
+    steps, *others = check_plan(snapshot, plan.model_copy(update={"tiers": tiers, **plan_edit}))
+    assert (steps.claim, steps.holds) == ("every step passes every filter", True)
+    assert [each.claim for each in others if each.holds is False] == [claim]
+
+
+def test_step_that_a_filter_rejects_is_blamed_on_the_filters():
+    plan = solve(cluster(ONE_NODE, POD.times(2)), OPTIONS)
+    steps, *_ = check_plan(cluster(node("a", cpu="1"), POD.times(2)), plan)
+    assert (steps.claim, steps.holds) == ("every step passes every filter", False)
