@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from ....framework.rules.spread import constraints_of, eligible_nodes, spread_matches
 
 if TYPE_CHECKING:
+    from ....framework.index.cluster import Cluster
     from .reasons import Reason, Subject
 
 
@@ -18,11 +19,13 @@ def counts_of(subject: Subject, reason: Reason) -> dict[str, Any]:
     """Return the `counts` field for one of the pod's own spread constraints; empty for other reasons."""
     if reason.kind != "topologySpread" or "constraint" not in reason.facts:
         return {}
-    return {"counts": spread_counts(subject, reason.facts["constraint"])}
+    # The members of a group may differ, so count for the one that has the constraint.
+    i = subject.cluster.pod_index[reason.object.removeprefix("Pod ")]
+    return {"counts": spread_counts(subject.cluster, i, reason.facts["constraint"])}
 
 
-def spread_counts(subject: Subject, number: int) -> dict[str, Any]:
-    """Return the counts of the pod's spread constraint at index `number`, as JSON values.
+def spread_counts(cluster: Cluster, i: int, number: int) -> dict[str, Any]:
+    """Return the counts of pod i's spread constraint at index `number`, as JSON values.
 
     Returns
     -------
@@ -30,7 +33,6 @@ def spread_counts(subject: Subject, number: int) -> dict[str, Any]:
         `maxSkew`, `minDomains`, `domains` (`domain`, `pods`, by name), `minimum` (0 below minDomains) and
         `minimumAt`, the domains that have it.
     """
-    cluster, i = subject.cluster, subject.pods[0]
     constraint = next(c for c in constraints_of(cluster, i) if c.index == number)
     mask, domains = eligible_nodes(cluster, i, constraint), cluster.domains(constraint.topology_key)
     counts: Counter[str] = Counter(

@@ -11,6 +11,7 @@ from support.generators.why import OPTIONS, answer_errors, round_with_queried_gr
 from support.paths import EXTERNAL_DATA
 from support.sweeps import few_or_all
 
+from kubestow.api.results import Answer
 from kubestow.instances import catalogue
 from kubestow.instances.manifests import load_snapshot
 from kubestow.models.errors import KubestowError
@@ -459,3 +460,12 @@ def test_missing_child_group_gives_min_group_count_core():
     ]
     document = why(cluster(*objects, release="1.37"), "root", OPTIONS)
     assert (document["subject"], kinds(document)) == ("CompositePodGroup default/root", ["minGroupCount"])
+
+
+def test_spread_counts_are_those_of_the_member_that_has_the_constraint():
+    workers = MEMBER.label(app="w").spread("zone", min_domains=3).times(2)
+    snapshot = cluster(node("a", cpu="8", zone="a"), group("g", gang=3), MEMBER.named("leader"), workers)
+    document = why(snapshot, "g", OPTIONS)
+    [counts] = [row["counts"] for row in document["core"] if row["kind"] == "topologySpread"]
+    assert (counts["topologyKey"], counts["minDomains"]) == ("topology.kubernetes.io/zone", 3)
+    assert all(finding.holds is not False for finding in check_answer(snapshot, document))
