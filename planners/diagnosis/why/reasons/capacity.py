@@ -115,7 +115,7 @@ def _without_resource(amounts: Mapping[str, Fraction], resource: str) -> dict[st
 
 def _slots(subject: Subject) -> Reason:
     """Return the rule for the nodes' pod limits; lifting it raises them."""
-    extra_slots = Fraction(len(subject.pods))
+    extra_slots = Fraction(len(subject.cluster.pods))  # a node may exceed its limit already
 
     def with_extra_slots(node: Node) -> Node:
         allocatable = dict(node.status.allocatable)

@@ -469,3 +469,8 @@ def test_spread_counts_are_those_of_the_member_that_has_the_constraint():
     [counts] = [row["counts"] for row in document["core"] if row["kind"] == "topologySpread"]
     assert (counts["topologyKey"], counts["minDomains"]) == ("topology.kubernetes.io/zone", 3)
     assert all(finding.holds is not False for finding in check_answer(snapshot, document))
+
+
+def test_pod_limit_is_the_core_on_a_node_that_already_exceeds_it():
+    snapshot = cluster(node("a", pods="1"), pod("old").priority(10).on("a").times(3), P)
+    assert kinds(why(snapshot, "p", OPTIONS)) == ["slot"]
