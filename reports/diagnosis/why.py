@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 _VICTIM_RULES = ("preemptionPolicy", "guard", "budget", "terminating")
 """Kinds of rules that decide which running pods stay."""
 
+_MORE_TIME = "Raise --time-limit to search longer."
 _RULE_COLUMNS = ("rule", "of", "without it")
 
 _STYLES = {"placed": "green", "atACost": "yellow", "placeable": "green"}
@@ -167,6 +168,8 @@ def _placement_text(document: Mapping[str, Any]) -> str:
 
 def _impossible(document: Mapping[str, Any]) -> list[RenderableType]:
     core = document.get("core", [])
+    if not core and document["answer"] == "open":
+        return [Text(_MORE_TIME, "dim")]
     if not core:
         return [Text("No removable rule blocks it: see `kubestow explain` without --why.")]
     lines: list[RenderableType] = [Text(_core_summary(document), "bold")]
@@ -324,6 +327,8 @@ def _nodes(document: Mapping[str, Any]) -> list[RenderableType]:
 
 
 def _proof(document: Mapping[str, Any]) -> RenderableType:
+    if document["answer"] == "open" and not document.get("beside"):
+        return Text(f"\nThese rules are not proven to be a minimal cause. {_MORE_TIME}", "dim")
     rounds = count(document["roundsAsked"], "round")
     phrase = {
         "counting": "Proven by counting",

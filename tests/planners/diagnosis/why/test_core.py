@@ -474,3 +474,13 @@ def test_spread_counts_are_those_of_the_member_that_has_the_constraint():
 def test_pod_limit_is_the_core_on_a_node_that_already_exceeds_it():
     snapshot = cluster(node("a", pods="1"), pod("old").priority(10).on("a").times(3), P)
     assert kinds(why(snapshot, "p", OPTIONS)) == ["slot"]
+
+
+@pytest.mark.parametrize("core", [None, []])
+def test_report_of_an_undecided_answer_claims_no_proof(core):
+    document = why(cluster(SMALL, P), "p", OPTIONS)
+    document |= {"answer": "open", "core": document["core"] if core is None else core}
+    report = str(Answer(document))
+    assert "Proven" not in report
+    assert "No removable rule" not in report
+    assert "--time-limit" in report
