@@ -10,7 +10,7 @@ three ways, and the first two also rule out other sets (`StepTrial.fixed_series`
   steps, because a step never invalidates a plan, unless it has `Step.may_harm`.
 - NOT_BEST: no best plan places the subject. The same then holds with fewer `subject_only` steps. A plan
   without the subject is valid in both rounds, and a plan that places it with fewer steps stays valid with all
-  of them.
+  of them, again unless one has `Step.may_harm`.
 - AT_OTHERS_COST: the best plans that place the subject harm a protected pod. This implies nothing about other
   sets.
 """
@@ -257,7 +257,7 @@ class TrialRunner:
             best_if_unprotected = _is_also_best(best, self._solve(replace(changed, asked=self._subject_keys)))
             if best_if_unprotected is not False:
                 return trial(TrialOutcome.AT_OTHERS_COST, self._all_series)
-        return trial(TrialOutcome.NOT_BEST, self._series_affecting_others)
+        return trial(TrialOutcome.NOT_BEST, self._series_affecting_others | self._harmful_series)
 
     def changed_round(self, changes: ChangeSet) -> Snapshot | None:
         """Return the changed round; None if the API server refuses the changes."""

@@ -16,7 +16,9 @@ from kubestow.instances.what_if.file import read_changes
 from kubestow.models.inputs.step_costs import DEFAULT_COSTS, StepCosts
 from kubestow.planners.comparison.what_if import settled
 from kubestow.planners.diagnosis.suggest.extensions import Extensions
+from kubestow.planners.diagnosis.suggest.master import MasterProblem
 from kubestow.planners.diagnosis.suggest.question import question_of, subjects_of, suggest
+from kubestow.planners.diagnosis.suggest.step import Menu, Step
 from kubestow.planners.diagnosis.suggest.suggest_options import SuggestOptions
 from kubestow.planners.diagnosis.why import core
 from kubestow.reports.diagnosis.suggest import suggest_report
@@ -380,3 +382,19 @@ def test_no_copy_of_a_node_is_tried_if_all_lack_a_label():
     objects = [BIG, node("off", cpu="8").cordoned(), P.select(disk="ssd")]
     [answer] = run_suggest(objects, costs=costs_for("addNode", "uncordon")).answers
     assert (answer.answer, answer.trials, answer.blocking) == ("nothing", 0, ("nodeSelector disk=ssd",))
+
+
+def test_step_that_adds_a_spread_domain_does_not_rule_out_the_sets_without_it():
+    # Without the selector, zone b counts and is the only choice, but an urgent pod needs its node.
+    urgent = pod("urgent").req(cpu="2").priority(99)
+    objects = [
+        *(node(name, cpu="2", zone="a").label(pool="x") for name in ("a-1", "a-2")),
+        node("b-1", cpu="2", zone="b"),
+        pod("peer").label(app="p").priority(99).on("a-1"),
+        pod("foe").label(app="foe").priority(99).on("a-2"),
+        *(urgent.named(f"for-{name}").select(hostname=name) for name in ("a-1", "b-1")),
+        P.label(app="p").select(pool="x").spread("zone").anti("hostname", {"app": "foe"}),
+    ]
+    costs = costs_for("nodeSelector", "podAntiAffinity")
+    [answer] = run_suggest(objects, others_may_wait=True, costs=costs).answers
+    assert step_kinds(answer) == [["podAntiAffinity"]]
