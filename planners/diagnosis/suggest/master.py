@@ -38,17 +38,17 @@ class MasterProblem:
         self._model = cp_model.CpModel()
         self._selected = {step: self._model.new_bool_var(step.text) for step in menu.steps}
         self._solver = cp_solver(seed=seed)
-        for series in menu.series:
-            self._model.add_at_most_one(self._variables_of(series))
+        by_series: dict[str, list[Step]] = {}
+        for step in menu.steps:
+            by_series.setdefault(step.series, []).append(step)
+        for steps in by_series.values():
+            self._model.add_at_most_one(self._selected[step] for step in steps)
         # Minimise the cost, then the number of steps, then the sum of levels. Each scale exceeds the largest
-        # total of the criterion below it.
-        cost_scale = len(menu.steps) + 1
-        count_scale = cost_scale * max((step.level for step in menu.steps), default=0) + 1
+        # total of the criterion below it, given one step per series; larger scales could overflow.
+        cost_scale = len(by_series) + 1
+        count_scale = sum(max(step.level for step in steps) for steps in by_series.values()) + 1
         weights = {step: (step.cost * cost_scale + 1) * count_scale + step.level for step in menu.steps}
         self._model.minimize(sum(weights[step] * selected for step, selected in self._selected.items()))
-
-    def _variables_of(self, series: str) -> list[cp_model.IntVar]:
-        return [selected for step, selected in self._selected.items() if step.series == series]
 
     def cheapest(self) -> tuple[Step, ...] | None:
         """Return the cheapest remaining set, in the order of the menu; None if there is none."""

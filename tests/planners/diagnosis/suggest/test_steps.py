@@ -398,3 +398,11 @@ def test_step_that_adds_a_spread_domain_does_not_rule_out_the_sets_without_it():
     costs = costs_for("nodeSelector", "podAntiAffinity")
     [answer] = run_suggest(objects, others_may_wait=True, costs=costs).answers
     assert step_kinds(answer) == [["podAntiAffinity"]]
+
+
+def test_master_problem_orders_the_steps_of_a_large_gang():
+    step = Step(kind="minCount", object="", text="", cost=0, series="gang")
+    menu = Menu(tuple(replace(step, cost=1000 * level, level=level) for level in range(1, 3000)))
+    master = MasterProblem(menu, seed=0)
+    master.require_one(menu.steps[6:])
+    assert master.cheapest() == (menu.steps[6],)
