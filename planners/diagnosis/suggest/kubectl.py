@@ -131,7 +131,7 @@ def _json(value: Any) -> str:
 
 
 def _tidy(value: Any) -> Any:
-    """Omit empty values in list items, except empty selectors, which select everything."""
+    """Omit empty values in list items, except empty selectors and empty label values."""
     if isinstance(value, dict):
         return {key: _tidy(item) for key, item in value.items()}
     if isinstance(value, list):
@@ -143,7 +143,7 @@ def _without_empty(item: Any) -> Any:
     if not isinstance(item, dict):
         return item
     return {
-        key: _without_empty(inner) if isinstance(inner, dict) else _tidy(inner)
+        key: _without_empty(inner) if isinstance(inner, dict) and key != "matchLabels" else _tidy(inner)
         for key, inner in item.items()
         if inner not in ("", [], {}) or (key.endswith("Selector") and inner == {})
     }
