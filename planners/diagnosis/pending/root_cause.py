@@ -69,6 +69,7 @@ _CONSTRAINTS: Final = {
     names.QUEUE_QUOTA: "their queue's quota",
 }
 _QUOTED_NAME: Final = re.compile(r' "[^"]*"')
+_REQUIRED_NODE_NAME: Final = re.compile(r"(?:kubernetes\.io/hostname|metadata\.name)(?:=| in )")
 
 
 def root_cause(cluster: Cluster, state: State, i: int) -> RootCause:
@@ -228,14 +229,15 @@ def _empty_locations(cluster: Cluster, i: int) -> list[str]:
 
 
 def _is_node(location: str) -> bool:
-    """Whether a location or selector identifies a single node."""
-    return "kubernetes.io/hostname" in location or "metadata.name" in location
+    """Whether a location or selector requires nodes by name; excluding a node by name does not count."""
+    return _REQUIRED_NODE_NAME.search(location) is not None
 
 
 def _names_its_node(cluster: Cluster, i: int) -> bool:
     """Whether a pod selects its node by name, as those of a DaemonSet do."""
     terms = _required_terms(cluster, i)
-    return _is_node(_selector(cluster, i)) or (bool(terms) and all(term.match_fields for term in terms))
+    names_node = [any(item.operator == "In" for item in term.match_fields) for term in terms]
+    return _is_node(_selector(cluster, i)) or (bool(terms) and all(names_node))
 
 
 def _required_terms(cluster: Cluster, i: int) -> tuple[NodeSelectorTerm, ...]:

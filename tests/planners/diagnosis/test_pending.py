@@ -116,3 +116,13 @@ def test_comparison_and_its_page_show_the_causes_before_the_tiers():
 
 def test_why_names_the_location_of_a_volume(tmp_path):
     assert "specific nodes (zone=c)" in str(ks.why(cluster_file(tmp_path, CLAIM % "data", 0), "web-0"))
+
+
+@pytest.mark.parametrize(
+    "operator, values, kind",
+    [("In", ["a"], "pinned"), ("NotIn", ["b"], "capacity"), ("Exists", [], "capacity")],
+)
+def test_pod_is_pinned_only_if_it_requires_a_hostname(operator, values, kind):
+    pod = ks.pod("p").req(cpu="3")
+    cluster = ks.cluster(ks.node("a"), pod.named("old").on("a"), pod.nodes("hostname", operator, *values))
+    assert [cause.kind for cause in ks.greedy(cluster).plan.pending_causes] == [kind]
