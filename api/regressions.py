@@ -5,10 +5,22 @@ from __future__ import annotations
 from collections.abc import Mapping
 from pathlib import Path
 
+from ..instances.parsing.files import read_file
 from ..models.errors import KubestowError
 from ..models.plan import Comparison
 from ..planners.comparison.compare import regressions
-from ..reports.files.document import comparison_in, read_comparison
+from ..reports.files.document import comparison_in, read_document
+
+
+def read_comparison(file: str) -> Comparison:
+    """Read the JSON or YAML output of `kubestow compare`.
+
+    Raises
+    ------
+    InputError
+        If the file is not such a document.
+    """
+    return comparison_in(file, read_document(*read_file(file, "one comparison")))
 
 
 def regressions_since(earlier: object, current: Comparison) -> list[str]:

@@ -100,9 +100,8 @@ def compare(
     compares two kube-scheduler releases instead.
     """
     from ..api import rounds
-    from ..api.regressions import mismatch
+    from ..api.regressions import mismatch, read_comparison
     from ..models.moves import MoveOptions
-    from ..reports.files.document import read_comparison
     from ..reports.rounds.comparison import differing_pods
     from ..reports.rounds.upgrade import changed_pods
 

@@ -1,7 +1,6 @@
 """Write and read result documents in JSON and YAML."""
 
 from collections.abc import Mapping, Sequence
-from pathlib import Path
 from typing import Any
 
 import orjson
@@ -54,20 +53,6 @@ def _parse(data: bytes) -> Any:
     if data.lstrip()[:1] in (b"{", b"["):
         return orjson.loads(data)
     return yaml.load(data, Loader=yaml.CSafeLoader)
-
-
-def read_comparison(file: str) -> Comparison:
-    """Read the JSON or YAML output of `kubestow compare`.
-
-    Raises
-    ------
-    InputError
-        If the file is not such a document.
-    """
-    try:
-        return comparison_in(file, read_document(file, Path(file).read_bytes()))
-    except OSError as error:
-        raise InputError(file, "", "", error.strerror or str(error)) from None
 
 
 def comparison_in(name: str, document: Mapping[str, Any]) -> Comparison:

@@ -1,5 +1,6 @@
 """Command output, as tables and as documents."""
 
+import gzip
 import io
 import json
 import re
@@ -340,3 +341,9 @@ def test_release_without_composite_groups_ignores_parents_with_note():
     result = run("solve", "tree-resource-stealing", "-o", "json", "--kube-version", "1.37")
     assert not result.stderr
     assert len(json.loads(result.stdout)["bindings"]) == 6
+
+
+def test_compressed_comparison_is_a_reference_for_regressions(tmp_path):
+    file = tmp_path / "before.json.gz"
+    file.write_bytes(gzip.compress(default_comparison().model_dump_json(by_alias=True).encode()))
+    run("compare", "--fail-on-regression", str(file))
