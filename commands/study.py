@@ -118,7 +118,7 @@ def _load_instances(
     if not live:
         reject_options_without_live(cli_options)
     # Each input is loaded on its own, so that a failure affects only its row.
-    file_options = {**cli_options, "live": False, "context": None, "kubeconfig": None}
+    file_options = {**cli_options, "live": False, "context": None, "kubeconfig": None, "kinds": None}
     argument_lists = (
         [list(instances)] if cli_options["input_format"] == OPENB else [[name] for name in instances]
     )

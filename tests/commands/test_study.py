@@ -15,6 +15,7 @@ from click.testing import CliRunner
 from support.builders.core import cluster, node, pod
 from support.sweeps import few_or_all
 
+from kubestow.api import clusters
 from kubestow.cli import main
 from kubestow.models.errors import KubestowError
 from kubestow.models.results.study import Study
@@ -251,3 +252,11 @@ def test_no_instance_is_bad_usage():
 
 def test_empty_study_has_conclusion_too():
     assert conclusion(Study(instances=(), interrupted=True)).startswith("0 instances: 0 proven optimal")
+
+
+def test_options_of_the_live_cluster_do_not_apply_to_files(monkeypatch):
+    monkeypatch.setattr(clusters, "live", lambda **_: clusters.load("guard-service"))
+    arguments = ["study", "guard-service", "--live", "--kinds", "kinds.yaml", "--workers", "1", "-o", "json"]
+    result = CliRunner().invoke(main, arguments)
+    assert result.exit_code == 0, result.output
+    assert len(json.loads(result.stdout)["instances"]) == 2
