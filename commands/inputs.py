@@ -137,9 +137,9 @@ def parse_now(ctx: click.Context, param: click.Parameter, value: str | None) -> 
         return None
     try:
         timestamp = datetime.fromisoformat(value)
-    except ValueError:
+        return timestamp.replace(tzinfo=UTC) if timestamp.tzinfo is None else timestamp.astimezone(UTC)
+    except (ValueError, OverflowError):
         raise click.BadParameter(f"'{value}' is not a time such as 2026-05-04T08:00:00Z") from None
-    return timestamp.replace(tzinfo=UTC) if timestamp.tzinfo is None else timestamp.astimezone(UTC)
 
 
 def parse_kube_version(ctx: click.Context, param: click.Parameter, value: str | None) -> KubeVersion | None:

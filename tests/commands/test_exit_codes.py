@@ -118,6 +118,7 @@ def test_dump_on_full_disk_leaves_no_file_and_keeps_exit_code(monkeypatch, tmp_p
             ["solve", "--never-evict", ""],
             "the selector is empty; specify labels, such as app=db, or a namespace",
         ),
+        (["solve", "--now", "0001-01-01T00:00:00+05:00"], "is not a time such as 2026-05-04T08:00:00Z"),
         (["solve", "--now", "yesterday"], "'yesterday' is not a time such as 2026-05-04T08:00:00Z"),
         (["compare", "--fail-on-regression", "no-such-file.json"], "does not exist"),
         (
