@@ -73,6 +73,17 @@ FIELDS: Final[dict[type, str]] = {
 }
 """The snapshot field of each kind, in manifest order."""
 
+_CONTROLLER_FIELDS: Final = (
+    "services",
+    "replication_controllers",
+    "replica_sets",
+    "deployments",
+    "stateful_sets",
+    "daemon_sets",
+    "jobs",
+)
+"""Further fields of a loaded snapshot, on which default spreading and the replacement of pods depend."""
+
 
 def snapshot_of(
     *objects: Any,
@@ -121,7 +132,7 @@ def manifest(snapshot: Snapshot) -> str:
     documents: list[Document] = [
         {"apiVersion": item.api_version, "kind": item.kind}
         | item.model_dump(mode="json", by_alias=True, exclude_defaults=True)
-        for name in FIELDS.values()
+        for name in (*FIELDS.values(), *_CONTROLLER_FIELDS)
         for item in getattr(snapshot, name)
     ]
     if snapshot.configuration is not None:

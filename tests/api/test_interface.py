@@ -5,6 +5,7 @@ import re
 import subprocess
 import sys
 from importlib import util
+from operator import attrgetter
 from pathlib import Path
 
 import pytest
@@ -185,3 +186,12 @@ def test_manifest_keeps_strings_that_look_like_fractions(tmp_path):
     cluster = ks.load(path)
     path.write_text(cluster.to_manifest())
     assert ks.load(path).snapshot.pods == cluster.snapshot.pods
+
+
+@pytest.mark.parametrize("name", ["what-if-web", "drain-one-order"])
+def test_manifest_of_a_loaded_cluster_keeps_its_workloads(tmp_path, name):
+    before, file = ks.load(name), tmp_path / "cluster.yaml"
+    file.write_text(before.to_manifest())
+    kinds = attrgetter("services", "replica_sets", "stateful_sets", "deployments", "daemon_sets")
+    assert any(kinds(before.snapshot))
+    assert kinds(ks.load(file).snapshot) == kinds(before.snapshot)
