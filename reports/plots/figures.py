@@ -106,6 +106,8 @@ def utilisation(solved: Mapping[str, SolvedRound]) -> Figure:
     cluster = next(iter(solved.values())).cluster
     states = states_of(solved)
     resources = resources_shown(cluster)[:_MAX_PANELS]
+    if not resources:
+        raise KubestowError(f"--figure {UTILISATION}: needs a node with resources; try --figure {TIERS}")
     figure = new_figure(width=3.6 * len(resources), height=3.2)
     for position, r in enumerate(resources, start=1):
         axes = figure.add_subplot(1, len(resources), position)

@@ -105,3 +105,9 @@ def test_figure_files_are_reproducible(ending, tmp_path):
 def test_invalid_figure_request_raises(name, figure, message, tmp_path):
     with pytest.raises(KubestowError, match=message):
         draw(str(tmp_path / name), ROUNDS, figure, None, None)
+
+
+def test_utilisation_of_a_cluster_without_nodes_is_refused_in_one_line():
+    snapshot = cluster(pod("p"))
+    with pytest.raises(KubestowError, match="needs a node"):
+        utilisation({"greedy": reopen(build_cluster(snapshot), solve_greedy(snapshot))})
