@@ -10,6 +10,7 @@ import click
 from click.core import ParameterSource
 
 from ..instances.dump import DUMP
+from .group import INTERRUPTED, exit_with
 from .help import Command
 from .inputs import (
     clusters,
@@ -123,6 +124,8 @@ def explain(
             )
         nodes = sorted(set(result.document.get("placed", {}).values()))
         printing.show(result, cluster, (f"node/{node}" for node in nodes))
+        if result.document.get("interrupted"):
+            exit_with(INTERRUPTED, "interrupted; this was the best answer so far")
         return
     for option, used in (("--headline", headline), ("--cores", cores)):
         if used:

@@ -1,12 +1,14 @@
 """`kubestow explain` applies the same eviction limits as the search."""
 
 import json
+from dataclasses import replace
 
 import pytest
 from click.testing import CliRunner
-from support.builders.core import cluster, node, pod
+from support.builders.core import cluster, manifest, node, pod
 
 from kubestow.cli import main
+from kubestow.planners.diagnosis.why import price
 
 SNAPSHOT = cluster(
     node("n", cpu="2"),
@@ -40,3 +42,24 @@ def test_explain_respects_eviction_limits(limits, node):
     assert result.exit_code == 0, result.stderr
     document = json.loads(result.stdout)
     assert document["node"] == node
+
+
+@pytest.mark.parametrize("interrupted_search", ["solve_both", "solve_round"])
+def test_interrupt_of_the_cost_prints_the_answer_and_exits_130(monkeypatch, interrupted_search):
+    def interrupted(plan):
+        return plan.model_copy(update={"stats": plan.stats.model_copy(update={"interrupted": True})})
+
+    solve = getattr(price, interrupted_search)
+
+    def search(*arguments, **options):
+        result = solve(*arguments, **options)
+        if interrupted_search == "solve_both":
+            return interrupted(result[0]), result[1]
+        return replace(result, plan=interrupted(result.plan))
+
+    monkeypatch.setattr(price, interrupted_search, search)
+    contested = cluster(node("n", cpu="2"), pod("p").req(cpu="2"), pod("q").req(cpu="2").priority(10))
+    arguments = ["explain", "-", "p", "--why", "--workers", "1", "-o", "json"]
+    result = CliRunner().invoke(main, arguments, input=manifest(contested))
+    assert result.exit_code == 130
+    assert json.loads(result.stdout)["answer"] in ("placeable", "atACost")

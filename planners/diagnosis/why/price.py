@@ -57,18 +57,25 @@ def price(
         replace(snapshot, asked=()), within(options, deadline, _BEST_PLAN_SHARE), progress
     )
     if keys & best.placed().keys():
-        return {"answer": "placed", **_placed(best, greedy, keys)}
+        return {"answer": "placed", **_placed(best, greedy, keys), **_interruption(best)}
     if best.stats.interrupted or deadline.expired:
-        return placeable
+        return {**placeable, **_interruption(best)}
     forced = solve_round(snapshot, within(options, deadline), progress, known=answer.outcome).plan
     if not forced.stats.admissible:
-        return placeable  # greedy's inadmissible outcome beat every plan that was found
+        # Greedy's inadmissible outcome beat every plan that was found.
+        return {**placeable, **_interruption(forced)}
     # The forced plan has one more tier, ASKED, which requires the pod to be placed.
     tiers = list(zip(best.tiers, (tier for tier in forced.tiers if tier.name != ASKED), strict=True))
     k = next((k for k, (one, other) in enumerate(tiers) if one.value != other.value), None)
     if k is not None and _better(tiers[k][1], tiers[k][0]):
-        return {"answer": "placed", **_placed(forced, greedy, keys)}  # the first search timed out
-    return {"answer": "atACost", **_cost(best, forced, tiers, k, keys)}
+        # The first search timed out.
+        return {"answer": "placed", **_placed(forced, greedy, keys), **_interruption(forced)}
+    return {"answer": "atACost", **_cost(best, forced, tiers, k, keys), **_interruption(forced)}
+
+
+def _interruption(plan: Plan) -> dict[str, bool]:
+    """Return the answer's field `interrupted` if Ctrl-C ended the search for a plan."""
+    return {"interrupted": True} if plan.stats.interrupted else {}
 
 
 def _better(one: Tier, other: Tier) -> bool:
@@ -80,6 +87,7 @@ def _placed(best: Plan, greedy: Plan, keys: frozenset[str]) -> dict[str, Any]:
     messages = {item.pod: item.message for item in greedy.unschedulable}
     victims = {item.pod: list(item.victims) for item in best.nominations}
     placed = {pod: node for pod, node in best.placed().items() if pod in keys}
+    greedy_nodes = greedy.placed()
     own_victims = {v for pod in placed for v in victims.get(pod, ())}
     terminating = sorted(own_victims - {eviction.pod for eviction in best.evictions})
     return {
@@ -87,7 +95,7 @@ def _placed(best: Plan, greedy: Plan, keys: frozenset[str]) -> dict[str, Any]:
         "placed": placed,
         "victims": sorted(own_victims),
         **({"terminating": terminating} if terminating else {}),
-        "greedy": {pod: greedy.placed().get(pod) for pod in placed},
+        "greedy": {pod: greedy_nodes.get(pod) for pod in placed},
         "greedyMessages": {pod: messages[pod] for pod in placed if pod in messages},
         "evidence": evidence_of(best),
     }
