@@ -156,7 +156,7 @@ class Translation:
         for pod in disposable:
             self._in_transit.add(pod)
             about = f"evict pending pod {pod.pod}, so that it is recreated gated"
-            self._on_pod("evict", about, pod, "", "gate", "0")
+            self._on_pod("evict", about, pod, "", "gate", "0")  # no node, steered by a gate, not delayed
         for pod in self._execution.pods:
             if pod.node and not pod.replacement:
                 self._record("leave", self._slots[pod])

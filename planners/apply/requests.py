@@ -46,8 +46,8 @@ class _RequestBuilder:
         self._pods = {pod.pod: pod for pod in plan.objects.pods}
         self._volumes = {claim.claim: claim for claim in plan.objects.volume_claims}
         self._claims = Claims(plan.objects)
-        self._node_of = {nomination.pod: nomination.node for nomination in plan.nominations}
-        self._nominated_by = {
+        self._unsent_nominations = {nomination.pod: nomination.node for nomination in plan.nominations}
+        self._nominee_of_victim = {
             victim: nomination.pod for nomination in plan.nominations for victim in nomination.victims
         }
         self._preemptors = {eviction.pod: eviction.preemptor for eviction in plan.evictions}
@@ -75,10 +75,10 @@ class _RequestBuilder:
 
     def _step(self, number: int, step: Step) -> Iterator[Request]:
         if step.mark is not None:
-            yield from self._nominate(number, self._nominated_by.get(step.mark))
+            yield from self._nominate(number, self._nominee_of_victim.get(step.mark))
             yield from self._evict(number, self._pods[step.mark])
         elif step.leave is not None:
-            yield from self._nominate(number, self._nominated_by.get(step.leave))
+            yield from self._nominate(number, self._nominee_of_victim.get(step.leave))
             yield from self._await_gone(number, self._pods[step.leave])
         elif step.deallocate is not None:
             yield from self._claims.deallocate(number, step.deallocate)
@@ -106,7 +106,7 @@ class _RequestBuilder:
 
     def _nominate(self, number: int, key: str | None) -> Iterator[Request]:
         """Yield a pod's nomination, the first time that one of its victims is evicted or it is bound."""
-        node = self._node_of.pop(key, None) if key is not None else None
+        node = self._unsent_nominations.pop(key, None) if key is not None else None
         if key is None or node is None or key in self._deferred:
             return
         place, uid = Place.of(_PODS, key), self._pods[key].uid

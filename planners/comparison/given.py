@@ -96,7 +96,7 @@ def _steps(
         return order.moves
     if moves := _search_order(cluster, order, Assignment(placed, victims, devices), deadline):
         return moves
-    if needed := order.preempt(running=given.evicted is None):
+    if needed := order.preempt(may_evict_running=given.evicted is None):
         if count := sum(not cluster.pods[v].terminating for v in needed):
             notes.append(
                 f"{given.source} names no victims; evictions inferred by kube-scheduler's rule: {count}"

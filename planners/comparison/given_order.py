@@ -47,11 +47,11 @@ class GivenOrder:
             self.moves += self._release(self.state)
             self._bind()
 
-    def preempt(self, *, running: bool) -> set[int]:
+    def preempt(self, *, may_evict_running: bool) -> set[int]:
         """Bind stuck pods by evicting terminating pods, and running ones if allowed; return the victims."""
         victims: set[int] = set()
         for pod in sorted(self.stuck, key=lambda i: -self._cluster.pods[i].priority):
-            if pod in self.stuck and (needed := self._victims(pod, victims, running)):
+            if pod in self.stuck and (needed := self._victims(pod, victims, may_evict_running)):
                 victims.update(needed)
                 self.moves += self._evict(self.state, needed) + self._release(self.state)
                 self._try(pod)
@@ -59,7 +59,7 @@ class GivenOrder:
                 self._try(pod)
         return victims
 
-    def _victims(self, pod: int, earlier_victims: set[int], running: bool) -> set[int]:
+    def _victims(self, pod: int, earlier_victims: set[int], may_evict_running: bool) -> set[int]:
         """Return the victims that kube-scheduler would choose for a pod on its given node.
 
         All candidates are removed, and then reprieved one by one, starting with those that violate a PDB.
@@ -70,7 +70,7 @@ class GivenOrder:
             v
             for v in self.state.pods_on(node)
             if pods[v].initial_node == node and may_preempt(cluster, pod, v)
-            if pods[v].terminating or (running and (never_evict is None or not never_evict[v]))
+            if pods[v].terminating or (may_evict_running and (never_evict is None or not never_evict[v]))
         ]
         candidates.sort(key=lambda v: (-pods[v].priority, pods[v].start))
         disruptions_left: dict[int, int] = {}
@@ -120,6 +120,7 @@ class GivenOrder:
             pass
 
     def _try(self, pod: int) -> bool:
+        """Bind a stuck pod if its node accepts it now; return whether it was bound."""
         if not fits(self._cluster, self.state, pod, self.stuck[pod], self._devices):
             return False
         self.moves.append(Bind(pod, self.stuck.pop(pod)))

@@ -234,20 +234,20 @@ def _core_summary(document: Mapping[str, Any]) -> str:
 
 
 def _rules_summary(core: Sequence[Mapping[str, Any]]) -> str:
-    texts = [f"{_rule(row)}{_minimum_domains_text(row)}" for row in core]
+    texts = [f"{_rule(row)}{_spread_minimum_text(row)}" for row in core]
     joined = "; and ".join(texts)
     return joined[0].upper() + joined[1:]
 
 
-def _minimum_domains_text(row: Mapping[str, Any]) -> str:
-    """Name a spread constraint's minimum domains; empty for other rules."""
+def _spread_minimum_text(row: Mapping[str, Any]) -> str:
+    """Give a spread constraint's smallest count and where it is; empty for other rules."""
     counts = row.get("counts")
     if counts is None:
         return ""
-    minimum_domains = counts["minimumAt"]
+    emptiest_domains = counts["minimumAt"]
     location = (
-        f"in {listed(minimum_domains, 3)}"
-        if minimum_domains
+        f"in {listed(emptiest_domains, 3)}"
+        if emptiest_domains
         else f"as there are fewer than {counts['minDomains']} domains"
     )
     return f" (the minimum is {counts['minimum']} now, {location})"
@@ -270,7 +270,7 @@ def _counting_summary(core: Sequence[Mapping[str, Any]], proof: Mapping[str, Any
     # The `reason` of a node without amounts is the index in the core of the rule that excludes it.
     others = Counter(row["reason"] for row in proof["nodes"] if "free" not in row)
     other_reasons = [
-        f"{count(number, 'other node')}: {core[index]['text']}{_minimum_domains_text(core[index])}"
+        f"{count(number, 'other node')}: {core[index]['text']}{_spread_minimum_text(core[index])}"
         for index, number in sorted(others.items())
     ]
     return f"{'; '.join((*sentences, *other_reasons))}."

@@ -64,14 +64,14 @@ class MasterProblem:
         """Rule out the sets that have none of these steps."""
         self._model.add_bool_or([self._selected[step] for step in steps])
 
-    def rule_out(self, levels: StepLevels, exact: Collection[str]) -> None:
-        """Rule out the sets with no higher level than a trial, and the same level in the `exact` series."""
+    def rule_out(self, levels: StepLevels, fixed_series: Collection[str]) -> None:
+        """Rule out the sets with no higher level than a trial, and the same level in `fixed_series`."""
         row: list[cp_model.LiteralT] = []
         for step, selected in self._selected.items():
             level = levels.level(step.series)
             if step.level > level:
                 row.append(selected)
-            elif step.series in exact and step.level == level:
+            elif step.series in fixed_series and step.level == level:
                 row.append(selected.negated())
         self._model.add_bool_or(row)
 

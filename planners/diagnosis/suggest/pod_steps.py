@@ -84,7 +84,7 @@ def _lifting_steps(inputs: MenuInputs, reason: Reason) -> Iterator[Step]:
         return  # the controller pins the pod to its node; the term is not in the template
     if reason.kind in ("nodeSelector", "nodeAffinity") and _selects_flavor(inputs, reason):
         return
-    target = inputs.subject_name if reason.kind == "taint" else reason.object
+    target = inputs.subject.name if reason.kind == "taint" else reason.object
     text = reason.text
     if kind == step_costs.TOLERATION:
         facts = reason.facts

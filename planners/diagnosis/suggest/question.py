@@ -349,7 +349,7 @@ class SuggestQuestion:
 
     def _suggestion(self, trial: StepTrial, cheapest: bool, name: str) -> Suggestion:
         """Convert a successful trial into a suggestion of the answer."""
-        changes = replace(trial.changed, name=name, title="; ".join(step.text for step in trial.steps))
+        changes = replace(trial.changes, name=name, title="; ".join(step.text for step in trial.steps))
         placed, evicted = trial.placed, trial.evicted
         return Suggestion(
             cost=sum(step.cost for step in trial.steps),

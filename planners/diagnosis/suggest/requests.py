@@ -54,8 +54,8 @@ def _lowering_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
     if cost is None:
         return
     for resource, (_, unit) in _UNITS.items():
-        requested, overhead = _amounts(inputs, info, resource)
-        floor = overhead + (requested - overhead) * inputs.costs.request
+        requested, fixed_part = _amounts(inputs, info, resource)
+        floor = fixed_part + (requested - fixed_part) * inputs.costs.request
         min_units, max_units = math.ceil(floor / unit), math.ceil(requested / unit) - 1
         request = RequestRange(
             pod=info.index, resource=resource, unit=unit, min_units=min_units, max_units=max_units
@@ -88,11 +88,11 @@ def with_amount(inputs: MenuInputs, step: Step, amount: int) -> Step:
     assert step.request is not None
     resource = step.request.resource
     info = inputs.subject.cluster.pods[step.request.pod]
-    requested, overhead = _amounts(inputs, info, resource)
+    requested, fixed_part = _amounts(inputs, info, resource)
     new_amount = amount * step.request.unit
-    share = (new_amount - overhead) / (requested - overhead)
-    fixed = injected_containers(inputs.snapshot, info.pod)
-    lift = on_specs(inputs.subject.like(info), partial(_lowered, resource, share, fixed))
+    factor = (new_amount - fixed_part) / (requested - fixed_part)
+    injected = injected_containers(inputs.snapshot, info.pod)
+    lift = on_specs(inputs.subject.like(info), partial(_lowered, resource, factor, injected))
     return replace(step, text=_describe(resource, requested, new_amount), lift=lift)
 
 
@@ -102,13 +102,13 @@ def _describe(resource: str, before: Fraction, after: Fraction) -> str:
     return f"request {new} {resource} instead of {old}"
 
 
-def _lowered(resource: str, share: Fraction, fixed: frozenset[str], spec: PodSpec) -> dict[str, Any]:
-    """Return the spec fields with each request scaled by `share`, except in the `fixed` containers."""
+def _lowered(resource: str, factor: Fraction, injected: frozenset[str], spec: PodSpec) -> dict[str, Any]:
+    """Return the spec fields with each request scaled by `factor`, except in the `injected` containers."""
     granularity = Fraction(1, 1000) if resource == "cpu" else Fraction(1)
 
     def scaled(amounts: Mapping[str, Fraction]) -> dict[str, Fraction]:
         return {
-            name: Fraction(value * share // granularity * granularity) if name == resource else value
+            name: Fraction(value * factor // granularity * granularity) if name == resource else value
             for name, value in amounts.items()
         }
 
@@ -116,7 +116,7 @@ def _lowered(resource: str, share: Fraction, fixed: frozenset[str], spec: PodSpe
         return amounts.model_copy(update={"requests": scaled(amounts.requests)})
 
     def lowered_container(container: Container) -> Container:
-        if container.name in fixed:
+        if container.name in injected:
             return container
         return container.model_copy(update={"resources": lowered(container.resources)})
 

@@ -110,11 +110,13 @@ class StepLevels:
         """Return the levels of a set of steps."""
         return cls({step.series: step.level for step in steps})
 
-    def goes_further(self, other: StepLevels, exact: Collection[str]) -> bool:
-        """Whether every level is at least that of another set, and equal in the `exact` series."""
+    def goes_further(self, other: StepLevels, fixed_series: Collection[str]) -> bool:
+        """Whether every level is at least that of another set, and equal in `fixed_series`."""
         series = self.levels.keys() | other.levels.keys()
         return all(
-            self.level(name) == other.level(name) if name in exact else self.level(name) >= other.level(name)
+            self.level(name) == other.level(name)
+            if name in fixed_series
+            else self.level(name) >= other.level(name)
             for name in series
         )
 
@@ -161,11 +163,6 @@ class MenuInputs:
     costs: StepCosts
     node_groups: tuple[str, ...] = ()
     movable: frozenset[str] = frozenset()
-
-    @property
-    def subject_name(self) -> str:
-        """The subject's name in the descriptions of steps."""
-        return self.subject.name
 
     def class_name(self, info: PodInfo) -> str:
         """Name the pods of one class."""

@@ -81,7 +81,8 @@ class StepTrial:
     outcome : TrialOutcome
     fixed_series : frozenset of str
         The series in which another set must have the same step to be ruled out with this one.
-    changed : ChangeSet
+    changes : ChangeSet
+        The steps as a scenario for `what-if`.
     placed, evicted
         If the set helps: the node of each placed pod, and the victims, in a replayed plan that shows it.
     proven : bool
@@ -93,7 +94,7 @@ class StepTrial:
     steps: tuple[Step, ...]
     outcome: TrialOutcome
     fixed_series: frozenset[str]
-    changed: ChangeSet
+    changes: ChangeSet
     placed: Mapping[str, str] = field(default_factory=dict)
     evicted: frozenset[str] = frozenset()
     proven: bool = True
@@ -154,7 +155,7 @@ class TrialRunner:
         self._all_series = frozenset(step.series for step in series)
         running = {pod.key for pod in snapshot.pods if pod.spec.node_name}
         self._menu = frozenset(menu.steps)
-        self._feasible: list[StepLevels] = []
+        self._feasible_sets: list[StepLevels] = []
         self._protected_running = protected & running
 
     def seconds_left(self) -> float:
@@ -173,9 +174,10 @@ class TrialRunner:
         `may_harm` steps.
         """
         levels = StepLevels.of(steps)
+        # A step with a refined amount is not on the menu, and its level does not say how far it goes.
         on_menu = self._menu.issuperset(steps)
         if on_menu and any(
-            levels.goes_further(candidate, self._harmful_series) for candidate in self._feasible
+            levels.goes_further(candidate, self._harmful_series) for candidate in self._feasible_sets
         ):
             return Feasibility.FEASIBLE
         if self.cutoff.expired:
@@ -184,7 +186,7 @@ class TrialRunner:
             self.after(steps), self._protected_running - {step.moved_pod for step in steps}
         )
         if on_menu and feasibility is Feasibility.FEASIBLE:
-            self._feasible.append(levels)
+            self._feasible_sets.append(levels)
         return feasibility
 
     def after(self, steps: Sequence[Step]) -> Snapshot:

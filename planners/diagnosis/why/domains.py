@@ -92,6 +92,7 @@ def _rows(
     cluster = subject.cluster
     capacity, by_resource = _member_capacity(subject, core, fixed)
     running = np.array([cluster.pods[i].initial_node for i in group.running], dtype=np.int64)
+    fixed_member_nodes = [cluster.pods[i].initial_node for i in set(group.running).intersection(fixed.pods)]
     # This includes gated members, because a scheduling gate is a separate reason.
     n_members = len(subject.pods)
     required_keys = {
@@ -103,9 +104,7 @@ def _rows(
         names = cluster.domains(key).values if key else (ANYWHERE,)
         for d, name in enumerate(names):
             inside = ids == d
-            has_member_elsewhere = any(
-                not inside[cluster.pods[i].initial_node] for i in group.running if i in fixed.pods
-            )
+            has_member_elsewhere = not inside[fixed_member_nodes].all()
             yield {
                 "key": key,
                 "domain": name,

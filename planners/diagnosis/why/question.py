@@ -146,12 +146,10 @@ def _without_other_pending(
 
     If the subject can be placed in that smaller round, it can in the whole round too, and the core is empty.
     """
-    co_scheduled_keys = frozenset(
+    kept_keys = subject.keys.union(
         subject.cluster.pods[i].key for i in co_scheduled(subject.cluster, subject.pods)
     )
-    pods = tuple(
-        pod for pod in query.pods if pod.spec.node_name or pod.key in co_scheduled_keys | subject.keys
-    )
+    pods = tuple(pod for pod in query.pods if pod.spec.node_name or pod.key in kept_keys)
     smaller_round = replace(query, pods=pods)
     cluster = build_cluster(smaller_round, like=subject.cluster)
     reindexed_subject = find_subject(cluster, subject.name.partition(" ")[2])
