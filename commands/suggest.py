@@ -21,7 +21,9 @@ from .options import FILE
 from .printing import Printing, check_second_output, printing, save_changes
 
 if TYPE_CHECKING:
-    from ..models.results.suggest import SuggestDocument
+    from collections.abc import Iterator
+
+    from ..models.results.suggest import SuggestDocument, Suggestion
 
 
 @click.command(
@@ -136,5 +138,15 @@ def _split(
 def _changed_objects(document: SuggestDocument) -> list[str]:
     """Return the objects whose fields the first suggestion of each answer changes, as kubectl names them."""
     cheapest = [answer.suggestions[0] for answer in document.answers if answer.suggestions]
-    objects = [step.object.partition(" ") for suggestion in cheapest for step in suggestion.steps]
-    return list(dict.fromkeys(f"{kind.lower()}/{key}" for kind, _, key in objects))
+    return list(dict.fromkeys(name for suggestion in cheapest for name in _object_names(suggestion)))
+
+
+def _object_names(suggestion: Suggestion) -> Iterator[str]:
+    """Yield `kind/key` for the objects of each step. A node group is no object, and has no such name."""
+    for step in suggestion.steps:
+        kind, _, key = step.object.partition(" ")
+        if " " not in key:
+            yield f"{kind.lower()}/{key}"
+        elif kind == "Pod":  # a list of pods, which may be shortened
+            targets = (change.get("patch", "") for change in suggestion.changes["changes"])
+            yield from (f"pod/{each.removeprefix('Pod/')}" for each in targets if each.startswith("Pod/"))

@@ -103,3 +103,10 @@ def test_invalid_query_exits_2_with_message(arguments, message):
     result = run(*arguments, code=2)
     assert message in result.stderr
     assert "Traceback" not in result.output
+
+
+def test_name_output_has_a_line_for_each_changed_member_of_a_group(tmp_path):
+    costs = tmp_path / "costs.yaml"
+    costs.write_text("costs: {minCount: never}")
+    names = run("why-four-wait", "train", "--costs", str(costs), "-o", "name").stdout
+    assert names.splitlines() == [f"pod/shop/train-{k}" for k in range(3)]
