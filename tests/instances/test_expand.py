@@ -146,6 +146,7 @@ CASES = [
         ],
         ["web-1", "web-2"],
     ),
+    ("an indexed Job has one completion by default", [job(completionMode="Indexed")], ["web-0"]),
     ("DaemonSet is not expanded", [controller("DaemonSet")], []),
 ]
 

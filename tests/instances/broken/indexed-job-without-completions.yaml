@@ -3,6 +3,7 @@ kind: Job
 metadata: {name: job, namespace: default}
 spec:
   completionMode: Indexed
+  parallelism: 2
   template:
     metadata: {labels: {app: web}}
     spec:
