@@ -19,7 +19,7 @@ from ..models.kubernetes.controllers import Deployment, Job, ReplicaSet, Replica
 from ..models.kubernetes.label_selectors import LabelSelector, int64
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod
-from ..models.lifecycle.jobs import job_labels
+from ..models.lifecycle.jobs import job_labels, waits_for_termination
 from ..models.lifecycle.missing_claims import pods_lacking_claims
 from ..models.lifecycle.owners import owned_by
 from ..models.lifecycle.pod_factory import from_template
@@ -29,6 +29,8 @@ from .parsing.objects import Objects, first_few
 from .size_limits import MAX_PODS
 
 EXPAND_HINT = "use --expand (expand=True in Python) to create their pods"
+# The conditions after which a Job starts no pod. The last two hold while its remaining pods terminate.
+_JOB_ENDS = ("Complete", "Failed", "SuccessCriteriaMet", "FailureTarget")
 
 
 def expand_controllers(objects: Objects) -> None:
@@ -130,6 +132,7 @@ class _PodCounts:
         # Controllers are identified by (namespace, kind, name). Orphans' labels are listed by namespace.
         self._active: Counter[tuple[str, str, str]] = Counter()
         self._succeeded: Counter[tuple[str, str, str]] = Counter()
+        self._terminating: Counter[tuple[str, str, str]] = Counter()
         self._orphans: dict[str, list[Mapping[str, str]]] = {}
         self._indexes: dict[tuple[str, str, str], set[str]] = {}
         self.replica_sets: dict[str, list[ReplicaSet]] = {}
@@ -141,7 +144,10 @@ class _PodCounts:
             key = (pod.namespace, owner.kind, owner.name) if owner else (pod.namespace, "", "")
             if pod.status.phase == "Succeeded":
                 self._succeeded[key] += 1
-            elif pod.is_terminal or pod.is_terminating:
+            elif pod.is_terminal:
+                continue
+            elif pod.is_terminating:
+                self._terminating[key] += 1
                 continue
             elif owner is None:
                 self._orphans.setdefault(pod.namespace, []).append(pod.metadata.labels)
@@ -172,6 +178,10 @@ class _PodCounts:
     def succeeded(self, owner: KubeObject) -> int:
         """Return how many pods of a controller have succeeded."""
         return self._succeeded[owner.namespace, owner.kind, owner.name]
+
+    def terminating(self, owner: KubeObject) -> int:
+        """Return how many pods of a controller are being deleted and have not ended."""
+        return self._terminating[owner.namespace, owner.kind, owner.name]
 
     def indexes(self, owner: KubeObject) -> set[str]:
         """Return the completion indexes that pods of a Job have taken."""
@@ -293,14 +303,12 @@ def _of_job(objects: Objects, pods: _PodCounts, file: str, job: Job) -> _Expansi
 def _missing(pods: _PodCounts, job: Job) -> int:
     """Return how many pods a Job would start now."""
     spec = job.spec
-    finished = any(
-        item.type in ("Complete", "Failed") and item.status == "True" for item in job.status.conditions
-    )
+    finished = any(item.type in _JOB_ENDS and item.status == "True" for item in job.status.conditions)
     if spec.suspend or finished or spec.managed_by not in (None, "kubernetes.io/job-controller"):
         return 0
     parallelism = 1 if spec.parallelism is None else spec.parallelism
     succeeded = max(job.status.succeeded, pods.succeeded(job))
-    active = pods.active(job, None)
+    active = pods.active(job, None) + (pods.terminating(job) if waits_for_termination(job) else 0)
     if spec.completions is None and spec.parallelism is not None:
         # A work queue: once a pod has succeeded, no other is started.
         return 0 if succeeded else parallelism - active

@@ -14,6 +14,7 @@ from ...models.kubernetes.controllers import Job
 from ...models.kubernetes.meta import Condition
 from ...models.kubernetes.node import Node, Taint
 from ...models.lifecycle.daemons import is_daemon, is_mirror
+from ...models.lifecycle.jobs import waits_for_termination
 from ...models.lifecycle.owners import Owners, owner_key, renamed_pod
 from ..parsing.objects import first_few
 from .nodes import lose_pods, nodes_of_zone
@@ -67,7 +68,7 @@ def _never_evicted(pod: Pod) -> bool:
 def _blocks_replacement(pod: Pod, owners: Owners) -> bool:
     """Whether the controller waits for a terminating pod to end."""
     if isinstance(job := owners.of(pod), Job):
-        return job.spec.pod_replacement_policy == "Failed" or job.spec.pod_failure_policy is not None
+        return waits_for_termination(job)
     return owner_key(pod)[0] == "StatefulSet"
 
 

@@ -56,6 +56,11 @@ def _matches_eviction(rule: PodFailureRule) -> bool:
     return any((item.type, item.status) == ("DisruptionTarget", "True") for item in rule.on_pod_conditions)
 
 
+def waits_for_termination(job: Job) -> bool:
+    """Whether a Job replaces a terminating pod only once it has ended."""
+    return job.spec.pod_replacement_policy == "Failed" or job.spec.pod_failure_policy is not None
+
+
 def job_labels(job: Job) -> dict[str, str]:
     """Return the labels that every pod of a Job gets."""
     return {"batch.kubernetes.io/job-name": job.name, "job-name": job.name}

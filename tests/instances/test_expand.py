@@ -147,6 +147,23 @@ CASES = [
         ["web-1", "web-2"],
     ),
     ("an indexed Job has one completion by default", [job(completionMode="Indexed")], ["web-0"]),
+    ("a Job replaces a terminating pod", [job(), pod("x", BY_JOB, **TERMINATING)], ["web-0"]),
+    *(
+        (
+            f"Job with {name} waits for a terminating pod",
+            [job(**{name: value}), pod("x", BY_JOB, **TERMINATING)],
+            [],
+        )
+        for name, value in (("podReplacementPolicy", "Failed"), ("podFailurePolicy", {"rules": []}))
+    ),
+    *(
+        (
+            f"Job with {name} creates no pods",
+            [job(status={"conditions": [{"type": name, "status": "True"}]})],
+            [],
+        )
+        for name in ("FailureTarget", "SuccessCriteriaMet")
+    ),
     ("DaemonSet is not expanded", [controller("DaemonSet")], []),
 ]
 
