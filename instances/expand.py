@@ -16,6 +16,7 @@ from itertools import chain, count, islice
 from ..models.errors import InputError
 from ..models.kubernetes.annotations import COMPLETION_INDEX, REVISION
 from ..models.kubernetes.controllers import Deployment, Job, ReplicaSet, ReplicaSetSpec, StatefulSet
+from ..models.kubernetes.label_index import LabelIndex
 from ..models.kubernetes.label_selectors import LabelSelector, int64
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod
@@ -129,11 +130,11 @@ class _PodCounts:
 
     def __init__(self, objects: Objects) -> None:
         self._objects = objects
-        # Controllers are identified by (namespace, kind, name). Orphans' labels are listed by namespace.
+        # Controllers are identified by (namespace, kind, name). An orphan is a pod without one.
         self._active: Counter[tuple[str, str, str]] = Counter()
         self._succeeded: Counter[tuple[str, str, str]] = Counter()
         self._terminating: Counter[tuple[str, str, str]] = Counter()
-        self._orphans: dict[str, list[Mapping[str, str]]] = {}
+        orphans: list[tuple[str, Mapping[str, str]]] = []
         self._indexes: dict[tuple[str, str, str], set[str]] = {}
         self.replica_sets: dict[str, list[ReplicaSet]] = {}
         for item in objects.of(ReplicaSet):
@@ -150,30 +151,27 @@ class _PodCounts:
                 self._terminating[key] += 1
                 continue
             elif owner is None:
-                self._orphans.setdefault(pod.namespace, []).append(pod.metadata.labels)
+                orphans.append((pod.namespace, pod.metadata.labels))
             else:
                 self._active[key] += 1
             self._indexes.setdefault(key, set()).add(pod.metadata.annotations.get(COMPLETION_INDEX, ""))
+        self._orphans = LabelIndex(orphans)
+        self._of_lost_replica_sets: Counter[str] = Counter()  # by the key of their Deployment
+        for (namespace, kind, name), number in self._active.items():
+            if kind == "ReplicaSet" and not objects.has(kind, f"{namespace}/{name}"):
+                deployment, _, _ = name.rpartition("-")  # it is named <deployment>-<hash>
+                self._of_lost_replica_sets[f"{namespace}/{deployment}"] += number
 
     def active(self, owner: KubeObject, selector: LabelSelector | None) -> int:
         """Return how many pods count for a controller: its own, and those without one that it would adopt."""
         controlled = self._active[owner.namespace, owner.kind, owner.name]
         if selector is None:
             return controlled
-        return controlled + sum(selector.matches(labels) for labels in self._orphans.get(owner.namespace, ()))
+        return controlled + len(self._orphans.select((owner.namespace,), selector.compiled))
 
     def of_lost_replica_sets(self, deployment: Deployment) -> int:
         """Count the pods of a Deployment's ReplicaSets that are missing from the input."""
-        namespace, prefix = deployment.namespace, f"{deployment.name}-"
-        return sum(
-            number
-            for (owner_namespace, kind, name), number in self._active.items()
-            if owner_namespace == namespace
-            and kind == "ReplicaSet"
-            and name.startswith(prefix)
-            and "-" not in name[len(prefix) :]
-            and not self._objects.has(kind, f"{namespace}/{name}")
-        )
+        return self._of_lost_replica_sets[deployment.key]
 
     def succeeded(self, owner: KubeObject) -> int:
         """Return how many pods of a controller have succeeded."""
@@ -250,7 +248,8 @@ def _of_stateful_set(objects: Objects, file: str, stateful_set: StatefulSet) -> 
     spec, prefix = stateful_set.spec, f"{stateful_set.key}-"
     start = spec.ordinals.start if spec.ordinals is not None else 0
     ordinals = range(start, start + spec.replicas)
-    too_many = spec.replicas > MAX_PODS + len(objects.of(Pod))
+    # So many replicas are rejected whichever pods exist, and their ordinals would take too long to test.
+    too_many = spec.replicas > MAX_PODS and spec.replicas > MAX_PODS + len(objects.of(Pod))
     existing = 0 if too_many else sum(objects.has("Pod", f"{prefix}{ordinal}") for ordinal in ordinals)
 
     def create(number: int) -> None:

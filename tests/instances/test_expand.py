@@ -1,5 +1,8 @@
 """`--expand` creates the pods that each workload's controller would create."""
 
+import cProfile
+import pstats
+
 import pytest
 
 from kubestow.instances.manifests import snapshot_of
@@ -250,3 +253,22 @@ def test_expanded_pods_are_admitted_and_defaulted():
     assert created.spec.containers[0].resources.requests == {"cpu": 1}
     (term,) = created.spec.affinity.pod_anti_affinity.required
     assert not term.label_selector.matches({"app": "api"})
+
+
+@pytest.mark.parametrize(
+    "kind, owner", [("Deployment", "ReplicaSet"), ("StatefulSet", "StatefulSet"), ("ReplicaSet", None)]
+)
+def test_expansion_is_linear_in_the_workloads(kind, owner):
+    def calls(size):
+        objects = []
+        for name in (f"w{k}" for k in range(size)):
+            labels = {"app": name}
+            template = {**TEMPLATE, "metadata": {"labels": labels}}
+            objects.append(controller(kind, name, template=template, selector={"matchLabels": labels}))
+            objects.append(pod(f"{name}-0", owner and (owner, f"{name}-5d"), labels=labels))
+        with cProfile.Profile() as profile:
+            assert len(expanded(*objects).pods) == size
+        return pstats.Stats(profile).total_calls
+
+    calls(1)  # fills the caches
+    assert calls(400) < 4.4 * calls(100)
