@@ -43,7 +43,7 @@ def scale(changed: ChangedCluster, change: ScaleWorkload) -> ChangedCluster:
     field = "parallelism" if isinstance(old, Job) else "replicas"
     new = old.model_copy(update={"spec": old.spec.model_copy(update={field: change.replicas})})
     snapshot = with_object(snapshot, old, new)
-    surplus = _surplus(snapshot, new)
+    surplus = dict.fromkeys(_surplus(snapshot, new))  # an ordered set
     snapshot = without_pods(snapshot, surplus, ())
     existing = len(snapshot.pods)
     snapshot, notes = _with_missing_pods(snapshot, new)

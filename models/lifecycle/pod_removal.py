@@ -34,6 +34,7 @@ def without_pods(snapshot: Snapshot, removed: Collection[str], recreated: Collec
     """Return a snapshot without the `removed` pods (keys), in which the `recreated` ones are pending."""
     if not removed and not recreated:
         return snapshot
+    removed, recreated = set(removed), set(recreated)
     deleted = {pod.key: pod for pod in snapshot.pods if pod.key in removed or pod.key in recreated}
     owners = {(pod.namespace, pod.name, pod.metadata.uid): key in recreated for key, pod in deleted.items()}
     volumes = _Volumes(snapshot, owners)

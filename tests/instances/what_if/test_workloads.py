@@ -4,6 +4,7 @@ import pytest
 from support.builders.what_if import changed, cluster, node, pod, priority_class, workload
 
 from kubestow.models.errors import KubestowError
+from kubestow.models.lifecycle.pod_removal import without_pods
 
 NODES = (node("n1"), node("n2"))
 REPLICA_SET = "ReplicaSet/web-1"
@@ -116,3 +117,12 @@ def test_invalid_scale_raises(scale, replicas, message):
     with pytest.raises(KubestowError) as error:
         changed(cluster(*NODES, *DEPLOYMENT, *THREE_PODS), {"scale": scale, "replicas": replicas})
     assert message in str(error.value)
+
+
+def test_removing_pods_does_not_search_a_list_for_each_pod():
+    class Keys(list):
+        def __contains__(self, key):
+            pytest.fail("a linear search")
+
+    after = without_pods(cluster(*NODES, *THREE_PODS), Keys(["shop/old"]), Keys(["shop/new"]))
+    assert {item.name: item.spec.node_name for item in after.pods} == {"new": None, "waits": None}
