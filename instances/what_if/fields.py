@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import KubestowError
 from ...models.kubernetes.admission import PriorityClasses, admit
+from ...models.kubernetes.defaulting import default_pod
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ...models.validation import check, read, title
@@ -122,6 +123,8 @@ def _replaced(changed: ChangedCluster, old: Any, raw: Mapping[str, Any]) -> Chan
     new = read(type(old), raw, "")
     if (new.kind, new.key) != (old.kind, old.key):
         raise KubestowError(f"{title(old)}: kind, name and namespace cannot change")
+    if isinstance(new, Pod):
+        new = default_pod(new)
     check(new, "")
     if isinstance(new, (Pod, PodGroup, CompositePodGroup)):
         new = _admitted(changed, old, new)

@@ -180,3 +180,13 @@ def test_ambiguous_name_resolves_to_default_namespace_or_raises():
         cluster(*same_name, in_namespace(pod("p"), "default")), set_to("pod/p", "spec.priority", 1)
     )
     assert [item.priority for item in after.snapshot.pods] == [0, 0, 1]
+
+
+def test_an_edited_pod_gets_the_api_servers_defaults():
+    limit = set_to("pod/p", "spec.containers[0].resources.limits", {"nvidia.com/gpu": 2})
+    assert (
+        changed(CLUSTER, limit).snapshot.pods[0].spec.containers[0].resources.requests["nvidia.com/gpu"] == 2
+    )
+    ports = set_to("pod/p", "spec.containers[0].ports", [{"containerPort": 80}])
+    after = changed(CLUSTER, ports, set_to("pod/p", "spec.hostNetwork", True))
+    assert after.snapshot.pods[0].spec.containers[0].ports[0].host_port == 80
