@@ -10,7 +10,7 @@ from ...models.lifecycle.owners import with_spec
 from ...models.snapshot import Snapshot
 from ..profiles import with_default_profiles
 from . import coscheduling, gpu_shares, jobs, kai, kueue, operators, volcano
-from .translation import Translation
+from .translation import HELD, Translation
 
 # A pod joins only the first gang that claims it, so gang schedulers come before Kueue.
 _ADAPTERS: Final = (
@@ -71,8 +71,9 @@ def retranslated(snapshot: Snapshot, creating: Collection[KubeObject] | None = N
 
 
 def unqueued(pod: Pod) -> Pod:
-    """Return a pod with its own priority and without `queueing`."""
+    """Return a pod with its own priority, and without `queueing` and the gate that `hold` adds."""
     if (queueing := pod.spec.queueing) is None:
         return pod
     priority = pod.spec.priority if queueing.pod_priority is None else queueing.pod_priority
-    return with_spec(pod, queueing=None, priority=priority)
+    gates = tuple(gate for gate in pod.spec.scheduling_gates if gate != HELD)
+    return with_spec(pod, queueing=None, priority=priority, scheduling_gates=gates)

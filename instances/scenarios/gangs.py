@@ -17,7 +17,6 @@ from ...models.lifecycle.gang_marks import has_gang_marks
 from ...models.lifecycle.owners import with_spec
 from ...models.snapshot import Snapshot
 from ..gangs.translate import retranslated
-from ..gangs.translation import HELD
 from ..profiles import with_default_profiles
 
 
@@ -51,13 +50,7 @@ def _schedulers(item: KubeObject) -> Iterator[str]:
 
 def _translate(snapshot: Snapshot, arrived: Collection[KubeObject]) -> Snapshot:
     """Translate again, releasing the held pods whose gang is now complete."""
-    pods = (
-        with_spec(pod, scheduling_gates=tuple(gate for gate in pod.spec.scheduling_gates if gate != HELD))
-        if HELD in pod.spec.scheduling_gates
-        else pod
-        for pod in snapshot.pods
-    )
-    return _unreserved(retranslated(replace(snapshot, pods=tuple(pods)), arrived))
+    return _unreserved(retranslated(snapshot, arrived))
 
 
 def _unreserved(snapshot: Snapshot) -> Snapshot:

@@ -4,6 +4,7 @@ import json
 
 import pytest
 from support.builders.ecosystem import HOST, KUEUE, kueue, nodes, obj, pods, queue, solve, template
+from support.builders.what_if import changed
 from support.generators.quotas import (
     ANY_FLAVOR,
     cluster_queue,
@@ -504,3 +505,11 @@ def test_snapshot_keeps_the_assigned_nodes(anonymise):
     saved = without_secrets([*nodes(a1x=9, a1y=1), ANY_FLAVOR, *cluster_queue("p", 4), workload])
     snapshot = snapshot_of(anonymous(saved, Anonymiser()) if anonymise else saved)
     assert snapshot.pods[0].spec.node_selector == {HOST: snapshot.nodes[1].name}
+
+
+@pytest.mark.parametrize("policy, gated", [("None", False), ("HoldAndDrain", True)])
+def test_what_if_releases_pods_once_their_queue_admits_them(policy, gated):
+    before = snapshot_of([*LARGE_CLUSTER, *cluster_queue("q", 4, stopPolicy="Hold"), *kueue_job("new", "q")])
+    assert before.pods[0].spec.scheduling_gates
+    after = changed(before, {"set": "clusterqueue/q", "field": "spec.stopPolicy", "value": policy})
+    assert bool(after.snapshot.pods[0].spec.scheduling_gates) == gated
