@@ -32,7 +32,7 @@ KEYS: Final = frozenset(
 ) | {
     *(*GANG_NAMES, *UNMODELLED_MARKS, *kueue.POD_SET_LABELS, kueue.PRIORITY_CLASS, coscheduling.GROUP_LABEL),
     *(volcano.PARTITION, volcano.PREEMPTABLE, kai.SUBGROUP, kai.QUEUE, kai.NODE_POOL, karpenter.NODE_POOL),
-    *(gpu_sharing.KAI_CARD, gpu_sharing.CARD_MEMORY, *gpu_sharing.KAI_MARKS),
+    *(kai.PRIORITY_CLASS, gpu_sharing.KAI_CARD, gpu_sharing.CARD_MEMORY, *gpu_sharing.KAI_MARKS),
     *(label for row in WORKLOAD_KINDS for label in (row.name_label, row.unit_label) if label),
 }
 """Label and taint keys."""
@@ -62,5 +62,6 @@ API_VALUES: Final = (
     r"|Open|Closed|Closing|\d+s|kueue\.x-k8s\.io/multikueue|kubernetes\.io/job-controller"
     r"|(Not)?(Terminating|BestEffort)|PriorityClass|CrossNamespacePodAffinity"
     r"|OnDelete|PodEvicted|\*|(Abort|Terminate|Complete)Job|Restart(Job|Task|Partition|Pod)"
+    r"|WhenEmpty|WhenEmptyOrUnderutilized|Empty|Underutilized|Drifted"
 )
 """A pattern for the API's enumerations that the models hold as plain text."""

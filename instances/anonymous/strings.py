@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import orjson
 
-from ...models.kubernetes import gpu_sharing
+from ...models.kubernetes import gpu_sharing, kai
 from ...models.kubernetes.annotations import (
     BETA_CLASS,
     COMPLETION_INDEX,
@@ -172,6 +172,8 @@ class StringRewriter:
             return text
         if key == PREEMPTABLE and text in ("true", "false"):
             return text
+        if key == kai.PRIORITY_CLASS:
+            return self._priority(text)
         if _ZONES.fullmatch(key) and well_known(key):
             return _ZONE_SEPARATOR.join(map(self._zone, text.split(_ZONE_SEPARATOR)))
         return self._pseudonyms.get("value", text)

@@ -455,3 +455,22 @@ def test_v1beta1_claim_is_converted_to_v1():
     [request] = renamed["spec"]["devices"]["requests"]
     assert set(request["exactly"]) == {"deviceClassName"}
     assert "acme" not in json.dumps(renamed)
+
+
+@pytest.mark.parametrize(
+    "disruption",
+    [
+        {"consolidationPolicy": "WhenEmpty"},
+        {"consolidationPolicy": "WhenEmptyOrUnderutilized"},
+        {"budgets": [{"nodes": "0", "reasons": ["Empty", "Underutilized", "Drifted"]}]},
+    ],
+)
+def test_node_pool_keeps_its_disruption_settings(disruption):
+    [pool] = anonymised([manifest_of("NodePool", "acme", "karpenter.sh/v1", spec={"disruption": disruption})])
+    assert pool["spec"]["disruption"] == disruption
+
+
+def test_kai_priority_label_follows_its_class():
+    labels = {"kai.scheduler/queue": "acme", "priorityClassName": "urgent"}
+    objects = [manifest_of("PriorityClass", "urgent", "scheduling.k8s.io/v1", value=7), pod(labels=labels)]
+    assert snapshot_of(objects).pods[0].priority == snapshot_of(anonymised(objects)).pods[0].priority == 7
