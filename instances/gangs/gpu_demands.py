@@ -43,7 +43,7 @@ def kai_fraction(translation: Translation, pod: Pod) -> Share | None:
     cards = translation.read_count(pod, gpu_sharing.KAI_DEVICES) or 1
     if memory and not fraction and re.fullmatch(r"[1-9][0-9]{0,8}", memory):
         return Share(cards, int(memory))
-    if re.fullmatch(r"[01]?\.?[0-9]{1,17}", fraction) and 0 < Fraction(fraction) <= 1:
+    if re.fullmatch(gpu_sharing.KAI_NUMBER, fraction) and 0 < Fraction(fraction) <= 1:
         return Share(cards, fraction=Fraction(fraction))
     key, expected = (
         (gpu_sharing.KAI_FRACTION, "a number above 0 and up to 1")

@@ -18,6 +18,8 @@ KAI_FRACTION: Final = "gpu-fraction"
 KAI_MEMORY: Final = "gpu-memory"
 KAI_DEVICES: Final = "gpu-fraction-num-devices"
 KAI_MARKS: Final = (KAI_FRACTION, KAI_MEMORY, KAI_DEVICES)
+KAI_NUMBER: Final = r"\+?([0-9]{1,40}(\.[0-9]{0,40})?|\.[0-9]{1,40})([eE][-+]?[0-9]{1,3})?"
+"""A pattern for the values of `KAI_MARKS`: the decimal spellings of Go's ParseFloat."""
 KAI_CARD: Final = "runai-gpu-group"
 """The pod label that names a shared card; with several cards, the prefix of labels."""
 CARD_MEMORY: Final = "nvidia.com/gpu.memory"

@@ -156,3 +156,13 @@ def test_provisioned_nodes_get_shareable_cards(tmp_path):
 def test_invalid_gpu_annotation_error_names_annotation(item):
     with pytest.raises(InputError, match=r"metadata\.annotations\["):
         snapshot_of([item])
+
+
+@pytest.mark.parametrize(
+    "fraction, memory", [(str(1 / 60), 266), ("5e-1", 8000), ("+.25", 4000), ("1.", None)]
+)
+def test_every_decimal_spelling_of_a_fraction_is_read(fraction, memory):
+    for objects in ([kai_pod("p", fraction)], anonymous([kai_pod("p", fraction)], Anonymiser())):
+        [claim] = snapshot_of([kai_node("n", 1), *objects]).resource_claims
+        capacity = claim.spec.devices.requests[0].exactly.capacity
+        assert (capacity and capacity.requests["memory"]) == memory
