@@ -28,7 +28,8 @@ def submitted_by(raw: Raw, row: WorkloadKindSpec, job_templates: Mapping[str, Ra
     name = value_at(raw, "metadata.name")
     if row.submits == "argo-steps":
         workflow = _Workflow(raw)
-        children = list(enumerate(workflow.first_objects(value_at(raw, "spec.entrypoint"), {}), 1))
+        arguments = _parameters(raw, "spec.arguments.parameters", "inputs.parameters")
+        children = list(enumerate(workflow.first_objects(value_at(raw, "spec.entrypoint"), arguments), 1))
         return [_named(child, f"{name}-{number}", raw) for number, child in children]
     if row.submits == "volcano-flows":
         flows = (flow for _, _, flow in entries_at(raw, row.submits_from))
@@ -82,7 +83,6 @@ class _Workflow:
             str(value_at(item, "name")): item for _, _, item in entries_at(raw, "spec.templates")
         }
         self._globals = _parameters(raw, "spec.arguments.parameters", "workflow.parameters")
-        self._globals |= _parameters(raw, "spec.arguments.parameters", "inputs.parameters")
 
     def first_objects(self, name: object, arguments: Mapping[str, str], depth: int = 0) -> Iterator[Raw]:
         """Yield the pods and objects that a template starts at once, without waiting for another step."""

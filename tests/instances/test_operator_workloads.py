@@ -201,3 +201,11 @@ def test_live_cluster_lists_user_defined_kinds(tmp_path):
     kinds = Target(kinds=str(tmp_path / "kinds.json")).workload_kinds()
     assert len(snapshot_of(without_secrets(ClusterReader(RenderCluster(), kinds=kinds).objects())).pods) == 3
     assert not snapshot_of(ClusterReader(RenderCluster()).objects()).pods
+
+
+@pytest.mark.parametrize("entrypoint, cpu", [("main", 1000), ("work", 3000)])
+def test_workflow_arguments_are_inputs_of_the_entrypoint_only(entrypoint, cpu):
+    raw = workflow(steps=[[{"template": "work"}]])
+    raw["spec"]["templates"][1]["inputs"] = {"parameters": [{"name": "cpu", "default": "1"}]}
+    raw["spec"] |= {"entrypoint": entrypoint, "arguments": {"parameters": [{"name": "cpu", "value": "3"}]}}
+    assert [pod_requests(pod)["cpu"] for pod in snapshot_of([raw]).pods] == [cpu]
