@@ -148,7 +148,11 @@ class _Loader:
             scenario_gates = FeatureGates.parse(text)
         except KubestowError as error:
             raise section.error("featureGates", str(error).removeprefix("--feature-gates: ")) from None
-        return FeatureGates(scenario_gates.off | self._gates.off, on=scenario_gates.on | self._gates.on)
+        return FeatureGates(
+            scenario_gates.off | self._gates.off,
+            unmodelled=scenario_gates.unmodelled | self._gates.unmodelled,
+            on=scenario_gates.on | self._gates.on,
+        )
 
     def _cluster(self, section: Section, start: datetime | None, gates: FeatureGates) -> Snapshot:
         source = read_cluster(section, self._folder, self._locate)

@@ -4,6 +4,7 @@ import pytest
 
 from kubestow.instances.scenarios.loader import load_scenario
 from kubestow.models.errors import InputError
+from kubestow.models.kubernetes.features import FeatureGates
 
 VALID_SCENARIO = """
 kind: Scenario
@@ -270,3 +271,10 @@ def test_error_in_inline_object_names_scenario_file(tmp_path):
     with pytest.raises(InputError) as caught:
         load_scenario(path)
     assert caught.value.file == str(path)
+
+
+def test_unmodelled_gates_of_the_scenario_and_the_caller_are_kept(tmp_path):
+    path = tmp_path / "scenario.yaml"
+    path.write_text(VALID_SCENARIO + "scheduler: {featureGates: ImageVolume=true}", encoding="utf-8")
+    scenario = load_scenario(path, feature_gates=FeatureGates.parse("OpportunisticBatching=true"))
+    assert scenario.snapshot.feature_gates.unmodelled == {"ImageVolume", "OpportunisticBatching"}
