@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import InputError
 from ...models.inputs.purchases import Catalogue, GroupLimits, Offer, in_millionths
+from ...models.kubernetes.field_paths import PathError, map_at
 from ...models.kubernetes.karpenter import NodePool
 from ...models.kubernetes.node import ZONE
 from ..manifests import snapshot_of
@@ -184,14 +185,17 @@ class _GroupReader:
 
     def _of_node(self, raw: Any, index: int, node: str) -> dict[str, Any]:
         """Return a template's ResourceSlice or CSINode, renamed for an offer's node."""
-        item = Section("", "", raw) if isinstance(raw, dict) else None
-        if item is None or raw.get("kind") not in _NODE_OBJECT_KINDS:
+        if not isinstance(raw, dict) or raw.get("kind") not in _NODE_OBJECT_KINDS:
             kinds = " or ".join(_NODE_OBJECT_KINDS)
             raise self._section.error(f"devices[{index}]", f"must be a {kinds}")
+        try:
+            meta, spec, pool = (map_at(raw, path) for path in ("metadata", "spec", "spec.pool"))
+        except PathError as error:
+            path, message = error.args
+            raise self._section.error(f"devices[{index}].{path}", message) from None
         if raw["kind"] == "CSINode":
-            return {**raw, "metadata": {**(raw.get("metadata") or {}), "name": node}}
-        meta, spec = raw.get("metadata") or {}, raw.get("spec") or {}
-        pool = {"name": node, "generation": 1, "resourceSliceCount": 1, **(spec.get("pool") or {})}
+            return {**raw, "metadata": {**meta, "name": node}}
+        pool = {"name": node, "generation": 1, "resourceSliceCount": 1, **pool}
         return {
             **raw,
             "metadata": {**meta, "name": f"{meta.get('name', 'devices')}-{node}"},

@@ -167,3 +167,18 @@ def test_templates_are_read_from_every_format(tmp_path, content, names):
 
 def test_bundled_templates_load_by_name():
     assert "medium-a" in {item["metadata"]["name"] for item in load_templates("three-sizes")}
+
+
+@pytest.mark.parametrize(
+    "change, field",
+    [
+        ({"metadata": "g"}, "metadata"),
+        ({"kind": "CSINode", "metadata": ["g"]}, "metadata"),
+        ({"spec": "d"}, "spec"),
+        ({"spec": {"pool": "p"}}, "spec.pool"),
+    ],
+)
+def test_device_part_that_is_no_map_is_an_input_error(change, field):
+    with pytest.raises(InputError) as error:
+        read(devices=[SLICE | change])
+    assert str(error.value).startswith(f"g.yaml: nodeGroups[0].devices[0].{field}: must be a map")
