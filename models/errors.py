@@ -56,6 +56,10 @@ class InputError(KubestowError):
         self.message = message
         super().__init__(": ".join(part for part in (file, object, field, message) if part))
 
+    def __reduce__(self) -> tuple[Any, ...]:
+        """Pickle the four parts; by default the constructor would get only the joined line."""
+        return type(self), (self.file, self.object, self.field, self.message), self.__dict__
+
 
 class InternalError(Exception):
     """A bug in kubestow: an invariant was violated.

@@ -1,5 +1,7 @@
 """The messages and exit codes of errors."""
 
+import pickle
+
 import pytest
 
 from kubestow.models.errors import BoundContradiction, InputError, InternalError, KubestowError
@@ -39,3 +41,11 @@ def test_overlong_word_is_shortened(length, shown):
     assert len(last_word) == shown
     assert len(line) < 2 * shown + 60
     assert ("…" in last_word) == (length > shown)
+
+
+@pytest.mark.parametrize(
+    "error", [InputError("f", "Pod a/b", "spec", "bad"), KubestowError("bad"), InternalError("bug", {"a": 1})]
+)
+def test_errors_can_be_sent_between_processes(error):
+    copy = pickle.loads(pickle.dumps(error))
+    assert (type(copy), str(copy), vars(copy)) == (type(error), str(error), vars(error))
