@@ -105,7 +105,8 @@ def require_writable(path: str) -> None:
         If it cannot.
     """
     # A pipe or device must be opened only once, by its writer.
-    if path not in _STDOUT_PATHS and (Path(path).is_file() or not Path(path).exists()):
+    named = Path(path)
+    if path not in _STDOUT_PATHS and (named.is_file() or named.is_dir() or not named.exists()):
         OutputFile(path).discard()
 
 
