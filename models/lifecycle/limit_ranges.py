@@ -81,7 +81,7 @@ def _violated_bounds(
 ) -> Iterator[tuple[str, str, Fraction]]:
     """Yield the name of the rule, the resource and the bound of each violation."""
     for name, bound in item.min.items():
-        if requests.get(name, 0) < bound:
+        if requests.get(name, 0) < bound or limits.get(name, bound) < bound:
             yield "minimum", name, bound
     for name, bound in item.max.items():
         if name not in limits or max(limits[name], requests.get(name, 0)) > bound:
