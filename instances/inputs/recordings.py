@@ -18,7 +18,7 @@ from ...models.kubernetes.kinds import find_kind
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.pod import Pod
 from ...models.validation import read
-from ..parsing.documents import read_documents
+from ..parsing.documents import as_utf8, read_documents
 from ..parsing.files import read_files
 from ..parsing.json_text import read_json
 from ..parsing.timestamps import DEFAULT_START, EPOCH, NewestTimestamp
@@ -42,7 +42,8 @@ def read_cases(paths: Sequence[str | Path], plugins: Sequence[str]) -> Iterator[
     InputError
         If a line is not a valid case, or the file has none.
     """
-    for file, content in read_files(paths):
+    for file, saved in read_files(paths):
+        content = as_utf8(file, saved)
         if not content.strip():
             raise InputError(file, "", "", "is empty; expected one case per line")
         for number, line in enumerate(content.splitlines(), start=1):
