@@ -279,7 +279,7 @@ def _of_job(objects: Objects, pods: _PodCounts, file: str, job: Job) -> _Expansi
 
     def create_indexed(number: int) -> None:
         used = pods.indexes(job)
-        free = (index for index in map(str, range(job.spec.completions or 1)) if index not in used)
+        free = (index for index in map(str, range(job.spec.completions or 0)) if index not in used)
         for index in islice(free, number):
             name = f"{job.name}-{index}"
             if objects.has("Pod", f"{job.namespace}/{name}"):

@@ -1,8 +1,8 @@
 """Namespaces, services and the controllers that own pods."""
 
-from typing import ClassVar, Literal
+from typing import ClassVar, Literal, Self
 
-from pydantic import Field
+from pydantic import Field, model_validator
 
 from .base import Bool, Int32, KubeModel, StringMap, shared
 from .label_selectors import LabelSelector
@@ -191,6 +191,13 @@ class JobSpec(KubeModel):
     pod_replacement_policy: str | None = None
     selector: LabelSelector | None = None
     template: PodTemplateSpec = shared(PodTemplateSpec())
+
+    @model_validator(mode="after")
+    def _default_completions(self) -> Self:
+        """Give an indexed Job the API server's default, since its indexes range over `completions`."""
+        if self.completion_mode == "Indexed" and self.completions is None and self.parallelism is None:
+            object.__setattr__(self, "completions", 1)
+        return self
 
 
 class JobStatus(KubeModel):

@@ -74,9 +74,7 @@ def job_errors(item: Job) -> FieldErrors:
     yield from at_least(item.spec.parallelism, 0, "spec.parallelism")
     yield from at_least(item.spec.completions, 0, "spec.completions")
     yield from in_enum(item.spec.completion_mode, ("NonIndexed", "Indexed"), "spec.completionMode")
-    # Without a parallelism, completions defaults to 1.
-    is_work_queue = item.spec.completions is None and item.spec.parallelism is not None
-    if item.spec.completion_mode == "Indexed" and is_work_queue:
+    if item.spec.completion_mode == "Indexed" and item.spec.completions is None:
         yield FieldError("spec.completions", "required with completionMode Indexed")
     yield from label_selector_errors(item.spec.selector, "spec.selector")
     yield from template_errors(item.spec.template, "spec.template")

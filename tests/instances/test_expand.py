@@ -272,3 +272,7 @@ def test_expansion_is_linear_in_the_workloads(kind, owner):
 
     calls(1)  # fills the caches
     assert calls(400) < 4.4 * calls(100)
+
+
+def test_default_completions_of_an_indexed_job_are_stored():
+    assert snapshot_of([job(completionMode="Indexed")]).jobs[0].spec.completions == 1
