@@ -214,7 +214,8 @@ def _of_deployment(objects: Objects, pods: _PodCounts, file: str, deployment: De
     missing = deployment.spec.replicas - pods.of_lost_replica_sets(deployment)
     missing -= sum(pods.active(item, None) for item in owned)
     missing -= pods.active(deployment, deployment.spec.selector)
-    if sum(item.spec.replicas > 0 for item in owned) > 1:  # in a rollout, surge pods come on top
+    in_rollout = sum(item.spec.replicas > 0 for item in owned) > 1
+    if in_rollout:  # surge pods come on top
         current = max(owned, key=_revision)
         missing = max(missing, current.spec.replicas - pods.active(current, None))
 
@@ -295,11 +296,11 @@ def _of_job(objects: Objects, pods: _PodCounts, file: str, job: Job) -> _Expansi
 
     indexed = job.spec.completion_mode == "Indexed"
     return _Expansion(
-        file, job, "spec.parallelism", _missing(pods, job), create_indexed if indexed else create
+        file, job, "spec.parallelism", _missing_job_pods(pods, job), create_indexed if indexed else create
     )
 
 
-def _missing(pods: _PodCounts, job: Job) -> int:
+def _missing_job_pods(pods: _PodCounts, job: Job) -> int:
     """Return how many pods a Job would start now."""
     spec = job.spec
     finished = any(item.type in _JOB_ENDS and item.status == "True" for item in job.status.conditions)

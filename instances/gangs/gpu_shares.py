@@ -32,15 +32,17 @@ if TYPE_CHECKING:
 def translate(translation: Translation) -> None:
     """Give the nodes that share GPUs their cards, and each pod that uses them a claim."""
     snapshot = translation.snapshot
-    fractions = bool(translation.pods_by_reference(gpu_sharing.KAI_FRACTION, gpu_sharing.KAI_MEMORY))
+    has_fractions = bool(translation.pods_by_reference(gpu_sharing.KAI_FRACTION, gpu_sharing.KAI_MEMORY))
     registers = [plugin.register for plugin in gpu_sharing.PLUGINS]
     class_names = {item.name for item in snapshot.device_classes}
-    kai = fractions or driver_of(KAI) in class_names
-    if not kai and not any(key in node.metadata.annotations for node in snapshot.nodes for key in registers):
+    uses_kai = has_fractions or driver_of(KAI) in class_names
+    if not uses_kai and not any(
+        key in node.metadata.annotations for node in snapshot.nodes for key in registers
+    ):
         return
     cards = {node.name: cards_of(node, snapshot.name) for node in snapshot.nodes}
     systems = {system for system, node_cards in cards.values() if node_cards and system != KAI}
-    if kai:
+    if uses_kai:
         systems.add(KAI)
     classes = [device_class(system) for system in sorted(systems) if driver_of(system) not in class_names]
     snapshot = with_cards(replace(snapshot, device_classes=(*snapshot.device_classes, *classes)))
@@ -81,14 +83,14 @@ class _ClaimBuilder:
             )
             for system in systems
         }
-        self._only_hami = all(system != KAI or not node_cards for system, node_cards in cards.values())
-        self._has_mig = {
+        self._no_kai_cards = all(system != KAI or not node_cards for system, node_cards in cards.values())
+        self._systems_with_mig = {
             system for system, node_cards in cards.values() if any(card.is_mig for card in node_cards)
         }
-        self._numbers = {
+        self._card_indexes = {
             node: {card.id: k for k, card in enumerate(node_cards)} for node, (_, node_cards) in cards.items()
         }
-        self._kai_numbers: dict[str, dict[str, int]] = {}  # like `_numbers`: node -> card name -> index
+        self._kai_card_indexes: dict[str, dict[str, int]] = {}  # by node and card name
         self._used: Counter[tuple[str, int]] = Counter()  # allocated MiB by node and card index
         self.templates: dict[tuple[object, ...], ResourceClaimTemplate] = {}
         self.claims: list[ResourceClaim] = []
@@ -105,7 +107,9 @@ class _ClaimBuilder:
             else:
                 is_whole = all(share == Share(share.cards) for share in shares)
                 is_hami = (
-                    self._only_hami or not is_whole or pod.spec.scheduler_name == gpu_sharing.HAMI_SCHEDULER
+                    self._no_kai_cards
+                    or not is_whole
+                    or pod.spec.scheduler_name == gpu_sharing.HAMI_SCHEDULER
                 )
             if is_hami:
                 return HAMI.name, shares
@@ -128,7 +132,7 @@ class _ClaimBuilder:
         translation.add_claim(pod, entry, PodResourceClaimStatus(name=CLAIM, resource_claim_name=claim.name))
         if pod.spec.scheduler_name == gpu_sharing.HAMI_SCHEDULER:
             translation.schedulers.add(gpu_sharing.HAMI_SCHEDULER)
-        if system in self._has_mig:
+        if system in self._systems_with_mig:
             translation.caveat("not modelled: the MIG geometries of shared GPUs", [pod])
 
     def _template(self, namespace: str, system: str, shares: tuple[Share, ...]) -> ResourceClaimTemplate:
@@ -143,7 +147,7 @@ class _ClaimBuilder:
             )
         return self.templates[namespace, system, shares]
 
-    def _by_size(self, system: str, share: Share) -> bool:
+    def _depends_on_size(self, system: str, share: Share) -> bool:
         """Whether a share's amount depends on the card, so that each size needs an alternative."""
         return not share.memory and share.fraction < 1 and len(self._sizes[system]) > 1
 
@@ -157,7 +161,7 @@ class _ClaimBuilder:
             return request | {"capacity": capacity} if amounts else request
 
         sizes = self._sizes[system] or [100]
-        if not self._by_size(system, share):
+        if not self._depends_on_size(system, share):
             return {"name": name, "exactly": exactly(sizes[0])}
         test = f'device.attributes["{driver_of(system)}"].size == '
         alternatives = [
@@ -181,7 +185,7 @@ class _ClaimBuilder:
                     amounts |= {"memory": holding.memory or amounts["memory"], "cores": holding.cores}
                 self._used[node, number] += amounts["memory"]
                 used_cards.append(number)
-                size = f"/size-{cards[number].memory}" if self._by_size(system, share) else ""
+                size = f"/size-{cards[number].memory}" if self._depends_on_size(system, share) else ""
                 results.append(
                     {
                         "request": f"share-{k}{size}",
@@ -205,10 +209,10 @@ class _ClaimBuilder:
         """
         cards = self._cards[node][1]
         if name and system == KAI:
-            numbers = self._kai_numbers.setdefault(node, {})
+            numbers = self._kai_card_indexes.setdefault(node, {})
             return numbers.setdefault(name, len(numbers) % len(cards))
-        if name in self._numbers[node]:
-            return self._numbers[node][name]
+        if name in self._card_indexes[node]:
+            return self._card_indexes[node][name]
         return min(
             (k for k in range(len(cards)) if k not in used_cards),
             key=lambda k: self._used[node, k] + share.memory_of(cards[k].memory) > cards[k].memory,

@@ -87,8 +87,8 @@ class KueueAdmission:
             ),
         )
         for pod in job.pending:
-            exempt = job.uses_topology or pod.spec.preemption_policy == "Never"
-            translation.set_queueing([pod], evicts_below=NO_PRIORITY if exempt else pod.priority)
+            never_evicts = job.uses_topology or pod.spec.preemption_policy == "Never"
+            translation.set_queueing([pod], evicts_below=NO_PRIORITY if never_evicts else pod.priority)
         translation.prioritise(job.pending, job.priority)
         if queue and queue.spec.has_quotas:
             (self._admitted if admitted else self._pending).append(_QueueEntry(workload, sets, queue, job))
@@ -172,9 +172,9 @@ class KueueAdmission:
                 text = f"not modelled: StrictFIFO, by which {entry.job.queue} admits {head} first"
                 self._translation.caveat(text, entry.job.pods, "placed")
         if self._pending:  # an admitted Workload keeps its nodes
-            above = min(self._pending[0].job.priority + 1, ALL_PRIORITIES - 1)
+            above_pending = min(self._pending[0].job.priority + 1, ALL_PRIORITIES - 1)
             for entry in self._admitted:
-                self._translation.prioritise(entry.job.pending, max(entry.job.priority, above))
+                self._translation.prioritise(entry.job.pending, max(entry.job.priority, above_pending))
         self._warn_borrowers()
         self._allow_preemption()
         # Running pods that may be preempted carry their own charges, so those leave the quotas' base usage.

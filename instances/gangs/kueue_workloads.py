@@ -134,8 +134,8 @@ class _WorkloadIndex:
         stored = [
             item for item in translation.objects(KueueWorkload).values() if owner_key(item) not in remote_jobs
         ]
-        self.workloads, self._slices = _merged_slices(stored)
-        self._owned = {
+        self.workloads, self._merged_keys = _merged_slices(stored)
+        self._workload_by_owner = {
             (owner.kind, f"{item.namespace}/{owner.name}"): item.key
             for item in sorted(self.workloads.values(), key=_is_active)
             for owner in item.metadata.owner_references
@@ -153,18 +153,20 @@ class _WorkloadIndex:
                 key = f"Job {job.key}"
                 self.workloads[key] = self._of_job(job)
             if key:
-                self._owned["Job", job.key] = key
-                if owner_key(job) not in self._owned:
+                self._workload_by_owner["Job", job.key] = key
+                if owner_key(job) not in self._workload_by_owner:
                     self._jobs[key] = job
 
     def workload_of(self, item: Pod | Job) -> str:
         """Return the key of the Workload that an object names or belongs to; empty if there is none."""
         name = annotation_or_label(item, kueue.WORKLOAD, kueue.PREBUILT, kueue.GROUP_NAME)
         key = f"{item.namespace}/{name}"
-        key = self._slices.get(key, key)
+        key = self._merged_keys.get(key, key)
         if key in self.workloads:
             return key
-        return self._owned.get((item.kind, item.key)) or self._owned.get(owner_key(item), "")
+        return self._workload_by_owner.get((item.kind, item.key)) or self._workload_by_owner.get(
+            owner_key(item), ""
+        )
 
     def _of_job(self, job: Job) -> KueueWorkload:
         count = 1 if job.spec.parallelism is None else job.spec.parallelism
@@ -229,10 +231,10 @@ def _of_plain_pods(translation: Translation, pods: list[Pod]) -> Iterator[tuple[
 
     marks = frozenset((*_MARKS, kueue.GROUP_NAME, kueue.WORKLOAD))
     snapshot = translation.snapshot
-    queued = any(
+    workloads_name_queues = any(
         annotation_or_label(item, kueue.QUEUE) for item in (*snapshot.deployments, *snapshot.stateful_sets)
     )
-    owners = Owners(snapshot) if queued else None
+    owners = Owners(snapshot) if workloads_name_queues else None
 
     def inherited(pod: Pod, key: str) -> str:
         """Return a pod's label, or the one that Kueue's webhook copies from its workload."""
@@ -243,7 +245,7 @@ def _of_plain_pods(translation: Translation, pods: list[Pod]) -> Iterator[tuple[
         p
         for p in pods
         if not (marks.isdisjoint(p.metadata.labels) and marks.isdisjoint(p.metadata.annotations))
-        or (queued and inherited(p, kueue.QUEUE))
+        or (workloads_name_queues and inherited(p, kueue.QUEUE))
     )
     for (_, name), members in grouped(managed, gang_of).items():
         first = members[0]

@@ -101,7 +101,7 @@ class Objects:
         self._undeclared: dict[tuple[str, str], list[tuple[str, str, dict[str, Any]]]] = {}
 
     def add_file(self, file: str, content: bytes) -> bool:
-        """Add the documents of a file, and return whether it has any.
+        """Add the documents of a file, and return whether it has any manifest.
 
         A member of a folder or archive is skipped if nothing in it looks like a Kubernetes object.
 

@@ -78,16 +78,18 @@ def find(snapshot: Snapshot, reference: str, kinds: tuple[str, ...] = ()) -> Any
         If there is none, or more than one.
     """
     kind, _, key = reference.strip().replace(" ", "/", 1).partition("/")
-    place = _kinds_by_name().get(kind.lower())
-    if place is None or not key.strip("/"):
+    model_and_field = _kinds_by_name().get(kind.lower())
+    if model_and_field is None or not key.strip("/"):
         raise KubestowError(f"{reference!r} is not an object reference, such as deploy/web or pod/shop/web-0")
-    model, field = place
+    model, field = model_and_field
     kind_name = model.model_fields["kind"].default
     if kinds and kind_name not in kinds:
         raise KubestowError(f"{reference!r} must be a {' or '.join(kinds)}")
     items: tuple[KubeObject, ...] = getattr(snapshot, field)
-    exact = "/" in key or not model.namespaced
-    matches = [item for item in items if (item.key if exact else item.name) == key and item.kind == kind_name]
+    is_key = "/" in key or not model.namespaced
+    matches = [
+        item for item in items if (item.key if is_key else item.name) == key and item.kind == kind_name
+    ]
     if len(matches) > 1:
         matches = [item for item in matches if item.namespace == "default"] or matches
     if not matches:

@@ -85,19 +85,20 @@ class _ExistingClaims:
         The controller creates a claim before it records it in the owner's status, so a dump may have only the
         claim.
         """
-        names: dict[str | None, str] = {}
+        final_names: dict[str | None, str] = {}
         others: list[KubeObject] = []
         for item in objects:
             if not isinstance(item, ResourceClaim):
                 others.append(item)
             elif adopted := self._adopt(item):
-                names[item.name] = adopted.name
+                final_names[item.name] = adopted.name
             else:
                 claim = self._with_unused_name(item)
                 others.append(claim)
-                names[item.name] = claim.name
+                final_names[item.name] = claim.name
         return [
-            _with_claim_names(item, names) if isinstance(item, Pod | PodGroup) else item for item in others
+            _with_claim_names(item, final_names) if isinstance(item, Pod | PodGroup) else item
+            for item in others
         ]
 
     def _adopt(self, new: ResourceClaim) -> ResourceClaim | None:
@@ -123,10 +124,10 @@ def _owner_identity(claim: ResourceClaim) -> tuple[str, ...]:
     return (claim.namespace, owner.kind, owner.name, owner.uid) if owner else ()
 
 
-def _with_claim_names(owner: Pod | PodGroup, names: dict[str | None, str]) -> KubeObject:
+def _with_claim_names(owner: Pod | PodGroup, final_names: dict[str | None, str]) -> KubeObject:
     statuses = tuple(
-        status.model_copy(update={"resource_claim_name": names[status.resource_claim_name]})
-        if status.resource_claim_name in names
+        status.model_copy(update={"resource_claim_name": final_names[status.resource_claim_name]})
+        if status.resource_claim_name in final_names
         else status
         for status in owner.status.resource_claim_statuses
     )
