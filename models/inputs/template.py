@@ -12,6 +12,7 @@ from typing import TypeVar
 from ..kubernetes.config import KubeSchedulerConfiguration
 from ..kubernetes.meta import KubeObject, ObjectMeta
 from ..kubernetes.pod import Pod, PodSchedulingGroup, PodStatus
+from ..kubernetes.queueing import ALL_PRIORITIES
 from ..kubernetes.resource_api import ResourceClaimTemplate
 from ..kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..lifecycle.owners import stable_uid, with_spec
@@ -109,7 +110,9 @@ class Template:
         pending = PodStatus(phase="Pending")
         pods = [
             after_failed_attempt(
-                with_spec(pod, priority=self.level, node_name=None).model_copy(update={"status": pending})
+                with_spec(
+                    pod, priority=self.level, node_name=None, queueing=_doubled(pod).spec.queueing
+                ).model_copy(update={"status": pending})
             )
             for pod in self.members or [self.pod] * self.size
         ]
@@ -160,12 +163,15 @@ class RoundWithCopies:
 
 def _doubled(item: _Ranked) -> _Ranked:
     """Double the priority of a pod or group, which preserves the order of priorities."""
-    change: dict[str, int] = {}
+    change: dict[str, object] = {}
     if item.spec.priority is not None:
         change["priority"] = 2 * item.spec.priority
     guard = getattr(item.spec, "allow_disruption_by_priority_greater_than_or_equal", None)
     if guard is not None:  # 2p − 1, so that copies of priority p still meet a guard of p
         change["allow_disruption_by_priority_greater_than_or_equal"] = 2 * guard - 1
+    queueing = item.spec.queueing if isinstance(item, Pod) else None
+    if queueing and queueing.evicts_below != ALL_PRIORITIES:
+        change["queueing"] = queueing.model_copy(update={"evicts_below": 2 * queueing.evicts_below})
     return item.model_copy(update={"spec": item.spec.model_copy(update=change)}) if change else item
 
 

@@ -24,6 +24,7 @@ from kubestow.instances.node_groups.existing import existing_shapes
 from kubestow.instances.writing import snapshot_json
 from kubestow.models.errors import InputError
 from kubestow.models.inputs.purchases import MILLION
+from kubestow.models.inputs.template import Template
 from kubestow.models.quota_tree import QuotaUsage
 from kubestow.planners.diagnosis.why.question import why
 
@@ -513,3 +514,14 @@ def test_what_if_releases_pods_once_their_queue_admits_them(policy, gated):
     assert before.pods[0].spec.scheduling_gates
     after = changed(before, {"set": "clusterqueue/q", "field": "spec.stopPolicy", "value": policy})
     assert bool(after.snapshot.pods[0].spec.scheduling_gates) == gated
+
+
+@pytest.mark.parametrize("victim_priority, may_evict", [(49, True), (99, True), (100, False)])
+def test_adding_copies_keeps_the_victims_of_queued_pods(victim_priority, may_evict):
+    queued = cpu_pod("queued", 1, labels={KUEUE + "queue-name": "q"})
+    victim = cpu_pod("victim", 1, "a1x")
+    queued["spec"]["priority"], victim["spec"]["priority"] = 100, victim_priority
+    snapshot = snapshot_of([*LARGE_CLUSTER, *cluster_queue("q", 4), victim, queued])
+    running, original, copy = Template(snapshot.pods[1]).add_copies(snapshot, 1).snapshot.pods
+    for pod in (original, copy):
+        assert (running.priority < pod.spec.queueing.evicts_below) == may_evict
