@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 
 RACK = "topology.kubernetes.io/rack"
 DRIVER = "cards.example.com"
+_MAX_CLAIM_DEVICES = 32  # the API's limit on one allocation
 
 
 def racks(
@@ -40,7 +41,7 @@ def racks(
             name = f"rack{r:03d}-node{n:02d}"
             objects += [_node(name, f"rack{r:03d}"), _slice(name, devices)]
             if rng.random() < busy:
-                objects += _job(name, devices, rng.randint(1, devices))
+                objects += _job(name, devices, min(rng.randint(1, devices), _MAX_CLAIM_DEVICES))
     rack_devices = nodes * devices
     for g in range(gangs):
         members = max(2, rack_devices * rng.choice([1, 2, 2, 3, 4, 4, 6, 8, 12, 16]) // 16)
@@ -110,13 +111,14 @@ def _claim(name: str, count: int) -> Manifest:
 
 
 def _pod(name: str, claim: str, priority: int, created: int) -> Manifest:
+    hours, minutes = divmod(created, 60)
     return {
         "apiVersion": "v1",
         "kind": "Pod",
         "metadata": {
             "name": name,
             "namespace": "default",
-            "creationTimestamp": f"2026-01-01T{created // 60:02d}:{created % 60:02d}:00Z",
+            "creationTimestamp": f"2026-01-{1 + hours // 24:02d}T{hours % 24:02d}:{minutes:02d}:00Z",
         },
         "spec": {
             "priority": priority,

@@ -266,3 +266,10 @@ def test_production_mixes_every_constraint_family():
     )
     assert [field for field in fields.split() if f"'{field}'" not in text] == []
     assert len(snapshot_of(clusters[0]).nodes) == 25
+
+
+@pytest.mark.parametrize(
+    "parameters", [{"gangs": 1441, "racks": 1, "nodes": 1}, {"devices": 128, "gangs": 0, "in_use": 1}]
+)
+def test_racks_are_valid_with_large_parameters(parameters):
+    assert snapshot_of(generate("racks", **parameters)).pods
