@@ -74,7 +74,7 @@ class Parameter:
         elif isinstance(value, bool) or not isinstance(value, int | type(self.default)):
             valid = False
         else:
-            valid = self.minimum <= float(value) <= self.maximum
+            valid = not isinstance(value, str) and self.minimum <= value <= self.maximum
         if not valid:
             raise self._range_error(value)
         return float(value) if isinstance(self.default, float) else value

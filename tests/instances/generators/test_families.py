@@ -273,3 +273,8 @@ def test_production_mixes_every_constraint_family():
 )
 def test_racks_are_valid_with_large_parameters(parameters):
     assert snapshot_of(generate("racks", **parameters)).pods
+
+
+def test_parameter_beyond_the_range_of_floats_is_out_of_range():
+    with pytest.raises(KubestowError, match="must be an integer from 1"):
+        generate("packing", nodes=10**400)
