@@ -87,7 +87,7 @@ def _port_errors(ports: Sequence[ContainerPort], path: str) -> FieldErrors:
     for index, port in enumerate(ports):
         yield from within(port.container_port, 1, 65535, f"{path}[{index}].containerPort")
         yield from within(port.host_port, 0, 65535, f"{path}[{index}].hostPort")
-    yield from unique((port.name for port in ports), path, "name")
+    yield from unique((port.name or None for port in ports), path, "name")
 
 
 def pod_claim_errors(claims: Sequence[PodResourceClaim], path: str) -> FieldErrors:

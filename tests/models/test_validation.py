@@ -494,3 +494,8 @@ def test_first_error_is_raised_with_file_object_and_field():
 def test_validation_rules_name_known_kinds():
     custom = {f"{kind}.{group}" for kind, group in CUSTOM_KINDS}
     assert RULES.keys() | NEW_RULES.keys() <= KINDS.keys() | custom
+
+
+def test_ports_with_empty_names_are_no_duplicates():
+    ports = [{"containerPort": port, "name": ""} for port in (80, 443)]
+    assert not list(object_errors(parse_object("Pod", {"containers": [{"name": "main", "ports": ports}]})))
