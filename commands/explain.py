@@ -168,3 +168,5 @@ def _summarise(instances: tuple[str, ...], printing: Printing, cli_options: dict
     view = printing.view_of(cluster.snapshot, instances)
     pods = view.shown(pod for cause in result.summary.causes for pod in cause.pods)
     printing.show(result, cluster, pod_names(pods), view)
+    if result.summary.interrupted:
+        exit_with(INTERRUPTED, "interrupted; this was the best answer so far")

@@ -35,7 +35,7 @@ class PendingSummary(DocumentModel):
 
     kube-scheduler places `scheduled` of the `pending` pods, with `evictions` victims. Each remaining pod is
     listed under one of the `causes`. `complete` is false if a better order, which the search did not find,
-    might place more.
+    might place more. `interrupted` is true after Ctrl-C.
     """
 
     instance: str
@@ -44,3 +44,4 @@ class PendingSummary(DocumentModel):
     evictions: int
     causes: tuple[PendingCause, ...]
     complete: bool
+    interrupted: bool = False

@@ -56,9 +56,10 @@ def _unfinished_search(summary: PendingSummary, view: View) -> list[RenderableTy
     """Say that the count of pods that only need another order is missing, or may be too low."""
     others = "more" if any(cause.kind == "order" for cause in summary.causes) else "any"
     question = f"whether {others} of these pods fit, but not in kube-scheduler's order"
+    when = "before the interrupt" if summary.interrupted else "within the time limit"
     return [
         Text(""),
-        Text(f"Not decided within the time limit: {question}"),
+        Text(f"Not decided {when}: {question}"),
         Text(f"  next: kubestow compare {view.source}", no_wrap=True, overflow="ignore"),
     ]
 

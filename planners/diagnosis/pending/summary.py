@@ -83,12 +83,13 @@ def pending_summary(
     greedy = solve_greedy_round(options.applied_to(snapshot), watch=watch)
     plan, causes = greedy.plan, pending_causes(greedy)
     complete = all(cause.kind in _ORDER_INDEPENDENT for cause in causes)
+    interrupted = plan.stats.interrupted
     seconds = options.time_limit - plan.stats.wall_seconds
     # The search starts by running greedy again, so it needs at least that much time.
-    if not complete and seconds > plan.stats.wall_seconds and not plan.stats.interrupted:
+    if not complete and seconds > plan.stats.wall_seconds and not interrupted:
         options = replace(options, time_limit=seconds)
         best = solve_round(snapshot, options, progress, watch=watch, like=greedy.cluster).plan
-        causes = pending_causes(greedy, best)
+        causes, interrupted = pending_causes(greedy, best), best.stats.interrupted
         # The summary is complete if every tier is proven, down to the last one that counts placed pods.
         placements = [k for k, tier in enumerate(best.tiers) if tier.name.startswith("scheduled[")]
         complete = all(tier.proven for tier in best.tiers[: max(placements, default=-1) + 1])
@@ -99,5 +100,6 @@ def pending_summary(
         evictions=len(plan.evictions),
         causes=causes,
         complete=complete,
+        interrupted=interrupted,
         conditions=plan.conditions,
     )

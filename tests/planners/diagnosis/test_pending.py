@@ -1,6 +1,7 @@
 """The summary that groups unscheduled pods by the root cause that blocks them."""
 
 import shlex
+from types import SimpleNamespace
 
 import pytest
 from support.docs.manual import run
@@ -9,6 +10,7 @@ import kubestow as ks
 from kubestow.api.reporting import Report
 from kubestow.models.progress import ignore_progress
 from kubestow.reports.html.reading import read_document
+from kubestow.solver.api import solve_greedy_round
 
 NODE = """---
 {{apiVersion: v1, kind: Node, metadata: {{name: {name}, labels: {{pool: {name}, zone: a}}}}, spec: {spec},
@@ -126,3 +128,15 @@ def test_pod_is_pinned_only_if_it_requires_a_hostname(operator, values, kind):
     pod = ks.pod("p").req(cpu="3")
     cluster = ks.cluster(ks.node("a"), pod.named("old").on("a"), pod.nodes("hostname", operator, *values))
     assert [cause.kind for cause in ks.greedy(cluster).plan.pending_causes] == [kind]
+
+
+def test_summary_exits_with_130_after_ctrl_c_during_the_search(monkeypatch):
+    def interrupted_search(snapshot, *args, **keywords):
+        solved = solve_greedy_round(snapshot)
+        stats = solved.plan.stats.model_copy(update={"interrupted": True})
+        return SimpleNamespace(plan=solved.plan.model_copy(update={"stats": stats}))
+
+    monkeypatch.setattr("kubestow.planners.diagnosis.pending.summary.solve_round", interrupted_search)
+    result = run("kubestow explain zone-spread-dead-end")
+    assert result.exit_code == 130
+    assert "Why pods stay pending" in result.stdout
