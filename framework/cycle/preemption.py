@@ -158,8 +158,13 @@ def preempt(
     failed_in_bulk[potential[screening.hopeless]] = True
     promising = np.flatnonzero(~screening.hopeless)
     min_candidates = max(
-        cluster.n_nodes * args.min_candidate_nodes_percentage // 100, args.min_candidate_nodes_absolute
+        len(potential) * args.min_candidate_nodes_percentage // 100, args.min_candidate_nodes_absolute
     )
+    if not min_candidates:
+        # Upstream still tries every node, but keeps no candidate. Such nodes count as not helpful.
+        dry_runs = {n: retry(n) for n in potential[promising].tolist()}
+        outcome.failed = {n: status for n, status in dry_runs.items() if isinstance(status, Status)}
+        return outcome
     size = min_candidates + min_candidates // 8  # the batch size: usually enough, with little waste
     # As upstream, try the nodes in order until there are enough candidates and one violates no PDB. Each
     # batch decides most of its nodes at once, and the others get an individual dry run. The best candidate is

@@ -518,3 +518,30 @@ def test_preemption_stops_at_candidate_limit():
     ]
     assert outcome(run_pass(*objects)["p"]) == "b: w"
     assert outcome(run_pass(*objects, configuration=one_candidate)["p"]) == "a: v"
+
+
+def candidate_percentage(percentage):
+    args = {"minCandidateNodesPercentage": percentage, "minCandidateNodesAbsolute": 0}
+    return profile(args={"DefaultPreemption": args})
+
+
+TWO_CANDIDATES = [
+    two_cpu_node("a"),
+    two_cpu_node("b"),
+    small("v", on="a").req(cpu="2"),
+    small("w", on="b", priority=1).req(cpu="2"),
+    PREEMPTOR,
+]
+
+
+def test_candidate_percentage_ignores_nodes_where_preemption_cannot_help():
+    cordoned = [two_cpu_node(name).cordoned() for name in "cd"]
+    cycles = run_pass(*TWO_CANDIDATES, *cordoned, configuration=candidate_percentage(50))
+    assert outcome(cycles["p"]) == "a: v"
+
+
+def test_percentage_that_rounds_to_no_candidate_prevents_preemption():
+    without_victim = [two_cpu_node("c"), small("peer", on="c", priority=500)]
+    cycles = run_pass(*TWO_CANDIDATES, *without_victim, configuration=candidate_percentage(10))
+    failure = preemption_failure(3, f"1 {NO_VICTIMS}", f"2 {NOT_HELPFUL}")
+    assert outcome(cycles["p"]) == unschedulable_message(3, "3 Insufficient cpu", failure)
