@@ -27,7 +27,7 @@ from ..definitions.status import Code
 from ..index.affinity import AffinityTerm
 from ..index.matchers import Matcher
 from ..index.shortfalls import Missing, label_of, named, selected
-from ..rules.affinity import matches_all, matches_incoming
+from ..rules.affinity import matches_all
 from ..rules.affinity_groups import TermKind, matching_term_groups, term_matcher
 from .base import MAX_NODE_SCORE, FilterPlugin, Nodes, ScorePlugin, Verdicts
 
@@ -235,34 +235,34 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         terms = cluster.pods[i].terms
         shortfalls: list[Missing] = []
         for term in terms.required_affinity:
-            shortfalls += self._unmet_affinity(n, term, state, i)
+            shortfalls += self._unmet_affinity(fork, term, state, i)
         for term in terms.required_anti_affinity:
-            in_domain = self._in_domain(n, term.topology_key, state)
-            matching = [j for j in in_domain if matches_incoming(cluster, term, j)]
+            matching = self._in_domain(term_matcher(cluster, term), n, term.topology_key, state)
             shortfalls += self._unmet_anti_affinity(n, term.topology_key, matching, "")
         for group in matching_term_groups(cluster, "required_anti_affinity", i):
-            in_domain = self._in_domain(n, group.term.topology_key, state)
-            carriers = [j for j in in_domain if cluster.pods[j].unit in group.carriers.by_unit]
+            carriers = self._in_domain(group.carriers, n, group.term.topology_key, state)
             shortfalls += self._unmet_anti_affinity(
                 n, group.term.topology_key, carriers, ", whose anti-affinity rejects this pod"
             )
         return tuple(shortfalls)
 
-    def _in_domain(self, n: int, key: str, state: "State") -> list[int]:
-        """Return the pods in node n's domain of a key; none if it lacks the label."""
+    def _in_domain(self, matcher: Matcher | None, n: int, key: str, state: "State") -> list[int]:
+        """Return a matcher's pods in node n's domain of a key, ascending; none if it lacks the label."""
         ids = self.cluster.domains(key).ids
-        if ids[n] < 0:
+        if matcher is None or ids[n] < 0:
             return []
-        in_domain = (state.node_of >= 0) & (ids[state.node_of] == ids[n])
-        return np.flatnonzero(in_domain).tolist()
+        pods = self.cluster.matched_pods(matcher)
+        nodes = state.node_of[pods]
+        return sorted(pods[(nodes >= 0) & (ids[nodes] == ids[n])].tolist())
 
-    def _unmet_affinity(self, n: int, term: AffinityTerm, state: "State", i: int) -> list[Missing]:
-        key, terms = term.topology_key, self.cluster.pods[i].terms.required_affinity
+    def _unmet_affinity(self, fork: _Fork, term: AffinityTerm, state: "State", i: int) -> list[Missing]:
+        n, key, terms = fork.node, term.topology_key, self.cluster.pods[i].terms.required_affinity
         domain = label_of(self.cluster.nodes[n].metadata.labels, key)
         facts = {"topologyKey": key, "selector": selected(term.selector)}
         if self.cluster.domains(key).ids[n] < 0:
             return [Missing(key, f"the node has no label {key}", facts=facts)]
-        if any(matches_all(self.cluster, terms, j) for j in self._in_domain(n, key, state)):
+        is_first_of_group = fork.counts.rules.self_match and not fork.counts.total_matches
+        if is_first_of_group or self._in_domain(term_matcher(self.cluster, *terms), n, key, state):
             return []
         subject = "no pod that matches all terms" if len(terms) > 1 else f"no pod {selected(term.selector)}"
         return [Missing(key, f"{subject} in {domain}", facts=facts)]

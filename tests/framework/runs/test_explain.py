@@ -201,6 +201,11 @@ TWO_ZONES = [node("n", cpu="8", zone="z1"), node("m", cpu="1", zone="z2")]
             id="existing pod's anti-affinity",
         ),
         pytest.param(
+            [LARGE_NODE, pod("v").anti("hostname", {"app": "web"}).on("n"), P.affinity("zone")],
+            ["default/v in kubernetes.io/hostname=n, whose anti-affinity rejects this pod"],
+            id="the first pod of a group does not miss its affinity to itself",
+        ),
+        pytest.param(
             [LARGE_NODE, pod("v").disk("d").on("n"), P.disk("d")],
             ["a disk of the pod is held by default/v"],
             id="a disk",
