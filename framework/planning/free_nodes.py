@@ -3,17 +3,18 @@
 A node is **free** if it has only DaemonSet, mirror and terminating pods. Other unmovable pods
 (`framework.rules.movable`) keep their node in use.
 
-The lower bound empties nodes in order of pod count, if all their pods are movable and the budgets allow all
-evictions so far. Each replacement goes to the first non-free node that passes its filters. A node that
-receives a pod is not emptied, so no pod moves twice. Nodes with pod group members, ResourceClaims, ephemeral
-volumes or resizing pods are skipped, because first fit cannot handle them.
+The lower bound empties nodes in order of pod count, if all their pods are movable and the budgets and Jobs
+allow all evictions so far. Each replacement goes to the first non-free node that passes its filters. A node
+that receives a pod is not emptied, so no pod moves twice. Nodes with pod group members, ResourceClaims,
+ephemeral or shared ReadWriteOnce volumes, or resizing pods are skipped, because first fit cannot handle them.
 
-The upper bound requires the remaining nodes to hold the total requests of all movable pods. Pods that first
-fit cannot handle count only by number.
+The upper bound requires the remaining nodes to hold the total requests of all movable pods, or of their
+replacements where these are smaller. Pods whose usage on another node is unknown count only by number.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
@@ -21,11 +22,13 @@ import numpy as np
 from ...models.lifecycle.replacements import with_replacements
 from ...models.moves import MoveOptions
 from ..build import build_cluster
-from ..rules.budgets import budgets_of
-from ..rules.movable import movable
+from ..rules.eviction_budgets import charged
+from ..rules.movable import movable, replacement_requests
 from ..rules.protection import protected_nodes
+from ..rules.shared_volumes import volume_sharers
 from ..state.moves import Bind, Leave, Mark, Move
 from ..state.state import State
+from .moves.allowances import Allowances
 from .packing import pack
 
 if TYPE_CHECKING:
@@ -125,10 +128,11 @@ class _MovablePods:
     def candidates(self) -> list[int]:
         """Return the nodes that might be emptied, those with the fewest pods first."""
         cluster = self.cluster
+        sharers = {i for pods in volume_sharers(cluster) for i in pods}
         nodes = [
             node
             for node, pods in self.by_node.items()
-            if not self.pinned[node] and all(_suits_first_fit(cluster, i) for i in pods)
+            if not self.pinned[node] and all(_has_known_usage(cluster, i) and i not in sharers for i in pods)
         ]
         return sorted(nodes, key=lambda node: (len(self.by_node[node]), node))
 
@@ -142,7 +146,7 @@ class _MovablePods:
         moving, min_usage = np.zeros_like(self._immovable), np.zeros_like(self._immovable)
         for node, pods in self.by_node.items():
             moving[:, node] = _total_usage(cluster, pods)
-            min_usage[:, node] = _total_usage(cluster, [i for i in pods if _suits_first_fit(cluster, i)])
+            min_usage[:-1, node] = sum(_min_usage(cluster, i) for i in pods if _has_known_usage(cluster, i))
             min_usage[-1, node] = len(pods)
         capacity = np.maximum(
             np.vstack([cluster.allocatable, cluster.allowed_pods]) - self._immovable, moving
@@ -160,6 +164,13 @@ def _total_usage(cluster: Cluster, pods: Sequence[int]) -> Ints:
     return np.append(cluster.usage[pods].sum(axis=0), len(pods))
 
 
+def _min_usage(cluster: Cluster, i: int) -> Ints:
+    """Return the least that a pod uses of each resource, whether it stays or is replaced."""
+    requests = replacement_requests(cluster, i)
+    usage = zip(cluster.resources, cluster.pods[i].usage, strict=True)
+    return np.array([min(amount, requests.get(name, 0)) for name, amount in usage], dtype=cluster.dtype)
+
+
 def _min_nodes(capacity: Ints, amount: int) -> int:
     """Return the fewest nodes whose capacities add up to an amount."""
     if amount <= 0:
@@ -167,8 +178,8 @@ def _min_nodes(capacity: Ints, amount: int) -> int:
     return int(np.searchsorted(np.cumsum(np.sort(capacity)[::-1]), amount)) + 1
 
 
-def _suits_first_fit(cluster: Cluster, i: int) -> bool:
-    """Whether first fit can compute a pod's usage on its new node."""
+def _has_known_usage(cluster: Cluster, i: int) -> bool:
+    """Whether a pod's usage on a new node follows from its requests alone."""
     info, pod = cluster.pods[i], cluster.pods[i].pod
     spec = pod.spec
     return (
@@ -197,11 +208,8 @@ class _NodeEmptier:
         self._state = State.initial(cluster, nominations=True)
         self._targets: Bools = ~movable.free
         self._receivers: set[int] = set()
-        self._allowed = {}  # the remaining disruptions of each PodDisruptionBudget
-        for pods in movable.by_node.values():
-            for i in pods:
-                for budget in budgets_of(cluster, i):
-                    self._allowed[budget.index] = budget.allowed
+        self._job_of = Allowances(cluster, replacements).job_of
+        self._evictions: Counter[int | str] = Counter()  # by the index of a budget, or the key of a Job
         # Prefer target nodes that cannot be emptied, then those that would be emptied last.
         last = {node: -k for k, node in enumerate(movable.candidates())}
         self._rank = np.array([last.get(n, -cluster.n_nodes) for n in range(cluster.n_nodes)])
@@ -222,8 +230,8 @@ class _NodeEmptier:
     def _try_to_empty(self, node: int) -> list[Move] | None:
         """Empty a node, or leave everything as it was and return None."""
         pods = self._movable.by_node[node]
-        allowed = self._charged(pods)
-        if allowed is None:
+        evictions = self._evictions_after(pods)
+        if evictions is None:
             return None
         state, cluster = self._state.copy(), self._cluster
         moves: list[Move] = []
@@ -240,7 +248,7 @@ class _NodeEmptier:
             if target < 0:
                 return None
             moves.append(Bind(replacement, target))
-        self._state, self._targets, self._allowed = state, targets, dict(allowed)
+        self._state, self._targets, self._evictions = state, targets, evictions
         self._receivers.update(move.node for move in moves if isinstance(move, Bind))
         return moves
 
@@ -252,10 +260,14 @@ class _NodeEmptier:
         nodes = nodes[fits[nodes]]
         return int(nodes[self._rank[nodes].argmin()]) if len(nodes) else -1
 
-    def _charged(self, pods: Sequence[int]) -> Mapping[int, int] | None:
-        """Return the budgets' allowances after evicting these pods; None if they forbid it."""
-        left = dict(self._allowed)
+    def _evictions_after(self, pods: Sequence[int]) -> Counter[int | str] | None:
+        """Return the counts of evictions after evicting these pods; None if a budget or a Job forbids it."""
+        evictions = self._evictions.copy()
         for i in pods:
-            for budget in budgets_of(self._cluster, i):
-                left[budget.index] -= budget.charges(self._cluster, i)
-        return None if any(number < 0 for number in left.values()) else left
+            limits: dict[int | str, int] = {b.index: b.allowed for b in charged(self._cluster, i)}
+            if (retry_limit := self._job_of.get(i)) is not None:
+                limits[retry_limit.job] = retry_limit.retries
+            evictions.update(limits.keys())
+            if any(evictions[key] > limit for key, limit in limits.items()):
+                return None
+        return evictions

@@ -22,6 +22,7 @@ from ...models.lifecycle.pod_factory import PodFactory
 from ...models.lifecycle.restarts import Restarts, restarts_of
 from ...models.lifecycle.unreplaced import finished_queue_workers, unready_predecessors
 from ..index.caches import Dependency, cached
+from ..index.podinfo import without_gated_fields
 from .eviction_budgets import covering
 from .eviction_units import units
 from .protection import do_not_disrupt, local_data
@@ -191,6 +192,12 @@ def quota_limits(cluster: Cluster, moved: Iterable[int]) -> list[QuotaLimit]:
         return []
     factory = _factory(cluster)
     return list(factory.quotas.limits({i: (pod, factory.replacement(pod)) for i, pod in pods.items()}))
+
+
+def replacement_requests(cluster: Cluster, i: int) -> Mapping[str, int]:
+    """Return the requests of running pod i's replacement, which comes from the current template."""
+    replacement = without_gated_fields(_factory(cluster).replacement(cluster.pods[i].pod), cluster.gates)
+    return cluster.readings.requests.of(replacement, on_node=False).request
 
 
 @cached(Dependency.INPUT)

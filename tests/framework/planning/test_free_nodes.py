@@ -5,7 +5,9 @@ from itertools import product
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from support.builders import lifecycle, what_if
 from support.builders.core import budget, cluster, node, pod
+from support.builders.storage import bound
 
 from kubestow.framework.planning.free_nodes import free_nodes
 from kubestow.solver.plans.replay import replay_moves
@@ -99,6 +101,20 @@ ROWS = [
         id="The eviction API refuses pods of two budgets",
     ),
     pytest.param(
+        [A, B, web("v").on("a"), web("w").on("b"), budget("all", allowed=0)],
+        (0, 0, 1),
+        id="An empty selector covers the namespace",
+    ),
+    pytest.param(
+        [
+            *(A, B, C, bound("data")),
+            *(web(name).claim("data").on("a") for name in "vw"),
+            *(pod(f"alone-{name}").req(cpu="3").on(name) for name in "bc"),
+        ],
+        (0, 0, 1),
+        id="Pods that share a ReadWriteOnce volume are not separated",
+    ),
+    pytest.param(
         [A, B.cordoned(), web("v").on("a"), web("w").on("b")], (0, 1, 1), id="A cordoned node is emptied"
     ),
     pytest.param(
@@ -124,6 +140,20 @@ def test_free_emptied_and_upper_bound_counts(objects, expected):
     result = free_nodes(cluster(*objects))
     assert (result.free, result.emptied, result.at_most) == expected
     assert not replay_moves(result.cluster, result.moves, {}).error
+
+
+THREE_NODES = [what_if.node(name) for name in "abc"]
+
+
+def test_first_fit_stays_within_the_retries_of_a_job():
+    job = lifecycle.replicas("abc", "Job", backoffLimit=1)
+    assert free_nodes(lifecycle.cluster(*THREE_NODES, *job)).emptied == 1
+
+
+def test_upper_bound_allows_for_smaller_replacements():
+    [replica_set, *_], [_, *pods] = lifecycle.replicas("abc", cpu="1"), lifecycle.replicas("abc", cpu="3")
+    result = free_nodes(lifecycle.cluster(*THREE_NODES, replica_set, *pods))
+    assert (result.emptied, result.at_most) == (1, 2)
 
 
 def test_free_nodes_respects_pod_limit():
