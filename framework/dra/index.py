@@ -24,7 +24,7 @@ from .cel.program import CompileError
 from .claims import ClaimSpec, ClaimSpecs
 from .extended import requested
 from .inventory import Inventory
-from .pod_claims import ClaimProblem, PodClaim, PodClaims
+from .pod_claims import ClaimProblem, PodClaim, PodClaims, is_extended, owns
 from .selection import Selections, programs
 from .taints import apply_taints
 
@@ -156,6 +156,25 @@ class DeviceIndex:
             self._of_pod[i] = claims
         if isinstance(claims, ClaimProblem):
             raise claims
+        return claims
+
+    def extended_claim(self, i: int) -> api.ResourceClaim | None:
+        """Return the claim that an earlier attempt made for pod i's extended resources, or None."""
+        pod = self.cluster.pods[i].pod
+        for owner in (pod.metadata.uid, pod.name):
+            for claim in self._extended_claims.get((pod.namespace, owner), ()):
+                if owns(pod, claim):
+                    return claim
+        return None
+
+    @cached_property
+    def _extended_claims(self) -> dict[tuple[str, str], list[api.ResourceClaim]]:
+        """The claims for extended resources by namespace and owner, under both its UID and its name."""
+        claims: dict[tuple[str, str], list[api.ResourceClaim]] = {}
+        for claim in filter(is_extended, self.claims.values()):
+            if (owner := claim.metadata.controller) is not None:
+                for identifier in filter(None, (owner.uid, owner.name)):
+                    claims.setdefault((claim.namespace, identifier), []).append(claim)
         return claims
 
     def requests_devices(self, i: int) -> bool:

@@ -106,8 +106,3 @@ def owns(pod: Pod, claim: ResourceClaim) -> bool:
 def is_extended(claim: ResourceClaim) -> bool:
     """Whether a claim was made by the scheduler for a pod's extended resources."""
     return claim.metadata.annotations.get(EXTENDED_RESOURCE_CLAIM) == "true"
-
-
-def extended_claim(pod: Pod, claims: Mapping[str, ResourceClaim]) -> ResourceClaim | None:
-    """Return the claim that an earlier attempt made for a pod's extended resources, or None."""
-    return next((claim for claim in claims.values() if is_extended(claim) and owns(pod, claim)), None)

@@ -23,7 +23,7 @@ from ..dra.allocation_cache import ERROR, FAULTY, FITS, NO_FIT, TIMEOUT, Allocat
 from ..dra.claims import ClaimSpec
 from ..dra.extended import IN_MEMORY, claim_for, mapped_resources, offered, requested
 from ..dra.index import DeviceIndex, device_index
-from ..dra.pod_claims import ClaimProblem, extended_claim
+from ..dra.pod_claims import ClaimProblem
 from ..dra.repeated_allocation import RepeatedAllocation
 from ..dra.search import AllocatorOptions
 from ..index.shortfalls import Missing
@@ -211,7 +211,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         """Return the claim that an earlier attempt left for the pod's extended resources; empty for none."""
         if not extended or self._index is None:
             return ""
-        left = extended_claim(self.cluster.pods[i].pod, self._index.claims)
+        left = self._index.extended_claim(i)
         return left.key if left is not None and left.key in claims.left_over else ""
 
     # -- Filter --

@@ -112,10 +112,10 @@ def _build_trees(cluster: "Cluster") -> tuple[Composite, ...]:
     roots: dict[str, None] = {}
     for group in groups(cluster):
         path = trees.path(group.key) if group.parent else []
-        # A tree that is too deep is not built. Its groups stay separate, and are blocked.
-        if path and trees.complete(path) and not trees.is_too_deep(path[-1]):
+        if path and trees.complete(path):
             roots.setdefault(path[-1])
-    return tuple(builder.composite(root) for root in roots)
+    # A tree that is too deep is not built. Its groups stay separate, and are blocked.
+    return tuple(builder.composite(root) for root in roots if not trees.is_too_deep(root))
 
 
 class _TreeBuilder:

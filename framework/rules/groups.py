@@ -287,6 +287,7 @@ class _Trees:
         self._native = knows_trees(cluster.gates)
         self._member_counts = {r.key: len(pods) for r, pods in members.items() if not r.workload}
         self._queued: dict[str, list[PodInfo]] = {}
+        self._waits: dict[str, str | None] = {}  # by the topmost ancestor
         self._inconsistencies: dict[str, str | None] = {}
         if self._hierarchy is not None:
             for i in cluster.pending:
@@ -304,7 +305,10 @@ class _Trees:
     def waits(self, reference: GroupName) -> str | None:
         """Return why the tree of a PodGroup waits."""
         assert self._hierarchy is not None  # only a tree's PodGroup has a parent
-        return self._hierarchy.waits(reference.key, self._member_counts)
+        top = self._hierarchy.path(reference.key)[-1]
+        if top not in self._waits:
+            self._waits[top] = self._hierarchy.waits(reference.key, self._member_counts)
+        return self._waits[top]
 
     def inconsistency(self, reference: GroupName) -> str | None:
         """Return why a tree's cycle ends in an error: all its groups and pods have one priority."""
@@ -313,8 +317,10 @@ class _Trees:
             return None
         if root not in self._inconsistencies:
             version = self._hierarchy.composites[root].api_version
-            rules = [_Rules(self._hierarchy.spec(node), version) for node in self._hierarchy.below(root)]
-            messages = (_inconsistency(reference, each, self._queued[root], V1_37) for each in rules)
+            specs = map(self._hierarchy.spec, self._hierarchy.below(root))
+            # `_inconsistency` reads only these two fields of a spec.
+            rules = {(spec.priority, spec.translated_from): _Rules(spec, version) for spec in specs}
+            messages = (_inconsistency(reference, each, self._queued[root], V1_37) for each in rules.values())
             self._inconsistencies[root] = next((text for text in messages if text is not None), None)
         return self._inconsistencies[root]
 
@@ -338,11 +344,15 @@ def _waits(
         return None
     if rules is not None and trees.parent(rules.spec):
         return trees.waits(reference)
-    name = f"{reference.namespace}/{reference.workload}"
-    has_workload = any(item.key == name for item in cluster.snapshot.workloads)
+    has_workload = f"{reference.namespace}/{reference.workload}" in _workload_keys(cluster)
     return missing_of_group(
         reference, exists=rules is not None, workload=has_workload, min_count=min_count, n_members=n_members
     )
+
+
+@cached(Dependency.PODS)
+def _workload_keys(cluster: "Cluster") -> frozenset[str]:
+    return frozenset(item.key for item in cluster.snapshot.workloads)
 
 
 def missing_of_group(

@@ -117,7 +117,7 @@ def find_victims(
     if not assignment:
         # To choose the message, test whether the group would fit without the protected pods, too.
         for unit in all_units:
-            if unit not in lower:
+            if not protected_pods.isdisjoint(unit.pods):
                 for j in unit.pods:
                     trial.remove(j, devices=False)
         helpful = bool(protected_pods) and bool(place(trial))

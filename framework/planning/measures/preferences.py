@@ -16,6 +16,7 @@ from ...definitions import names
 from ...index.caches import Dependency, cached
 from ...index.cluster import Cluster
 from ...rules.affinity import matches_incoming, preferred_affinity, preferred_anti_affinity
+from ...rules.affinity_groups import term_matcher
 from ...rules.spread import SpreadConstraint, soft_constraints
 from ...state.state import State
 from .skew import excess
@@ -126,11 +127,9 @@ def _by_weight(cluster: Cluster, placed: Mapping[int, int], plugin: str) -> dict
 
 
 def _matching_in(cluster: Cluster, end: State, term: AffinityTerm, domain: int) -> int:
-    ids = cluster.domains(term.topology_key).ids
-    on_nodes = np.flatnonzero(end.node_of >= 0)
-    return sum(
-        ids[end.node_of[j]] == domain and matches_incoming(cluster, term, j) for j in on_nodes.tolist()
-    )
+    """Count the pods in a domain that match a term."""
+    matcher = term_matcher(cluster, term)
+    return 0 if matcher is None else int(end.tally(matcher, cluster.domains(term.topology_key).bins)[domain])
 
 
 # Points for one unit of a plugin's raw score.

@@ -143,7 +143,7 @@ def find_victims(
             return PreemptionResult(Code.ERROR, first.error, 1)
         # To choose the message, test whether the group would fit without the protected pods, too.
         for unit in all_units:
-            if unit not in lower:
+            if not protected_pods.isdisjoint(unit.pods):
                 for j in unit.pods:
                     trial.remove(j, devices=False)
         if protected_pods and attempt(variant, trial, info, everywhere, pdb_tracker, post=False).feasible:

@@ -15,7 +15,7 @@ from ....framework.dra.capacity import capacities
 from ....framework.dra.checker_view import NodeAccess, PublishedDevices
 from ....framework.dra.extended import claim_for, requested, served_resources
 from ....framework.dra.index import device_index
-from ....framework.dra.pod_claims import ClaimProblem, extended_claim
+from ....framework.dra.pod_claims import ClaimProblem
 from .claim import ClaimVariables
 
 if TYPE_CHECKING:
@@ -150,7 +150,7 @@ class _DeviceRows:
             info = cluster.pods[i]
             if not requested(cluster, i) or not self._index.needs_devices(i):
                 continue
-            if extended_claim(info.pod, self._index.claims) is not None:
+            if self._index.extended_claim(i) is not None:
                 continue  # A claim left over from an earlier attempt is not modelled.
             nodes_by_resources: dict[tuple[tuple[str, str], ...], list[int]] = {}
             for n in booleans.nodes_of(i):
