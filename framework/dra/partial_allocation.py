@@ -10,7 +10,7 @@
   documents, namely that all values differ pairwise.
 
 Some releases leak counters: a device that passes the counter check but fails a taint or a constraint keeps
-its counters consumed for the rest of the search. `PartialAllocation` reproduces this if `loses` is set.
+its counters consumed for the rest of the search. `PartialAllocation` reproduces this if `leaks_counters`.
 
 Source: k8s.io/dynamic-resource-allocation/structured at 1.34.1 (allocateDevice, checkAvailableCounters,
 matchAttributeConstraint).
@@ -117,16 +117,16 @@ class PartialAllocation:
     ----------
     picks : list of list of Pick
         By claim.
-    losses : int
+    n_leaks : int
         The number of times that counters have leaked.
     """
 
     def __init__(
-        self, specs: Sequence[ClaimSpec], usage: Usage, counters: Counters, *, loses: bool = False
+        self, specs: Sequence[ClaimSpec], usage: Usage, counters: Counters, *, leaks_counters: bool = False
     ) -> None:
         self._usage = usage
-        self._loses = loses
-        self.losses = 0
+        self._leaks_counters = leaks_counters
+        self.n_leaks = 0
         self._counters = counters
         self._constraints = [ClaimConstraints(spec) for spec in specs]
         self._chosen: list[list[_Chosen]] = [[] for _ in specs]
@@ -140,7 +140,7 @@ class PartialAllocation:
             alternative for spec in specs for request in spec.requests for alternative in request.alternatives
         ]
         self._selections = list(
-            {w.selection.number: w.selection for w in alternatives if w.selection is not None}.values()
+            {item.selection.number: item.selection for item in alternatives if item.selection}.values()
         )
         self._with_capacity_requests = [
             alternative for alternative in alternatives if alternative.capacity_requests
@@ -246,9 +246,9 @@ class PartialAllocation:
 
     def _leak_counters(self, device: Device, *, counted: bool) -> None:
         """Keep the counters of a rejected device consumed, in releases that do so."""
-        if counted and self._loses:
+        if counted and self._leaks_counters:
             self._count(device, 1)
-            self.losses += 1
+            self.n_leaks += 1
 
     def _is_held(self, identity: int) -> bool:
         return bool(self._consumed.get(identity)) or self._usage.held(identity)

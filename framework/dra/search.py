@@ -132,7 +132,7 @@ class _DeviceSearch:
     ) -> None:
         self._view = view
         self._specs = specs
-        self._partial = PartialAllocation(specs, usage, counters, loses=options.lost_counters)
+        self._partial = PartialAllocation(specs, usage, counters, leaks_counters=options.lost_counters)
         self._allows_repeated_shares = options.repeated_shares
         # By `id` of the alternative: how many devices it needs, and which ones if it requests all.
         self._counts: dict[int, int] = {}
@@ -252,11 +252,11 @@ class _DeviceSearch:
             assert device is not None
             if failed and partial.kind(device) in failed:
                 continue
-            losses = partial.losses
+            n_leaks = partial.n_leaks
             if partial.choose(position.claim, alternative, device, must=False):
                 repeatable = device.shared and self._allows_repeated_shares
                 yield position._replace(device=position.device + 1, start=k if repeatable else k + 1)
                 partial.undo(position.claim)
-                # Counters lost in the meantime make the next device no longer equivalent.
-                if not device.shared and partial.losses == losses:
+                # Counters leaked in the meantime make the next device no longer equivalent.
+                if not device.shared and partial.n_leaks == n_leaks:
                     failed.add(partial.kind(device))

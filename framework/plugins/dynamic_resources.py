@@ -340,8 +340,8 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         cache = self._caches.get(key)
         if cache is None:
             release = self.cluster.release
-            loses = release.lost_counters and bool(index.inventory.counters.values)
-            options = AllocatorOptions(release.repeated_shares, loses)
+            leaks_counters = release.lost_counters and bool(index.inventory.counters.values)
+            options = AllocatorOptions(release.repeated_shares, leaks_counters)
             cache = self._caches[key] = AllocationCache(index.inventory, specs, options)
         return cache
 

@@ -37,7 +37,7 @@ class VolumeZone(StaticFilter):
 
     def verdicts(self, i: int) -> Verdicts | Status | None:
         """Filter every node; skip a pod without zoned volumes, reject one whose claim gets no volume."""
-        labels: list[Zones] = []
+        volume_zones: list[Zones] = []
         storage = storage_of(self.cluster)
         for use in uses_of(self.cluster).of(i).named_claims:
             claim = storage.claims.get(use.key)
@@ -55,18 +55,18 @@ class VolumeZone(StaticFilter):
                 continue
             if volume not in storage.volume_number:
                 return self._reject(f'persistentvolume "{volume}" not found')
-            labels += zones_of(storage.volumes[storage.volume_number[volume]])
-        return self._zone_verdicts(labels) if labels else None
+            volume_zones += zones_of(storage.volumes[storage.volume_number[volume]])
+        return self._zone_verdicts(volume_zones) if volume_zones else None
 
     def _reject(self, reason: str) -> Status:
         return Status(Code.UNRESOLVABLE, self.name, (reason,))
 
-    def _zone_verdicts(self, labels: list[Zones]) -> Verdicts:
+    def _zone_verdicts(self, volume_zones: list[Zones]) -> Verdicts:
         zoned = np.zeros(self.cluster.n_nodes, dtype=np.bool_)
         for key in LABELS:
             zoned |= self.cluster.domains(key).present
         inside = np.ones(self.cluster.n_nodes, dtype=np.bool_)
-        for key, values in labels:
+        for key, values in volume_zones:
             mask = self._nodes_with_value(key, values)
             if key in _CURRENT_LABEL_OF:
                 mask = np.where(

@@ -112,4 +112,4 @@ def _scheduling_gates(pod: Pod) -> str:
     if not pod.spec.scheduling_gates:
         return ""
     gates = ", ".join(gate.name for gate in pod.spec.scheduling_gates)
-    return f"waiting for scheduling gates: {gates}" if gates else ""
+    return f"waiting for scheduling gates: {gates}"

@@ -96,18 +96,18 @@ def _parse(
             selector = selector.and_also(
                 *(requirement(key, "In", (value,)) for key, value in _present(constraint, info.labels))
             )
-    policies = gates.enabled("NodeInclusionPolicyInPodTopologySpread")
-    fallback = gates.enabled("PodTopologySpreadFallbackMode") and constraint.is_hard
-    criteria = constraint.fallback_criteria if fallback else ()
-    hard_minimum = gates.enabled("MinDomainsInPodTopologySpread") and constraint.min_domains is not None
+    honours_policies = gates.enabled("NodeInclusionPolicyInPodTopologySpread")
+    may_fall_back = gates.enabled("PodTopologySpreadFallbackMode") and constraint.is_hard
+    criteria = constraint.fallback_criteria if may_fall_back else ()
+    honours_min_domains = gates.enabled("MinDomainsInPodTopologySpread")
     return SpreadConstraint(
         topology_key=constraint.topology_key,
         max_skew=constraint.max_skew,
-        min_domains=(constraint.min_domains or 1) if hard_minimum else 1,
+        min_domains=(constraint.min_domains or 1) if honours_min_domains else 1,
         selector=selector,
         when=constraint.when_unsatisfiable,
-        affinity_policy=constraint.node_affinity_policy if policies else "Honor",
-        taints_policy=constraint.node_taints_policy if policies else "Ignore",
+        affinity_policy=constraint.node_affinity_policy if honours_policies else "Honor",
+        taints_policy=constraint.node_taints_policy if honours_policies else "Ignore",
         criteria=criteria,
         fallen_back=falls_back(criteria, info.held),
         self_match=selector is not None and selector.matches(info.labels),

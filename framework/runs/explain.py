@@ -293,9 +293,9 @@ def _nodes(cluster: Cluster, turn: _Turn) -> list[dict[str, Any]]:
 
 def _distance(rejections: Sequence[Rejection]) -> tuple[float, float, float]:
     """Return a sort key for near misses: failed filters, whether any is unresolvable, the largest gap."""
-    final = any(rejection.status.code is Code.UNRESOLVABLE for rejection in rejections)
+    is_unresolvable = any(rejection.status.code is Code.UNRESOLVABLE for rejection in rejections)
     gaps = [item.gap for rejection in rejections for item in rejection.missing]
-    return float(len(rejections)), float(final), max(gaps, default=1.0)
+    return float(len(rejections)), float(is_unresolvable), max(gaps, default=1.0)
 
 
 def _scores(cycle: Cycle, n: int) -> dict[str, Any]:

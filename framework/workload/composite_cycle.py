@@ -90,8 +90,8 @@ def schedule_tree(
     if not cluster.n_nodes:
         return TreeCycle(variant, info, NO_NODES, error=True)
     everywhere = Placement("", np.ones(cluster.n_nodes, dtype=np.bool_))
-    steps = TreeWalk(variant, pdb_tracker, evicted)
-    trial = steps.attempt(state, root, everywhere)
+    tree_walk = TreeWalk(variant, pdb_tracker, evicted)
+    trial = tree_walk.attempt(state, root, everywhere)
     if trial.error:
         return TreeCycle(variant, info, trial.rejection_reason, error=True, trial=trial)
     if trial.assignment:
@@ -102,7 +102,7 @@ def schedule_tree(
         return TreeCycle(variant, info, rejection_reason, error=False, trial=trial)
 
     def place(emptied: "State") -> Assignment:
-        return steps.attempt(emptied, root, everywhere).assignment
+        return tree_walk.attempt(emptied, root, everywhere).assignment
 
     def in_other_domain(j: int, assignment: Assignment) -> bool:
         return _is_in_other_domain(cluster, state, root, j, assignment)
@@ -134,9 +134,9 @@ class _MemberOutcomes:
         self._cycle = cycle
         self._pdb_tracker = pdb_tracker
 
-    def below(self, state: "State", node: SubtreeOutcome, above: str) -> Iterator[Member]:
-        """Yield the members of a subtree and place them in `state`; `above` is why an ancestor failed."""
-        rejection_reason = node.rejection_reason or above
+    def below(self, state: "State", node: SubtreeOutcome, ancestor_reason: str) -> Iterator[Member]:
+        """Yield the members of a subtree and place them in `state`, given why an ancestor failed."""
+        rejection_reason = node.rejection_reason or ancestor_reason
         if isinstance(node.info.group, Composite):
             yield from self._children(state.copy(), node, rejection_reason)
         else:

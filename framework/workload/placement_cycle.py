@@ -171,13 +171,11 @@ def place_group(
     if not attempts:
         first = attempt(variant, state, info, placements[0], pdb_tracker)
         return _rejected(variant, state, info, first, len(placements), pdb_tracker)
-    failed = next((candidate for candidate in attempts if candidate.error), None)
+    failed = next((each for each in attempts if each.error), None)
     if failed is not None:
         return PlacedCycle(variant, info, failed.rejection_reason, error=True, attempt=failed)
-    best = variant.choose(
-        state, info, [Candidate(candidate.placement, candidate.assignment) for candidate in attempts]
-    )
-    chosen = next(candidate for candidate in attempts if candidate.placement is best.placement)
+    best = variant.choose(state, info, [Candidate(each.placement, each.assignment) for each in attempts])
+    chosen = next(each for each in attempts if each.placement is best.placement)
     return PlacedCycle(variant, info, "", error=False, attempt=chosen)
 
 
@@ -221,16 +219,16 @@ def feasible_attempts(
     for rank_bound, k, placement in sorted(promising, key=lambda entry: entry[0], reverse=True):
         if best is not None and (rank_bound, -k) < best:
             continue
-        candidate = attempt(variant, state, info, placement, pdb_tracker)
-        if candidate.error:
-            return [candidate]
-        if not candidate.rejection_reason:
-            attempts.append((k, candidate))
+        outcome = attempt(variant, state, info, placement, pdb_tracker)
+        if outcome.error:
+            return [outcome]
+        if not outcome.rejection_reason:
+            attempts.append((k, outcome))
             if len(attempts) >= enough:
                 break
-            rank = variant.rank(state, info, Candidate(placement, candidate.assignment))
+            rank = variant.rank(state, info, Candidate(placement, outcome.assignment))
             best = max(best, (rank, -k)) if best is not None else (rank, -k)
-    return [candidate for _, candidate in sorted(attempts, key=lambda entry: entry[0])]
+    return [each for _, each in sorted(attempts, key=lambda entry: entry[0])]
 
 
 def _rejected(
@@ -268,11 +266,7 @@ def preempt_for_group(
             if isinstance(placements, Status)
             else feasible_attempts(variant, emptied, info, placements, pdb_tracker)
         )
-        candidates = [
-            Candidate(candidate.placement, candidate.assignment)
-            for candidate in attempts
-            if not candidate.error
-        ]
+        candidates = [Candidate(each.placement, each.assignment) for each in attempts if not each.error]
         return variant.choose(emptied, info, candidates).assignment if candidates else {}
 
     return find_victims(variant, state, info, pdb_tracker, place)

@@ -115,20 +115,20 @@ class GroupCapacity:
         for pod_set in self._info.pod_sets:
             possible |= framework_for(cluster, pod_set[0]).static_mask(pod_set[0])
         places = np.where(possible, cluster.allowed_pods - state.pod_count, 0)
-        if not self._bounded:
+        if not self._needs_pod_slots:
             places = np.where(possible, len(self._info.pods), 0)
-        for r in self._rows:
+        for r in self._node_resources:
             minimum = min(demand[r] for demand in self._demands)
             if minimum > 0:
                 places = np.minimum(places, (cluster.allocatable[r] - state.requested[r]) // minimum)
-        if self._devices:
+        if self._devices_per_member:
             free = free_devices(cluster, state)
             if free is not None:
-                places = np.minimum(places, free // self._devices)
+                places = np.minimum(places, free // self._devices_per_member)
         return np.maximum(places, 0).astype(np.int64)
 
     @cached_property
-    def _rows(self) -> list[int]:
+    def _node_resources(self) -> list[int]:
         """The resources that a node itself must have: not those that devices may serve."""
         served = mapped_resources(self._cluster)
         return [r for r, name in enumerate(self._cluster.resources) if name not in served]
@@ -140,12 +140,12 @@ class GroupCapacity:
         return [resource_demand(self._cluster, i) or nothing for i in self._info.pods]
 
     @cached_property
-    def _bounded(self) -> bool:
+    def _needs_pod_slots(self) -> bool:
         """Whether every member needs a pod slot."""
         return all(resource_demand(self._cluster, i) is not None for i in self._info.pods)
 
     @cached_property
-    def _devices(self) -> int:
+    def _devices_per_member(self) -> int:
         return devices_needed(self._cluster, self._state, self._info)
 
     def too_small(self, placement: Placement, needed: int) -> bool:
@@ -155,7 +155,7 @@ class GroupCapacity:
         nodes, cluster, state = placement.nodes, self._cluster, self._state
         if int(self._per_node[nodes].sum()) < needed:
             return True
-        for r in self._rows:
+        for r in self._node_resources:
             minimum = sum(sorted(demand[r] for demand in self._demands)[:needed])
             if minimum:
                 free = cluster.allocatable[r, nodes] - state.requested[r, nodes]

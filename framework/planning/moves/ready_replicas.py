@@ -61,12 +61,12 @@ def _protected_by_budget(cluster: Cluster, ready: Mapping[str, list[int]]) -> li
             for budget in covering(cluster, i):
                 covered[budget.index].add(workload_name(cluster.pods[i].pod))
 
-    def is_guarded(i: int) -> bool:
+    def has_own_budget(i: int) -> bool:
         return any(
             b.source.status.desired_healthy and len(covered[b.index]) == 1 for b in covering(cluster, i)
         )
 
-    return [workload for workload, pods in ready.items() if all(map(is_guarded, pods))]
+    return [workload for workload, pods in ready.items() if all(map(has_own_budget, pods))]
 
 
 class ReadyReplicas:

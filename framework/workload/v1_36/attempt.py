@@ -128,7 +128,7 @@ def walk(
     placement: Placement,
     pdb_tracker: "PdbTracker",
     *,
-    post: bool,
+    post_filter: bool,
 ) -> Iterator[MemberAttempt]:
     """Try the members one after another and assume those that find a node.
 
@@ -142,7 +142,7 @@ def walk(
     info : PodGroupInfo
     placement : Placement
     pdb_tracker : PdbTracker
-    post : bool
+    post_filter : bool
         Whether PostFilter runs.
     """
     cluster = variant.cluster
@@ -157,7 +157,7 @@ def walk(
         if failure is not None and failure[:2] == version and i not in trial.nominated:
             cycle = replace(failure[2], pod=i)
         else:
-            cycle = _find(variant, trial, info, placement, pdb_tracker, i, post=post)
+            cycle = _find(variant, trial, info, placement, pdb_tracker, i, post_filter=post_filter)
         if cycle.error or cycle.node < 0:
             yield MemberAttempt(cycle, None)
             if cycle.error:
@@ -181,12 +181,12 @@ def _find(
     pdb_tracker: "PdbTracker",
     i: int,
     *,
-    post: bool,
+    post_filter: bool,
 ) -> Cycle:
     """Find a node for a member, by preemption if PostFilter runs."""
     framework = framework_for(variant.cluster, i)
     cycle = find_node(framework, trial, i, placement.nodes)
-    if post and cycle.outcome != "bound" and not cycle.error:
+    if post_filter and cycle.outcome != "bound" and not cycle.error:
         run_post_filter(framework, trial, cycle, pdb_tracker, ineligible=variant.ineligible(info))
         if cycle.outcome == "nominated":
             cycle.allocations = framework.reserve(trial, i, cycle.node)
@@ -218,10 +218,10 @@ def attempt(
     placement: Placement,
     pdb_tracker: "PdbTracker",
     *,
-    post: bool,
+    post_filter: bool,
 ) -> SimulatedOutcome:
     """Run the algorithm in a placement, then restore the pods' placements."""
-    attempts = tuple(walk(variant, trial, info, placement, pdb_tracker, post=post))
+    attempts = tuple(walk(variant, trial, info, placement, pdb_tracker, post_filter=post_filter))
     for member in reversed(attempts):
         if member.permit is not None:
             trial.take_back(member.cycle.pod)
@@ -254,7 +254,7 @@ def group_fits(
     permitted = False
     missing = info.group.quorum - len(info.scheduled)
     n_remaining = len(info.pods)
-    for member in walk(variant, trial, info, placement, pdb_tracker, post=False):
+    for member in walk(variant, trial, info, placement, pdb_tracker, post_filter=False):
         n_remaining -= 1
         if member.cycle.error:
             permitted = False

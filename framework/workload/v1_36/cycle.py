@@ -56,7 +56,7 @@ def try_group(
     outcomes: list[PlacementOutcome] = []
     for placement in placements:
         outcome = _count(equivalent, trial, info, placement) or attempt(
-            variant, trial, info, placement, pdb_tracker, post=True
+            variant, trial, info, placement, pdb_tracker, post_filter=True
         )
         outcomes.append(outcome)
         if isinstance(outcome, SimulatedOutcome) and outcome.verdict is Verdict.ERROR:
@@ -76,7 +76,7 @@ def try_group(
         best = feasible[candidates.index(variant.choose(state, info, candidates))]
     chosen = best
     if not isinstance(chosen, SimulatedOutcome):
-        chosen = attempt(variant, trial, info, best.placement, pdb_tracker, post=True)
+        chosen = attempt(variant, trial, info, best.placement, pdb_tracker, post_filter=True)
     if not feasible:
         text = unavailable(variant, len(placements))
         return _preempt(variant, state, info, pdb_tracker, text, tuple(outcomes), chosen)

@@ -112,7 +112,7 @@ class ExhaustiveCycle(GroupCycle):
             return
         messages: dict[FilterResult, str] = {}
         cluster, trial = self.variant.cluster, with_members_in_flight(state, self.info)
-        for attempt in walk(self.variant, trial, self.info, outcome.placement, pdb_tracker, post=True):
+        for attempt in walk(self.variant, trial, self.info, outcome.placement, pdb_tracker, post_filter=True):
             complete(framework_for(cluster, attempt.cycle.pod), trial, attempt.cycle)
             result, rejected = attempt.cycle.result, attempt.cycle.node < 0
             if result is None or not rejected:

@@ -11,7 +11,7 @@ A *unit* is a running pod, or a group that can only be evicted as a whole. To *r
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -33,8 +33,6 @@ if TYPE_CHECKING:
     from ...index.cluster import Cluster
     from ...state.state import State
     from .variant import V1_36
-
-_NONE: Final = ()
 
 
 def units_of(cluster: "Cluster", state: "State") -> Iterator[VictimUnit]:
@@ -104,7 +102,7 @@ class PreemptionResult:
     code: Code
     message: str
     tries: int = 0
-    victims: tuple[int, ...] = _NONE
+    victims: tuple[int, ...] = ()
 
 
 def find_victims(
@@ -137,7 +135,7 @@ def find_victims(
     for unit in lower:
         for j in unit.pods:
             trial.remove(j, devices=False)
-    first = attempt(variant, trial, info, everywhere, pdb_tracker, post=False)
+    first = attempt(variant, trial, info, everywhere, pdb_tracker, post_filter=False)
     if not first.feasible:
         if first.error:
             return PreemptionResult(Code.ERROR, first.error, 1)
@@ -146,14 +144,17 @@ def find_victims(
             if not protected_pods.isdisjoint(unit.pods):
                 for j in unit.pods:
                     trial.remove(j, devices=False)
-        if protected_pods and attempt(variant, trial, info, everywhere, pdb_tracker, post=False).feasible:
+        if (
+            protected_pods
+            and attempt(variant, trial, info, everywhere, pdb_tracker, post_filter=False).feasible
+        ):
             return PreemptionResult(Code.UNSCHEDULABLE, guarded_by(cluster, protected_pods).message, 2)
         return PreemptionResult(Code.UNSCHEDULABLE, unavailable(variant, 1), 1)
-    broken = breaking(lower, pdb_tracker)
+    violating_positions = breaking(lower, pdb_tracker)
     error_free = is_error_free(variant, trial, info)
     equivalent = EquivalentMembers.of(variant, trial, info)
     evicted: set[int] = set()
-    for position in sorted(range(len(lower)), key=lambda position: (position not in broken, position)):
+    for position in sorted(range(len(lower)), key=lambda k: (k not in violating_positions, k)):
         _reprieve(state, trial, lower[position])
         fits = None if equivalent is None else equivalent.fit(trial)
         if fits is None:

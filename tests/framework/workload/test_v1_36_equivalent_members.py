@@ -122,7 +122,7 @@ def test_counted_members_match_placed_members():
             placements = variant.generators[0].generate_placements(state, info, [everywhere])
             for placement in placements if isinstance(placements, list) else ():
                 count = None if equivalent is None else equivalent.count(trial, placement.nodes)
-                full_attempt = attempt(variant, trial, info, placement, pdb_tracker, post=True)
+                full_attempt = attempt(variant, trial, info, placement, pdb_tracker, post_filter=True)
                 outcomes["counted" if count is not None else "tried", full_attempt.feasible] += 1
                 if count is not None:
                     assert list(full_attempt.assignment) == list(info.pods[:count])
@@ -156,9 +156,9 @@ def test_generated_rack_instance_uses_counting(monkeypatch):
     counted = outcome_of(fresh_cluster())
     attempts = Counter()
 
-    def counting_attempt(variant, trial, info, placement, pdb_tracker, *, post):
+    def counting_attempt(variant, trial, info, placement, pdb_tracker, *, post_filter):
         attempts[info.group.key] += 1
-        return attempt(variant, trial, info, placement, pdb_tracker, post=post)
+        return attempt(variant, trial, info, placement, pdb_tracker, post_filter=post_filter)
 
     monkeypatch.setattr("kubestow.framework.workload.v1_36.cycle.attempt", counting_attempt)
     assert counted == outcome_of(fresh_cluster())

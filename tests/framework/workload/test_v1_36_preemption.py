@@ -484,7 +484,7 @@ def test_early_exit_fit_check_matches_full_attempt(seed):
         for j in np.flatnonzero(trial.node_of >= 0).tolist():
             if rng.random() < 0.5:
                 trial.remove(j, devices=False)
-            full_attempt = attempt(variant, trial, info, everywhere, pdb_tracker, post=False)
+            full_attempt = attempt(variant, trial, info, everywhere, pdb_tracker, post_filter=False)
             placement_before = trial.node_of.copy()
             assert (
                 group_fits(variant, trial, info, everywhere, pdb_tracker, error_free=error_free)
@@ -536,7 +536,7 @@ def test_equivalent_member_count_matches_full_attempt():
         for j in np.flatnonzero(trial.node_of >= 0).tolist():
             if rng.random() < 0.2:
                 trial.remove(j, devices=False)
-            full_attempt = attempt(variant, trial, info, everywhere, pdb_tracker, post=False).feasible
+            full_attempt = attempt(variant, trial, info, everywhere, pdb_tracker, post_filter=False).feasible
             fits.append(full_attempt)
             assert equivalent.fit(trial) == full_attempt
     assert 0.2 < sum(fits) / len(fits) < 0.8  # otherwise one result was hardly tested
