@@ -154,7 +154,7 @@ def _outage_notes(
     except KubestowError:  # a later change depends on the deletion
         return
     other, _ = with_rollouts(replace(other, snapshot=settled(snapshot, other)[0]))
-    cluster = replace(other.snapshot, limits=(options or SolveOptions()).limits)
+    cluster = (options or SolveOptions()).applied_to(other.snapshot)
     plan = solve_greedy_round(cluster).plan
     if retried := _with_fallbacks(cluster, other, plan):
         plan = solve_greedy_round(retried).plan

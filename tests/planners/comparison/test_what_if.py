@@ -1,10 +1,13 @@
 """The effect of what-if changes on pods, tiers, PDBs and DaemonSets."""
 
+from dataclasses import replace
+
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from support.builders.what_if import budget, changed, cluster, node, pod, workload
 
+from kubestow.models.eviction_limits import EvictionLimits
 from kubestow.planners.comparison.what_if import settled, what_if
 from kubestow.solver.api import SolveOptions, solve, solve_both
 
@@ -284,3 +287,17 @@ def test_scenario_optimum_matches_solve(pod_specs, change):
     assert outcome.before.optimal.vector() == solve(before, ONE).vector()
     after, _ = settled(before, scenario)
     assert outcome.scenarios[0].after.optimal.vector() == solve(after, ONE).vector()
+
+
+@pytest.mark.parametrize("limits_of", ["snapshot", "options"])
+def test_outage_is_compared_under_the_same_eviction_limits(limits_of):
+    limits = EvictionLimits(evictions=0)
+    snapshot = cluster(node("n1"), node("n2", zone="b"), LOW, TAKES_ALL)
+    options = ONE
+    if limits_of == "snapshot":
+        snapshot = replace(snapshot, limits=limits)
+    else:
+        options = replace(ONE, limits=limits)
+    [outcome] = what_if(snapshot, [changed(snapshot, {"zoneDown": "b"})], options).scenarios
+    assert not outcome.after.greedy.evictions
+    assert not [note for note in outcome.notes if "--outage" in note]
