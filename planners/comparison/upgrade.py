@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from ...models.plan import ChangedPod, ChangedTier, PodChange, Upgrade
 from ...models.progress import ignore_progress
+from ...models.tiers import importance
 from ...solver.api import solve_greedy_round
 
 if TYPE_CHECKING:
@@ -48,7 +49,7 @@ def upgrade(snapshot: Snapshot, against: KubeVersion, watch: ProgressListener = 
 
 
 def _tiers(before: Plan, after: Plan) -> tuple[ChangedTier, ...]:
-    """Pair the tiers of both plans; a tier that one release lacks counts as 0 there."""
+    """Pair the tiers of both plans, most important first; a tier that one release lacks counts as 0 there."""
     old, new = ({tier.name: tier for tier in plan.tiers} for plan in (before, after))
     return tuple(
         ChangedTier(
@@ -57,7 +58,7 @@ def _tiers(before: Plan, after: Plan) -> tuple[ChangedTier, ...]:
             before=old[name].value if name in old else 0,
             after=new[name].value if name in new else 0,
         )
-        for name in dict.fromkeys((*new, *old))
+        for name in sorted(dict.fromkeys((*new, *old)), key=importance)
     )
 
 

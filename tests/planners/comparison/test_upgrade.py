@@ -4,7 +4,7 @@ import pytest
 from support.builders.core import cluster, node, pod
 
 from kubestow.models.kubernetes.kube_version import KubeVersion
-from kubestow.planners.comparison.upgrade import upgrade
+from kubestow.planners.comparison.upgrade import _tiers, upgrade
 
 # 1.34 scores a node's resource balance with the pod, 1.36 the change in that balance.
 EVEN = [
@@ -56,3 +56,10 @@ def test_upgrade_compares_tiers_of_both_plans():
     ]
     assert answer.first_difference == "scheduled[priority=0]"
     assert (answer.kube_version, answer.against) == ("1.34", "1.36")
+
+
+def test_tier_of_the_old_release_only_keeps_its_rank():
+    after = upgrade(cluster(*EVEN, FILLS_B, release="1.34"), KubeVersion.V1_36).after
+    before = upgrade(cluster(*EVEN, P, FILLS_B, release="1.34"), KubeVersion.V1_36).before
+    changed = [(tier.name, tier.before, tier.after) for tier in _tiers(before, after)]
+    assert changed[0] == ("scheduled[priority=10]", 1, 0)
