@@ -45,22 +45,19 @@ def _min_count_steps(inputs: MenuInputs, group: Group) -> Iterator[Step]:
     cost = inputs.costs.of(step_costs.MIN_COUNT)
     if cost is None or group.min_count is None:
         return
-    template = Step(
-        kind=step_costs.MIN_COUNT,
-        object=f"PodGroup {group.key}",
-        text="",
-        cost=cost,
-        series=f"{step_costs.MIN_COUNT} {group.key}",
-        subject_only=_affects_only_subject(inputs, group),
-    )
-    variants = [
-        (
-            f"minCount {count} instead of {group.min_count}",
-            partial(on_group, group.key, partial(_with_min_count, count)),
+    # With a minCount above its members, the gang would still never start.
+    highest = min(group.min_count - 1, len(group.members))
+    for level, count in enumerate(range(highest, 0, -1), start=1):
+        yield Step(
+            kind=step_costs.MIN_COUNT,
+            object=f"PodGroup {group.key}",
+            text=f"minCount {count} instead of {group.min_count}",
+            cost=cost * (group.min_count - count),
+            series=f"{step_costs.MIN_COUNT} {group.key}",
+            level=level,
+            subject_only=_affects_only_subject(inputs, group),
+            lift=partial(on_group, group.key, partial(_with_min_count, count)),
         )
-        for count in range(group.min_count - 1, 0, -1)
-    ]
-    yield from inputs.levels(template, cost, variants)
 
 
 def _with_min_count(count: int, spec: GroupSpec) -> dict[str, Any]:

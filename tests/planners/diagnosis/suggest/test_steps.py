@@ -406,3 +406,12 @@ def test_master_problem_orders_the_steps_of_a_large_gang():
     master = MasterProblem(menu, seed=0)
     master.require_one(menu.steps[6:])
     assert master.cheapest() == (menu.steps[6],)
+
+
+@pytest.mark.parametrize("min_count", [50, 2**31 - 1])
+def test_min_count_above_the_members_has_no_steps_of_its_own(min_count):
+    objects = [node("n", cpu="4"), group("g", gang=min_count), MEMBER.times(3)]
+    [answer] = run_suggest(objects, "g", costs=costs_for("minCount"), alternatives=1).answers
+    [suggestion] = answer.suggestions
+    assert suggestion.cost == 3 * (min_count - 2)
+    assert [step.text for step in suggestion.steps] == [f"minCount 2 instead of {min_count}"]
