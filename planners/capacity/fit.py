@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Final
 from ...framework.build import build_cluster
 from ...framework.runs.quota_causes import quotas_after
 from ...models import tiers
+from ...models.errors import Unreplayed, is_interrupt
 from ...models.progress import ignore_progress
 from ...models.results.fit import Fit, FitNode, Fitting
 from ...solver.api import solve_both, solve_greedy_round
@@ -109,6 +110,7 @@ def fit(
     number = _beyond_greedy(snapshot, template, limit, limits, watch, deadline)
     share = _GANG_SHARE if template.size > 1 else 1.0
     ungrouped: UngroupedResult | None = None
+    round_: RoundWithCopies | None = None  # the last round that was solved
 
     def with_time_share(share: float) -> SolveOptions:
         remaining = search.time_limit - (monotonic() - start)
@@ -116,15 +118,24 @@ def fit(
 
     while True:
         round_start = monotonic()
-        round_ = template.add_copies(snapshot, number)
-        if ungrouped is None and can_ungroup(template, search):
-            ungrouped = solve_ungrouped(
-                snapshot, template, round_, with_time_share(_UNGROUPED_SHARE), progress, watch
+        try:
+            next_round = template.add_copies(snapshot, number)
+            if ungrouped is None and can_ungroup(template, search):
+                ungrouped = solve_ungrouped(
+                    snapshot, template, next_round, with_time_share(_UNGROUPED_SHARE), progress, watch
+                )
+            warm_start = None if ungrouped is None else ungrouped.gang_outcome
+            stopped = ungrouped is not None and ungrouped.plan.stats.interrupted
+            limited = with_time_share(0 if stopped else share)
+            optimal, greedy = solve_both(
+                next_round.snapshot, limited, progress, watch=watch, known=warm_start
             )
-        warm_start = None if ungrouped is None else ungrouped.gang_outcome
-        stopped = ungrouped is not None and ungrouped.plan.stats.interrupted
-        limited = with_time_share(0 if stopped else share)
-        optimal, greedy = solve_both(round_.snapshot, limited, progress, watch=watch, known=warm_start)
+        except BaseException as error:
+            if round_ is None or isinstance(error, Unreplayed) or not is_interrupt(error):
+                raise
+            interrupted = True
+            break
+        round_ = next_round
         fitting = _fitting(
             optimal, round_, template, ungrouped, open_ended=number not in (request.most, admitted)
         )
@@ -150,7 +161,7 @@ def fit(
         pods_per_copy=template.size,
         waiting="ignored" if request.ignore_pending else "first",
         evict=request.evict,
-        tried=number,
+        tried=len(round_.copies),
         enough=fitting.copies == request.most,
         rejected=rejection if fitting.copies == admitted else None,
         quotas=_quotas(optimal, round_, fitting),

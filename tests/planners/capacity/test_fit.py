@@ -16,6 +16,7 @@ from kubestow.models.eviction_limits import EvictionLimits
 from kubestow.models.inputs.template import Template
 from kubestow.planners.capacity.fit import FIRST_COPIES, FitOptions, fit
 from kubestow.planners.capacity.fit_gangs import can_ungroup
+from kubestow.solver.api import solve_both
 
 EVICT = FitOptions(evict=True)
 
@@ -256,3 +257,22 @@ def test_scheduling_gate_is_reported_as_reason():
     answer = fit(EMPTY, GATED, FitOptions(), OPTIONS)
     assert answer.optimal.proven
     assert "example.com/quota" in answer.optimal.next.message
+
+
+def test_ctrl_c_while_a_later_round_is_set_up_keeps_the_earlier_round(monkeypatch):
+    rounds = []
+
+    def solve_once(*args, **keywords):
+        if rounds:
+            raise KeyboardInterrupt
+        rounds.append(solve_both(*args, **keywords))
+        return rounds[0]
+
+    monkeypatch.setattr("kubestow.planners.capacity.fit.solve_both", solve_once)
+    monkeypatch.setattr("kubestow.planners.capacity.fit._beyond_greedy", lambda *args: 2)
+    try:
+        answer = fit(EMPTY, ONE, FitOptions(), OPTIONS)
+    except KeyboardInterrupt:
+        pytest.fail("the first round was discarded")
+    assert (answer.tried, answer.optimal.copies, answer.greedy.copies) == (2, 2, 2)
+    assert (answer.stats.interrupted, answer.optimal.proven) == (True, False)
