@@ -13,7 +13,6 @@ from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
-from ....encoders.build import build_problem
 from ....models import tiers
 from ....models.errors import is_interrupt
 from ....solver.deadline import Deadline, monotonic
@@ -108,14 +107,11 @@ class AggregateBounds(Method):
     def _relaxation(self) -> tuple[MoveRelaxation, list[list[int]]]:
         """The relaxation, and each offer's nodes in it. The first of them stands for all further copies."""
         state, provisioning = self.state, self.state.request.provisioning
-        expanded = provisioning.stripped(tuple(max(count, 1) for count in self._limits.minimum))
-        round_ = state.request.round_on(expanded.snapshot, expanded, state.listener, paid=False)
-        cluster = round_.cluster
-        problem = build_problem(cluster, state.listener, round_.mobility)
+        problem, nodes = state.sample
+        cluster = problem.cluster
         provisioning.expect_only(cluster.pods[i].key for c in problem.classes if c.mask.any() for i in c.pods)
         for name in map(tiers.scheduled, provisioning.levels):
             state.add_bound(name, state.trivial_bound(name), ())
-        nodes = [[cluster.node_index[name] for name in names] for names in expanded.nodes]
         copies = {node: 1 for offer_nodes in nodes for node in offer_nodes}
         for offer_nodes, max_nodes in zip(nodes, state.useful_nodes(), strict=True):
             copies[offer_nodes[0]] = max_nodes - len(offer_nodes) + 1

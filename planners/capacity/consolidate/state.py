@@ -7,8 +7,10 @@ by `nodes`, the number of new nodes.
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
+from ....encoders.build import build_problem
 from ....models import tiers
 from ....solver.deadline import uninterrupted
 from ....solver.plans.objective import ObjectiveVector, TierValue
@@ -18,6 +20,7 @@ from ...disruption.rebalance.search import MoveSearch
 from ...disruption.rebalance.value import value_of
 from ...packing.priced_model import NODES
 from ..joint_search import BuyingState
+from ..provision.daemon_nodes import nodes_for_daemons
 from ..provision.order import PurchaseLimits
 from .master import ConsolidationMaster
 from .round import PurchaseRound
@@ -25,6 +28,7 @@ from .round import PurchaseRound
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ....encoders.problem import Problem
     from ....framework.state.moves import Move
     from ....framework.state.state import State
     from ....models.progress import ProgressListener
@@ -93,10 +97,26 @@ class ConsolidationState(BuyingState):
         """The purchase of the best plan."""
         return self.best.round.counts
 
+    @cached_property
+    def sample(self) -> tuple[Problem, list[list[int]]]:
+        """The problem with at least one optional new node of each offer, and those nodes by offer."""
+        provisioning = self.request.provisioning
+        minimum = PurchaseLimits(provisioning.catalogue, None).minimum
+        expanded = provisioning.stripped(tuple(max(count, 1) for count in minimum))
+        round_ = self.request.round_on(expanded.snapshot, expanded, self.listener, paid=False)
+        nodes = [[round_.cluster.node_index[name] for name in names] for names in expanded.nodes]
+        return build_problem(round_.cluster, self.listener, round_.mobility), nodes
+
+    @cached_property
+    def _nodes_for_daemons(self) -> Counts:
+        problem, nodes = self.sample
+        return nodes_for_daemons(problem, [each[0] for each in nodes], sum(self.request.minimum.values()))
+
     def useful_nodes(self) -> Counts:
         """Return the most nodes of each offer that a plan as good as the best can use.
 
-        Each new node needs a pod. Once no more pods can be placed, the best plan's price is a limit too.
+        Each new node needs a pod, or helps one through its DaemonSet pods. Once no more pods can be placed,
+        the best plan's price is a limit too.
         """
         provisioning = self.request.provisioning
         catalogue = provisioning.catalogue
@@ -105,8 +125,11 @@ class ConsolidationState(BuyingState):
         is_complete = not any(self.gaps()[: len(provisioning.levels)])
         group_limits = {item.name: item.maximum for item in catalogue.limits}
         max_nodes = []
-        for offer, minimum in zip(catalogue.offers, PurchaseLimits(catalogue, None).minimum, strict=True):
-            limits = [max(pods, self.request.minimum[offer.group])]
+        minima = PurchaseLimits(catalogue, None).minimum
+        for offer, minimum, for_daemons in zip(
+            catalogue.offers, minima, self._nodes_for_daemons, strict=True
+        ):
+            limits = [max(pods, for_daemons, self.request.minimum[offer.group])]
             limits += [limit for limit in (offer.stock, group_limits[offer.group]) if limit is not None]
             if is_complete and offer.price:
                 limits.append(max(self.value(tiers.PRICE) // offer.price, minimum))

@@ -7,17 +7,17 @@ shows which topology domains the nodes of an offer share. Array shapes use K for
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import cached_property, partial
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 from ....encoders.build import build_problem
 from ....encoders.topology_spread import spread_groups
-from ....framework.rules.affinity import matches_incoming, required_affinity
-from ....framework.rules.spread import hard_constraints, spread_matches
+from ....framework.rules.spread import hard_constraints
 from ....models.kubernetes.node import HOSTNAME
 from ...packing.exclusion import pod_limits
+from .daemon_nodes import nodes_for_daemons
 
 if TYPE_CHECKING:
     from ....encoders.problem import Problem
@@ -80,36 +80,15 @@ class Sample:
                         pods[cls.index] = pods[cls.index][:space]
         return pods
 
-    def useful(self, counts: Counts) -> Counts:
-        """Limit node counts so that each node can host a pod, or help one through its DaemonSet pods."""
+    def useful(self, minimum_nodes: int) -> Counts:
+        """Return how many nodes of each offer can host a pod, or help one through their DaemonSet pods.
+
+        `minimum_nodes` is the sum of the groups' minimum sizes.
+        """
         pods = ((self.pod_limits(self.nodes) > 0) * self.sizes[:, None]).sum(axis=0)
         return tuple(
-            min(n, max(k, self._for_daemons(node)))
-            for n, k, node in zip(counts, pods.tolist(), self.nodes.tolist(), strict=True)
+            map(max, pods.tolist(), nodes_for_daemons(self.problem, self.nodes.tolist(), minimum_nodes))
         )
-
-    def _for_daemons(self, node: int) -> int:
-        """Bound the copies of a node whose daemons can satisfy an affinity or fill up a spread domain."""
-        cluster = self.problem.cluster
-        bounds = (
-            self.problem.memo(("copies of daemon", cluster.pods[i].label_cls), partial(self._for_daemon, i))
-            for i in self.problem.state.pods_on(node)
-        )
-        return max(bounds, default=0)
-
-    def _for_daemon(self, daemon: int) -> int:
-        """Bound the useful copies of a DaemonSet pod: one for an affinity, all matching pods for a spread."""
-        cluster = self.problem.cluster
-        max_copies = 0
-        for cls in self.problem.classes:
-            if any(matches_incoming(cluster, term, daemon) for term in required_affinity(cluster, cls.pod)):
-                max_copies = max(max_copies, 1)
-            for constraint in hard_constraints(cluster, cls.pod):
-                if spread_matches(cluster, constraint, cls.pod, daemon):
-                    all_pods = range(len(cluster.pods))
-                    matching = sum(spread_matches(cluster, constraint, cls.pod, j) for j in all_pods)
-                    max_copies = max(max_copies, matching)
-        return max_copies
 
 
 def sample(provisioning: ProvisioningProblem) -> Sample:

@@ -92,16 +92,14 @@ class PurchaseState(BuyingState):
     def max_nodes(self) -> Counts:
         """How many nodes of each offer can be of use."""
         supply, catalogue = self.supply, self.supply.provisioning.catalogue
-        pods = len(self.problem.cluster.pods)
-        maxima, minima = [], []
+        useful = supply.sample.useful(sum(item.minimum for item in catalogue.limits))
+        maxima = []
         groups = {item.name: item for item in catalogue.limits}
         for k, offer in enumerate(catalogue.offers):
             limits = [n for n in (offer.stock, groups[offer.group].maximum) if n is not None]
             limits += (item.maximum // item.weights[k] for item in catalogue.shared if k in item.weights)
-            maxima.append(min((pods, *limits)))
-            minima.append(min((groups[offer.group].minimum, *limits)))
-        useful = tuple(map(max, supply.sample.useful(tuple(maxima)), minima))
-        return self.nodes_within(supply.limits.budget, useful)
+            maxima.append(min((max(useful[k], groups[offer.group].minimum), *limits)))
+        return self.nodes_within(supply.limits.budget, tuple(maxima))
 
     def nodes_within(self, price: int | None, max_nodes: Counts | None = None) -> Counts:
         """Return how many nodes of each offer can be of use in a purchase of at most a price."""
