@@ -24,7 +24,7 @@ def chosen_nodes(
     InputError
         If a name or the selector matches no node.
     """
-    existing = [node.name for node in snapshot.nodes]
+    existing = {node.name for node in snapshot.nodes}
     for name in names:
         if name not in existing:
             near = get_close_matches(name, existing, n=1)

@@ -18,10 +18,11 @@ from ....framework.dra.extended import mapped_resources
 from ....framework.plugins.node_resources_fit import resource_demand
 from ....framework.rules.eviction_budgets import never_evictable
 from ....models.kubernetes.budgets import Scales, fill_status
+from ....models.kubernetes.label_index import LabelIndex
 from ....models.kubernetes.policy import PodDisruptionBudgetStatus
 from ....models.kubernetes.workload_kinds import KindTable
 from ....models.lifecycle.operator_budgets import kind_that_opens_budget, managing_kind
-from ....models.lifecycle.owners import Owners
+from ....models.lifecycle.owners import Owners, owner_key
 from ....models.results.drain import Obstacle, Remedy, Shortage
 
 if TYPE_CHECKING:
@@ -30,6 +31,7 @@ if TYPE_CHECKING:
     from ....framework.definitions.arrays import Bools, Ints
     from ....framework.index.cluster import Cluster
     from ....framework.state.state import State
+    from ....models.kubernetes.pod import Pod
     from ....models.kubernetes.policy import PodDisruptionBudget
     from ....models.snapshot import Snapshot
     from .moving import Moving
@@ -57,15 +59,18 @@ def closed_budgets(moving: Moving, pods: Iterable[int]) -> Iterator[Obstacle]:
     for i, budget in never_evictable(cluster, list(pods)).items():
         pods_by_budget[budget.key].append(i)
         sources[budget.key] = budget.source
+    if not pods_by_budget:
+        return
     pods_of_input = tuple(pod for pod in cluster.snapshot.pods if not _is_replacement(moving, pod.key))
     snapshot = replace(cluster.snapshot, pods=pods_of_input)
     kinds, owners = KindTable(snapshot.custom_resources), Owners(snapshot)
+    remedies, siblings = BudgetRemedies(snapshot), pods_by_owner(pods_of_input)
     for key, covered in pods_by_budget.items():
         nodes = dict.fromkeys(cluster.node_names[cluster.pods[i].initial_node] for i in covered)
         members = [cluster.pods[i].pod for i in covered]
-        operator = managing_kind(kinds, owners, sources[key], members, pods_of_input)
+        operator = managing_kind(kinds, owners, sources[key], members, siblings[owner_key(members[0])])
         opening_kind = kind_that_opens_budget(kinds, members[0])
-        fixes: tuple[Remedy, ...] = () if operator else remedies(snapshot, sources[key])
+        fixes: tuple[Remedy, ...] = () if operator else remedies.of(sources[key])
         if opening_kind and opening_kind.switches_over:
             fixes = (
                 Remedy(field="healthy", value=1, words="a ready instance on a node that is not drained"),
@@ -78,6 +83,14 @@ def closed_budgets(moving: Moving, pods: Iterable[int]) -> Iterator[Obstacle]:
             remedies=fixes,
             operator=operator,
         )
+
+
+def pods_by_owner(pods: Iterable[Pod]) -> defaultdict[tuple[str, str], list[Pod]]:
+    """Group pods by their `owner_key`."""
+    groups: defaultdict[tuple[str, str], list[Pod]] = defaultdict(list)
+    for pod in pods:
+        groups[owner_key(pod)].append(pod)
+    return groups
 
 
 def _is_replacement(moving: Moving, key: str) -> bool:
@@ -199,39 +212,48 @@ def _shortage(cluster: Cluster, resource: str, requested: int, free: int, nodes:
 # -- remedies for exhausted budgets --
 
 
-def remedies(snapshot: Snapshot, budget: PodDisruptionBudget) -> tuple[Remedy, ...]:
-    """Return single changes after which a budget allows one disruption, if any exist.
+class BudgetRemedies:
+    """Finds the remedies of a snapshot's budgets."""
 
-    Each is the smallest sufficient change of one field, verified with the disruption controller's arithmetic
-    (`models.kubernetes.budgets`).
-    """
-    scales = Scales(
-        deployments=snapshot.deployments,
-        replica_sets=snapshot.replica_sets,
-        stateful_sets=snapshot.stateful_sets,
-        replication_controllers=snapshot.replication_controllers,
-    )
-    pods = [pod for pod in snapshot.pods if pod.namespace == budget.namespace]
-
-    def status_with(**spec: object) -> PodDisruptionBudgetStatus:
-        changed = budget.model_copy(
-            update={
-                "spec": budget.spec.model_copy(update=spec),
-                "status": PodDisruptionBudgetStatus(disrupted_pods=budget.status.disrupted_pods),
-            }
+    def __init__(self, snapshot: Snapshot) -> None:
+        self._snapshot = snapshot
+        self._index = LabelIndex([(pod.namespace, pod.metadata.labels) for pod in snapshot.pods])
+        self._scales = Scales(
+            deployments=snapshot.deployments,
+            replica_sets=snapshot.replica_sets,
+            stateful_sets=snapshot.stateful_sets,
+            replication_controllers=snapshot.replication_controllers,
         )
-        return fill_status([changed], pods, scales, snapshot.now)[0].status
 
-    effective = []
-    for remedy in _candidate_remedies(budget, status_with()):
-        changed = None
-        if remedy.field == "maxUnavailable":
-            changed = status_with(max_unavailable=remedy.value, min_available=None)
-        elif remedy.field == "minAvailable":
-            changed = status_with(min_available=remedy.value, max_unavailable=None)
-        if changed is None or changed.disruptions_allowed:
-            effective.append(remedy)
-    return tuple(effective)
+    def of(self, budget: PodDisruptionBudget) -> tuple[Remedy, ...]:
+        """Return single changes after which a budget allows one disruption, if any exist.
+
+        Each is the smallest sufficient change of one field, verified with the disruption controller's
+        arithmetic (`models.kubernetes.budgets`).
+        """
+        snapshot, selector = self._snapshot, budget.spec.selector
+        numbers = () if selector is None else self._index.select((budget.namespace,), selector.compiled)
+        pods = [snapshot.pods[number] for number in numbers]
+
+        def status_with(**spec: object) -> PodDisruptionBudgetStatus:
+            changed = budget.model_copy(
+                update={
+                    "spec": budget.spec.model_copy(update=spec),
+                    "status": PodDisruptionBudgetStatus(disrupted_pods=budget.status.disrupted_pods),
+                }
+            )
+            return fill_status([changed], pods, self._scales, snapshot.now)[0].status
+
+        effective = []
+        for remedy in _candidate_remedies(budget, status_with()):
+            changed = None
+            if remedy.field == "maxUnavailable":
+                changed = status_with(max_unavailable=remedy.value, min_available=None)
+            elif remedy.field == "minAvailable":
+                changed = status_with(min_available=remedy.value, max_unavailable=None)
+            if changed is None or changed.disruptions_allowed:
+                effective.append(remedy)
+        return tuple(effective)
 
 
 def _candidate_remedies(budget: PodDisruptionBudget, status: PodDisruptionBudgetStatus) -> Iterator[Remedy]:

@@ -14,9 +14,10 @@ from ....framework.rules.eviction_budgets import covering, eviction_budgets
 from ....models.errors import is_interrupt
 from ....models.kubernetes.workload_kinds import KindTable
 from ....models.lifecycle.operator_budgets import managing_kind
-from ....models.lifecycle.owners import Owners
+from ....models.lifecycle.owners import Owners, owner_key
 from ....models.plan_model import VerdictCondition
 from ....solver.deadline import monotonic
+from ..moves.obstacles import pods_by_owner
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -79,10 +80,11 @@ def _by_budget(round_: MoveRound) -> dict[str, VerdictCondition]:
         return {}
     snapshot, budgets = cluster.snapshot, eviction_budgets(cluster)
     kinds, owners = KindTable(snapshot.custom_resources), Owners(snapshot)
+    siblings = pods_by_owner(snapshot.pods)
     conditions = {}
     for index, pods in blocked_pods.items():
         budget = budgets[index]
-        if operator := managing_kind(kinds, owners, budget.source, pods, snapshot.pods):
+        if operator := managing_kind(kinds, owners, budget.source, pods, siblings[owner_key(pods[0])]):
             conditions[budget.key] = VerdictCondition(
                 cause=f"PDB {budget.key} is closed, but the operator of {operator} may open it",
                 pods=tuple(pod.key for pod in pods),

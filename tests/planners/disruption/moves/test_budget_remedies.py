@@ -1,11 +1,13 @@
 """Remedies for a PDB that allows no disruption."""
 
 import pytest
-from support.builders.core import cluster, node, pod
+from support.builders.core import budget, cluster, node, pod
 
+import kubestow as ks
+from kubestow.models.kubernetes.budgets import fill_status
 from kubestow.models.kubernetes.policy import PodDisruptionBudget
 from kubestow.models.lifecycle.budget_status import with_recounted_budgets
-from kubestow.planners.disruption.moves.obstacles import remedies
+from kubestow.planners.disruption.moves.obstacles import BudgetRemedies
 
 WEB = pod("web").label(app="web").owned().on("a")
 
@@ -35,7 +37,7 @@ def test_remedy_gives_smallest_change_per_field(spec, healthy, unready, fields):
     pods = [WEB.named(f"web-{k}") for k in range(healthy)]
     pods += [WEB.named(f"broken-{k}").condition("Ready", "False") for k in range(unready)]
     bare = cluster(node("a"), *pods, pdb(**spec))
-    by_field = {remedy.field: remedy for remedy in remedies(bare, bare.pod_disruption_budgets[0])}
+    by_field = {remedy.field: remedy for remedy in BudgetRemedies(bare).of(bare.pod_disruption_budgets[0])}
     assert {name: remedy.value for name, remedy in by_field.items()} == fields
     for name, remedy in by_field.items():
         assert str(remedy.value) in remedy.words
@@ -62,3 +64,21 @@ def test_remedy_allows_disruption_and_smaller_change_does_not(spec, healthy, unr
         assert allowed(field, value) == 1
         less = value + 1 if field == "minAvailable" else value - 1
         assert allowed(field, less) == 0
+
+
+def test_closed_budgets_read_each_pod_a_constant_number_of_times(monkeypatch):
+    def pods_read(n_budgets):
+        names = [f"w{k}" for k in range(n_budgets)]
+        pods = [WEB.named(name).label(app=name) for name in names]
+        budgets = [budget(name, {"app": name}, allowed=0) for name in names]
+        counts = []
+
+        def counting(budgets, pods, *rest):
+            counts.append(len(pods))
+            return fill_status(budgets, pods, *rest)
+
+        monkeypatch.setattr("kubestow.planners.disruption.moves.obstacles.fill_status", counting)
+        ks.drain(cluster(node("a"), node("b"), *pods, *budgets), nodes=["a"], workers=1)
+        return sum(counts)
+
+    assert 0 < pods_read(20) <= 10 * pods_read(2)
