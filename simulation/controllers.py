@@ -29,6 +29,7 @@ _KINDS: dict[str, type[Workload]] = {
     "StatefulSet": StatefulSet,
     "Job": Job,
 }
+_JOB_ENDS = ("Complete", "Failed", "SuccessCriteriaMet", "FailureTarget")  # types of conditions
 
 
 class Controllers:
@@ -51,12 +52,13 @@ class Controllers:
         # Dictionaries with None values are ordered sets.
         self._replica_sets: dict[str, dict[str, None]] = {}  # by the key of their Deployment
         self._succeeded: Counter[WorkloadKey] = Counter()
+        self._succeeded_in_input: Counter[WorkloadKey] = Counter()
         self._done_indexes: dict[WorkloadKey, set[str]] = {}
         self._dirty: dict[WorkloadKey, None] = {}
         self._run_is_scheduled = False
         self._rejected: dict[WorkloadKey, None] = {}
         self._evicted: Counter[WorkloadKey] = Counter()
-        self._failed: set[WorkloadKey] = set()
+        self._ended: set[WorkloadKey] = set()  # Jobs that have failed, or that had ended in the input
         self._admitted: set[WorkloadKey] = set()
         disruptions.on_eviction = self._count_eviction
         world.listeners.add(self._changed, "Pod", owned=True)
@@ -77,6 +79,8 @@ class Controllers:
         elif item is not None and item.kind in _KINDS:
             if new is None:
                 self._owned_pods.deleted(item)
+            if old is None and isinstance(item, Job):
+                self._begin_job(item)
             if isinstance(item, ReplicaSet) and (parent := self._owned_pods.parent(item)) is not None:
                 sets = self._replica_sets.setdefault(parent[1], {})
                 if new is None:
@@ -95,10 +99,25 @@ class Controllers:
 
     def _pod_changed(self, key: WorkloadKey, old: KubeObject | None, new: KubeObject | None) -> None:
         self._owned_pods.record_change(key, old, new)
-        was_active = isinstance(old, Pod) and not old.is_terminal
-        if key[0] == "Job" and isinstance(new, Pod) and was_active and new.status.phase == "Succeeded":
+        if key[0] != "Job" or not isinstance(new, Pod) or new.status.phase != "Succeeded":
+            return
+        if old is None:  # the Job's status may count this pod already
+            self._succeeded_in_input[key] += 1
+            self._succeeded[key] = max(self._succeeded[key], self._succeeded_in_input[key])
+        elif isinstance(old, Pod) and not old.is_terminal:
             self._succeeded[key] += 1
-            self._done_indexes.setdefault(key, set()).add(new.metadata.annotations.get(COMPLETION_INDEX, ""))
+        self._done_indexes.setdefault(key, set()).add(new.metadata.annotations.get(COMPLETION_INDEX, ""))
+
+    def _begin_job(self, job: Job) -> None:
+        """Take a new Job's progress from its status, and forget any earlier Job of the same name."""
+        key = (job.kind, job.key)
+        self._succeeded[key] = job.status.succeeded
+        self._succeeded_in_input[key] = self._evicted[key] = 0
+        self._done_indexes.pop(key, None)
+        self._admitted.discard(key)
+        self._ended.discard(key)
+        if any(item.type in _JOB_ENDS and item.status == "True" for item in job.status.conditions):
+            self._ended.add(key)
 
     def _count_eviction(self, pod: Pod) -> None:
         """Fail a Job that has run out of retries."""
@@ -106,7 +125,7 @@ class Controllers:
         if key and key[0] == "Job" and (job := self._world.objects.get(Job, key[1])):
             self._evicted[key] += 1
             if (retries := retries_left(job, pod)) is not None and self._evicted[key] > retries:
-                self._failed.add(key)
+                self._ended.add(key)
                 self._world.record.note(f"Job {job.key} fails: evictions have used up its retries")
 
     def _retry_later(self, item: Workload) -> None:
@@ -241,13 +260,13 @@ class Controllers:
         done = self._succeeded[key]
         if spec.suspend and any(NEEDS_ADMISSION in pod.metadata.annotations for pod in active):
             self._admitted.add(key)  # Kueue resumes it
-        if (spec.suspend and key not in self._admitted) or key in self._failed:
+        if (spec.suspend and key not in self._admitted) or key in self._ended:
             desired = 0
         elif spec.completions is None and spec.parallelism is not None:
             # A work-queue Job starts no further pods once one has succeeded.
             desired = len(active) if done else parallelism
         else:
-            desired = min(parallelism, (1 if spec.completions is None else spec.completions) - done)
+            desired = min(parallelism, max((1 if spec.completions is None else spec.completions) - done, 0))
         labels = job_labels(item)
         used_indexes = self._done_indexes.get(key, set()) | {
             p.metadata.annotations.get(COMPLETION_INDEX, "") for p in active
@@ -274,7 +293,7 @@ class Controllers:
     # -- pods ------------------------------------------------------------
 
     def with_status(self, job: Job) -> Job:
-        """Return a Job with the number of its pods that have succeeded in this run."""
+        """Return a Job with the number of its pods that have succeeded so far."""
         if not (done := self._succeeded[job.kind, job.key]):
             return job
         return job.model_copy(update={"status": job.status.model_copy(update={"succeeded": done})})
