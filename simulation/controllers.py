@@ -12,9 +12,9 @@ from typing import Any
 from ..models.kubernetes.annotations import COMPLETION_INDEX, NEEDS_ADMISSION
 from ..models.kubernetes.controllers import Deployment, Job, ReplicaSet, StatefulSet
 from ..models.kubernetes.meta import KubeObject
-from ..models.kubernetes.pod import Pod, PodSchedulingGroup
+from ..models.kubernetes.pod import Pod, PodSchedulingGroup, PodTemplateSpec
 from ..models.lifecycle.jobs import job_labels, retries_left
-from ..models.lifecycle.rollouts import new_replica_set, rollout_limits, template_hash
+from ..models.lifecycle.rollouts import TEMPLATE_HASH, new_replica_set, rollout_limits, template_hash
 from ..models.lifecycle.surplus import condemned_pods, deletion_rank, ordinals_of
 from .agenda import LATE
 from .disruptions import Disruptions
@@ -186,7 +186,7 @@ class Controllers:
             if (stored := world.objects.get(ReplicaSet, key)) is not None
         ]
         newest = next(
-            (replica_set for replica_set in sets if replica_set.spec.template.spec == spec.template.spec),
+            (replica_set for replica_set in sets if _same_revision(replica_set.spec.template, spec.template)),
             None,
         )
         newest = newest or next((replica_set for replica_set in sets if replica_set.name == name), None)
@@ -316,3 +316,12 @@ class Controllers:
                 if replica_set is not None:
                     self._world.change(replica_set, None)
         self._world.change(item, None)
+
+
+def _same_revision(one: PodTemplateSpec, other: PodTemplateSpec) -> bool:
+    """Whether two templates are equal apart from the hash label (upstream's EqualIgnoreHash)."""
+    return (
+        one.spec == other.spec
+        and one.metadata.annotations == other.metadata.annotations
+        and {**one.metadata.labels, TEMPLATE_HASH: ""} == {**other.metadata.labels, TEMPLATE_HASH: ""}
+    )

@@ -32,3 +32,10 @@ def test_job_starts_only_its_remaining_pods(tmp_path, objects, started):
 def test_recreated_job_starts_afresh(tmp_path):
     events = {"at": "10s", "delete": "Job shop/work"}, {"at": "1m", "add": [job()]}
     assert len(run(tmp_path, [job(succeeded=3)], *events).times("PodBound")) == 3
+
+
+@pytest.mark.parametrize("field", ["labels", "annotations"])
+def test_change_of_template_metadata_rolls_out(tmp_path, field):
+    before, after = (workload("Deployment", "web", replicas=1) for _ in range(2))
+    after["spec"]["template"]["metadata"].setdefault(field, {})["version"] = "2"
+    assert len(run(tmp_path, [before], {"at": "1m", "add": [after]}).of("PodBound")) == 2
