@@ -30,6 +30,7 @@ class Kubelet:
         self._world = world
         self._disruptions = disruptions
         self._unreachable_since: dict[str, int] = {}
+        self._ended_unreported: set[tuple[str, str]] = set()  # the key and uid of pods on unreachable nodes
         world.listeners.add(self._changed, "Pod", "Node", only=PodLocation.ON_NODE)
 
     def _changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
@@ -79,7 +80,11 @@ class Kubelet:
 
     def _finish(self, key: str, uid: str) -> None:
         pod = self._world.pod(key, uid)
-        if pod is not None and not pod.is_terminating and pod.spec.node_name not in self._unreachable_since:
+        if pod is None or pod.is_terminating:
+            return
+        if pod.spec.node_name in self._unreachable_since:
+            self._ended_unreported.add((key, uid))
+        else:
             self._world.finish(pod)
 
     def _remove_pod(self, key: str, uid: str) -> None:
@@ -132,6 +137,9 @@ class Kubelet:
             key, uid = pod.key, identity(pod)
             if pod.is_terminating:
                 self._remove_pod(key, uid)
+            elif (key, uid) in self._ended_unreported:
+                self._ended_unreported.remove((key, uid))
+                self._finish(key, uid)
             elif pod.status.phase != "Running":
                 self._start(key, uid)
 

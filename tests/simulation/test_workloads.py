@@ -5,6 +5,8 @@ import yaml
 from support.builders.what_if import node, pod, workload
 from support.runners.simulation import Run, scenario
 
+from kubestow.models.kubernetes.annotations import RUNS_FOR
+
 
 def run(tmp_path, objects, *events):
     document = {"kind": "Scenario", "duration": "5m", "cluster": {"objects": [node("n1"), *objects]}}
@@ -39,3 +41,10 @@ def test_change_of_template_metadata_rolls_out(tmp_path, field):
     before, after = (workload("Deployment", "web", replicas=1) for _ in range(2))
     after["spec"]["template"]["metadata"].setdefault(field, {})["version"] = "2"
     assert len(run(tmp_path, [before], {"at": "1m", "add": [after]}).of("PodBound")) == 2
+
+
+def test_pod_that_ends_during_an_outage_finishes_afterwards(tmp_path):
+    short = pod("p")
+    short["metadata"]["annotations"] = {RUNS_FOR: str(30 * 10**9)}
+    result = run(tmp_path, [short], {"at": "20s", "zoneDown": "a"}, {"at": "1m", "zoneUp": "a"})
+    assert result.times("PodFinished") == [60]
