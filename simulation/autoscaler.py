@@ -215,7 +215,8 @@ class Autoscaler:
             if len(unplaced) == len(remaining):
                 added = added[:-1]
                 break
-            placed_pods += [i for i in remaining if i not in unplaced]
+            still_unplaced = set(unplaced)
+            placed_pods += [i for i in remaining if i not in still_unplaced]
             remaining = unplaced
         if not placed_pods:
             return None
