@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from itertools import groupby
 from math import inf
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ...models.results.study_report import Survival, SurvivalStep
 
@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ..results import Result
+
+_HALF: Final = 0.5 + 1e-9  # allows for rounding errors in the product
 
 
 def survival(results: Sequence[Result]) -> tuple[Survival, ...]:
@@ -49,6 +51,6 @@ def _curve(variant: str, times: Sequence[tuple[float, bool]]) -> Survival:
         variant=variant,
         n=len(times),
         proven=sum(proven for _, proven in times),
-        median=next((step.seconds for step in steps if step.unproven <= 0.5), None),
+        median=next((step.seconds for step in steps if step.unproven <= _HALF), None),
         steps=tuple(steps),
     )

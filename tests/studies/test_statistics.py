@@ -278,6 +278,13 @@ def test_runs_without_proof_are_censored_when_they_end():
     assert [step.unproven for step in curve.steps] == pytest.approx([0.8, 0.8 * 2 / 3, 0.0])
 
 
+@pytest.mark.parametrize("n", [22, 24, 28, 38])
+def test_median_is_the_proof_that_leaves_exactly_half(n):
+    runs = [run(f"i{k}", (1, 0), seconds=k + 1.0, status="OPTIMAL") for k in range(n)]
+    [curve] = survival(results(*runs))
+    assert curve.median == n / 2
+
+
 def test_curve_without_proof_has_no_median():
     [curve] = survival(results(run("i", (1, 0), status=UNPROVEN)))
     assert (curve.n, curve.proven, curve.median, curve.steps) == (1, 0, None, ())
