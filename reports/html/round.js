@@ -93,7 +93,7 @@ const everything = pods.pod.map((_, i) =>
 
 /** Match a term against its field: exactly if possible, else as a substring. */
 function matcher({ field, words }) {
-  if (!(field in texts)) {
+  if (!Object.hasOwn(texts, field)) {
     const whole = field ? `${field}:${words}` : words;
     return (i) => everything[i].includes(whole);
   }
