@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from glob import glob, has_magic
+from glob import escape, glob, has_magic
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -68,10 +68,10 @@ def _from_path(source: Source, file: str) -> Iterator[Instance]:
     if Path(location).exists() or Path(location).is_symlink():
         yield _read(pattern, source.family or pattern, location)
     elif has_magic(pattern):
-        matches = sorted(glob(location, recursive=True))
+        base = Path(file).parent if file != "-" else Path()
+        matches = sorted(glob(str(Path(escape(str(base)), pattern)), recursive=True))
         if not matches:
             raise KubestowError(f"{pattern}: nothing matches this pattern")
-        base = Path(file).parent if file != "-" else Path()
         for match in matches:
             name = str(Path(match).relative_to(base)) if not Path(pattern).is_absolute() else match
             yield _read(name, source.family or pattern, match)

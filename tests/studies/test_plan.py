@@ -536,3 +536,12 @@ def test_published_trace_is_instance(study_dir, file, source, pods):
     text = f"{{instances: [{source.replace('PLACE', str(DATA))}], schedulers: [greedy]}}"
     rows = [solve_rows(run)[0] for run in plan_runs(study_dir, text)]
     assert [(row.error, row.pending) for row in rows] == [(None, number) for number in pods]
+
+
+def test_folder_of_the_study_is_not_part_of_a_pattern(tmp_path):
+    folder = tmp_path / "run[1]"
+    folder.mkdir()
+    (folder / "a.json").write_text("{}")
+    (folder / "study.yaml").write_text("instances: [{path: '*.json'}]")
+    file, study = read_study(folder / "study.yaml")
+    assert {run.instance.name for run in plan_of(study, file)} == {"a.json"}
