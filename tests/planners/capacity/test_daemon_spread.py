@@ -41,7 +41,12 @@ def pending(count):
         ),
         # Zone a ends with 6 pods and 6 daemons, so zone b needs 11 daemons.
         pytest.param(
-            pending(6), [node_group("a", "1"), node_group("b", "100m")], 6, 17, id="new daemons are balanced"
+            pending(6),
+            [node_group("a", "1"), node_group("b", "100m")],
+            6,
+            17,
+            id="new daemons are balanced",
+            marks=pytest.mark.slow,
         ),
     ],
 )
