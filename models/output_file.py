@@ -54,8 +54,12 @@ class OutputFile:
                 draft = self._target.with_name(f".{self._target.name[:50]}.{os.urandom(6).hex()}{_DRAFT}")
                 self._file = draft.open("xb")
                 self._draft = draft
-                if self._target.exists():
-                    copymode(self._target, draft)
+                try:
+                    if self._target.exists():
+                        copymode(self._target, draft)
+                except BaseException:
+                    self.discard()  # the caller gets no object to discard
+                    raise
 
     def write(self, text: str) -> None:
         """Add text."""
