@@ -128,10 +128,21 @@ def _copies(step: Any) -> int:
     """Return how many times a step runs; 0 if that is known only at run time."""
     if value_at(step, "when|withParam"):
         return 0
-    if value_at(step, "withSequence"):
-        count = str(value_at(step, "withSequence.count"))
-        return int(count) if re.fullmatch(r"\d{1,9}", count) else 0
+    if sequence := value_at(step, "withSequence"):
+        return _sequence_length(sequence)
     return len(entries_at(step, "withItems")) or 1
+
+
+def _sequence_length(sequence: Any) -> int:
+    """Return `count`, or how many numbers lie from `start` to `end`, inclusive and in either direction."""
+    if value_at(sequence, "end") is None:
+        return max(_integer(value_at(sequence, "count")) or 0, 0)
+    start, end = _integer(value_at(sequence, "start") or 0), _integer(value_at(sequence, "end"))
+    return 0 if start is None or end is None else abs(end - start) + 1
+
+
+def _integer(value: object) -> int | None:
+    return int(str(value)) if re.fullmatch(r"[-+]?\d{1,18}", str(value)) else None
 
 
 def _manifest(text: str) -> Iterator[Raw]:

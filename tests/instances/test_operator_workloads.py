@@ -209,3 +209,21 @@ def test_workflow_arguments_are_inputs_of_the_entrypoint_only(entrypoint, cpu):
     raw["spec"]["templates"][1]["inputs"] = {"parameters": [{"name": "cpu", "default": "1"}]}
     raw["spec"] |= {"entrypoint": entrypoint, "arguments": {"parameters": [{"name": "cpu", "value": "3"}]}}
     assert [pod_requests(pod)["cpu"] for pod in snapshot_of([raw]).pods] == [cpu]
+
+
+@pytest.mark.parametrize(
+    "sequence, pods",
+    [
+        ({"count": "3"}, 3),
+        ({"start": "5", "count": 2}, 2),
+        ({"start": "2", "end": "5"}, 4),
+        ({"start": 1, "end": -1}, 3),
+        ({"end": 2}, 3),
+        ({"end": 0}, 1),
+        ({"count": 0}, 0),
+        ({"start": "{{steps.a.outputs.result}}", "end": "5"}, 0),
+        ({"end": "{{steps.a.outputs.result}}"}, 0),
+    ],
+)
+def test_workflow_sequence_gives_one_pod_per_number(sequence, pods):
+    assert len(snapshot_of([workflow(steps=[[STEP | {"withSequence": sequence}]])]).pods) == pods
