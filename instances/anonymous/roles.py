@@ -194,7 +194,10 @@ _ROLES: Final = {
     "KaiSubGroup": "name=name parent=name",
     "KaiGroupSpec": "queue=name priorityClassName=priority",
     "CustomPodSet": "name=name",
-    "PodSetPaths": "each=drop name=drop namePath=drop template=drop count=drop atMost=drop",
+    "PodSetPaths": (
+        "each=drop name=drop namePath=drop template=drop count=drop atMost=drop minReplicas=drop "
+        "maxReplicas=drop suspend=drop"
+    ),
     "WorkloadKindSpec": (
         "group=group kind=kind wraps=drop submitsFrom=drop units=drop restartPolicy=drop restartsAlone=drop "
         "nameLabel=key unitLabel=key"

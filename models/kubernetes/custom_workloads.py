@@ -117,23 +117,32 @@ def _pod_sets_at(raw: Mapping[str, Any], paths: PodSetPaths) -> Iterator[dict[st
             continue
         if not isinstance(template, dict):
             raise PathError(where + paths.template, "must be a pod template")
-        factors = [_count(entry, path, where) for path in paths.count] or [1]
-        if paths.at_most and value_at(entry, paths.at_most) is not None:
-            factors[-1] = min(factors[-1], _count(entry, paths.at_most, where))
+        factors = _factors(entry, paths, where)
+        suspended = paths.suspend and value_at(entry, paths.suspend) is True
         name = paths.name or (paths.name_path and value_at(entry, paths.name_path)) or key
         yield {
             "name": str(name).lower(),
-            "count": max(prod(factors) - paths.less, 0),
+            "count": 0 if suspended else max(prod(factors) - paths.less, 0),
             "sliceSize": factors[-1],
             "template": {part: template[part] for part in ("metadata", "spec") if part in template},
         }
 
 
-def _count(raw: Any, path: str, where: str = "") -> int:
-    """Return the count at a path, or 1 if it is absent. `where` is the path to `raw`, for error messages."""
+def _factors(entry: Any, paths: PodSetPaths, where: str) -> list[int]:
+    """Return the values of a pod set's `count`, within their bounds."""
+    factors = [_count(entry, path, where) for path in paths.count] or [1]
+    if paths.min_replicas:
+        factors[0] = max(_count(entry, path, where, 0) for path in (*paths.count[:1], paths.min_replicas))
+    for position, limit in ((0, paths.max_replicas), (-1, paths.at_most)):
+        factors[position] = min(factors[position], _count(entry, limit, where, factors[position]))
+    return factors
+
+
+def _count(raw: Any, path: str, where: str = "", default: int = 1) -> int:
+    """Return the count at a path, or else `default`. `where` is the path to `raw`, for error messages."""
     value = value_at(raw, path) if path else None
     if value is None:
-        return 1
+        return default
     if type(value) is not int or value < 0:
         raise PathError(where + path.partition("|")[0], f"must be an integer of at least 0, not {value!r}")
     return value

@@ -28,6 +28,11 @@ class PodSetPaths(CustomPart):
     count : tuple of str
         Paths whose values are multiplied; an absent value is 1. `at_most` caps the last, and `less` is
         subtracted from the product.
+    min_replicas, max_replicas : str
+        The paths of bounds on the first value of `count`. With `min_replicas`, that value and its lower
+        bound are 0 if absent.
+    suspend : str
+        The path of a Boolean; if it is true, the pod set has no pods.
     """
 
     each: str = ""
@@ -37,6 +42,9 @@ class PodSetPaths(CustomPart):
     count: Texts = ()
     at_most: str = ""
     less: Count = 0
+    min_replicas: str = ""
+    max_replicas: str = ""
+    suspend: str = ""
 
 
 class WorkloadKindSpec(CustomPart):
@@ -108,7 +116,10 @@ def _ray(kind: str, cluster: str) -> WorkloadKindSpec:
     workers = PodSetPaths(
         each=f"{cluster}.workerGroupSpecs",
         name_path="groupName",
-        count=("replicas|minReplicas", "numOfHosts"),
+        count=("replicas", "numOfHosts"),
+        min_replicas="minReplicas",
+        max_replicas="maxReplicas",
+        suspend="suspend",
     )
     return WorkloadKindSpec(
         group="ray.io",

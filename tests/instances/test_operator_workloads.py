@@ -227,3 +227,21 @@ def test_workflow_arguments_are_inputs_of_the_entrypoint_only(entrypoint, cpu):
 )
 def test_workflow_sequence_gives_one_pod_per_number(sequence, pods):
     assert len(snapshot_of([workflow(steps=[[STEP | {"withSequence": sequence}]])]).pods) == pods
+
+
+@pytest.mark.parametrize(
+    "fields, workers",
+    [
+        ({"replicas": 3, "minReplicas": 1, "maxReplicas": 5}, 3),
+        ({"replicas": 0, "minReplicas": 2}, 2),
+        ({"replicas": 9, "maxReplicas": 2, "numOfHosts": 4}, 8),
+        ({"replicas": 1, "maxReplicas": 0}, 0),
+        ({"maxReplicas": 5}, 0),
+        ({"replicas": 3, "minReplicas": 1, "suspend": True}, 0),
+        ({"replicas": 3, "suspend": False}, 3),
+    ],
+)
+def test_ray_worker_group_follows_its_bounds_and_suspension(fields, workers):
+    groups = [{"groupName": "g", "template": template(), **fields}]
+    cluster = obj("ray.io/v1", "RayCluster", "acme", **RAY | {"workerGroupSpecs": groups})
+    assert len(snapshot_of([cluster]).pods) == 1 + workers
