@@ -20,7 +20,7 @@ from ..models.kubernetes.label_index import LabelIndex
 from ..models.kubernetes.label_selectors import LabelSelector, int64
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod
-from ..models.lifecycle.jobs import job_labels, waits_for_termination
+from ..models.lifecycle.jobs import job_labels, starts_pods, waits_for_termination
 from ..models.lifecycle.missing_claims import pods_lacking_claims
 from ..models.lifecycle.owners import owned_by
 from ..models.lifecycle.pod_factory import from_template
@@ -30,8 +30,6 @@ from .parsing.objects import Objects, first_few
 from .size_limits import MAX_PODS
 
 EXPAND_HINT = "use --expand (expand=True in Python) to create their pods"
-# The conditions after which a Job starts no pod. The last two hold while its remaining pods terminate.
-_JOB_ENDS = ("Complete", "Failed", "SuccessCriteriaMet", "FailureTarget")
 
 
 def expand_controllers(objects: Objects) -> None:
@@ -303,8 +301,7 @@ def _of_job(objects: Objects, pods: _PodCounts, file: str, job: Job) -> _Expansi
 def _missing_job_pods(pods: _PodCounts, job: Job) -> int:
     """Return how many pods a Job would start now."""
     spec = job.spec
-    finished = any(item.type in _JOB_ENDS and item.status == "True" for item in job.status.conditions)
-    if spec.suspend or finished or spec.managed_by not in (None, "kubernetes.io/job-controller"):
+    if not starts_pods(job):
         return 0
     parallelism = 1 if spec.parallelism is None else spec.parallelism
     succeeded = max(job.status.succeeded, pods.succeeded(job))

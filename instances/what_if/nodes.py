@@ -17,6 +17,7 @@ from ...models.errors import KubestowError
 from ...models.inputs.changes import LIKE, AddNodes, ChangedCluster, CordonNode, Outage, RemoveNode, ZoneDown
 from ...models.lifecycle.daemons import is_daemon, target_node
 from ...models.lifecycle.node_factory import NodeFactory, cordoned
+from ...models.lifecycle.owners import Owners
 from ...models.lifecycle.pod_removal import fate_of, not_replaced, without_pods
 from ..parsing.objects import first_few
 
@@ -102,7 +103,8 @@ def _without_nodes(changed: ChangedCluster, names: Collection[str]) -> ChangedCl
 
 def lose_pods(changed: ChangedCluster, pods: Collection[Pod], nodes: Collection[str]) -> ChangedCluster:
     """Delete pods of failed nodes; their controllers replace those that they can."""
-    fates = {pod.key: "removed" if is_daemon(pod) else fate_of(pod) for pod in pods}
+    owners = Owners(changed.snapshot)
+    fates = {pod.key: "removed" if is_daemon(pod) else fate_of(pod, owners) for pod in pods}
     reasons = not_replaced(changed.snapshot, [pod for pod in pods if fates[pod.key] == "again"], nodes)
     fates.update(dict.fromkeys(reasons, "lost"))
     recreated = {pod.key: pod.spec.node_name or "" for pod in pods if fates[pod.key] == "again"}

@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ...models.lifecycle.owners import Owners
 from ...models.lifecycle.pod_removal import fate_of, not_replaced, without_pods
 from .references import find
 
@@ -20,7 +21,7 @@ if TYPE_CHECKING:
 def delete(changed: ChangedCluster, change: DeletePod) -> ChangedCluster:
     """Delete a pod; it is recreated if it has a controller."""
     pod: Pod = find(changed.snapshot, change.pod, ("Pod",))
-    fate, keys = fate_of(pod), frozenset({pod.key})
+    fate, keys = fate_of(pod, Owners(changed.snapshot)), frozenset({pod.key})
     if fate == "again" and (reason := not_replaced(changed.snapshot, [pod]).get(pod.key)):
         fate = "lost"
         changed = replace(changed, notes=(*changed.notes, f"{pod.key} is lost: {reason}"))

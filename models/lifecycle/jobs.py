@@ -17,6 +17,8 @@ from .owners import Owners
 
 _DEFAULT_BACKOFF_LIMIT: Final = 6
 _KILLED: Final = (137, 143)  # exit codes after SIGKILL and SIGTERM
+# The conditions after which a Job starts no pod. The last two hold while its remaining pods terminate.
+_END_CONDITIONS: Final = ("Complete", "Failed", "SuccessCriteriaMet", "FailureTarget")
 
 
 def retries_left(job: Job, pod: Pod) -> int | None:
@@ -54,6 +56,13 @@ def _matches_eviction(rule: PodFailureRule) -> bool:
         matches = [(code in codes.values) == (codes.operator == "In") for code in _KILLED]
         return all(matches) if rule.action == "Ignore" else any(matches)
     return any((item.type, item.status) == ("DisruptionTarget", "True") for item in rule.on_pod_conditions)
+
+
+def starts_pods(job: Job) -> bool:
+    """Whether the Job controller creates pods for a Job: not if it is suspended, ended or being deleted."""
+    ended = any(item.type in _END_CONDITIONS and item.status == "True" for item in job.status.conditions)
+    managed = job.spec.managed_by in (None, "kubernetes.io/job-controller")
+    return managed and not (ended or job.spec.suspend or job.metadata.deletion_timestamp)
 
 
 def waits_for_termination(job: Job) -> bool:

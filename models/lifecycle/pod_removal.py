@@ -12,11 +12,12 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final, Literal
 
 from ..kubernetes.annotations import BIND_COMPLETED, SELECTED_NODE
+from ..kubernetes.controllers import Job
 from ..kubernetes.pod import PodStatus
 from ..kubernetes.resource_api import ResourceClaim, ResourceClaimStatus
 from ..kubernetes.storage import PersistentVolumeClaim, PersistentVolumeClaimStatus
 from .daemons import is_mirror
-from .jobs import failing_jobs
+from .jobs import failing_jobs, starts_pods, waits_for_termination
 from .pod_factory import PodFactory
 from .unreplaced import finished_queue_workers, unready_predecessors
 
@@ -26,6 +27,7 @@ if TYPE_CHECKING:
     from ..kubernetes.meta import KubeObject
     from ..kubernetes.pod import Pod
     from ..snapshot import Snapshot
+    from .owners import Owners
 
 _BINDING_ANNOTATIONS: Final = frozenset((BIND_COMPLETED, SELECTED_NODE))
 
@@ -86,14 +88,23 @@ def not_replaced(
     return reasons
 
 
-def fate_of(pod: Pod) -> Literal["again", "lost", "removed"]:
-    """Return whether a removed pod is recreated (`again`), is `lost`, or needs no replacement (`removed`)."""
-    owner = pod.metadata.controller
-    # Only a StatefulSet waits until a pod is gone before it makes the next one.
-    replaced = pod.is_terminating and (owner is None or owner.kind != "StatefulSet")
+def fate_of(pod: Pod, owners: Owners | None = None) -> Literal["again", "lost", "removed"]:
+    """Return whether a removed pod is recreated (`again`), is `lost`, or needs no replacement (`removed`).
+
+    A Job that is not among `owners` has the default `podReplacementPolicy`.
+    """
+    replaced = pod.is_terminating and not _is_replaced_after_termination(pod, owners)
     if pod.is_terminal or is_mirror(pod) or replaced:
         return "removed"
-    return "lost" if owner is None else "again"
+    return "lost" if pod.metadata.controller is None else "again"
+
+
+def _is_replaced_after_termination(pod: Pod, owners: Owners | None) -> bool:
+    """Whether a pod's controller creates the next pod only once this one has ended."""
+    if owners is not None and isinstance(job := owners.of(pod), Job):
+        return waits_for_termination(job) and starts_pods(job)
+    owner = pod.metadata.controller
+    return owner is not None and owner.kind == "StatefulSet"
 
 
 _DeletedPods = dict[tuple[str, str, str], bool]

@@ -1,7 +1,7 @@
 """Deleting pods."""
 
 import pytest
-from support.builders.what_if import changed, cluster, node, pod
+from support.builders.what_if import changed, cluster, node, pod, workload
 
 from kubestow.models.errors import KubestowError
 
@@ -38,3 +38,25 @@ def test_deleted_pod_is_recreated_lost_or_removed(item, outcome):
 def test_deleting_unknown_pod_raises():
     with pytest.raises(KubestowError, match="there is no Pod shop/p in the input"):
         changed(cluster(node("n1")), {"delete": "pod/shop/p"})
+
+
+WAITS = {"podReplacementPolicy": "Failed"}
+FAILING = {"conditions": [{"type": "FailureTarget", "status": "True"}]}
+
+
+@pytest.mark.parametrize("change", [{"delete": "pod/shop/p"}, {"remove": "n1"}])
+@pytest.mark.parametrize(
+    "spec, status, outcome",
+    [
+        ({}, {}, "removed"),
+        (WAITS, {}, "recreated"),
+        ({"podFailurePolicy": {"rules": []}}, {}, "recreated"),
+        (WAITS | {"backoffLimit": 0}, {}, "lost"),
+        (WAITS | {"suspend": True}, {}, "removed"),
+        (WAITS, FAILING, "removed"),
+    ],
+)
+def test_terminating_pod_is_recreated_if_its_job_waits_for_it(change, spec, status, outcome):
+    job = workload("Job", "web", **spec) | {"status": status}
+    after = changed(cluster(node("n1"), job, pod("p", "n1", "Job/web", terminating=True)), change)
+    assert [name for name in ("lost", "removed", "recreated") if getattr(after, name)] == [outcome]
