@@ -14,11 +14,22 @@ DEFAULT_START = datetime(2026, 1, 1, tzinfo=UTC)
 _SKIPPED = frozenset(
     ("annotations", "labels", "fieldsV1", "template", "containers", "initContainers", "volumes", "images")
 )
+# The fields that record a past event. Any other time may be a deadline, such as Kueue's `requeueAt`.
+_PAST_EVENTS = frozenset(
+    (
+        *("creationTimestamp", "deletionTimestamp", "time", "timeAdded", "allocationTimestamp"),
+        *("createTime", "startTime", "startedAt", "finishedAt", "completionTime", "endTime"),
+        *("lastTransitionTime", "lastHeartbeatTime", "lastProbeTime", "lastUpdateTime", "lastUpdate"),
+        *("lastPhaseTransitionTime", "lastChangeTime", "lastPodEventTime"),
+        *("lastScheduleTime", "lastSuccessfulTime"),
+        "disruptedPods",  # a map of times
+    )
+)
 _SHORTEST = len("2026-03-01T08:00:00Z")
 
 
 class NewestTimestamp:
-    """Tracks the newest timestamp in the objects that it scans.
+    """Tracks the newest timestamp of a past event in the objects that it scans.
 
     Attributes
     ----------
@@ -30,8 +41,8 @@ class NewestTimestamp:
         self.newest = EPOCH
         self._newest_text = ""
 
-    def scan(self, value: dict[str, Any] | list[Any]) -> None:
-        """Look for timestamps in a raw object, outside its labels, annotations and templates."""
+    def scan(self, value: dict[str, Any] | list[Any], field: object = "") -> None:
+        """Look for timestamps in a raw object or its `field`, outside labels, annotations and templates."""
         for key, item in value.items() if type(value) is dict else enumerate(value):
             if type(item) is str:
                 # A cheap test for the form of a timestamp; this loop sees every string of the input.
@@ -40,10 +51,11 @@ class NewestTimestamp:
                     and item[10] == "T"
                     and item[4] == "-"
                     and item != self._newest_text
+                    and (key in _PAST_EVENTS or field in _PAST_EVENTS)
                 ):
                     self._observe(item, _grace_seconds(value) if key == "deletionTimestamp" else 0)
             elif (type(item) is dict or type(item) is list) and key not in _SKIPPED:
-                self.scan(item)
+                self.scan(item, key)
 
     def _observe(self, text: str, seconds_ahead: int) -> None:
         try:

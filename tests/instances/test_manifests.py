@@ -365,3 +365,28 @@ def test_an_input_without_a_document_is_refused(text):
 )
 def test_a_document_without_objects_is_an_empty_cluster(text):
     assert read(text).nodes == ()
+
+
+PAST, FUTURE = "2026-01-02T00:00:00Z", "2030-01-01T00:00:00Z"
+REQUEUED = {
+    "spec": {"podSets": [{"name": "main", "count": 1, "template": {"spec": pod()["spec"]}}]},
+    "status": {"requeueState": {"requeueAt": FUTURE}},
+}
+
+
+@pytest.mark.parametrize(
+    "version, kind, fields",
+    [
+        ("kueue.x-k8s.io/v1beta1", "Workload", REQUEUED),
+        ("storage.k8s.io/v1", "StorageClass", {"provisioner": "csi.test", "parameters": {"expiry": FUTURE}}),
+    ],
+)
+def test_future_timestamp_does_not_advance_snapshot_time(version, kind, fields):
+    raw = {"apiVersion": version, "kind": kind, "metadata": {"name": "a", "creationTimestamp": PAST}}
+    assert snapshot_of([raw | fields]).now == datetime.fromisoformat(PAST)
+
+
+def test_time_of_an_eviction_counts_for_snapshot_time():
+    budget = {"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": {"name": "a"}}
+    budget |= {"spec": {"minAvailable": 1}, "status": {"disruptedPods": {"p": PAST}}}
+    assert snapshot_of([budget]).now == datetime.fromisoformat(PAST)
