@@ -13,6 +13,7 @@ import orjson
 from ...models.kubernetes import gpu_sharing, kai
 from ...models.kubernetes.annotations import (
     BETA_CLASS,
+    BETA_IS_DEFAULT_CLASS,
     COMPLETION_INDEX,
     DELETION_COST,
     DO_NOT_DISRUPT,
@@ -330,7 +331,7 @@ class StringRewriter:
             return self._pseudonyms.get("name", text)
         if key == MIRROR:
             return self._pseudonyms.get("uid", text)
-        if key in (IS_DEFAULT_CLASS, EXTENDED_RESOURCE_CLAIM):
+        if key in (IS_DEFAULT_CLASS, BETA_IS_DEFAULT_CLASS, EXTENDED_RESOURCE_CLAIM):
             return text if text == "true" else ""
         if key == SAFE_LOCAL_VOLUMES:
             return ",".join(self._pseudonyms.get("name", name) for name in text.split(","))

@@ -8,6 +8,7 @@ BIND_COMPLETED: Final = "pv.kubernetes.io/bind-completed"
 SELECTED_NODE: Final = "volume.kubernetes.io/selected-node"
 BETA_CLASS: Final = "volume.beta.kubernetes.io/storage-class"
 IS_DEFAULT_CLASS: Final = "storageclass.kubernetes.io/is-default-class"
+BETA_IS_DEFAULT_CLASS: Final = "storageclass.beta.kubernetes.io/is-default-class"
 MIGRATED_PLUGINS: Final = "storage.alpha.kubernetes.io/migrated-plugins"
 EXTENDED_RESOURCE_CLAIM: Final = "resource.kubernetes.io/extended-resource-claim"
 REVISION: Final = "deployment.kubernetes.io/revision"
@@ -75,7 +76,14 @@ READ_ANNOTATIONS: Final = frozenset(
         *(*GANG_NAMES, *GANG_LEVELS, *GANG_COUNTS, *UNMODELLED_MARKS, *gpu_sharing.KAI_MARKS),
         *(key for plugin in gpu_sharing.PLUGINS for key in (plugin.register, plugin.allocated)),
         *(kueue.SLICE_LAYERS, kueue.UNCONSTRAINED, volcano.PREEMPTABLE, NON_PREEMPTIBLE, NEEDS_ADMISSION),
-        *(BIND_COMPLETED, SELECTED_NODE, BETA_CLASS, IS_DEFAULT_CLASS, MIGRATED_PLUGINS),
+        *(
+            BIND_COMPLETED,
+            SELECTED_NODE,
+            BETA_CLASS,
+            IS_DEFAULT_CLASS,
+            BETA_IS_DEFAULT_CLASS,
+            MIGRATED_PLUGINS,
+        ),
         *(EXTENDED_RESOURCE_CLAIM, REVISION, COMPLETION_INDEX, MIRROR, RUNS_FOR),
         *(
             SAFE_TO_EVICT,

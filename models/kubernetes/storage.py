@@ -1,9 +1,11 @@
 """Persistent storage: volumes, claims, classes, and CSI node information."""
 
+from collections.abc import Iterable
 from typing import Any, ClassVar
 
 from pydantic import Field, model_validator
 
+from .annotations import BETA_IS_DEFAULT_CLASS, IS_DEFAULT_CLASS
 from .base import Bool, Int32, KubeModel, StringMap, Texts, shared
 from .label_selectors import LabelSelector, NodeSelector
 from .meta import KubeObject
@@ -132,6 +134,20 @@ class StorageClass(KubeObject):
     volume_binding_mode: str = "Immediate"
     allow_volume_expansion: Bool = False
     allowed_topologies: tuple[TopologySelectorTerm, ...] = ()
+
+
+def default_storage_class(classes: Iterable[StorageClass]) -> str:
+    """Return the name of the newest default class, the smallest among equals; empty if there is none.
+
+    Source: kubernetes pkg/volume/util/storageclass.go.
+    """
+    defaults = [
+        item.metadata
+        for item in classes
+        if "true" in map(item.metadata.annotations.get, (IS_DEFAULT_CLASS, BETA_IS_DEFAULT_CLASS))
+    ]
+    newest = max((meta.creation_timestamp for meta in defaults if meta.creation_timestamp), default=None)
+    return min((meta.name for meta in defaults if meta.creation_timestamp == newest), default="")
 
 
 class VolumeNodeResources(KubeModel):

@@ -14,12 +14,12 @@ from math import gcd, lcm
 from typing import Final, NamedTuple
 
 from ..kubernetes.admission_policies import ResourceQuota, ScopeRequirement
-from ..kubernetes.annotations import IS_DEFAULT_CLASS
+from ..kubernetes.annotations import BETA_CLASS
 from ..kubernetes.meta import KubeObject
 from ..kubernetes.pod import Pod
 from ..kubernetes.quantity import format_quantity
 from ..kubernetes.resource_api import ResourceClaim
-from ..kubernetes.storage import PersistentVolumeClaim
+from ..kubernetes.storage import PersistentVolumeClaim, default_storage_class
 from ..snapshot import Snapshot
 from .limit_ranges import pod_resources
 
@@ -45,14 +45,7 @@ class Quotas:
         self._all = snapshot.resource_quotas
         self._by_namespace: dict[str, list[ResourceQuota]] = {}
         self._used = {quota.key: dict.fromkeys(quota.spec.hard, Fraction(0)) for quota in self._all}
-        self._default_class = next(
-            (
-                item.name
-                for item in snapshot.storage_classes
-                if item.metadata.annotations.get(IS_DEFAULT_CLASS) == "true"
-            ),
-            None,
-        )
+        self._default_class = default_storage_class(snapshot.storage_classes)
         for quota in self._all:
             self._by_namespace.setdefault(quota.namespace, []).append(quota)
         if any(quota.spec.hard.keys() - quota.status.used.keys() for quota in self._all):
@@ -130,9 +123,8 @@ class Quotas:
         if isinstance(item, Pod):
             yield from _pod_usage(item)
         elif isinstance(item, PersistentVolumeClaim):
-            name = (
-                self._default_class if item.spec.storage_class_name is None else item.spec.storage_class_name
-            )
+            stated = item.metadata.annotations.get(BETA_CLASS, item.spec.storage_class_name)
+            name = self._default_class if stated is None else stated
             yield "count/persistentvolumeclaims", 1
             for prefix in ("", f"{name}.storageclass.storage.k8s.io/"):
                 yield f"{prefix}persistentvolumeclaims", 1
