@@ -32,7 +32,12 @@ def driver_of(system: str) -> str:
 
 
 def cards_of(node: Node, file: str) -> tuple[str, list[Card]]:
-    """Return the system that shares a node's GPUs, and its cards. An invalid annotation is an InputError."""
+    """Return the system that shares a node's GPUs, and its healthy cards; may raise InputError."""
+    system, cards = _all_cards(node, file)
+    return system, [card for card in cards if card.healthy][:_MAX_CARDS]
+
+
+def _all_cards(node: Node, file: str) -> tuple[str, list[Card]]:
     for plugin in gpu_sharing.PLUGINS:
         if text := node.metadata.annotations.get(plugin.register):
             try:
@@ -42,7 +47,7 @@ def cards_of(node: Node, file: str) -> tuple[str, list[Card]]:
                 raise InputError(
                     file, f"Node {node.name}", field, "must list cards as the device plugin does"
                 ) from None
-            return plugin.name, [card for card in cards if card.healthy][:_MAX_CARDS]
+            return plugin.name, cards
     memory = int64(node.metadata.labels.get(gpu_sharing.CARD_MEMORY, "")) or 0
     memory = memory // 2**20 if memory >= 2**20 else memory  # some releases of the labeller write bytes
     number = min(in_units(node.status.allocatable).get(gpu_sharing.GPU, 0), _MAX_CARDS)
@@ -82,7 +87,7 @@ def with_cards(snapshot: Snapshot, cluster: Snapshot | None = None) -> Snapshot:
         slices.append(
             ResourceSlice.model_validate({"metadata": {"name": f"{node.name}-cards"}, "spec": spec})
         )
-        nodes[n] = _with_totals(node, system, cards)
+        nodes[n] = _with_totals(node, *_all_cards(node, snapshot.name))
     return replace(snapshot, nodes=tuple(nodes), resource_slices=(*snapshot.resource_slices, *slices))
 
 
@@ -100,6 +105,7 @@ def _with_totals(node: Node, system: str, cards: list[Card]) -> Node:
     """Add the device plugin's resources to a node's allocatable, as totals over its cards.
 
     Only the plugin's scheduler extender knows them. The totals never reject a pod that fits the cards.
+    They include unhealthy cards, because the requests of the pods on those count against them.
     """
     plugin = next((item for item in gpu_sharing.PLUGINS if item.name == system), None)
     if plugin is None:

@@ -1,7 +1,7 @@
 """Translate requests for GPU fractions into ResourceClaims for shared devices.
 
 A running pod's claim is allocated to the cards that its annotations or labels name, or else to the first with
-enough memory.
+enough memory. A share of an unhealthy card is charged to no card.
 
 A *card* is one physical GPU, and a *system* is the software that shares it: KAI, HAMi or Volcano. A *holding*
 is a share of a card that a device plugin has recorded in a pod's annotation.
@@ -174,14 +174,19 @@ class _ClaimBuilder:
         """Return the allocation of a running pod."""
         node = pod.spec.node_name or ""
         _, cards = self._cards[node]
-        names, holdings = iter(_card_names(pod)), iter(_holdings(pod))
+        card_names = _card_names(pod)
+        names, holdings = iter(card_names), iter(_holdings(pod))
         results: list[dict[str, Any]] = []
         for k, share in enumerate(shares):
             used_cards: list[int] = []
-            for _ in range(min(share.cards, len(cards))):
-                number = self._card_of(node, system, next(names, ""), share, used_cards)
+            for _ in range(min(share.cards, len(cards) + len(card_names))):
+                name, holding = next(names, ""), next(holdings, None)
+                is_unusable = holding and system != KAI and name not in self._card_indexes[node]
+                if is_unusable or len(used_cards) == len(cards):
+                    continue
+                number = self._card_of(node, system, name, share, used_cards)
                 amounts = _amounts(system, share, cards[number].memory)
-                if holding := next(holdings, None):
+                if holding:
                     amounts |= {"memory": holding.memory or amounts["memory"], "cores": holding.cores}
                 self._used[node, number] += amounts["memory"]
                 used_cards.append(number)

@@ -61,7 +61,26 @@ VOLCANO_NODE = gpu_node(
         VOLCANO.register: "GPU-acme0,10,16000,acme,true,hami-core:GPU-acme1,10,16000,acme,false,hami-core:"
     },
 )
+ONE_UNHEALTHY = gpu_node(
+    "n",
+    {GPU: 20},
+    annotations={HAMI.register: "GPU-acme0,10,16000,100,acme,0,false:GPU-acme1,10,16000,100,acme,0,true:"},
+)
+ON_BOTH_CARDS = gpu_pod(
+    "r",
+    {GPU: 2, HAMI.memory: 8000},
+    {HAMI.allocated: "GPU-acme0,NVIDIA,8000,0:GPU-acme1,NVIDIA,8000,0:;"},
+    nodeName="n",
+)
 CASES = {
+    "a pod on an unhealthy card leaves the others free": (
+        [ONE_UNHEALTHY, hami_pod("r", 0, mem=16000), *numbered(hami_pod, 3, mem=8000)],
+        2,
+    ),
+    "a pod on an unhealthy and a healthy card uses the healthy one": (
+        [ONE_UNHEALTHY, ON_BOTH_CARDS, *numbered(hami_pod, 3, mem=8000)],
+        1,
+    ),
     "fractions do not span cards": ([kai_node("n", 2), *numbered(kai_pod, 3, "0.6")], 2),
     "memory and fractions share a card": (
         [kai_node("n", 1), kai_pod("m", memory="8000"), *numbered(kai_pod, 3, "0.25")],
@@ -166,3 +185,10 @@ def test_every_decimal_spelling_of_a_fraction_is_read(fraction, memory):
         [claim] = snapshot_of([kai_node("n", 1), *objects]).resource_claims
         capacity = claim.spec.devices.requests[0].exactly.capacity
         assert (capacity and capacity.requests["memory"]) == memory
+
+
+def test_pod_on_an_unhealthy_card_needs_a_healthy_one_after_a_drain():
+    running = [ONE_UNHEALTHY, hami_pod("r", 0, mem=9000), hami_node("spare", 1)]
+    other = gpu_pod("other", {GPU: 1, HAMI.memory: 9000}, nodeName="spare")
+    for objects, verdict in ((running, "possible"), ([*running, other], "impossible")):
+        assert kubestow.drain(snapshot_of(objects), ["n"], workers=1).answer.verdict == verdict
