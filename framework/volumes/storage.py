@@ -8,13 +8,14 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...models.kubernetes.annotations import BETA_CLASS, BIND_COMPLETED, IS_DEFAULT_CLASS
+from ...models.kubernetes.annotations import BETA_CLASS, BIND_COMPLETED
 from ...models.kubernetes.quantity import Quantity
 from ...models.kubernetes.storage import (
     CSIStorageCapacity,
     PersistentVolume,
     PersistentVolumeClaim,
     StorageClass,
+    default_storage_class,
 )
 from ..definitions.arrays import Bools
 from ..index.caches import Dependency, cached
@@ -62,7 +63,7 @@ class Storage:
         self.capacities: dict[str, list[CSIStorageCapacity]] = {}
         for capacity in snapshot.csi_storage_capacities:
             self.capacities.setdefault(capacity.storage_class_name, []).append(capacity)
-        self._default_class = _default_class(snapshot.storage_classes)
+        self._default_class = default_storage_class(snapshot.storage_classes)
         self._nodes: dict[int, Bools] = {}
 
     def class_of(self, claim: PersistentVolumeClaim) -> str:
@@ -142,15 +143,3 @@ def _labels_only(cluster: "Cluster", term: "CompiledTerm") -> Bools:
     for item in term.labels:
         mask &= requirement_mask(cluster, item)
     return mask
-
-
-def _default_class(classes: tuple[StorageClass, ...]) -> str:
-    """Return the newest default class, the smallest name among equals; empty if there is none."""
-    defaults = [item for item in classes if item.metadata.annotations.get(IS_DEFAULT_CLASS) == "true"]
-    if not defaults:
-        return ""
-    dated = [item for item in defaults if item.metadata.creation_timestamp is not None]
-    newest = max(
-        (item.metadata.creation_timestamp for item in dated if item.metadata.creation_timestamp), default=None
-    )
-    return min(item.name for item in defaults if item.metadata.creation_timestamp == newest)
