@@ -13,7 +13,7 @@ from ..models.kubernetes.annotations import COMPLETION_INDEX, NEEDS_ADMISSION
 from ..models.kubernetes.controllers import Deployment, Job, ReplicaSet, StatefulSet
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod, PodSchedulingGroup, PodTemplateSpec
-from ..models.lifecycle.jobs import job_labels, retries_left
+from ..models.lifecycle.jobs import has_ended, job_labels, retries_left
 from ..models.lifecycle.rollouts import TEMPLATE_HASH, new_replica_set, rollout_limits, template_hash
 from ..models.lifecycle.surplus import condemned_pods, deletion_rank, ordinals_of
 from .agenda import LATE
@@ -29,7 +29,6 @@ _KINDS: dict[str, type[Workload]] = {
     "StatefulSet": StatefulSet,
     "Job": Job,
 }
-_JOB_ENDS = ("Complete", "Failed", "SuccessCriteriaMet", "FailureTarget")  # types of conditions
 
 
 class Controllers:
@@ -116,7 +115,7 @@ class Controllers:
         self._done_indexes.pop(key, None)
         self._admitted.discard(key)
         self._ended.discard(key)
-        if any(item.type in _JOB_ENDS and item.status == "True" for item in job.status.conditions):
+        if has_ended(job):
             self._ended.add(key)
 
     def _count_eviction(self, pod: Pod) -> None:

@@ -58,11 +58,15 @@ def _matches_eviction(rule: PodFailureRule) -> bool:
     return any((item.type, item.status) == ("DisruptionTarget", "True") for item in rule.on_pod_conditions)
 
 
+def has_ended(job: Job) -> bool:
+    """Whether a Job has succeeded or failed, even if some of its pods are still terminating."""
+    return any(item.type in _END_CONDITIONS and item.status == "True" for item in job.status.conditions)
+
+
 def starts_pods(job: Job) -> bool:
     """Whether the Job controller creates pods for a Job: not if it is suspended, ended or being deleted."""
-    ended = any(item.type in _END_CONDITIONS and item.status == "True" for item in job.status.conditions)
     managed = job.spec.managed_by in (None, "kubernetes.io/job-controller")
-    return managed and not (ended or job.spec.suspend or job.metadata.deletion_timestamp)
+    return managed and not (has_ended(job) or job.spec.suspend or job.metadata.deletion_timestamp)
 
 
 def waits_for_termination(job: Job) -> bool:

@@ -19,6 +19,7 @@ from ...framework.cycle.runtime import framework_for
 from ...framework.state.moves import Bind, Cordon, Leave, Mark, Uncordon
 from ...framework.state.state import State
 from ...models.eviction_limits import EvictionLimits
+from ...models.lifecycle.owners import Owners
 from ...models.lifecycle.pod_removal import fate_of
 from ...models.lifecycle.replacements import with_replacements
 from ...solver.plans.apply import apply_moves
@@ -96,7 +97,8 @@ def cascade_notes(solved: SolvedRound) -> tuple[str, ...]:
     # Only a victim that is recreated, and that outranks some remaining pod, can preempt.
     lowest = min((before.pods[i].priority for i in np.flatnonzero(solved.end.node_of >= 0)), default=0)
     victims = (before.pods[before.pod_index[eviction.pod]] for eviction in plan.evictions)
-    keys = [info.key for info in victims if info.priority > lowest and fate_of(info.pod) == "again"]
+    owners = Owners(before.snapshot)
+    keys = [info.key for info in victims if info.priority > lowest and fate_of(info.pod, owners) == "again"]
     if not keys:
         return ()
     # Apply the plan, then run a scheduling cycle for each replacement, highest priority first.
