@@ -80,7 +80,8 @@ def test_pod_that_never_preempts_does_not_wait():
 
 def test_replay_rejects_waiting_for_stuck_pod():
     optimal, _ = check_optimal(ROLLOUT)
-    assert "no preemptor" in check_plan(STUCK["overdue"], optimal)[0].how
+    [refuted] = (finding for finding in check_plan(STUCK["overdue"], optimal) if finding.holds is False)
+    assert "no preemptor" in refuted.how
 
 
 def test_bounds_are_not_reused_after_a_pod_becomes_stuck():
