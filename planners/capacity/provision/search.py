@@ -11,9 +11,12 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
+from ....framework.rules.affinity import required_affinity
 from ....models import tiers
 from ....models.errors import is_interrupt
 from ....solver.deadline import Deadline, monotonic
+from ....solver.kernel import search as search_kernel
+from ....solver.kernel.compiler import load_kernel
 from ....solver.search.params import DEFAULT
 from ....solver.search.scheduler import schedule
 from ...packing.priced_model import NODES
@@ -43,6 +46,8 @@ _SHARE_OF_TRIAL: Final = 0.25
 _GREEDY_ROUNDS: Final = 12
 _SHARE_OF_GREEDY: Final = 0.15
 _MIN_GREEDY_SECONDS: Final = 1.0
+# The time that local search may take after the deadline.
+_EXTRA_SECONDS: Final = 2.0
 
 
 @dataclass
@@ -177,3 +182,21 @@ def _improve(state: PurchaseState, starts: list[Packing]) -> None:
     state.flush()
     if not state.is_complete:
         state.top_up(state.best)
+    if not state.is_complete and not state.interrupted:
+        _place_with_supporters(state)
+
+
+def _place_with_supporters(state: PurchaseState) -> None:
+    """Give local search one more turn if it had little time, and pending pods have required affinity.
+
+    No offer accepts such a pod alone. The pending pods that it needs must move to the new node with it.
+    """
+    local = state.local
+    if local is None or state.tally(PurchaseLocalSearch.name).seconds >= _EXTRA_SECONDS:
+        return
+    supply, cluster = state.supply, state.problem.cluster
+    absent = supply.absent(state.packing())
+    if any(absent[cls.index] and required_affinity(cluster, cls.pod) for cls in state.problem.classes):
+        local.kernel = load_kernel(search_kernel, Deadline.after(_EXTRA_SECONDS)) or local.kernel
+        local.start_from(state.packing(), Deadline.after(_EXTRA_SECONDS))
+        state.flush()

@@ -15,6 +15,7 @@ from kubestow.models.errors import KubestowError
 from kubestow.models.inputs.purchases import MILLION
 from kubestow.planners.capacity import joint_search
 from kubestow.planners.capacity.provision import estimate as estimate_module
+from kubestow.planners.capacity.provision import search as provision_search
 from kubestow.planners.capacity.provision import search as search_module
 from kubestow.planners.capacity.provision.answer import provision
 from kubestow.planners.capacity.provision.order import PurchaseLimits
@@ -29,6 +30,7 @@ from kubestow.solver.backends.lexicographic import LexicographicResult
 from kubestow.solver.deadline import NEVER, Deadline
 from kubestow.solver.kernel.compiler import compile_all
 from kubestow.solver.plans.replay import replay
+from kubestow.solver.work import metering
 
 ONE = pod("p").label(app="x").req(cpu="1")
 HALF = ONE.req(cpu="500m")
@@ -392,6 +394,18 @@ def test_purchase_is_doubled_if_added_nodes_do_not_help_greedy(monkeypatch):
     monkeypatch.setattr(UnsteeredSearch, "_add_nodes", lambda _: None)
     answer = run_provision(cluster(*SPLIT_BY_GREEDY), groups(SMALL))
     assert (answer.unsteered.purchase.nodes, answer.unsteered.purchase.scheduled) == (3, 3)
+
+
+@pytest.mark.slow
+def test_pods_get_nodes_with_their_affinity_targets_although_no_method_ran(monkeypatch):
+    compile_all()
+    monkeypatch.setattr(provision_search, "schedule", lambda *_: None)
+    targets = [pod(f"a{k}").label(app=f"a{k}").req(cpu="1").priority(0) for k in range(4)]
+    followers = [
+        pod(f"b{k}").req(cpu="1").priority(9).affinity("hostname", {"app": f"a{k}"}) for k in range(4)
+    ]
+    with metering():
+        assert not run_provision(cluster(*targets, *followers), groups(SMALL)).waiting
 
 
 def test_limits_can_rule_out_unsteered_purchase():
