@@ -72,7 +72,7 @@ class _CapacityRows:
             for result in allocation.results:
                 if not result.admin:
                     self._allocations_of.setdefault(result.id, []).append((key, result))
-        # the claims of one pod are checked together
+        # A pod's private claims are checked together. A common claim, which several pods use, stands alone.
         self._assignments_by_pod = [
             *variables.private.values(),
             *([assignment] for assignment, _ in variables.common.values()),
@@ -98,12 +98,13 @@ class _CapacityRows:
                 used.setdefault(device_count.kind.index, Terms()).extend(device_count.count)
         for index, terms in checked(used.items()):
             kind = self._devices.kinds[index]
-            free = max(terms.high, 1) if kind.shared else len(kind.devices)
-            if kind.holder is None:
-                if terms.high > free:
-                    self._ctx.model.add(terms.expression() <= free)
+            # The shares of a device are limited elsewhere, so here they need only a bound that never binds.
+            max_uses = max(terms.high, 1) if kind.shared else len(kind.devices)
+            if kind.holder is None:  # no claim of the input holds these devices
+                if terms.high > max_uses:
+                    self._ctx.model.add(terms.expression() <= max_uses)
             elif kind.holder in self._released:
-                self._ctx.model.add(terms.expression() <= free * self._released[kind.holder])
+                self._ctx.model.add(terms.expression() <= max_uses * self._released[kind.holder])
             else:
                 self._ctx.model.add(terms.expression() <= 0)
 

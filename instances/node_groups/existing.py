@@ -44,6 +44,7 @@ def existing_shapes(snapshot: Snapshot) -> Catalogue:
     shapes: dict[Hashable, list[Node]] = defaultdict(list)
     for node in sorted(snapshot.nodes, key=lambda node: node.name):
         if not is_control_plane(node) and node.status.allocatable:
+            # A copy of the node has only those of its taints that a new node would have.
             labels, taints = node.metadata.labels, NodeFactory(node, [node]).create(node.name).spec.taints
             size = labels.get(INSTANCE_TYPE) or frozenset(node.status.allocatable.items())
             taint_set = frozenset((taint.key, taint.value, taint.effect) for taint in taints)
@@ -69,7 +70,8 @@ def _price(node: Node, file: str) -> int:
     amounts = defaultdict(Fraction, node.status.allocatable | node.status.capacity)
     gpus = sum(amount for name, amount in amounts.items() if name.endswith("/gpu"))
     system, cards = cards_of(node, file)
-    if system != KAI:  # the device plugin advertises slots, several per card
+    # A sharing plugin advertises several slots per card. Without one, the system is KAI.
+    if system != KAI:
         gpus = Fraction(len(cards))
     price = amounts["cpu"] * Fraction("0.03") + amounts["memory"] / _GIB * Fraction("0.004") + gpus
     return max(round(price * 1000), 1) * MILLION // 1000

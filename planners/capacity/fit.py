@@ -103,11 +103,11 @@ def fit(
     admitted, rejection = template.headroom(snapshot)
     if request.ignore_pending:
         snapshot = replace(snapshot, pods=tuple(pod for pod in snapshot.pods if pod.spec.node_name))
-    limits = search.limits if request.evict else replace(search.limits, evictions=0)
-    search = replace(search, limits=limits)
-    limit = MAX_PODS // template.size if request.most is None else request.most
-    limit = min(limit, admitted)
-    number = _beyond_greedy(snapshot, template, limit, limits, watch, deadline)
+    eviction_limits = search.limits if request.evict else replace(search.limits, evictions=0)
+    search = replace(search, limits=eviction_limits)
+    max_copies = MAX_PODS // template.size if request.most is None else request.most
+    max_copies = min(max_copies, admitted)
+    number = _beyond_greedy(snapshot, template, max_copies, eviction_limits, watch, deadline)
     share = _GANG_SHARE if template.size > 1 else 1.0
     ungrouped: UngroupedResult | None = None
     round_: RoundWithCopies | None = None  # the last round that was solved
@@ -116,6 +116,7 @@ def fit(
         remaining = search.time_limit - (monotonic() - start)
         return replace(search, time_limit=max(share * remaining, _INSTANT))
 
+    # Solve with `number` copies. If all fit, double them; else give an unproven round more time.
     while True:
         round_start = monotonic()
         try:
@@ -126,9 +127,9 @@ def fit(
                 )
             warm_start = None if ungrouped is None else ungrouped.gang_outcome
             stopped = ungrouped is not None and ungrouped.plan.stats.interrupted
-            limited = with_time_share(0 if stopped else share)
+            round_options = with_time_share(0 if stopped else share)
             optimal, greedy = solve_both(
-                next_round.snapshot, limited, progress, watch=watch, known=warm_start
+                next_round.snapshot, round_options, progress, watch=watch, known=warm_start
             )
         except BaseException as error:
             if round_ is None or isinstance(error, Unreplayed) or not is_interrupt(error):
@@ -142,9 +143,9 @@ def fit(
         interrupted = stopped or optimal.stats.interrupted
         if interrupted or fitting.proven:
             break
-        needs_more_copies = fitting.copies >= number and number != limit
+        needs_more_copies = fitting.copies >= number and number != max_copies
         if needs_more_copies and deadline.remaining >= 2 * (monotonic() - round_start):
-            number, ungrouped = min(limit, 2 * number), None
+            number, ungrouped = min(max_copies, 2 * number), None
         elif not needs_more_copies and share < 1.0:
             share = 1.0  # solve the same round again, with all the remaining time
         else:

@@ -158,14 +158,15 @@ def _outage_notes(
     plan = solve_greedy_round(cluster).plan
     if retried := _with_fallbacks(cluster, other, plan):
         plan = solve_greedy_round(retried).plan
-    deleted, outage = (
+    running_if_deleted, running_in_outage = (
         {pod for pod, node in each.items() if node}
         for each in (final_nodes, _final_nodes(cluster, plan, other.unreachable))
     )
-    if deleted != outage:
+    if affected := running_if_deleted ^ running_in_outage:
         yield (
-            f"this deletes the nodes; if they stay unreachable (--outage), kube-scheduler runs {len(outage)} "
-            f"of the pods instead of {len(deleted)}, which affects {first_few(sorted(deleted ^ outage))}"
+            "this deletes the nodes; if they stay unreachable (--outage), kube-scheduler runs "
+            f"{len(running_in_outage)} of the pods instead of {len(running_if_deleted)}, "
+            f"which affects {first_few(sorted(affected))}"
         )
 
 

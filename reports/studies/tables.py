@@ -144,11 +144,12 @@ def _shares(report: StudyReport, shares: Sequence[GreedyShare], *, by_family: bo
     level = f"{100 * report.confidence:g} % interval"
     note = "gap: share of the best plan's pods not placed; behind includes failed"
     if any(share.unproven for share in shares):
+        # All schedulers are compared with the same best plans, so these are counted for one of them.
         unproven = max(
             sum(share.unproven for share in shares if share.scheduler == name)
             for name in scored_schedulers(report)
         )
-        note += f"; {count(unproven, 'best plan')} unproven (unknown: equal to one)"
+        note += f"; {count(unproven, 'best plan')} unproven (unknown: ties with those)"
     return Table(
         "Gap to the optimum" + (", by family" if by_family else ""),
         (*names, *counts, "mean gap", level, *([] if by_family else ["median time"])),

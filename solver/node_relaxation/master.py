@@ -110,8 +110,14 @@ class Master:
         The latest values of the free variables.
     limit : float[R]
         The limit of each row.
-    tier, tight, costly, upper
-        As in `TierProgram`.
+    tier : int
+        The tier that is minimised, counted from 1. Row t is the cost of tier t; `program` lists all rows.
+    tight : dict
+        The tiers above that have no slack, with their costs.
+    costly : bool[pending variables]
+        Whether an *absent* pod, one without a node, costs in this tier or above.
+    upper : int64[J]
+        The upper bound of each variable.
     multiplicity : int64[blocks]
         The nodes, or pods, of each block that are not fixed.
     objective, violation : float
