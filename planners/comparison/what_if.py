@@ -83,31 +83,41 @@ def what_if(
     before = _solved(snapshot, options, progress, watch, waited)
     results: list[WhatIfScenario] = []
     interrupted = _was_interrupted(before)
-    for changed in scenarios:
-        if interrupted:
-            break
-        begin(changed.change_set.name)
-        cluster, daemons = settled(snapshot, changed)
-        try:
-            changed, rollouts = with_rollouts(replace(changed, snapshot=cluster))
-            cluster = changed.snapshot
-            same = cluster == snapshot
-            after = before if same else _solved(cluster, options, progress, watch, 0.0)
-            if retried := _with_fallbacks(cluster, changed, after.optimal, after.greedy):
-                after = _solved(retried, options, progress, watch, 0.0)
-            differences = _outage_notes(
-                snapshot, changed, _final_nodes(cluster, after.greedy, changed.unreachable), options
-            )
-            changed = replace(changed, notes=(*changed.notes, *differences))
-        except BaseException as error:
-            if not is_interrupt(error):
-                raise
-            interrupted = True
-            break
-        scenario = _scenario(snapshot, changed, cluster, daemons, before, after)
-        results.append(scenario.model_copy(update={"rollouts": rollouts}))
-        interrupted = _was_interrupted(after)
+    try:
+        for changed in scenarios:
+            if interrupted:
+                break
+            begin(changed.change_set.name)
+            scenario = _solve_scenario(snapshot, before, changed, options, progress, watch)
+            results.append(scenario)
+            interrupted = _was_interrupted(scenario.after)
+    except BaseException as error:
+        if not is_interrupt(error):
+            raise
+        interrupted = True
     return WhatIf(instance=snapshot.name, before=before, scenarios=tuple(results), interrupted=interrupted)
+
+
+def _solve_scenario(
+    snapshot: Snapshot,
+    before: Round,
+    changed: ChangedCluster,
+    options: SolveOptions | None,
+    progress: ProgressCallback | None,
+    watch: ProgressListener,
+) -> WhatIfScenario:
+    """Solve the changed cluster, and compare it with `before`, the solved round of `snapshot`."""
+    with_daemons, daemons = settled(snapshot, changed)
+    changed, rollouts = with_rollouts(replace(changed, snapshot=with_daemons))
+    cluster = changed.snapshot
+    after = before if cluster == snapshot else _solved(cluster, options, progress, watch, waited=0.0)
+    if with_fallbacks := _with_fallbacks(cluster, changed, after.optimal, after.greedy):
+        after = _solved(with_fallbacks, options, progress, watch, waited=0.0)
+    greedy_nodes = _final_nodes(cluster, after.greedy, changed.unreachable)
+    outage_notes = _outage_notes(snapshot, changed, greedy_nodes, options)
+    changed = replace(changed, notes=(*changed.notes, *outage_notes))
+    scenario = _scenario(snapshot, changed, cluster, daemons, before, after)
+    return scenario.model_copy(update={"rollouts": rollouts})
 
 
 def _solved(

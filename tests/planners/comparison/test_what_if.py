@@ -8,6 +8,7 @@ from hypothesis import strategies as st
 from support.builders.what_if import budget, changed, cluster, node, pod, workload
 
 from kubestow.models.eviction_limits import EvictionLimits
+from kubestow.planners.assumptions import of_changes
 from kubestow.planners.comparison.what_if import settled, what_if
 from kubestow.solver.api import SolveOptions, solve, solve_both
 
@@ -225,6 +226,35 @@ def interrupted(monkeypatch, solve_number, *, within):
 def test_interrupt_keeps_solved_scenarios(monkeypatch, solve_number, within, number):
     outcome = interrupted(monkeypatch, solve_number, within=within)
     assert (len(outcome.scenarios), outcome.interrupted) == (number, True)
+
+
+@pytest.mark.parametrize("function", ["begin", "settled", "of_changes"])
+def test_interrupt_between_solves_keeps_finished_scenarios(monkeypatch, function):
+    before = cluster(node("n1"), node("n2"), TAKES_ALL)
+    scenarios = [changed(before, {"cordon": name}) for name in ("n1", "n2")]
+    started_rounds = []
+
+    def interrupting(original):
+        def call(*arguments):
+            if len(started_rounds) == 3:  # the unchanged round and both scenarios
+                raise KeyboardInterrupt
+            return original(*arguments)
+
+        return call
+
+    def begin(name):
+        started_rounds.append(name)
+        if function == "begin" and len(started_rounds) == 3:
+            raise KeyboardInterrupt
+
+    if function != "begin":
+        original = {"settled": settled, "of_changes": of_changes}[function]
+        monkeypatch.setattr(f"kubestow.planners.comparison.what_if.{function}", interrupting(original))
+    try:
+        outcome = what_if(before, scenarios, ONE, begin=begin)
+    except KeyboardInterrupt:
+        pytest.fail("the interrupt discarded the finished scenario")
+    assert (len(outcome.scenarios), outcome.interrupted) == (1, True)
 
 
 def test_an_interrupt_before_any_plan_is_raised(monkeypatch):
