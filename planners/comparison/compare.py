@@ -1,4 +1,8 @@
-"""Compare the optimal and greedy plans of a round, and find regressions against an earlier comparison."""
+"""Compare the optimal and greedy plans of a round, and find regressions against an earlier comparison.
+
+*Greedy* is kube-scheduler's algorithm. A plan is rated by its *tiers*, the terms of the lexicographic
+objective in order of importance; for example, `scheduled[P]` counts the placed pods of priority P.
+"""
 
 from __future__ import annotations
 
@@ -51,8 +55,9 @@ def compare(
         Returns the causes of greedy's unscheduled pods, given its round and the optimal plan.
     """
     options = options or SolveOptions()
-    scored = None if given is None else score_given(snapshot, given, options)
-    start_outcome = scored.outcome if scored and scored.outcome.admissible else None
+    given_round = None if given is None else score_given(snapshot, given, options)
+    start_outcome = given_round.outcome if given_round and given_round.outcome.admissible else None
+    # `follow_up` tells the search how much time to leave for the alternative without violations.
     follow_up = time_to_spare_victims if without_violations else None
     best, baseline = solve_both_rounds(
         snapshot, options, progress, watch=watch, waited=waited, known=start_outcome, follow_up=follow_up
@@ -60,10 +65,10 @@ def compare(
     greedy = baseline.plan
     if diagnose and greedy.unschedulable and not best.plan.stats.interrupted:
         greedy = greedy.model_copy(update={"pending_causes": diagnose(baseline, best.plan)})
-    comparison = compared(with_alternative(best, options, watch) if without_violations else best.plan, greedy)
-    if scored:
-        comparison = comparison.model_copy(update={"given": scored.plan})
-    optimal = comparison.optimal
+    optimal = with_alternative(best, options, watch) if without_violations else best.plan
+    comparison = compared(optimal, greedy)
+    if given_round:
+        comparison = comparison.model_copy(update={"given": given_round.plan})
     if not without_evictions or optimal.stats.interrupted:
         return comparison
     if optimal.evictions:
@@ -103,7 +108,7 @@ def compared(optimal: Plan, greedy: Plan) -> Comparison:
 
 
 def regressions(earlier: Comparison, now: Comparison) -> list[str]:
-    """List where either scheduler's vector is lexicographically worse than in an earlier comparison."""
+    """Return a message for each scheduler whose tiers are lexicographically worse than they were."""
     tiers = [
         ("optimal", earlier.optimal.tiers, now.optimal.tiers),
         ("greedy", earlier.greedy.tiers, now.greedy.tiers),
@@ -130,9 +135,11 @@ def _first_worse(before: Sequence[Tier], after: Sequence[Tier]) -> str | None:
     all_tiers = sorted((*after, *removed_tiers), key=lambda tier: importance(tier.name))
     changed = first_changed({tier.name: tier.value for tier in before}, all_tiers)
     if changed is None or not is_worse(*changed):
-        earlier, now = (sum(t.value for t in tiers if _is_placement(t)) for tiers in (before, after))
-        if removed_tiers and now < earlier:
-            return f"{removed_tiers[0].name} is gone, and placed pods fell from {earlier} to {now}"
+        placed_before = sum(tier.value for tier in before if _is_placement(tier))
+        placed_after = sum(tier.value for tier in after if _is_placement(tier))
+        if removed_tiers and placed_after < placed_before:
+            removed = removed_tiers[0].name
+            return f"{removed} is gone, and placed pods fell from {placed_before} to {placed_after}"
         return None
     tier, old_value = changed
     return f"{tier.name} was {old_value} and is {tier.value}"
@@ -145,7 +152,7 @@ def _is_placement(tier: Tier) -> bool:
 def first_changed(before: Mapping[str, int], after: Iterable[Tier]) -> tuple[Tier, int] | None:
     """Return the first tier, in the current order, whose value changed, and its old value; or None.
 
-    Vectors are compared by tier name; a tier that one of them lacks counts as 0.
+    `before` has the old values by tier name. A tier that it lacks counts as 0.
     """
     for tier in after:
         old_value = before.get(tier.name, 0)

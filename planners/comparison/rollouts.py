@@ -1,6 +1,8 @@
 """Simulate the rollouts that a what-if scenario starts or resumes; kube-scheduler places the new pods.
 
 A bound pod is ready at once, and a deleted one is gone at once. Rollouts are played one after another.
+`_RolloutSimulator` imitates the Deployment, StatefulSet and DaemonSet controllers, with a `_RolloutState` for
+each workload. `with_rollouts` then applies the simulated creations and deletions to the snapshot.
 
 Sources: kubernetes pkg/controller/deployment/{rolling,recreate}.go, pkg/controller/daemon/update.go,
 pkg/controller/statefulset/stateful_set_control.go.
@@ -52,24 +54,20 @@ def with_rollouts(changed: ChangedCluster) -> tuple[ChangedCluster, tuple[Rollou
     snapshot = changed.snapshot
     if not changed.rollouts:
         return changed, ()
-    revisions = [
-        _revision(changed, item, changed.rollouts[item.kind, item.key])
+    states = [
+        _initial_state(changed, item, changed.rollouts[item.kind, item.key])
         for item in rolling_workloads(snapshot)
         if (item.kind, item.key) in changed.rollouts
     ]
-    simulator = _RolloutSimulator(snapshot, revisions)
-    rollouts = tuple(map(simulator.play, simulator.revisions))
+    simulator = _RolloutSimulator(snapshot, states)
+    results = tuple(map(simulator.play, states))
     before = {pod.key: pod for pod in snapshot.pods}
     # A deleted pod is recreated if its replacement has the same name, as in a StatefulSet. Otherwise it is
     # removed, and its replacement is a new pod.
-    recreated_keys = {key for item in simulator.revisions for key in item.recreated(simulator.created)}
+    recreated_keys = {key for state in states for key in state.recreated(simulator.created)}
     removed = [key for key in simulator.deleted if key not in recreated_keys]
     created = [
-        key
-        for item in simulator.revisions
-        if not item.keeps_names
-        for key in item.new
-        if key in simulator.created
+        key for state in states if not state.keeps_names for key in state.new if key in simulator.created
     ]
     factory = PodFactory(simulator.snapshot)
     for key in created:
@@ -79,28 +77,30 @@ def with_rollouts(changed: ChangedCluster) -> tuple[ChangedCluster, tuple[Rollou
     recreated = {key: node for key in sorted(recreated_keys) if (node := before[key].spec.node_name)}
     # Pods that an earlier change created and the rollout deleted are reported as neither new nor removed.
     short_lived = set(changed.new_pods).intersection(removed)
-    return replace(
+    all_recreated = {
+        key: node
+        for key, node in {**changed.recreated, **recreated}.items()
+        if key not in simulator.deleted or key in recreated_keys
+    }
+    changed = replace(
         changed,
         snapshot=after,
         removed=(*changed.removed, *(key for key in removed if key not in short_lived)),
         new_pods=(*(key for key in changed.new_pods if key not in short_lived), *created),
-        recreated={
-            k: v
-            for k, v in {**changed.recreated, **recreated}.items()
-            if k not in simulator.deleted or k in recreated_keys
-        },
-    ), rollouts
+        recreated=all_recreated,
+    )
+    return changed, results
 
 
 @dataclass
-class _Revision:
+class _RolloutState:
     """The state of one workload's rollout.
 
     `old` and `current` are its outdated and up-to-date pods. `new` has the keys of the pods that the rollout
     may create, and `replaces` maps such a key to the old pod that it replaces.
     """
 
-    item: RollingWorkload
+    workload: RollingWorkload
     old: list[Pod]
     current: list[Pod]
     new: list[str] = field(default_factory=list)
@@ -108,21 +108,23 @@ class _Revision:
 
     @property
     def keeps_names(self) -> bool:
-        return isinstance(self.item, StatefulSet)
+        return isinstance(self.workload, StatefulSet)
 
     def recreated(self, created: Iterable[str]) -> Iterator[str]:
         """Yield the old pods that come back under their own names."""
         return (self.replaces[key].key for key in created if self.keeps_names and key in self.replaces)
 
 
-def _revision(changed: ChangedCluster, item: RollingWorkload, up_to_date: Collection[str]) -> _Revision:
-    revision = _Revision(item, [], [])
+def _initial_state(
+    changed: ChangedCluster, item: RollingWorkload, up_to_date: Collection[str]
+) -> _RolloutState:
+    rollout = _RolloutState(item, [], [])
     for pod in active_pods(changed.snapshot, item):
         if pod.key in up_to_date and updates_pod(item, pod):
-            revision.current.append(pod)
+            rollout.current.append(pod)
         else:
-            revision.old.append(pod)
-    return revision
+            rollout.old.append(pod)
+    return rollout
 
 
 def _replica_set(owners: Owners, item: Deployment, current: Iterable[Pod]) -> ReplicaSet:
@@ -146,70 +148,73 @@ class _RolloutSimulator:
         The keys of the pods so far, in order.
     """
 
-    def __init__(self, snapshot: Snapshot, revisions: Sequence[_Revision]) -> None:
+    def __init__(self, snapshot: Snapshot, rollouts: Sequence[_RolloutState]) -> None:
         owners = Owners(snapshot)
-        self._sets = {
-            each.item.key: _replica_set(owners, each.item, each.current)
-            for each in revisions
-            if isinstance(each.item, Deployment)
+        self._replica_sets = {
+            each.workload.key: _replica_set(owners, each.workload, each.current)
+            for each in rollouts
+            if isinstance(each.workload, Deployment)
         }
-        sets = {each.key: each for each in (*snapshot.replica_sets, *self._sets.values())}
+        sets = {each.key: each for each in (*snapshot.replica_sets, *self._replica_sets.values())}
         self.snapshot = replace(snapshot, replica_sets=tuple(sets.values()))
         self._factory = PodFactory(self.snapshot)
-        self._names = {pod.key for pod in snapshot.pods}
+        self._used_keys = {pod.key for pod in snapshot.pods}
         self.objects: dict[str, list[KubeObject]] = {}
-        self.revisions = revisions
-        for revision in revisions:
-            self._prepare(revision)
+        for rollout in rollouts:
+            self._prepare(rollout)
         self.created: dict[str, None] = {}
         self.deleted: dict[str, None] = {}
         self._cluster = cluster = build_cluster(self._factory.result())
         self._state, self._pdb_tracker = State.initial(cluster), PdbTracker(cluster)
         self._queue = [i for i in cluster.pending if cluster.pods[i].key not in self.objects]
-        self._failures: dict[str, str] = {}
+        self._failures: dict[str, str] = {}  # by pod: why it is not bound, as the end of a sentence
         self._schedule()
 
-    def _prepare(self, revision: _Revision) -> None:
+    def _prepare(self, rollout: _RolloutState) -> None:
         """Build the new pods that a workload's rollout will create, and record the old pods they replace."""
-        factory, snapshot, item = self._factory, self.snapshot, revision.item
+        factory, snapshot, item = self._factory, self.snapshot, rollout.workload
 
         def add(pods: Iterable[Pod], prefix: str, old: Pod | None = None) -> None:
+            """Register each pod under the first unused name `prefix-N`, as the replacement of `old`."""
             for pod in pods:
-                names = (f"{prefix}-{n}" for n in count(len(revision.new) if old is None else 0))
-                pod = renamed_pod(pod, next(n for n in names if f"{item.namespace}/{n}" not in self._names))
-                self._names.add(pod.key)
+                names = (f"{prefix}-{n}" for n in count(len(rollout.new) if old is None else 0))
+                pod = renamed_pod(
+                    pod, next(n for n in names if f"{item.namespace}/{n}" not in self._used_keys)
+                )
+                self._used_keys.add(pod.key)
                 self.objects[pod.key] = factory.with_claims(pod, old=old)
                 factory.store(self.objects[pod.key])
-                revision.new.append(pod.key)
+                rollout.new.append(pod.key)
                 if old:
-                    revision.replaces[pod.key] = old
+                    rollout.replaces[pod.key] = old
 
         if isinstance(item, Deployment):
-            owner = self._sets[item.key]
+            owner = self._replica_sets[item.key]
             pod = factory.admitted(from_template(owner, owner.spec.template, owner.name))
-            add([pod] * (item.spec.replicas - len(revision.current)), owner.name)
+            add([pod] * (item.spec.replicas - len(rollout.current)), owner.name)
         elif isinstance(item, StatefulSet):
-            for old in sorted(revision.old, key=ordinal_of, reverse=True):
+            for old in sorted(rollout.old, key=ordinal_of, reverse=True):
                 if updates_pod(item, old):
                     add([factory.replacement(old)], f"{old.name}-new", old)
         else:
-            by_node = {target_node(pod): pod for pod in revision.old}
-            updated = set(map(target_node, revision.current))
+            by_node = {target_node(pod): pod for pod in rollout.old}
+            updated = set(map(target_node, rollout.current))
             for node in (node for node in snapshot.nodes if node.name not in updated):
                 daemons = map(factory.admitted, daemons_on(node, [item], snapshot.feature_gates))
                 add(daemons, f"{item.name}-{node.name}", by_node.get(node.name))
 
-    def play(self, revision: _Revision) -> Rollout:
+    def play(self, rollout: _RolloutState) -> Rollout:
         """Run one rollout until it is complete or hangs."""
-        item = revision.item
+        item = rollout.workload
         if isinstance(item, Deployment):
-            self._deployment(item, revision)
+            self._roll_deployment(item, rollout)
         elif isinstance(item, StatefulSet):
-            self._stateful_set(item, revision)
+            self._roll_stateful_set(item, rollout)
         else:
-            self._daemon_set(item, revision)
-        stuck = [key for key in revision.new if not self._is_bound(key)]
-        unready = self._unready(revision.current)
+            self._roll_daemon_set(item, rollout)
+        stuck = [key for key in rollout.new if not self._is_bound(key)]
+        unready = self._unready(rollout.current)
+        # The first of these reasons is reported, so the most informative ones come first.
         reasons = [
             *(
                 f"{key} {self._failures.get(key, 'is not ready')}"
@@ -217,73 +222,77 @@ class _RolloutSimulator:
                 if not self._is_bound(key)
             ),
             *(
-                f"{revision.replaces[key].key if revision.keeps_names else key} {self._failures[key]}"
+                f"{rollout.replaces[key].key if rollout.keeps_names else key} {self._failures[key]}"
                 for key in stuck
                 if key in self._failures
             ),
             *(f"{key} is not ready" for key in unready),
         ]
-        desired = len(revision.new) + len(revision.current)
+        desired = len(rollout.new) + len(rollout.current)
         updated = desired - len(stuck) - len(unready)
         return Rollout(
             workload=f"{item.kind} {item.key}",
             completes=updated == desired,
             desired=desired,
             updated=updated,
-            ready=updated + sum(map(self._is_ready, revision.old)),
+            ready=updated + sum(map(self._is_ready, rollout.old)),
             reason=reasons[0] if reasons else "",
         )
 
-    def _deployment(self, item: Deployment, revision: _Revision) -> None:
-        desired, old = item.spec.replicas, deque(sorted(revision.old, key=deletion_rank))
+    def _roll_deployment(self, item: Deployment, rollout: _RolloutState) -> None:
+        """Roll out a Deployment within its maxSurge and maxUnavailable, or recreate all its pods."""
+        desired = item.spec.replicas
+        old = deque(sorted(rollout.old, key=deletion_rank))
         recreates = item.spec.strategy.type == "Recreate"
         surge, unavailable = rollout_limits(item, desired)
         while recreates and old:
             self._delete(old.popleft())
         # Scale the new ReplicaSet up and the old one down, until a pass changes nothing.
-        target_new, progress = 0, None
+        target_new = 0  # how many of the new pods the ReplicaSet wants so far
+        progress = None
         while progress != (len(old), target_new, len(self.created)):
             progress = (len(old), target_new, len(self.created))
-            target_new = max(target_new, min(desired, desired + surge - len(old)) - len(revision.current))
-            for key in revision.new[:target_new]:
+            target_new = max(target_new, min(desired, desired + surge - len(old)) - len(rollout.current))
+            for key in rollout.new[:target_new]:
                 if not self._create(key):
                     break
             self._schedule()
             # Pods that are not ready go first, but count against maxUnavailable like the others.
-            ready = sum(map(self._is_ready, revision.current))
-            ready += sum(map(self._is_bound, revision.new[:target_new]))
+            ready = sum(map(self._is_ready, rollout.current))
+            ready += sum(map(self._is_bound, rollout.new[:target_new]))
             surplus = len(old) + ready - max(desired - unavailable, 0)
             old = deque(sorted(old, key=self._is_ready))
             for _ in range(min(surplus, len(old))):
                 self._delete(old.popleft())
 
-    def _stateful_set(self, item: StatefulSet, revision: _Revision) -> None:
+    def _roll_stateful_set(self, item: StatefulSet, rollout: _RolloutState) -> None:
+        """Replace a StatefulSet's pods from the highest ordinal down, and stop at the first that is stuck."""
         ordered = item.spec.pod_management_policy != "Parallel"
-        for key in revision.new:
-            ordinal = ordinal_of(revision.replaces[key])
-            higher = [pod for pod in revision.current if ordinal_of(pod) > ordinal]
-            if unready := self._unready((*revision.old, *revision.current) if ordered else higher):
+        for key in rollout.new:
+            ordinal = ordinal_of(rollout.replaces[key])
+            higher = [pod for pod in rollout.current if ordinal_of(pod) > ordinal]
+            if unready := self._unready((*rollout.old, *rollout.current) if ordered else higher):
                 self._failures[key] = f"is not updated until {unready[0]} is ready"
                 return
-            self._delete(revision.replaces[key])
+            self._delete(rollout.replaces[key])
             self._create(key)
             self._schedule()
             if not self._is_bound(key):
                 return
 
-    def _daemon_set(self, item: DaemonSet, revision: _Revision) -> None:
+    def _roll_daemon_set(self, item: DaemonSet, rollout: _RolloutState) -> None:
         """Roll out a DaemonSet node by node, until it completes or too many new pods are stuck."""
-        surge, unavailable = rollout_limits(item, len(revision.new) + len(revision.current))
-        replaced = {pod.key for pod in revision.replaces.values()}
-        for pod in (pod for pod in revision.old if pod.key not in replaced):
+        surge, unavailable = rollout_limits(item, len(rollout.new) + len(rollout.current))
+        replaced = {pod.key for pod in rollout.replaces.values()}
+        for pod in (pod for pod in rollout.old if pod.key not in replaced):
             self._delete(pod)
-        serving = {key for key, pod in revision.replaces.items() if self._is_ready(pod)}
-        stuck = len(self._unready(revision.current))
+        serving = {key for key, pod in rollout.replaces.items() if self._is_ready(pod)}
+        stuck = len(self._unready(rollout.current))
         # Nodes without a ready old pod come first, and are updated regardless of the limit.
-        for key in sorted(revision.new, key=serving.__contains__):
+        for key in sorted(rollout.new, key=serving.__contains__):
             if key in serving and stuck >= (surge or unavailable):
                 return
-            old = revision.replaces.get(key)
+            old = rollout.replaces.get(key)
             if old and not surge:
                 self._delete(old)
             self._create(key)
@@ -330,7 +339,7 @@ class _RolloutSimulator:
     def _schedule(self) -> None:
         """Try each pending pod once, by priority; a preemptor's victims leave at once."""
         cluster, state = self._cluster, self._state
-        failed: dict[int, str] = {}
+        failed: dict[int, str] = {}  # by class of equivalent pods, which need not be tried again
         for i in sorted(self._queue, key=lambda i: -cluster.pods[i].priority):
             info = cluster.pods[i]
             if info.cls not in failed:

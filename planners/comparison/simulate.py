@@ -5,6 +5,9 @@ as an idle scheduler would. The solver plans them together. The plan's pods are 
 evicted, and the pods that need the victims' capacity are nominated. The other pods return to the queue, as
 after any failed attempt. A previously nominated pod is bound first if its node accepts it, and is otherwise
 planned like any other.
+
+The simulation calls `wake`, which puts the next `_round` on its agenda. The *world* holds the simulated
+cluster, queue and clock, and `Effects` changes it, for example by binding or rejecting a pod.
 """
 
 from __future__ import annotations
@@ -30,6 +33,7 @@ if TYPE_CHECKING:
     from ...framework.index.group_names import UnitName
     from ...framework.queue.queued_pod import QueuedPod
     from ...models.kubernetes.pod import Pod
+    from ...models.plan import Plan
     from ...simulation.effects import Effects
     from ...solver.plans.outcome import SolvedRound
     from .awaited_victims import AwaitedVictims
@@ -55,7 +59,7 @@ class OptimalScheduler:
         self._last_empty_round = -1
         self._last_round_time = -1
         self._rounds_at_this_time = 0
-        self._last: SolvedRound | None = None
+        self._previous_round: SolvedRound | None = None
 
     def wake(self) -> None:
         """Schedule a round at the next multiple of the interval, if the queue has pods to try."""
@@ -64,9 +68,10 @@ class OptimalScheduler:
             return
         self._round_scheduled = True
         now, interval = self._world.clock.now, self._world.delays.optimal
-        # Pods in backoff are not available yet.
-        idle = now == self._last_empty_round and not lengths["active"]
-        if idle or (now == self._last_round_time and self._rounds_at_this_time >= _MAX_ROUNDS):
+        # A round at this instant has found the pods in backoff unavailable, so another would be empty too.
+        would_be_empty = now == self._last_empty_round and not lengths["active"]
+        at_round_limit = now == self._last_round_time and self._rounds_at_this_time >= _MAX_ROUNDS
+        if would_be_empty or at_round_limit:
             now += 1  # Avoid repeating rounds at the same instant.
         next_round = -(-now // interval) * interval  # rounded up to a multiple of the interval
         self._world.agenda.at(next_round, self._round, LATE)
@@ -88,15 +93,15 @@ class OptimalScheduler:
             self._last_empty_round = now
         for item in preempting:
             reason = "preemption for its group is in progress"
-            self._effects.reject(item, _REJECTORS, reason, keeps_nomination=True)
-        unbound = [item for item in items if not self._bound_where_nominated(item)]
+            self._effects.reject(item, _REJECTING_PLUGINS, reason, keeps_nomination=True)
+        unbound = [item for item in items if not self._try_nominated_node(item)]
         if not unbound:
             return
         self._world.record.rounds += 1
         solved = self._solve(unbound)
         self._apply(solved, {item.key: item for item in unbound})
 
-    def _bound_where_nominated(self, item: QueuedPod) -> bool:
+    def _try_nominated_node(self, item: QueuedPod) -> bool:
         """Bind a nominated pod if its node takes it now; return whether its attempt is over."""
         world = self._world
         if world.index.shapes.may_fall_back(item.pod):
@@ -150,8 +155,8 @@ class OptimalScheduler:
                 pods.append(pod)  # A gated pod still counts as a member of its group.
         snapshot = replace(base, pods=tuple(pods))
         options = SolveOptions(time_limit=world.delays.budget, workers=1, seed=world.scenario.seed)
-        solved = solve_round(snapshot, options, after=self._last)
-        self._last = solved if self._warm else None
+        solved = solve_round(snapshot, options, after=self._previous_round)
+        self._previous_round = solved if self._warm else None
         if world.record.rounds % _ROUNDS_PER_COLLECTION == 0:
             collect_young()
         if solved.plan.stats.interrupted:
@@ -161,7 +166,6 @@ class OptimalScheduler:
     def _apply(self, solved: SolvedRound, items: dict[str, QueuedPod]) -> None:
         """Apply a plan: evictions and nominations first, so that no other pod is given their capacity."""
         world, plan, awaited = self._world, solved.plan, awaited_victims(solved)
-        unscheduled = {entry.pod: entry for entry in plan.unschedulable}
         world.record.write(
             "Round",
             pods=len(items),
@@ -174,6 +178,7 @@ class OptimalScheduler:
         targets = {binding.pod: binding.node for binding in plan.bindings}
         targets |= {nomination.pod: nomination.node for nomination in plan.nominations}
         delayed_groups = self._preempt_for_groups(targets, awaited, items, groups)
+        # `awaited.needed` has the victims that a pod waits for, and `awaited.served` those that it preempts.
         waiting = [key for key in targets if key in awaited.needed and groups.get(key) not in delayed_groups]
         # Preemptors come first, since the other pods wait for victims that are terminating by then.
         for key in sorted(waiting, key=lambda key: key not in awaited.served):
@@ -181,7 +186,7 @@ class OptimalScheduler:
             world.record.metrics.preemption_attempts += 1
             is_preemptor = key in awaited.served
             reason = "the round preempts pods for it" if is_preemptor else "preemption for it is in progress"
-            self._effects.nominate(items[key], targets[key], victims, _REJECTORS, reason)
+            self._effects.nominate(items[key], targets[key], victims, _REJECTING_PLUGINS, reason)
         for step in plan.steps:
             if step.deallocate is not None:
                 self._effects.claims.deallocate(step.deallocate)
@@ -194,6 +199,12 @@ class OptimalScheduler:
                 key: allocation for key, allocation in solved.outcome.allocations.items() if key in pod_claims
             }
             self._bind(item, binding.node, allocations)
+        self._reject_unscheduled(plan, items)
+        self._write_group_conditions(plan, items, groups, delayed_groups)
+
+    def _reject_unscheduled(self, plan: Plan, items: Mapping[str, QueuedPod]) -> None:
+        """Return the pods that a plan leaves unscheduled to the queue."""
+        unscheduled = {entry.pod: entry for entry in plan.unschedulable}
         for key, item in items.items():
             if key in unscheduled:
                 entry = unscheduled[key]
@@ -201,6 +212,15 @@ class OptimalScheduler:
                 # the wait.
                 rejectors = [plugin for plugin in entry.blocked_by if plugin != names.GANG_SCHEDULING]
                 self._effects.reject(item, rejectors, entry.message, error=not entry.blocked_by)
+
+    def _write_group_conditions(
+        self,
+        plan: Plan,
+        items: Mapping[str, QueuedPod],
+        groups: Mapping[str, UnitName],
+        delayed_groups: set[UnitName],
+    ) -> None:
+        """Record whether each group is scheduled. The `delayed_groups` still wait for their victims."""
         placed = {groups[binding.pod] for binding in plan.bindings if binding.pod in groups} - delayed_groups
         for name in dict.fromkeys(groups.values()):
             status, reason = ("True", "Scheduled") if name in placed else ("False", "Unschedulable")
@@ -210,7 +230,7 @@ class OptimalScheduler:
             )
 
     def _groups_of(self, items: Mapping[str, QueuedPod]) -> dict[str, UnitName]:
-        """Return the groups and trees of the pods that have one, by pod."""
+        """Return the name of each pod's group, or tree of groups; pods without one are omitted."""
         group_names = {key: self._groups.name(item.pod) for key, item in items.items()}
         return {key: name for key, name in group_names.items() if name is not None}
 
@@ -241,7 +261,7 @@ class OptimalScheduler:
             members = [(items[key], node) for key, node in member_nodes.items()]
             self._world.record.metrics.preemption_attempts += 1
             self._groups.nominate_and_preempt(
-                name, members, victims, _REJECTORS, "the round preempts pods for its group"
+                name, members, victims, _REJECTING_PLUGINS, "the round preempts pods for its group"
             )
         return delayed_groups
 
@@ -252,5 +272,5 @@ _MAX_ROUNDS: Final = 10
 _ROUNDS_PER_COLLECTION: Final = 16
 """Rounds between garbage collections. Cluster indexes have reference cycles, so nothing else frees them."""
 
-_REJECTORS = ("NodeResourcesFit", "NodePorts", "InterPodAffinity", "PodTopologySpread")
+_REJECTING_PLUGINS = ("NodeResourcesFit", "NodePorts", "InterPodAffinity", "PodTopologySpread")
 """The plugins that may reject a nominated pod until its victims are gone; their events requeue it."""

@@ -1,4 +1,8 @@
-"""Show how a kube-scheduler upgrade changes a round, by running greedy as each of the two releases."""
+"""Show how a kube-scheduler upgrade changes a round, by running greedy as each of the two releases.
+
+*Greedy* is kubestow's reimplementation of kube-scheduler. Its two plans are compared pod by pod, and in each
+*tier*, which is one term of the lexicographic objective.
+"""
 
 from __future__ import annotations
 
@@ -44,7 +48,7 @@ def upgrade(snapshot: Snapshot, against: KubeVersion, watch: ProgressListener = 
         after=after,
         tiers=tiers,
         first_difference=next((tier.name for tier in tiers if tier.before != tier.after), None),
-        pods=tuple(_pods(before, after)),
+        pods=tuple(_changed_pods(before, after)),
     )
 
 
@@ -62,17 +66,18 @@ def _tiers(before: Plan, after: Plan) -> tuple[ChangedTier, ...]:
     )
 
 
-def _pods(before: Plan, after: Plan) -> list[ChangedPod]:
+def _changed_pods(before: Plan, after: Plan) -> list[ChangedPod]:
     """List the pods whose outcome differs, sorted by name."""
     old, new = before.placed(), after.placed()
     evicted_before, evicted_after = ({item.pod for item in plan.evictions} for plan in (before, after))
     nodes = {pod: (old.get(pod), new.get(pod)) for pod in sorted(old.keys() | new.keys())}
     changed = [
-        ChangedPod(pod=pod, before=old_node, after=new_node, change=_change(old_node, new_node))
+        ChangedPod(pod=pod, before=old_node, after=new_node, change=_placement_change(old_node, new_node))
         for pod, (old_node, new_node) in nodes.items()
         if old_node != new_node
     ]
     reported = {item.pod for item in changed}
+    # Add the pods that only one release evicts. A pod that the new release no longer evicts is "spared".
     changed += [
         ChangedPod(pod=pod, before=None, after=None, change="evicted" if pod in evicted_after else "spared")
         for pod in sorted(evicted_before ^ evicted_after)
@@ -81,7 +86,8 @@ def _pods(before: Plan, after: Plan) -> list[ChangedPod]:
     return changed
 
 
-def _change(before: str | None, after: str | None) -> PodChange:
+def _placement_change(before: str | None, after: str | None) -> PodChange:
+    """Name a change of node: the pod is now placed ("starts"), now pending ("waits"), or elsewhere."""
     if before is None:
         return "starts"
     return "waits" if after is None else "moves"

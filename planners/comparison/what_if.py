@@ -1,9 +1,15 @@
-"""Compare a round before and after changes to its cluster, solving each with both schedulers."""
+"""Compare a round before and after changes to its cluster, solving each with both schedulers.
+
+A *scenario* is one set of changes. `what_if` solves the unchanged round once. For each scenario it then adds
+the pods that controllers would create (`settled`, `with_rollouts`), solves that round, and compares the two
+tier by tier and pod by pod. The *tiers* are the terms of the lexicographic objective, and *greedy* is
+kube-scheduler's algorithm.
+"""
 
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ...framework.build import build_cluster
 from ...framework.rules.spread import fallen_back_constraints
@@ -40,6 +46,17 @@ if TYPE_CHECKING:
     from ...models.snapshot import Snapshot
     from ...solver.options import ProgressCallback
 
+# The effect of a scenario on one pod (its `Fate`). The strings are part of the JSON output.
+_NOW_PLACED: Final = "starts"
+_NOW_PENDING: Final = "waits"
+_ON_ANOTHER_NODE: Final = "moves"
+_NOW_EVICTED: Final = "evicted"
+_NO_LONGER_EVICTED: Final = "spared"
+_NEW_AND_PLACED: Final = "comes"
+_NEW_AND_PENDING: Final = "queues"
+_LOST_WITHOUT_REPLACEMENT: Final = "lost"
+_NO_LONGER_NEEDED: Final = "removed"
+
 
 def what_if(
     snapshot: Snapshot,
@@ -72,7 +89,8 @@ def what_if(
     Returns
     -------
     WhatIf
-        With fewer scenarios after Ctrl-C; before the first plan the interrupt is raised.
+        After Ctrl-C, it has the scenarios finished so far. If the unchanged round has no plan yet, the
+        interrupt is raised instead.
 
     Raises
     ------
@@ -80,7 +98,7 @@ def what_if(
         If a round needs an unsupported feature.
     """
     begin("")
-    before = _solved(snapshot, options, progress, watch, waited)
+    before = _solve_both(snapshot, options, progress, watch, waited)
     results: list[WhatIfScenario] = []
     interrupted = _was_interrupted(before)
     try:
@@ -110,17 +128,17 @@ def _solve_scenario(
     with_daemons, daemons = settled(snapshot, changed)
     changed, rollouts = with_rollouts(replace(changed, snapshot=with_daemons))
     cluster = changed.snapshot
-    after = before if cluster == snapshot else _solved(cluster, options, progress, watch, waited=0.0)
+    after = before if cluster == snapshot else _solve_both(cluster, options, progress, watch, waited=0.0)
     if with_fallbacks := _with_fallbacks(cluster, changed, after.optimal, after.greedy):
-        after = _solved(with_fallbacks, options, progress, watch, waited=0.0)
+        after = _solve_both(with_fallbacks, options, progress, watch, waited=0.0)
     greedy_nodes = _final_nodes(cluster, after.greedy, changed.unreachable)
     outage_notes = _outage_notes(snapshot, changed, greedy_nodes, options)
     changed = replace(changed, notes=(*changed.notes, *outage_notes))
-    scenario = _scenario(snapshot, changed, cluster, daemons, before, after)
+    scenario = _scenario_result(snapshot, changed, cluster, daemons, before, after)
     return scenario.model_copy(update={"rollouts": rollouts})
 
 
-def _solved(
+def _solve_both(
     snapshot: Snapshot,
     options: SolveOptions | None,
     progress: ProgressCallback | None,
@@ -132,9 +150,10 @@ def _solved(
 
 
 def _with_fallbacks(snapshot: Snapshot, changed: ChangedCluster, *plans: Plan) -> Snapshot | None:
-    """Mark the new pods that stayed pending as having failed an attempt.
+    """Return the snapshot with the new pods that stayed pending marked as having failed an attempt.
 
-    Return None unless that activates the `fallbackCriteria` of some spread constraint.
+    A spread constraint with `fallbackCriteria` becomes soft after a failed attempt, so the caller must solve
+    that snapshot again. Return None if no constraint becomes soft.
     """
     unscheduled = {item.pod for plan in plans for item in plan.unschedulable}
     failed = unscheduled & {*changed.new_pods, *changed.recreated}
@@ -153,25 +172,28 @@ def _outage_notes(
     final_nodes: Mapping[str, str | None],
     options: SolveOptions | None,
 ) -> Iterator[str]:
-    """Yield a note if the outcome would differ had a lost zone's nodes stayed unreachable, not deleted."""
+    """Yield a note if greedy's outcome depends on how the loss of a zone is modelled.
+
+    `ZoneDown` deletes the zone's nodes, whereas an `Outage` leaves them in the cluster as unreachable. This
+    runs the scenario again with outages. `final_nodes` is greedy's outcome with the nodes deleted.
+    """
     changes = tuple(
         Outage(c.value, c.key) if isinstance(c, ZoneDown) else c for c in changed.change_set.changes
     )
     if changes == changed.change_set.changes:
         return
     try:
-        other = apply_changes(snapshot, replace(changed.change_set, changes=changes))
+        outage = apply_changes(snapshot, replace(changed.change_set, changes=changes))
     except KubestowError:  # a later change depends on the deletion
         return
-    other, _ = with_rollouts(replace(other, snapshot=settled(snapshot, other)[0]))
-    cluster = (options or SolveOptions()).applied_to(other.snapshot)
+    with_daemons, _ = settled(snapshot, outage)
+    outage, _ = with_rollouts(replace(outage, snapshot=with_daemons))
+    cluster = (options or SolveOptions()).applied_to(outage.snapshot)
     plan = solve_greedy_round(cluster).plan
-    if retried := _with_fallbacks(cluster, other, plan):
-        plan = solve_greedy_round(retried).plan
-    running_if_deleted, running_in_outage = (
-        {pod for pod, node in each.items() if node}
-        for each in (final_nodes, _final_nodes(cluster, plan, other.unreachable))
-    )
+    if with_fallbacks := _with_fallbacks(cluster, outage, plan):
+        plan = solve_greedy_round(with_fallbacks).plan
+    running_if_deleted = {pod for pod, node in final_nodes.items() if node}
+    running_in_outage = {pod for pod, node in _final_nodes(cluster, plan, outage.unreachable).items() if node}
     if affected := running_if_deleted ^ running_in_outage:
         yield (
             "this deletes the nodes; if they stay unreachable (--outage), kube-scheduler runs "
@@ -211,7 +233,7 @@ def settled(before: Snapshot, changed: ChangedCluster) -> tuple[Snapshot, tuple[
 # -- comparison --
 
 
-def _scenario(
+def _scenario_result(
     snapshot: Snapshot,
     changed: ChangedCluster,
     cluster: Snapshot,
@@ -219,7 +241,12 @@ def _scenario(
     before: Round,
     after: Round,
 ) -> WhatIfScenario:
-    tiers = _tiers(before, after)
+    """Compare `before`, the solved round of `snapshot`, with `after`, that of the changed `cluster`."""
+    tiers = _paired_tiers(before, after)
+
+    def changed_pods(plan_before: Plan, plan_after: Plan) -> tuple[WhatIfPod, ...]:
+        return tuple(_changed_pods(snapshot, plan_before, cluster, plan_after, changed, set(daemons)))
+
     return WhatIfScenario(
         name=changed.change_set.name,
         title=changed.change_set.title,
@@ -235,15 +262,15 @@ def _scenario(
         assumptions=tuple(of_changes(snapshot, changed)),
         after=after,
         tiers=tiers,
-        first_difference=next((tier.name for tier in tiers if _differs(tier)), None),
-        pods=tuple(_pods((snapshot, before.optimal), (cluster, after.optimal), changed, {*daemons})),
-        greedy_pods=tuple(_pods((snapshot, before.greedy), (cluster, after.greedy), changed, {*daemons})),
+        first_difference=next((tier.name for tier in tiers if _optima_differ(tier)), None),
+        pods=changed_pods(before.optimal, after.optimal),
+        greedy_pods=changed_pods(before.greedy, after.greedy),
     )
 
 
-def _tiers(before: Round, after: Round) -> tuple[WhatIfTier, ...]:
+def _paired_tiers(before: Round, after: Round) -> tuple[WhatIfTier, ...]:
     """Pair the tiers of two rounds, the most important first."""
-    old, new = _by_name(before), _by_name(after)
+    old, new = _tier_values(before), _tier_values(after)
     senses = {tier.name: tier.sense for tier in (*after.optimal.tiers, *before.optimal.tiers)}
     return tuple(
         WhatIfTier(name=name, sense=senses[name], before=old.get(name), after=new.get(name))
@@ -251,7 +278,8 @@ def _tiers(before: Round, after: Round) -> tuple[WhatIfTier, ...]:
     )
 
 
-def _by_name(solved: Round) -> dict[str, TierValue]:
+def _tier_values(solved: Round) -> dict[str, TierValue]:
+    """Return both schedulers' values of each tier, by the tier's name."""
     greedy: Mapping[str, Tier] = {tier.name: tier for tier in solved.greedy.tiers}
     return {
         tier.name: TierValue(
@@ -261,50 +289,55 @@ def _by_name(solved: Round) -> dict[str, TierValue]:
     }
 
 
-def _differs(tier: WhatIfTier) -> bool:
+def _optima_differ(tier: WhatIfTier) -> bool:
     """Whether the optima of a tier differ; a tier that one round lacks counts as 0 there."""
     before, after = (0 if value is None else value.optimal for value in (tier.before, tier.after))
     return before != after
 
 
-def _pods(
-    before: tuple[Snapshot, Plan], after: tuple[Snapshot, Plan], changed: ChangedCluster, daemons: set[str]
+def _changed_pods(
+    snapshot_before: Snapshot,
+    plan_before: Plan,
+    snapshot_after: Snapshot,
+    plan_after: Plan,
+    changed: ChangedCluster,
+    new_daemons: set[str],
 ) -> Iterator[WhatIfPod]:
-    """Yield the pods whose outcome changed, by name; new daemons are reported elsewhere."""
-    old, new = _final_nodes(*before), _final_nodes(*after, changed.unreachable)
-    evicted_before, evicted_after = ({item.pod for item in plan.evictions} for _, plan in (before, after))
-    lost, removed, created = {*changed.lost}, {*changed.removed}, {*changed.new_pods}
-    for pod in sorted((old.keys() | new.keys()) - daemons):
-        old_node, new_node = old.get(pod), new.get(pod)
-        change: Fate | None
-        if pod in lost or (pod in removed and pod not in new):
-            change = "lost" if pod in lost else "removed"
+    """Yield the pods whose outcome differs between two plans, sorted by key, except `new_daemons`."""
+    nodes_before = _final_nodes(snapshot_before, plan_before)
+    nodes_after = _final_nodes(snapshot_after, plan_after, changed.unreachable)
+    evicted_before = {item.pod for item in plan_before.evictions}
+    evicted_after = {item.pod for item in plan_after.evictions}
+    lost, removed, created = set(changed.lost), set(changed.removed), set(changed.new_pods)
+    for pod in sorted((nodes_before.keys() | nodes_after.keys()) - new_daemons):
+        old_node, new_node = nodes_before.get(pod), nodes_after.get(pod)
+        fate: Fate
+        if pod in lost:
+            fate = _LOST_WITHOUT_REPLACEMENT
+        elif pod in removed and pod not in nodes_after:
+            fate = _NO_LONGER_NEEDED
         elif pod in created:
-            change = "comes" if new_node is not None else "queues"
+            fate = _NEW_AND_PENDING if new_node is None else _NEW_AND_PLACED
         elif (pod in evicted_before) != (pod in evicted_after) and pod not in changed.recreated:
-            change = "evicted" if pod in evicted_after else "spared"
+            fate = _NOW_EVICTED if pod in evicted_after else _NO_LONGER_EVICTED
+        elif old_node == new_node:
+            continue
+        elif old_node is None:
+            fate = _NOW_PLACED
+        elif new_node is None:
+            fate = _NOW_PENDING
         else:
-            change = _change(old_node, new_node)
-        if change is not None:
-            yield WhatIfPod(pod=pod, before=old_node, after=new_node, change=change)
-
-
-def _change(before: str | None, after: str | None) -> Fate | None:
-    if before == after:
-        return None
-    if before is None:
-        return "starts"
-    return "waits" if after is None else "moves"
+            fate = _ON_ANOTHER_NODE
+        yield WhatIfPod(pod=pod, before=old_node, after=new_node, change=fate)
 
 
 def _final_nodes(snapshot: Snapshot, plan: Plan, unreachable: Collection[str] = ()) -> dict[str, str | None]:
-    """Return each pod's final node; None if it has none."""
+    """Return each pod's node after a plan; None if the pod is pending, evicted or on an unreachable node."""
     placed, evicted = plan.placed(), {item.pod for item in plan.evictions}
     final_nodes = {
         pod.key: None if pod.key in evicted else pod.spec.node_name or placed.get(pod.key)
         for pod in snapshot.pods
         if not pod.is_terminal
     }
-
-    down = set(unreachable)
-    return {pod: None if node in down else node for pod, node in final_nodes.items()}
+    unreachable_nodes = set(unreachable)
+    return {pod: None if node in unreachable_nodes else node for pod, node in final_nodes.items()}

@@ -45,16 +45,18 @@ def _alternative(
 ) -> WithoutViolations | None:
     """Return the best outcome found without violations, or None if its search is interrupted."""
     plan, cluster = solved.plan, solved.cluster
-    seconds = options.time_limit - plan.stats.wall_seconds
+    seconds_left = options.time_limit - plan.stats.wall_seconds
     # An unproven search has used up its time, except the reserve for `spare_violating_victims`.
-    if plan.status != "OPTIMAL" or (not options.work_limit and seconds < _MIN_SHARE * options.time_limit):
+    if plan.status != "OPTIMAL" or (
+        not options.work_limit and seconds_left < _MIN_SHARE * options.time_limit
+    ):
         spared, value = spare_violating_victims(solved)
         evictions = sum(not cluster.pods[victim].terminating for victim in spared.victims)
         return _summary(plan, value.tiers, len(spared.placed), evictions, proven=False)
     options = replace(
         options,
         limits=replace(cluster.snapshot.limits, violations=0),
-        time_limit=options.time_limit if options.work_limit else seconds,
+        time_limit=options.time_limit if options.work_limit else seconds_left,
         work_limit=options.work_limit and _MIN_SHARE * options.work_limit,
         certifier=None,
     )
@@ -68,6 +70,11 @@ def _alternative(
 def _summary(
     plan: Plan, tiers: Iterable[Tier | TierValue], scheduled: int, evictions: int, *, proven: bool
 ) -> WithoutViolations:
+    """Summarise an alternative with the given `tiers`, and with `scheduled` pods and `evictions` in total.
+
+    Its `loss` is how many fewer pods it places than `plan`, at the highest priority at which the two differ.
+    The tier `scheduled[P]` counts the placed pods of priority P.
+    """
     values = {tier.name: tier.value for tier in plan.tiers}
     losses = (
         (tier.name, values[tier.name] - tier.value) for tier in tiers if tier.name.startswith("scheduled[")
