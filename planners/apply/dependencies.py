@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from itertools import groupby
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from ...framework.rules.affinity import matches_existing, matches_incoming
 from ...framework.rules.spread import constraints_of, spread_matches
@@ -24,11 +24,20 @@ if TYPE_CHECKING:
 
 _SHARED_MODES = frozenset(("ReadWriteMany", "ReadOnlyMany"))
 
-_Link = tuple[list[tuple[int, int]], set[str] | None]
-"""Departing pods with their nodes, and the topology keys in whose domains they block a binding.
 
-Keys of None mean that they block it on every node.
-"""
+class _AffinityLink(NamedTuple):
+    """Equivalent departing pods that block a binding through pod affinity or anti-affinity.
+
+    Attributes
+    ----------
+    departing : list of tuple
+        Each pod and the node that it leaves.
+    topology_keys : set of str or None
+        They block the binding within their domains of these keys; None means on every node.
+    """
+
+    departing: list[tuple[int, int]]
+    topology_keys: set[str] | None
 
 
 def counts_for(cluster: Cluster, i: int, j: int) -> bool:
@@ -72,7 +81,9 @@ def blocked_bindings(moving: Moving, changes: Iterable[object]) -> Iterator[Bloc
     """Yield the bindings that need pods of their batch to be gone."""
     cluster, conflicts = moving.cluster, _Conflicts(moving)
     state = State.initial(cluster)
-    location, requested, pod_count = state.node_of.copy(), state.requested.copy(), state.pod_count.copy()
+    location = state.node_of.copy()
+    requested = state.requested.copy()
+    pod_count = state.pod_count.copy()
     leaving: list[tuple[int, int]] = []
     # The changes alternate between a run of departures and a run of bindings; each pair is one batch.
     for binding, run in groupby(changes, key=lambda change: isinstance(change, Bind)):
@@ -102,15 +113,16 @@ class _Conflicts:
 
     def __init__(self, moving: Moving) -> None:
         self._cluster = cluster = moving.cluster
-        self._cohort = moving.rules.cohort
+        self._cohort = moving.rules.cohort  # pod -> its set of pods that move together, such as a gang
         claims, slices = cluster.snapshot.persistent_volume_claims, cluster.snapshot.resource_slices
         self._shareable = {claim.key for claim in claims if _SHARED_MODES & set(claim.spec.access_modes)}
         self._remote_devices = any(not item.spec.node_name for item in slices)
-        # The leaving pods by node, by shared resource, and (with their nodes) by class of equivalent pods.
+        # The leaving pods by node, by shared resource, and (with their nodes) by class. A class
+        # (`PodInfo.unit`) has the pods that affinity terms and host ports cannot tell apart.
         self._on_node: dict[int, list[int]] = {}
         self._holders: dict[object, list[int]] = {}
         self._by_class: dict[int, list[tuple[int, int]]] = {}
-        self._linked: dict[int, list[_Link]] = {}
+        self._linked: dict[int, list[_AffinityLink]] = {}
 
     def begin_batch(self, leaving: Iterable[tuple[int, int]]) -> None:
         """Index the pods that leave, each given with its node."""
@@ -124,8 +136,12 @@ class _Conflicts:
 
     def blockers(self, pod: int, node: int, *, full: bool) -> list[int]:
         """Return the leaving pods that block a binding; `full` means that they make the node too full."""
-        local, domains = self._uses_node(pod), self._cluster.domains
-        blockers = {other for other in self._on_node[node] if full or (local and self._uses_node(other))}
+        local, domains = self._uses_node_local_resources(pod), self._cluster.domains
+        blockers = {
+            other
+            for other in self._on_node[node]
+            if full or (local and self._uses_node_local_resources(other))
+        }
         blockers.update(other for item in self._shared_resources(pod) for other in self._holders[item])
         for others, keys in self._linked_by_affinity(pod):
             blockers.update(
@@ -135,7 +151,7 @@ class _Conflicts:
             )
         return sorted(blockers)
 
-    def _uses_node(self, i: int) -> bool:
+    def _uses_node_local_resources(self, i: int) -> bool:
         """Whether a pod may use host ports, devices or volume attachments."""
         info = self._cluster.pods[i]
         spec = info.pod.spec
@@ -156,15 +172,15 @@ class _Conflicts:
             resources.add(self._cohort[i])
         return resources
 
-    def _linked_by_affinity(self, pod: int) -> list[_Link]:
+    def _linked_by_affinity(self, pod: int) -> list[_AffinityLink]:
         """Return the leaving pods that a pod's affinity or anti-affinity involves, cached by class."""
         cluster, info = self._cluster, self._cluster.pods[pod]
         if info.unit not in self._linked:
             links = self._linked[info.unit] = []
             for others in self._by_class.values():
-                other = others[0][0]
+                other, _ = others[0]  # one pod stands for its class
                 if any(matches_incoming(cluster, term, other) for term in info.terms.required_affinity):
-                    links.append((others, None))
+                    links.append(_AffinityLink(others, topology_keys=None))
                 elif keys := repelling_keys(cluster, pod, other):
-                    links.append((others, keys))
+                    links.append(_AffinityLink(others, keys))
         return self._linked[info.unit]

@@ -1,7 +1,11 @@
 """Add an `Execution` to the result of a drain, rebalance or consolidation.
 
 It has everything that `apply-plan` needs besides the steps: the pods' identities, the expected state of the
-nodes, and which pods must be steered to their planned nodes.
+nodes, and which pods must be *steered*. To steer a recreated pod is to make kube-scheduler bind it to its
+planned node, with a scheduling gate or with cordons. `Execution` and `InvolvedPod` document the fields.
+
+MoveAnswer `Moving` is the indexed cluster with a pending *replacement* for each pod that the steps evict. Its
+`original` maps the index of each replacement to that of the evicted pod.
 """
 
 from __future__ import annotations
@@ -35,12 +39,12 @@ if TYPE_CHECKING:
     from ...models.snapshot import Snapshot
     from ..disruption.moves.moving import Moving
 
-A = TypeVar("A", Drain, Rebalance, Consolidation)
+MoveAnswer = TypeVar("MoveAnswer", Drain, Rebalance, Consolidation)
 
 
-def with_execution(answer: A, snapshot: Snapshot) -> A:
+def with_execution(answer: MoveAnswer, snapshot: Snapshot) -> MoveAnswer:
     """Return the answer with its `execution`, if it has anything to apply."""
-    execution = _execution(answer, snapshot)
+    execution = _build_execution(answer, snapshot)
     answer = answer.model_copy(update={"execution": execution})
     try:
         moves_of("", answer, "gates", {})  # record now why `apply-plan` would refuse the answer
@@ -50,7 +54,7 @@ def with_execution(answer: A, snapshot: Snapshot) -> A:
     return answer
 
 
-def _execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapshot) -> Execution | None:
+def _build_execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapshot) -> Execution | None:
     """Collect what a script needs to apply an answer; return None if the answer changes nothing."""
     steps = answer.steps if isinstance(answer, Drain) else answer.optimal.steps
     emptied = emptied_nodes(answer)
@@ -63,58 +67,76 @@ def _execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapshot) ->
     cluster = moving.cluster
     maintained = {step.uncordon for step in steps if step.uncordon}  # the nodes of a rolling drain
     cordoned = {node.name for node in snapshot.nodes if node.name in maintained and node.spec.unschedulable}
-    step_pods = dict.fromkeys(cluster.pod_index[key] for s in steps if (key := s.mark or s.leave or s.bind))
-    pods = list(_involved(moving, (i for i in step_pods if i not in moving.original)))
-    # A scheduling gate applies to a whole workload, so the other pending pods of a gated one are involved.
-    gated = {workload_of(pod) for pod in pods if is_disposable(pod)}
-    pending = list(_involved(moving, (i for i in cluster.pending if i not in moving.original)))
-    pods = list(dict.fromkeys((*pods, *(pod for pod in pending if workload_of(pod) in gated))))
+    pods, contested = _involved_pods(moving, steps)
     by_name = by_step_name(pods)
     # Predict what kube-scheduler would do if the pods were only evicted, without steering.
     placement_is_goal = isinstance(answer, Rebalance) and answer.goal in ("spread", "pack", "skew")
     exact = bool(maintained) or placement_is_goal  # whether each pod must reach its planned node
     mismatch = deviation(moving, steps, {*emptied, *cordoned}, exact=exact)
-    nodes = preconditions(cluster.snapshot, steps, {*emptied, *maintained}, {*cluster.node_names} - existing)
+    new_nodes = set(cluster.node_names) - existing
+    nodes = preconditions(cluster.snapshot, steps, drained={*emptied, *maintained}, new=new_nodes)
     changes = changes_of(moving, steps)
-    bound = {cluster.pod_index[s.bind]: workload_of(by_name[s.bind]) for s in steps if s.bind}
-    unsteered = unsteered_workloads(moving, changes, emptied, bound)
-    if not mismatch and unsteered and unsteered.keys() == set(bound.values()):
+    workload_by_pod = {cluster.pod_index[s.bind]: workload_of(by_name[s.bind]) for s in steps if s.bind}
+    unsteered = unsteered_workloads(moving, changes, emptied, workload_by_pod)
+    if not mismatch and unsteered and unsteered.keys() == set(workload_by_pod.values()):
         outcome = "places every pod, whichever nodes it chooses"
     else:
         outcome = mismatch or "places every pod, but it breaks ties at random"
-    drained = {cluster.node_index[name] for name in (*emptied, *maintained)}
-    reasons = moving.movable.reasons.items()
-    stopped = (
-        i for i, why in reasons if why == "stops-with-node" and cluster.pods[i].initial_node in drained
-    )
     return Execution(
         needs_steering=bool(mismatch),
         reason=f"by itself, kube-scheduler {outcome}",
         command="kubestow apply-plan ANSWER.json -o script",
         cordons_suffice=_cordons_suffice(moving, steps, pods, cordoned),
-        contested=any(workload_of(pod) not in gated for pod in pending),
+        contested=contested,
         emptied=emptied,
         pods=tuple(pods),
         nodes=tuple(
             node.model_copy(update={"cordoned": True}) if node.node in cordoned else node for node in nodes
         ),
         outages=tuple(sorted(moving.rules.allowances.replicas.outages(changes))),
-        stopped=tuple(_involved(moving, stopped)),
+        stopped=_pods_stopping_with(moving, (*emptied, *maintained)),
         unsteered=unsteered,
         node_count=cluster.n_nodes,
-        related=related_workloads(cluster, bound),
+        related=related_workloads(cluster, workload_by_pod),
         blocked=tuple(blocked_bindings(moving, changes)),
     )
 
 
-def _involved(moving: Moving, indices: Iterable[int]) -> Iterator[InvolvedPod]:
+def _involved_pods(moving: Moving, steps: Sequence[MoveStep]) -> tuple[list[InvolvedPod], bool]:
+    """Return the pods that the script handles, and whether pending pods without a gate compete with them."""
+    cluster = moving.cluster
+    keys = filter(None, (step.mark or step.leave or step.bind for step in steps))
+    indices = dict.fromkeys(cluster.pod_index[key] for key in keys)
+    in_steps = list(_describe_pods(moving, (i for i in indices if i not in moving.original)))
+    pending = list(_describe_pods(moving, (i for i in cluster.pending if i not in moving.original)))
+    # A scheduling gate applies to a whole workload, so the other pending pods of a gated one are involved.
+    gated_workloads = {workload_of(pod) for pod in in_steps if is_disposable(pod)}
+    gated_pending = [pod for pod in pending if workload_of(pod) in gated_workloads]
+    return list(dict.fromkeys((*in_steps, *gated_pending))), len(gated_pending) < len(pending)
+
+
+def _pods_stopping_with(moving: Moving, node_names: Iterable[str]) -> tuple[InvolvedPod, ...]:
+    """Return the pods that serve only one of these nodes, and so are evicted without a replacement."""
+    cluster = moving.cluster
+    nodes = {cluster.node_index[name] for name in node_names}
+    indices = (
+        i
+        for i, reason in moving.movable.reasons.items()
+        if reason == "stops-with-node" and cluster.pods[i].initial_node in nodes
+    )
+    return tuple(_describe_pods(moving, indices))
+
+
+def _describe_pods(moving: Moving, indices: Iterable[int]) -> Iterator[InvolvedPod]:
     """Describe each of the given pods for the script."""
     cluster = moving.cluster
     parallel = {s.key for s in cluster.snapshot.stateful_sets if s.spec.pod_management_policy == "Parallel"}
-    kinds, restarts = KindTable(cluster.snapshot.custom_resources), moving.rules.allowances.restarts
+    kinds = KindTable(cluster.snapshot.custom_resources)
+    restarts = moving.rules.allowances.restarts  # pods whose whole group restarts if one member is evicted
     for i in indices:
         pod = cluster.pods[i].pod
-        owner, suffix = pod.metadata.controller, pod.name.rpartition("-")[2]
+        owner = pod.metadata.controller
+        suffix = pod.name.rpartition("-")[2]
         ordered = owner and owner.kind == "StatefulSet" and f"{pod.namespace}/{owner.name}" not in parallel
         yield InvolvedPod(
             pod=pod.key,
@@ -160,4 +182,5 @@ def _cordons_suffice(
         if pod_lookup[key].grouped or ignores_cordons or loses_domains:
             return False
     changes = changes_of(moving, list(one_at_a_time(steps, pods)))
-    return not follow(moving, changes, [cluster.node_index[name] for name in cordoned], admit=True).fault
+    replay = follow(moving, changes, [cluster.node_index[name] for name in cordoned], admit=True)
+    return not replay.fault

@@ -2,6 +2,9 @@
 
 Steering forces a recreated pod onto its planned node, which takes time and permissions. It can be skipped for
 a workload if the rest of the plan remains feasible whichever nodes kube-scheduler chooses.
+
+A `Moving` is the indexed cluster with a pending replacement for each moved pod. Its `original` maps the index
+of each replacement to that of the evicted pod.
 """
 
 from __future__ import annotations
@@ -19,9 +22,9 @@ from ...models.lifecycle.node_factory import CORDON_TAINT
 from .dependencies import counts_for, has_ordering_rules, repelling_keys
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Mapping
+    from collections.abc import Collection, Iterable, Mapping, Sequence
 
-    from ...framework.definitions.arrays import Bools
+    from ...framework.definitions.arrays import Bools, Ints
     from ...framework.index.cluster import Cluster
     from ..disruption.moves.moving import Moving
 
@@ -40,6 +43,8 @@ def unsteered_workloads(
     The test is sufficient, not necessary, and applies only if all moves leave nodes that stay cordoned. A
     workload qualifies if it interacts with other moved pods only through capacity, those pods cannot fill all
     its nodes, and it cannot take the capacity that a steered pod needs.
+
+    `changes` are the plan's steps, and `workloads` has the workload of each pod that they bind.
     """
     cluster = moving.cluster
     target = {change.pod: change.node for change in changes if isinstance(change, Bind)}
@@ -49,7 +54,8 @@ def unsteered_workloads(
     )
     if not target or moving.rules.nominees or not all_leave_cordoned_nodes:
         return {}
-    state, nodes = State.initial(cluster), sorted(set(target.values()))
+    state = State.initial(cluster)
+    nodes = sorted(set(target.values()))
     # `free` has a row for each resource, then one for pod slots, and a column for each target node.
     free = np.vstack((cluster.allocatable - state.requested, cluster.allowed_pods - state.pod_count))
     free = free[:, nodes]
@@ -64,15 +70,14 @@ def unsteered_workloads(
         i for i in samples if has_ordering_rules(cluster, i) or cluster.pods[i].terms.required_anti_affinity
     ]
     unsteered: dict[str, tuple[str, ...]] = {}
-    reachable: dict[str, Bools] = {}
+    reachable: dict[str, Bools] = {}  # the target nodes that an unsteered workload's pods might choose
     for workload, members in pods.items():
         i = members[0]
         if len({cluster.pods[k].cls for k in members}) > 1 or not _is_independent(moving, i, constraining):
             continue
-        framework, needed = framework_for(cluster, i), size[i] > 0
-        # The fewest other pods that leave too little of some resource on a node.
-        to_fill = ((free[needed] - size[i][needed, None]) // largest[needed, None] + 1).min(axis=0)
-        to_fill = np.where(np.isin(nodes, framework.bindable(state, i)), np.maximum(to_fill, 0), 0)
+        framework = framework_for(cluster, i)
+        to_fill = _pods_to_fill(free, size[i], largest)
+        to_fill = np.where(np.isin(nodes, framework.bindable(state, i)), to_fill, 0)
         if to_fill.sum() >= len(target):
             # The moved pods cannot fill all nodes. List the roomiest ones, with a safety factor of two.
             best = np.argsort(-to_fill, kind="stable")[: np.count_nonzero(to_fill)]
@@ -80,26 +85,52 @@ def unsteered_workloads(
             unsteered[workload] = tuple(sorted(cluster.node_names[nodes[k]] for k in best[:n_needed]))
             reachable[workload] = framework.static_mask(i)[nodes]
     column = {node: k for k, node in enumerate(nodes)}
-    # Steer after all any workload that could take capacity from a steered pod, until none is left.
+    bindings = {
+        workload: [(column[target[i]], size[i]) for i in members] for workload, members in pods.items()
+    }
+    harmless = _harmless_workloads(free, bindings, reachable)
+    return {workload: unsteered[workload] for workload in sorted(harmless)}
+
+
+def _pods_to_fill(free: Ints, size: Ints, largest: Ints) -> Ints:
+    """Return, for each node, how many pods of the `largest` size leave too little for a pod of `size`."""
+    requested = size > 0
+    spare = free[requested] - size[requested, None]
+    return np.asarray(np.maximum((spare // largest[requested, None] + 1).min(axis=0), 0))
+
+
+def _harmless_workloads(
+    free: Ints, bindings: Mapping[str, Sequence[tuple[int, Ints]]], reachable: Mapping[str, Bools]
+) -> set[str]:
+    """Return the workloads of `reachable` that cannot take the capacity that a steered pod needs.
+
+    `bindings` has each workload's planned pods, as the node's column in `free` and the pod's size. In the
+    worst case, all pods of an unsteered workload choose the same reachable node. A workload that could harm a
+    steered pod is steered too, which may expose its own pods, so the test repeats until nothing changes.
+    """
+    unsteered = set(reachable)
     while unsteered:
         steered_usage, worst_case_usage = np.zeros_like(free), np.zeros_like(free)
-        for workload, members in pods.items():
+        for workload, pods in bindings.items():
             if workload in unsteered:
-                worst_case_usage += np.outer(size[members[0]] * len(members), reachable[workload])
+                _, size = pods[0]  # its pods are equivalent
+                worst_case_usage += np.outer(size * len(pods), reachable[workload])
             else:
-                for i in members:
-                    steered_usage[:, column[target[i]]] += size[i]
+                for column, size in pods:
+                    steered_usage[:, column] += size
         contested = ((steered_usage > 0) & (steered_usage + worst_case_usage > free)).any(axis=0)
-        conflicting = [workload for workload in unsteered if (reachable[workload] & contested).any()]
+        conflicting = {workload for workload in unsteered if (reachable[workload] & contested).any()}
         if not conflicting:
             break
-        for workload in conflicting:
-            del unsteered[workload]
-    return dict(sorted(unsteered.items()))
+        unsteered -= conflicting
+    return unsteered
 
 
 def _is_independent(moving: Moving, i: int, constraining: Iterable[int]) -> bool:
-    """Whether pod i interacts with the other moved pods only by competing for capacity."""
+    """Whether pod i interacts with the other moved pods only by competing for capacity.
+
+    `constraining` has the moved pods whose affinity, anti-affinity or hard spread may select pod i.
+    """
     cluster = moving.cluster
     info = cluster.pods[i]
     spec = info.pod.spec

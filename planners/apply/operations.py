@@ -5,6 +5,10 @@ its successive replacements share a *slot*, which is the pod's index in `executi
 
 A replacement is *steered* to its planned node, either with a scheduling gate or by temporarily closing
 (*holding*) nodes to kube-scheduler.
+
+Pods move in *batches*: a run of evictions, and the bindings that follow it. In a `MoveStep`, `mark` starts a
+pod's eviction, `leave` means that it is gone, and `bind` places a pod. `moves.sh` defines the function behind
+each operation. MAINTAIN is the user's command that services an emptied node.
 """
 
 from __future__ import annotations
@@ -33,7 +37,8 @@ BATCH_ACTIONS: Final = frozenset(("evict", "place", "admit", "await_gone", "sett
 class Moves:
     """The part of a drain, rebalance or consolidation answer that is applied.
 
-    `exact` is true if the goal is the placement itself, so that a pod on another node is a failure.
+    `deferred` has the pods that stay pending until Kueue or Volcano admits them. `exact` is true if the goal
+    is the placement itself, so that a pod on another node is a failure.
     """
 
     instance: str
@@ -77,6 +82,10 @@ def operations_of(moves: Moves) -> list[Operation]:
     return Translation(moves).operations
 
 
+def _shell_flag(value: bool) -> str:
+    return "1" if value else "0"
+
+
 class Translation:
     """Translates moves into operations when it is constructed.
 
@@ -84,7 +93,8 @@ class Translation:
     ----------
     operations : list of Operation
     steps : list of tuple
-        The records from which the script checks that the remaining batches fit.
+        The records from which the script checks that the remaining batches fit (`stale.awk`). Each has one of
+        the forms `step|BATCH|leave|SLOT`, `step|BATCH|bind|SLOT|NODE` and `step|BATCH|clear|NODE`.
     """
 
     def __init__(self, moves: Moves) -> None:
@@ -95,6 +105,7 @@ class Translation:
         self._by_name = by_step_name(pods)
         self._slots = {pod: str(slot) for slot, pod in enumerate(pods)}
         self._location = {pod: pod.node for pod in pods}
+        # For each binding, as (pod, node): the pods that must be gone first.
         self._blockers: dict[tuple[str, str], set[str]] = defaultdict(set)
         for item in execution.blocked or ():
             self._blockers[item.pod, item.node].update(item.by)
@@ -105,8 +116,13 @@ class Translation:
         self._batch = 0
         self.operations: list[Operation] = []
         self.steps: list[tuple[str, ...]] = []
+        self._translate(moves)
 
-        self._on_nodes("cordon", "cordon {}", execution.emptied)
+    def _translate(self, moves: Moves) -> None:
+        """Add all operations: cordon the nodes to empty, move the pods batch by batch, and verify."""
+        execution = self._execution
+        pods = execution.pods
+        self._add_for_names("cordon", "cordon {}", execution.emptied)
         self._prepare()
         steps = one_at_a_time(moves.steps, pods) if self._holds_all else moves.steps
         # `_prepare` has already waited for the pods that leave without a replacement.
@@ -116,35 +132,38 @@ class Translation:
         vacating: list[MoveStep] = []
         for is_binding, run in groupby(steps, lambda step: bool(step.bind)):
             if is_binding:
-                self._move(vacating, list(run))
+                self._translate_run(vacating, list(run))
                 vacating = []
             else:
                 vacating = list(run)
-        self._move(vacating, [])
+        self._translate_run(vacating, [])
         self._stop_pods_on(execution.emptied)
-        self._on_nodes("retire", "verify that {} ended empty, and keep the cordon", execution.emptied)
+        self._add_for_names("retire", "verify that {} ended empty, and keep the cordon", execution.emptied)
         if moves.deferred:
             self._add("defer", deferral(moves.deferred))
 
     def _add(self, action: str, about: str, *arguments: str) -> None:
         self.operations.append(Operation(action, about, arguments))
 
-    def _on_nodes(self, action: str, about: str, nodes: Iterable[str | None], *first: str) -> None:
-        """Add an operation with the arguments `first` and then the names, unless there are no names."""
-        if names := sorted(set(filter(None, nodes))):
-            self._add(action, about.format(", ".join(names)), *first, *names)
+    def _add_for_names(self, action: str, about: str, names: Iterable[str | None], *leading: str) -> None:
+        """Add one operation on some nodes or workloads, unless there are none.
 
-    def _on_pod(self, action: str, about: str, pod: InvolvedPod, *more: str) -> None:
+        Its arguments are `leading` and then the names, which also replace `{}` in the description `about`.
+        """
+        if distinct := sorted(set(filter(None, names))):
+            self._add(action, about.format(", ".join(distinct)), *leading, *distinct)
+
+    def _add_for_pod(self, action: str, about: str, pod: InvolvedPod, *more: str) -> None:
         """Add an operation on a pod's slot to the current batch."""
         self._namespaces.add(pod.pod.partition("/")[0])
         self._add(action, about, self._slots[pod], *more)
 
-    def _record(self, *fields: str) -> None:
+    def _record_step(self, *fields: str) -> None:
         """Add a record to `steps`."""
         self.steps.append(("step", str(self._batch), *fields))
 
     def _steering(self, pod: InvolvedPod) -> str:
-        """Return how the script steers a pod's replacement."""
+        """Return how the script steers a pod's replacement: "hold", "gate" or "none"."""
         if self._holds_all:
             return "hold"
         return "gate" if workload_of(pod) in self._gated else "none"
@@ -156,11 +175,11 @@ class Translation:
         for pod in disposable:
             self._in_transit.add(pod)
             about = f"evict pending pod {pod.pod}, so that it is recreated gated"
-            self._on_pod("evict", about, pod, "", "gate", "0")  # no node, steered by a gate, not delayed
+            self._add_for_pod("evict", about, pod, "", "gate", "0")  # no node, steered by a gate, not delayed
         for pod in self._execution.pods:
             if pod.node and not pod.replacement:
-                self._record("leave", self._slots[pod])
-                self._on_pod("await_gone", f"wait until {pod.pod} is gone", pod, pod.uid)
+                self._record_step("leave", self._slots[pod])
+                self._add_for_pod("await_gone", f"wait until {pod.pod} is gone", pod, pod.uid)
         self._settle()
 
     def _gate(self, pods: Iterable[InvolvedPod]) -> None:
@@ -168,7 +187,7 @@ class Translation:
         if workloads := self._gated.intersection(map(workload_of, pods)):
             # A StatefulSet may not have created the replacement of an earlier batch yet.
             workloads |= {workload_of(pod) for pod in self._in_transit if pod.ordinal is not None}
-            self._on_nodes("gate", "gate the new pods of {}", workloads & self._gated)
+            self._add_for_names("gate", "gate the new pods of {}", workloads & self._gated)
 
     def _settle(self) -> None:
         """End the current batch, unless it is empty."""
@@ -180,7 +199,7 @@ class Translation:
             )
             self._namespaces.clear()
 
-    def _move(self, vacating: Sequence[MoveStep], bindings: Sequence[MoveStep]) -> None:
+    def _translate_run(self, vacating: Sequence[MoveStep], bindings: Sequence[MoveStep]) -> None:
         """Translate a run of steps without bindings, and the bindings that follow."""
         evicted: list[InvolvedPod] = []
         for step in vacating:
@@ -188,9 +207,9 @@ class Translation:
                 evicted.append(self._by_name[step.mark])
             elif step.cordon and step.cordon not in self._draining:
                 self._draining.add(step.cordon)
-                self._on_nodes("cordon", "cordon {}", [step.cordon])
+                self._add_for_names("cordon", "cordon {}", [step.cordon])
             elif step.uncordon or step.deallocate:
-                self._run_batch(evicted, [])
+                self._add_batch(evicted, [])
                 evicted = []
                 if step.uncordon:
                     self._maintain(step.uncordon)
@@ -200,9 +219,10 @@ class Translation:
                         f"deallocate ResourceClaim {step.deallocate}",
                         *step.deallocate.split("/"),
                     )
-        self._run_batch(evicted, bindings)
+        self._add_batch(evicted, bindings)
 
     def _stop_pods_on(self, nodes: Collection[str]) -> None:
+        """Evict the pods that serve only one of these nodes, and so get no replacement."""
         for pod in (pod for pod in self._execution.stopped if pod.node in nodes):
             self._add(
                 "stop_pod", f"evict {pod.pod} from {pod.node} once its operator allows it", pod.pod, pod.uid
@@ -211,26 +231,28 @@ class Translation:
     def _maintain(self, node: str) -> None:
         """Add the operations that service an emptied node of a rolling drain, and return it to use."""
         self._draining.discard(node)
-        self._record("clear", node)
+        self._record_step("clear", node)
         if self._holds_all and not self._in_transit:
             self._add("unhold", "reopen every node")
         self._stop_pods_on([node])
-        self._on_nodes("maintain", "verify that {} is empty, and run MAINTAIN", [node])
-        self._on_nodes("uncordon", "uncordon {}", [node])
+        self._add_for_names("maintain", "verify that {} is empty, and run MAINTAIN", [node])
+        self._add_for_names("uncordon", "uncordon {}", [node])
         if node in self._held:
             self._held.remove(node)
-            self._on_nodes("unhold", "reopen {}", [node])
+            self._add_for_names("unhold", "reopen {}", [node])
 
-    def _run_batch(self, evicted: Sequence[InvolvedPod], bindings: Sequence[MoveStep]) -> None:
+    def _add_batch(self, evicted: Sequence[InvolvedPod], bindings: Sequence[MoveStep]) -> None:
         """Add the operations of one batch: check, hold nodes, gate workloads, evict, place and settle."""
         if not evicted and not bindings:
             return
         self._batch += 1
         targets = {self._by_name[step.bind]: step.node for step in bindings if step.bind and step.node}
         leaving = set(evicted)
-        blockers = {self._by_name[step.bind]: self._blocking(step, leaving) for step in bindings if step.bind}
+        blockers = {
+            self._by_name[step.bind]: self._blockers_of(step, leaving) for step in bindings if step.bind
+        }
         if evicted:
-            self._on_nodes(
+            self._add_for_names(
                 "check_nodes",
                 "check {} again, and that the remaining steps fit",
                 targets.values(),
@@ -241,48 +263,62 @@ class Translation:
         elif self._execution.contested:
             sources = {self._location[pod] for pod in evicted} - self._draining - self._held
             self._held |= sources
-            self._on_nodes("hold", "close {} to keep pending pods away", sources)
+            self._add_for_names("hold", "close {} to keep pending pods away", sources)
         self._gate(evicted)
-        delayed = self._delayable(blockers)
-        for pod in self._in_binding_order(evicted, targets):
+        self._add_evictions(self._in_binding_order(evicted, targets), self._delayable_pods(blockers))
+        self._add_placements(targets, blockers)
+        self._in_transit -= targets.keys()
+        self._held.difference_update(targets.values())
+        self._location.update(targets)
+        self._settle()
+
+    def _add_evictions(self, pods: Iterable[InvolvedPod], delayed: Collection[InvolvedPod]) -> None:
+        """Add an eviction for each pod. The `delayed` ones keep running until their blockers are gone."""
+        for pod in pods:
             source = self._location[pod]
             self._in_transit.add(pod)
-            self._record("leave", self._slots[pod])
-            self._on_pod(
+            self._record_step("leave", self._slots[pod])
+            self._add_for_pod(
                 "evict",
                 f"evict {pod.pod} from {source}",
                 pod,
                 source,
                 self._steering(pod),
-                str(int(pod in delayed)),
+                _shell_flag(pod in delayed),
             )
+
+    def _add_placements(
+        self, targets: Mapping[InvolvedPod, str], blockers: Mapping[InvolvedPod, set[InvolvedPod]]
+    ) -> None:
+        """Add the operation that puts each pod on its target node once its blockers are gone.
+
+        That is "place" for the replacement of an evicted pod, and "admit" for a pod that is pending already.
+        """
         for pod, node in targets.items():
-            self._record("bind", self._slots[pod], node)
+            self._record_step("bind", self._slots[pod], node)
             is_unsteered = pod.replacement and self._steering(pod) == "none"
             about = (
                 f"let kube-scheduler place the new {pod.pod}"
                 if is_unsteered
                 else f"steer {pod.pod} to {node}"
             )
-            held = str(int(self._holds_all or node in self._held))
-            slots = sorted((self._slots[other] for other in blockers[pod]), key=int)
-            self._on_pod("place" if pod in self._in_transit else "admit", about, pod, node, held, *slots)
-        self._in_transit -= targets.keys()
-        self._held.difference_update(targets.values())
-        self._location.update(targets)
-        self._settle()
+            is_held = self._holds_all or node in self._held
+            blocker_slots = sorted((self._slots[other] for other in blockers[pod]), key=int)
+            action = "place" if pod in self._in_transit else "admit"
+            self._add_for_pod(action, about, pod, node, _shell_flag(is_held), *blocker_slots)
 
-    def _blocking(self, binding: MoveStep, evicted: set[InvolvedPod]) -> set[InvolvedPod]:
+    def _blockers_of(self, binding: MoveStep, evicted: set[InvolvedPod]) -> set[InvolvedPod]:
         """Return the evicted pods that must be gone before a binding; all, if the answer does not say."""
         if self._execution.blocked is None:
             return evicted
         keys = self._blockers[binding.bind or "", binding.node or ""]
         return {self._by_name[key] for key in keys if key in self._by_name} & evicted
 
-    def _delayable(self, blockers: Mapping[InvolvedPod, set[InvolvedPod]]) -> set[InvolvedPod]:
+    def _delayable_pods(self, blockers: Mapping[InvolvedPod, set[InvolvedPod]]) -> set[InvolvedPod]:
         """Return the pods that can keep running until their blockers are gone.
 
-        Pods that wait for each other in a cycle cannot.
+        Pods that wait for each other in a cycle cannot. Neither can members of groups, nor pods of workloads
+        that must be bound in the planned order (`Execution.related`).
         """
         waiting = {
             pod: others - {pod}
@@ -290,6 +326,7 @@ class Translation:
             if others - {pod} and not pod.grouped and workload_of(pod) not in self._execution.related
         }
         delayed: set[InvolvedPod] = set()
+        # Repeatedly take the pods that wait for no other waiting pod. Those on or behind a cycle remain.
         while resolved := [pod for pod, others in waiting.items() if others.isdisjoint(waiting)]:
             delayed.update(resolved)
             waiting = {pod: others for pod, others in waiting.items() if pod not in delayed}

@@ -1,6 +1,9 @@
 """Write a plan's requests as a shell script for kubectl, which is a dry run unless APPLY=1.
 
 The script is POSIX sh. Every string of the plan is quoted with `shlex`, so no name can become a command.
+
+Each request becomes one line, which calls a function of `requests.sh`. If the plan has preconditions on its
+nodes, the script is *guarded*: it first checks that the nodes are still as planned (`guard.sh`).
 """
 
 from __future__ import annotations
@@ -71,6 +74,7 @@ def _guarded_script(name: str, requests: Sequence[Request]) -> Iterator[str]:
 
 
 def _step_lines(requests: Sequence[Request]) -> Iterator[str]:
+    """Yield the lines of the plan's steps. A second run of the script skips requests that cannot repeat."""
     for request in requests:
         if result := _success_condition(request):
             place = request.place
@@ -88,13 +92,16 @@ def _success_condition(request: Request) -> tuple[str, str] | None:
         case "create", _:
             return "{.metadata.ownerReferences[0].uid}", body["metadata"]["ownerReferences"][0]["uid"]
         case "deallocate", _:
-            return "{.metadata.uid}{.status.allocation}", body[0]["value"]
+            uid_test = body[0]  # of the JSON patch; without an allocation, only the uid is printed
+            return "{.metadata.uid}{.status.allocation}", uid_test["value"]
         case "reserve", "persistentvolumes":
-            return "{.spec.claimRef.uid}", body[-1]["value"]["uid"]
+            claim_reference = body[-1]["value"]  # the last operation of the JSON patch adds it
+            return "{.spec.claimRef.uid}", claim_reference["uid"]
     return None
 
 
 def _summary(requests: Sequence[Request]) -> dict[str, list[str]]:
+    """Return the sections of the script's header comment, by title."""
     evictions = (r.about for r in requests if r.action in ("evict", "delete") and not r.if_refused)
     return {
         "Evictions; the plan does not place replacements, so these pods may stay down": list(evictions),
