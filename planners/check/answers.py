@@ -10,6 +10,9 @@ rule is to remove it from the input.
 - The sums of a counting proof are recomputed (`recount`).
 - A solver's proof is repeated by exhaustive search if the round is small (`exhaustive`), and otherwise with
   an independent model (`booleans`).
+
+In this module, `query` is the snapshot with the subject's pods as `asked`. docs/why.md describes the fields
+of the document.
 """
 
 from __future__ import annotations
@@ -43,6 +46,7 @@ if TYPE_CHECKING:
     from ..diagnosis.why.reasons import Reason, Subject
 
 
+# The fields of an answer, and of its `tier`, that come without evidence.
 _UNCHECKED = ("status", "greedy", "greedyMessages", "roundsAsked", "beside", "allCores")
 _UNCHECKED_OF_TIER = ("bestBound", "withBound", "proven", "certain")
 
@@ -86,12 +90,12 @@ def check_answer(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Findin
     """
     require_answer(document)
     try:
-        return [*_findings(snapshot, document), *_unchecked(document)]
+        return [*_check_evidence(snapshot, document), *_unchecked_fields(document)]
     except (AttributeError, KeyError, TypeError, IndexError, ValueError) as error:
         raise KubestowError(f"not valid output of `kubestow explain --why -o json`: {error!r}") from None
 
 
-def _unchecked(document: Mapping[str, Any]) -> Iterator[Finding]:
+def _unchecked_fields(document: Mapping[str, Any]) -> Iterator[Finding]:
     """Yield one finding that names the fields that are not checked."""
     present = {name for name in _UNCHECKED if name in document}
     present |= {f"tier.{name}" for name in _UNCHECKED_OF_TIER if name in (document.get("tier") or ())}
@@ -99,7 +103,8 @@ def _unchecked(document: Mapping[str, Any]) -> Iterator[Finding]:
         yield Finding(f"fields other than the evidence: {', '.join(sorted(present))}", None, "not examined")
 
 
-def _findings(snapshot: Snapshot, document: Mapping[str, Any]) -> Iterator[Finding]:
+def _check_evidence(snapshot: Snapshot, document: Mapping[str, Any]) -> Iterator[Finding]:
+    """Check that the answer's subject matches the input, and then check its plan or its cores."""
     cluster = build_cluster(snapshot)
     name = document["subject"].partition(" ")[2]
     subject = find_subject(cluster, name)
@@ -111,17 +116,17 @@ def _findings(snapshot: Snapshot, document: Mapping[str, Any]) -> Iterator[Findi
     yield Finding(f"its priority is {document['priority']}", document["priority"] == highest, "looked up")
     query = replace(snapshot, asked=tuple(sorted(subject.keys)))
     if document["answer"] in ("placed", "atACost", "placeable"):
-        yield from _placement(query, subject, document)
+        yield from _check_placement(query, subject, document)
         return
     if "core" not in document:
         yield Finding("time ran out before an answer was proven", None, "nothing is claimed")
         return
-    findings = list(_cores(snapshot, query, subject, document))
+    findings = list(_check_cores(snapshot, query, subject, document))
     # Version 0.2 split pods into classes by all their labels. The classes determine which member of a group a
     # rule is named after, and how domains are counted, so retry with those classes.
     legacy_subject = replace(subject, by_all_labels=True)
     if _any_fails(findings) and len(legacy_subject.representatives) > len(subject.representatives):
-        retried = list(_cores(snapshot, query, legacy_subject, document))
+        retried = list(_check_cores(snapshot, query, legacy_subject, document))
         if not _any_fails(retried) or len(retried) > len(findings):  # an unknown rule ends a check early
             findings = retried
     yield from findings
@@ -131,30 +136,32 @@ def _any_fails(findings: list[Finding]) -> bool:
     return any(finding.holds is False for finding in findings)
 
 
-def _cores(
+def _check_cores(
     snapshot: Snapshot, query: Snapshot, subject: Subject, document: Mapping[str, Any]
 ) -> Iterator[Finding]:
-    yield from _core(snapshot, query, subject, document)
+    yield from _check_core(snapshot, query, subject, document)
     for other in document.get("otherCores", ()):
-        yield from _core(snapshot, query, subject, {**document, **other, "domains": None})
+        yield from _check_core(snapshot, query, subject, {**document, **other, "domains": None})
 
 
-def _core(
+def _check_core(
     snapshot: Snapshot, query: Snapshot, subject: Subject, document: Mapping[str, Any]
 ) -> Iterator[Finding]:
     """Check a core: each rule is in the input, none is redundant, and together they block the pods."""
+    # A rule that comes from another system, such as Kueue, may be stored in either of its two forms.
     by_identity = {
-        name.identity: reason
+        form.identity: reason
         for reason in reasons_of(subject)
-        for name in (reason.translated or reason, reason)
+        for form in (reason.translated or reason, reason)
     }
     core: list[Reason] = []
-    rows = [(row["kind"], row["object"], row["field"], row["text"]) for row in document["core"]]
-    rows = [key if key in by_identity else (*key[:3], current_wording(key[3])) for key in rows]
-    if len({*rows}) < len(rows):
+    identities = [(row["kind"], row["object"], row["field"], row["text"]) for row in document["core"]]
+    # A text that matches no rule may be in the wording of an earlier version.
+    identities = [key if key in by_identity else (*key[:3], current_wording(key[3])) for key in identities]
+    if len(set(identities)) < len(identities):
         yield Finding("each rule appears once", False, "a rule appears twice in the core")
         return
-    for key, row in zip(rows, document["core"], strict=True):
+    for key, row in zip(identities, document["core"], strict=True):
         reason = by_identity.get(key)
         claim = f"{row['object']}: {row['text']}"
         holds = reason is not None and _matches_row(subject, reason, row)
@@ -170,7 +177,8 @@ def _core(
             inactive = [item for item in by_identity.values() if item is reason or item not in core]
         claim = f"placeable without this rule: {row['text']}"
         undecided = document["answer"] == "open"
-        yield _replayed(claim, lifted(query, inactive), row["without"], undecided=undecided)
+        yield _check_by_replay(claim, lifted(query, inactive), row["without"], undecided=undecided)
+    # With the field `beside`, the domains were counted in a smaller round, without the other pending pods.
     if document.get("domains") is not None and not document.get("beside"):
         matches = domain_counts(subject, core) == document["domains"]
         yield Finding("the capacity of each domain", matches, "recounted")
@@ -178,13 +186,26 @@ def _core(
         yield Finding("no plan places it while all of them apply", None, "the answer is undecided")
         return
     others = [reason for reason in by_identity.values() if reason not in core]
-    findings = list(_impossible(snapshot, lifted(query, others), subject, core, document))
-    # In version 0.2, no policy let a pod wait for a terminating pod of equal or higher priority.
+    yield from _check_core_blocks(snapshot, query, subject, core, others, document)
+
+
+def _check_core_blocks(
+    snapshot: Snapshot,
+    query: Snapshot,
+    subject: Subject,
+    core: list[Reason],
+    others: list[Reason],
+    document: Mapping[str, Any],
+) -> Iterator[Finding]:
+    """Check that the core keeps the pods pending once the `others`, all rules outside it, are lifted."""
+    findings = list(_check_impossibility(snapshot, lifted(query, others), subject, core, document))
+    # In version 0.2, no policy let a pod wait for a terminating pod of equal or higher priority. Its
+    # cores therefore omit the preemptionPolicy, so retry with that rule added.
     policies = [reason for reason in others if reason.kind == "preemptionPolicy"]
     if _any_fails(findings) and policies and any(reason.kind == "terminating" for reason in core):
         relaxed = lifted(query, (reason for reason in others if reason not in policies))
         extended = {**document, "core": [*document["core"], {"kind": "preemptionPolicy", "facts": {}}]}
-        retried = list(_impossible(snapshot, relaxed, subject, [*core, *policies], extended))
+        retried = list(_check_impossibility(snapshot, relaxed, subject, [*core, *policies], extended))
         if not _any_fails(retried):
             findings = [each._replace(claim=f"{each.claim}, with its preemptionPolicy") for each in retried]
     yield from findings
@@ -197,10 +218,10 @@ def _matches_row(subject: Subject, reason: Reason, row: Mapping[str, Any]) -> bo
     return row.get("facts", {}) == facts and row.get("counts") == counts
 
 
-def _placement(query: Snapshot, subject: Subject, document: Mapping[str, Any]) -> Iterator[Finding]:
+def _check_placement(query: Snapshot, subject: Subject, document: Mapping[str, Any]) -> Iterator[Finding]:
     """Check that a plan places the pods, and check its stated cost if both plans are given."""
     claim = f"{subject.name} can be placed"
-    finding = _replayed(claim, query, document["evidence"])
+    finding = _check_by_replay(claim, query, document["evidence"])
     yield finding
     if not finding.holds:
         return
@@ -222,7 +243,7 @@ def _placement(query: Snapshot, subject: Subject, document: Mapping[str, Any]) -
     yield Finding("that plan is the best one without it", None, "relies on the solver")
 
 
-def _replayed(
+def _check_by_replay(
     claim: str, query: Snapshot, evidence: Mapping[str, Any], *, undecided: bool = False
 ) -> Finding:
     """Replay the steps in `evidence`, which must place one of the pods in question.
@@ -286,7 +307,7 @@ def _summary_error(cluster: Cluster, outcome: Outcome, evidence: Mapping[str, An
     return ""
 
 
-def _impossible(
+def _check_impossibility(
     snapshot: Snapshot,
     relaxed: Snapshot,
     subject: Subject,
@@ -310,10 +331,10 @@ def _impossible(
     if is_placeable is not None:
         yield Finding(claim, not is_placeable, "exhaustive search over step orders")
     elif proof["kind"] == "search":
-        yield _solved_again(claim, cluster, core)
+        yield _check_with_boolean_model(claim, cluster, core)
 
 
-def _solved_again(claim: str, cluster: Cluster, core: list[Reason]) -> Finding:
+def _check_with_boolean_model(claim: str, cluster: Cluster, core: list[Reason]) -> Finding:
     """Check the claim with the independent Boolean model, for a round too large for exhaustive search."""
     if cluster.n_nodes > MAX_NODES:
         return Finding(claim, None, f"more than {MAX_NODES} nodes: relies on the solver")
@@ -345,9 +366,9 @@ def placement_error(cluster: Cluster, outcome: Outcome, document: Mapping[str, A
         return "placed does not match the bindings in the steps"
     if "victims" in document:
         initial = State.initial(cluster)
-        served = derive_nominations(cluster, initial, outcome.moves, outcome.allocations).nominations
+        victims_by_pod = derive_nominations(cluster, initial, outcome.moves, outcome.allocations).nominations
         victims = sorted(
-            {keys[v] for i, preempted in served.items() if i in cluster.asked for v in preempted}
+            {keys[v] for i, preempted in victims_by_pod.items() if i in cluster.asked for v in preempted}
         )
         if document["victims"] != victims:
             return "victims does not match the evictions for the pods"
@@ -380,9 +401,10 @@ def cost_mismatch(snapshot: Snapshot, best: Outcome, forced: Outcome, document: 
     tier = document["tier"]
     if first is None or tier is None:
         return "" if first is None and tier is None else "the plans do not differ in that tier first"
+    in_best, in_forced = first
     reported = (tier["name"], tier["sense"], tier["best"], tier["with"])
-    counted = (first[0].name, first[0].sense, first[0].value, first[1].value)
-    return "" if reported == counted else f"the first tier that differs is {counted[0]}: {counted[2:]}"
+    counted = (in_best.name, in_best.sense, in_best.value, in_forced.value)
+    return "" if reported == counted else f"the first tier that differs is {in_best.name}: {counted[2:]}"
 
 
 def _evicted(cluster: Cluster, outcome: Outcome) -> list[str]:

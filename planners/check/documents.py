@@ -1,4 +1,8 @@
-"""Select the check for a document written by an earlier command."""
+"""Select the check for a document written by an earlier command.
+
+Each kind of document is recognised by its fields. The second half of the module checks the output of
+`compare`, which holds the solver's plan (`optimal`) and kube-scheduler's (`greedy`).
+"""
 
 from __future__ import annotations
 
@@ -97,15 +101,15 @@ def _with_plan_settings(snapshot: Snapshot, plan: Plan) -> Snapshot:
 
 def check_comparison(snapshot: Snapshot, comparison: Comparison) -> list[Finding]:
     """Check a document of `compare`: its plans, its tables of tiers and pods, and its first difference."""
-    if comparison.hindsight is not None:
+    if comparison.hindsight is not None:  # `compare --reschedule` made these running pods pending
         snapshot = without_pods(snapshot, (), frozenset(comparison.hindsight.rescheduled))
     findings = [
         *check_plan(snapshot, comparison.optimal),
         *check_plan(snapshot, comparison.greedy),
-        *_tables(comparison),
+        *_check_tables(comparison),
     ]
     if comparison.without_evictions is not None:
-        findings += _without_evictions(snapshot, comparison, comparison.without_evictions)
+        findings += _check_plan_without_evictions(snapshot, comparison, comparison.without_evictions)
     if comparison.given is not None:
         findings += check_plan(snapshot, comparison.given)
     if comparison.hindsight is not None:
@@ -113,38 +117,35 @@ def check_comparison(snapshot: Snapshot, comparison: Comparison) -> list[Finding
     return findings
 
 
-def _tables(comparison: Comparison) -> Iterator[Finding]:
+def _check_tables(comparison: Comparison) -> Iterator[Finding]:
     """Check that a comparison's tables of tiers and pods match its two plans."""
     schedulers = (comparison.optimal.scheduler, comparison.greedy.scheduler)
-    yield _same("the plans are from optimal and greedy", schedulers, ("optimal", "greedy"))
+    yield _check_equal("the plans are from optimal and greedy", schedulers, ("optimal", "greedy"))
     greedy = {tier.name: tier.value for tier in comparison.greedy.tiers}
     tiers = [
         (t.name, t.sense, t.value, t.bound, t.proven, greedy.get(t.name)) for t in comparison.optimal.tiers
     ]
     stated = [(t.name, t.sense, t.optimal, t.bound, t.proven, t.greedy) for t in comparison.tiers]
-    yield _same("the tier table matches the plans", stated, tiers)
-    first = next((name for name, _, in_optimal, _, _, in_greedy in tiers if in_optimal != in_greedy), None)
-    yield _same(
+    yield _check_equal("the tier table matches the plans", stated, tiers)
+    first = next((t.name for t in comparison.optimal.tiers if t.value != greedy.get(t.name)), None)
+    yield _check_equal(
         "firstDifference is the first tier in which the plans differ", comparison.first_difference, first
     )
     in_optimal, in_greedy = comparison.optimal.placed(), comparison.greedy.placed()
-    nodes_by_pod = {
-        (pod, in_greedy.get(pod), in_optimal.get(pod)) for pod in in_optimal.keys() | in_greedy.keys()
-    }
-    pods = sorted(
-        (pod, greedy_node, optimal_node)
-        for pod, greedy_node, optimal_node in nodes_by_pod
-        if optimal_node != greedy_node
-    )
+    pods = [
+        (pod, in_greedy.get(pod), in_optimal.get(pod))
+        for pod in sorted(in_optimal.keys() | in_greedy.keys())
+        if in_greedy.get(pod) != in_optimal.get(pod)
+    ]
     listed = sorted((item.pod, item.greedy, item.optimal) for item in comparison.pods)
-    yield _same("the pod table lists the pods that the plans place differently", listed, pods)
+    yield _check_equal("the pod table lists the pods that the plans place differently", listed, pods)
 
 
-def _same(claim: str, stated: object, actual: object) -> Finding:
+def _check_equal(claim: str, stated: object, actual: object) -> Finding:
     return Finding(claim, stated == actual, "compared with the plans")
 
 
-def _without_evictions(
+def _check_plan_without_evictions(
     snapshot: Snapshot, comparison: Comparison, without: WithoutEvictions
 ) -> Iterator[Finding]:
     if comparison.optimal.evictions:
@@ -154,4 +155,4 @@ def _without_evictions(
     placed = without.plan.placed()
     preemptors = [(item.pod, item.node, placed.get(item.pod)) for item in comparison.optimal.nominations]
     stated = [(item.pod, item.optimal, item.without_evictions) for item in without.pods]
-    yield _same("the pods that rely on evictions match the plans", stated, preemptors)
+    yield _check_equal("the pods that rely on evictions match the plans", stated, preemptors)

@@ -1,4 +1,9 @@
-"""Check a plan: replay its steps, and verify its bounds by certificates or by counting."""
+"""Check a plan: replay its steps, and verify its bounds by certificates or by counting.
+
+A plan states a value and a bound for each *tier*, a term of the lexicographic objective. A *certificate* is a
+stored proof of one bound. A plan is *admissible* if, besides passing the filters, it follows the rules for
+preemption and pod groups (docs/model.md). *Greedy* is kube-scheduler's algorithm.
+"""
 
 from __future__ import annotations
 
@@ -40,20 +45,31 @@ _STATS: Final = Finding("stats: how the plan was found, how long it took", None,
 def check_plan(snapshot: Snapshot, plan: Plan) -> list[Finding]:
     """Replay a plan of `solve -o json` and check its bounds."""
     cluster = build_cluster(snapshot)
-    last = plan.tiers[-1].name if plan.tiers else "none"
-    prefer = last if last in PREFERENCES else "none"
+    # If the plan was made with `--prefer`, that preference is its last tier.
+    last_tier = plan.tiers[-1].name if plan.tiers else "none"
+    prefer = last_tier if last_tier in PREFERENCES else "none"
     replayed = Finding(_EVERY_STEP, True, f"{len(plan.steps)} steps replayed")
     try:
         replay(cluster, plan, prefer)
     except ReplayFailure as error:
         refuted = Finding(_refuted_claim(cluster, plan, prefer), False, str(error))
         findings = [refuted] if refuted.claim == _EVERY_STEP else [replayed, refuted]
-        return [*findings, *_bounds(cluster, plan, prefer), _STATS]
-    return [replayed, *_admissible(cluster, plan), *_objects(plan), *_bounds(cluster, plan, prefer), _STATS]
+        return [*findings, *_check_bounds(cluster, plan, prefer), _STATS]
+    return [
+        replayed,
+        *_check_inadmissible(cluster, plan),
+        *_unchecked_objects(plan),
+        *_check_bounds(cluster, plan, prefer),
+        _STATS,
+    ]
 
 
 def _refuted_claim(cluster: Cluster, plan: Plan, prefer: str) -> str:
-    """Return the claim that a failed replay refutes, by replaying the steps alone, then without bounds."""
+    """Return the claim that a failed replay refutes.
+
+    Two weaker checks locate the failure: the steps alone, and then the whole plan without its bounds. `claim`
+    always names the check that is about to run, so a `ReplayFailure` leaves it at the one that failed.
+    """
     claim = _EVERY_STEP
     with suppress(ReplayFailure):
         if replay_moves(cluster, moves_of(cluster, plan), chosen_devices(cluster, plan)).error:
@@ -65,7 +81,7 @@ def _refuted_claim(cluster: Cluster, plan: Plan, prefer: str) -> str:
     return claim
 
 
-def _admissible(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
+def _check_inadmissible(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
     """Check a plan that reports itself as inadmissible; the replay covers all other plans.
 
     The solver may return an inadmissible plan only if that is greedy's own outcome and beats every admissible
@@ -86,12 +102,12 @@ def _admissible(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
         yield Finding("the plan is not admissible", True, broken_rule)
 
 
-def _objects(plan: Plan) -> Iterator[Finding]:
+def _unchecked_objects(plan: Plan) -> Iterator[Finding]:
     if plan.objects is None:
         yield Finding("objects match the steps", None, "the document has none")
 
 
-def _bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding]:
+def _check_bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding]:
     """Report whether each bound is refuted, verified, or relies on the solver."""
     if not plan.certificates and all(tier.bound is None for tier in plan.tiers):
         return
@@ -99,6 +115,7 @@ def _bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding]:
     certificates = {
         each.tier: each for each in plan.certificates if each.relaxation in VERIFIABLE_RELAXATIONS
     }
+    # Each version of the certificate format has its own relaxation, and so its own verifier.
     versions = {each.relaxation for each in certificates.values()}
     supported = any(certifiable(cluster, tier) for tier in plan.tiers)
     verifiers = {
@@ -108,15 +125,14 @@ def _bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding]:
     }
     for position, tier in enumerate(plan.tiers):
         claim = f"{tier.name} is {'at most' if tier.sense == 'max' else 'at least'} {tier.bound}"
+        greedy_value = greedy_better.get(tier.name)
         if tier.bound is None:
             pass
-        elif tier.name in greedy_better and cost_of(tier, greedy_better[tier.name]) < cost_of(
-            tier, tier.bound
-        ):
-            yield Finding(claim, False, f"refuted: greedy reaches {greedy_better[tier.name]}")
+        elif greedy_value is not None and cost_of(tier, greedy_value) < cost_of(tier, tier.bound):
+            yield Finding(claim, False, f"refuted: greedy reaches {greedy_value}")
         elif verifiers and tier.name in certificates:
             certificate = certificates.pop(tier.name)
-            yield _certified(
+            yield _check_certificate(
                 claim, tier, certificate, plan.tiers[:position], verifiers[certificate.relaxation]
             )
         elif _is_proven_by_counting(cluster, plan, tier):
@@ -131,10 +147,13 @@ def _bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding]:
         yield Finding(f"the certificate of {name}", False, "the plan has no such bound")
 
 
-def _certified(
+def _check_certificate(
     claim: str, tier: Tier, certificate: Certificate, above: Sequence[Tier], verifier: Verifier | NodeVerifier
 ) -> Finding:
-    """Verify a certificate. For an earlier version, the claim may gain a condition."""
+    """Verify a certificate, given the tiers `above`.
+
+    An earlier version of the format may omit some victims. The finding then states that condition.
+    """
     try:
         if isinstance(verifier, NodeVerifier):
             verifier.verify(tier, certificate, above)
@@ -180,6 +199,7 @@ def _at_most_placeable(cluster: Cluster, plan: Plan, priority: int, bound: int) 
             classes.setdefault(cluster.pods[i].cls, []).append(i)
     placed = plan.placed()
     unplaced = [pods for pods in classes.values() if not any(cluster.pods[i].key in placed for i in pods)]
+    # `upper` counts the pods not proven unplaceable, and `lower` those for which there is no such proof.
     upper = sum(map(len, classes.values()))
     lower = upper - sum(map(len, unplaced))
     state, pdb_tracker = State.initial(cluster), PdbTracker(cluster)

@@ -4,6 +4,9 @@ Such a proof has a *row* for each node, with one reason that excludes the pod fr
 `_of_…` function checks one kind of reason for one row, and returns an error message, or an empty string if
 the reason holds.
 
+The proof also lists the *staying* pods, which no plan can evict. The reasons rely on their resources, ports
+and labels, so that list is checked first.
+
 The few scheduling rules involved are reimplemented here on purpose. Nothing is shared with the index, the
 filters or the code that produced the proof.
 """
@@ -48,7 +51,7 @@ def counting_errors(
         `staying` and `nodes`.
     """
     proof_input = ProofInput(snapshot, key, core, proof)
-    yield from _fixed_pod_errors(proof_input)
+    yield from _staying_pod_errors(proof_input)
     rows = proof["nodes"]
     if sorted(row["node"] for row in rows) != sorted(proof_input.nodes):
         yield "the proof must list each node of the input exactly once"
@@ -68,7 +71,7 @@ def counting_errors(
 # -- pods that stay --
 
 
-def _fixed_pod_errors(proof_input: ProofInput) -> Iterator[str]:
+def _staying_pod_errors(proof_input: ProofInput) -> Iterator[str]:
     """Yield an error for each pod that the proof lists as staying, but that could leave or is not running."""
     for key in sorted(proof_input.unknown):
         yield f"{key} is listed as staying but is not in the input"

@@ -4,6 +4,11 @@ The constraints link each claim's devices to the node of its pod, and limit the 
 and counter. They follow the allocation checker (`framework.dra.checker`) and its view of the devices
 (`framework.dra.checker_view`), not the allocator. An allocation in the input keeps its devices until the
 claim is released.
+
+A *row* is a linear constraint. A *choice* is one way to satisfy a device request (`claim.RequestChoice`), and
+a device's `users` are the pairs of a claim and a choice name that may take it. A *share* is a part of a
+device that allows multiple allocations. A *counter* is a capacity that the partitions of a device have in
+common (KEP-4815).
 """
 
 from __future__ import annotations
@@ -72,8 +77,13 @@ class _DeviceRows:
     # -- claims --
 
     def _release_variable(self, key: str) -> Linear:
-        """Return an expression that is 1 if a claim's existing allocation is released."""
-        booleans, consumers = self._booleans, self._claims.reserved.get(key, frozenset())
+        """Return an expression that is 1 if a claim's existing allocation is released.
+
+        That requires the eviction of all its running consumers. A claim without any must be *idle*, that is,
+        unreserved or reserved for only one pending pod.
+        """
+        booleans = self._booleans
+        consumers = self._claims.reserved.get(key, frozenset())
         pending = frozenset(booleans.cluster.pending)
         victims = [v for v in consumers if isinstance(v, int) and v in booleans.evicted]
         if any(c not in pending and c not in booleans.evicted for c in consumers):
@@ -102,6 +112,7 @@ class _DeviceRows:
             claim = ClaimVariables(booleans, self._devices, key, index.claims[key].spec.devices, pods)
             booleans.model.add(sum(claim.on_node.values()) <= (0 if self._is_refused(key) else released))
             accessible_nodes = self._nodes_with_allocated_devices(key)
+            # A placed pod needs a new allocation, or the existing one if its node can access that.
             for i in pods:
                 for n in booleans.nodes_of(i):
                     retained = 1 - released if n in accessible_nodes else 0
@@ -230,8 +241,9 @@ class _DeviceRows:
         admin_claims = [claim for claim in claims if any(choice.admin for choice in claim.choices.values())]
         for counter, devices in consumers.items():
             limit = totals.get(counter, Fraction(0))
-            before = [(amount, retained[id_]) for amount, id_ in devices if id_ in retained]
-            limit = max(limit, sum((amount for amount, _ in before), Fraction(0)))
+            retained_terms = [(amount, retained[id_]) for amount, id_ in devices if id_ in retained]
+            # The existing allocations may exceed the counter already, and stay valid.
+            limit = max(limit, sum((amount for amount, _ in retained_terms), Fraction(0)))
             booleans.at_most([(amount, used[id_]) for amount, id_ in devices], limit)
             for claim in admin_claims:
                 admin_terms = [
@@ -240,7 +252,7 @@ class _DeviceRows:
                     for name in claim.choices_for(id_)
                     if not self._devices.shared(self._published[id_].device)
                 ]
-                booleans.at_most([*before, *admin_terms], limit)
+                booleans.at_most([*retained_terms, *admin_terms], limit)
 
 
 def _counters_of(

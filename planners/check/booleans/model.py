@@ -1,6 +1,8 @@
 """The shared variables of the independent Boolean model, and the only solver call of `check`.
 
-`pods` and `devices` add their constraints to a `BooleanModel`.
+The model is a relaxation of a round, written separately from the main solver, and confirms that no plan
+places a pod. `pods` and `devices` add their constraints to a `BooleanModel`. A filter is *monotone* for a pod
+if removing other pods can only help that pod to pass it.
 """
 
 from __future__ import annotations
@@ -68,10 +70,10 @@ class BooleanModel:
         self.model = cp_model.CpModel()
         self.start = State.initial(cluster)
         self.victims = _victims(cluster)
-        self.emptied = self._emptied()
+        self.emptied = self._state_without_victims()
         self.placement: dict[tuple[int, int], cp_model.IntVar] = {}
         for i in cluster.pending:
-            choices = [self._variable(f"{i} on {n}", (i, n)) for n in self._nodes(i)]
+            choices = [self._new_placement_variable(f"{i} on {n}", (i, n)) for n in self._candidate_nodes(i)]
             self.model.add_at_most_one(choices)
         self.evicted = {v: self.model.new_bool_var(f"{v} leaves") for v in self.victims}
 
@@ -112,13 +114,13 @@ class BooleanModel:
 
     # -- where pods may go --
 
-    def _variable(self, name: str, key: tuple[int, int]) -> cp_model.IntVar:
+    def _new_placement_variable(self, name: str, key: tuple[int, int]) -> cp_model.IntVar:
         if len(self.placement) >= MAX_CHOICES:
             raise TooLarge
         self.placement[key] = self.model.new_bool_var(name)
         return self.placement[key]
 
-    def _emptied(self) -> State:
+    def _state_without_victims(self) -> State:
         state = self.start.copy()
         for v in self.victims:
             state.remove(v)
@@ -127,7 +129,7 @@ class BooleanModel:
                 state.claims.deallocate(key)
         return state
 
-    def _nodes(self, i: int) -> list[int]:
+    def _candidate_nodes(self, i: int) -> list[int]:
         """Return the nodes on which pod i passes the monotone filters once all victims are evicted."""
         skipped = self._non_monotone_filters(i)
         cycle = framework_for(self.cluster, i).pre_filter(self.emptied, i)
