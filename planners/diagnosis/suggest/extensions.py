@@ -17,7 +17,6 @@ from ....models.inputs import step_costs
 from ....models.inputs.changes import LIKE, AddNodes
 from ....models.lifecycle.owners import renamed_pod
 from ....solver.plans.outcome import Outcome
-from ....solver.plans.outcome import Outcome as Decisions
 from ....solver.plans.replay import inadmissible, replay_moves
 from ....solver.warm import start_from
 from ..why.pod_dependencies import co_scheduled
@@ -38,16 +37,24 @@ if TYPE_CHECKING:
 _MAX_SCREENED_SETS: Final = 200
 _MAX_STEPS: Final = 3
 # Kinds of steps that help only through evictions, and kinds that change a pod group.
-_EVICTING: Final = (step_costs.PRIORITY, step_costs.BUDGET)
-_OF_GROUPS: Final = (step_costs.MIN_COUNT, step_costs.TOPOLOGY_WIDER, step_costs.TOPOLOGY_DROPPED)
+_KINDS_NEEDING_EVICTIONS: Final = (step_costs.PRIORITY, step_costs.BUDGET)
+_GROUP_KINDS: Final = (step_costs.MIN_COUNT, step_costs.TOPOLOGY_WIDER, step_costs.TOPOLOGY_DROPPED)
 
 
 class Extensions:
-    """A substitute for `TrialRunner` that only extends the plan of the unchanged round."""
+    """A substitute for `TrialRunner` that only extends the plan of the unchanged round.
+
+    `before` is that solved round, and `keys` are the subject's pods.
+    A trial either helps or is undecided (OPEN).
+    """
 
     def __init__(self, trials: TrialRunner, before: SolvedRound, keys: frozenset[str]) -> None:
-        self._trials, self._before, self._keys = trials, before, keys
-        self.seconds_left, self.after = trials.seconds_left, trials.after
+        self._trials = trials
+        self._before = before
+        self._subject_keys = keys
+        # The search also calls these two methods of `TrialRunner`, which need no change.
+        self.seconds_left = trials.seconds_left
+        self.after = trials.after
 
     def candidates(self, inputs: MenuInputs, menu: Menu) -> list[tuple[Step, ...]]:
         """Return the sets to try, cheapest first."""
@@ -67,19 +74,19 @@ class Extensions:
         if changed is not None:
             self._trials.rounds += 1
             moved = [step.moved_pod for step in steps if step.moved_pod]
-            placed = self._extended(build_cluster(changed, like=self._before.cluster), moved)
+            placed = self._extend_plan(build_cluster(changed, like=self._before.cluster), moved)
         if placed is None:
             return StepTrial(steps, TrialOutcome.OPEN, frozenset(), changes)
         return StepTrial(steps, TrialOutcome.HELPS, frozenset(), changes, placed=placed, proven=False)
 
-    def _extended(self, cluster: Cluster, moved: Sequence[str]) -> dict[str, str] | None:
+    def _extend_plan(self, cluster: Cluster, moved: Sequence[str]) -> dict[str, str] | None:
         """Extend the plan by the subject and the `moved` pods; return each pod's node, or None on failure."""
-        plan = start_from(self._before, cluster) or Decisions()
+        plan = start_from(self._before, cluster) or Outcome()  # the old plan, carried over to this cluster
         moves, allocations = plan.moves, dict(plan.allocations)
         placed = self._before.plan.placed()
         state, error = replay_moves(cluster, moves, allocations)
-        # Place the subject first and then each moved pod, each by the first admissible direct plan.
-        for keys in (self._keys, *({key} for key in moved)):
+        # Place the subject first and then each moved pod, each by the first admissible heuristic plan.
+        for keys in (self._subject_keys, *({key} for key in moved)):
             targets = {cluster.pod_index.get(key, -1) for key in keys}.intersection(cluster.pending)
             if error or not targets:
                 return None
@@ -105,8 +112,8 @@ class Extensions:
 def candidates(inputs: MenuInputs, menu: Menu, before: SolvedRound) -> list[tuple[Step, ...]]:
     """Return the sets of steps that are worth a trial, cheapest first.
 
-    These are small sets of changes to the pod's own spec with which it fits after the best plan, and every
-    other step alone, except those that need evictions.
+    There are two sorts. The first are small sets of changes to the pod's own spec, if the changed pod fits
+    after the best plan. The second are all other steps, one at a time, except those that need evictions.
     """
     if not (pods := placeable_pods(inputs)):
         return []
@@ -118,21 +125,22 @@ def candidates(inputs: MenuInputs, menu: Menu, before: SolvedRound) -> list[tupl
         for n, node in enumerate(cluster.nodes)
         if not (allowed[n] or node.spec.unschedulable)
     }
-    own_steps = [step for step in menu.steps if step.subject_only and step.kind not in _OF_GROUPS]
+    own_steps = [step for step in menu.steps if step.subject_only and step.kind not in _GROUP_KINDS]
     others = [
         (step,)
         for step in menu.steps
         if step not in own_steps
-        and step.kind not in _EVICTING
+        and step.kind not in _KINDS_NEEDING_EVICTIONS
         and not (isinstance(step.change, AddNodes) and step.change.source in useless)
     ]
     sets = (steps for size in range(1, _MAX_STEPS + 1) for steps in combinations(own_steps, size))
+    # The steps of one series relax the same rule by different amounts, so a set needs at most one of them.
     distinct = (steps for steps in sets if len({step.series for step in steps}) == len(steps))
-    fitting = _fitting(inputs, pods[0], list(islice(distinct, _MAX_SCREENED_SETS)), before)
+    fitting = _sets_that_fit(inputs, pods[0], list(islice(distinct, _MAX_SCREENED_SETS)), before)
     return sorted([*fitting, *others], key=lambda steps: (sum(step.cost for step in steps), len(steps)))
 
 
-def _fitting(
+def _sets_that_fit(
     inputs: MenuInputs, i: int, sets: Sequence[tuple[Step, ...]], before: SolvedRound
 ) -> Iterator[tuple[Step, ...]]:
     """Yield the sets of steps with which pod i passes the filters after the best plan.

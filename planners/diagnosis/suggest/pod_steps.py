@@ -39,7 +39,7 @@ _STEP_KIND_BY_REASON: Final = {
 
 
 def pod_steps(inputs: MenuInputs) -> Iterator[Step]:
-    """Yield the steps. A rule that pods of several classes share gives only one step."""
+    """Yield the steps that change the subject's own spec. A rule that its pods share gives one step."""
     subject = inputs.subject
     for info in subject.representatives:
         yield from _max_skew_steps(inputs, info)
@@ -98,7 +98,8 @@ def _lifting_steps(inputs: MenuInputs, reason: Reason) -> Iterator[Step]:
         text = f"whenUnsatisfiable ScheduleAnyway for {text}"
     else:
         text = f"without {text}"
-    honours = _WIDENING.get(reason.kind)
+    # Allowing more nodes can add domains to a spread constraint, which may make the pod harder to place.
+    honours = _SPREAD_TEST_BY_REASON.get(reason.kind)
     may_harm = honours is not None and changes_spread_counts(inputs, placeable_pods(inputs), honours)
     yield Step(
         kind=kind,
@@ -125,7 +126,7 @@ def _selects_flavor(inputs: MenuInputs, reason: Reason) -> bool:
 
 
 def _may_be_soft(info: PodInfo, index: int) -> bool:
-    """Whether no other soft constraint has the same key; the API server rejects a second one."""
+    """Whether a pod's constraint may become soft: the API allows one soft constraint per topology key."""
     constraints = info.pod.spec.topology_spread_constraints
     key = constraints[index].topology_key if index < len(constraints) else ""
     return not any(item.topology_key == key and not item.is_hard for item in constraints)
@@ -137,7 +138,7 @@ def placeable_pods(inputs: MenuInputs) -> list[int]:
     return [info.index for info in inputs.subject.infos if info.scheduler in profiles]
 
 
-_WIDENING: Final = {
+_SPREAD_TEST_BY_REASON: Final = {
     "taint": honours_taints,
     "nodeSelector": _honours_affinity,
     "nodeAffinity": _honours_affinity,
@@ -189,7 +190,8 @@ def _narrower_count_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
         any(tolerates(t, taint, cluster.gates) for t in spec.tolerations) for taint in taints
     )
     for parsed in hard_constraints(cluster, info.index):
-        constraint, options = spec.topology_spread_constraints[parsed.index], []
+        constraint = spec.topology_spread_constraints[parsed.index]
+        options = []  # the kind, text and changed fields of each step
         if revision and constraint.label_selector and revision not in str(constraint.to_manifest()):
             keys: dict[str, Any] = {"match_label_keys": (*constraint.match_label_keys, revision)}
             options.append((step_costs.MATCH_LABEL_KEYS, f"matchLabelKeys {revision}", keys))
@@ -212,6 +214,8 @@ def _narrower_count_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
 
 
 def _with_fields(index: int, fields: dict[str, Any], spec: PodSpec) -> dict[str, Any]:
+    """Return the spec update that sets some fields of the spread constraint at `index`."""
+
     def changed(position: int, item: TopologySpreadConstraint) -> TopologySpreadConstraint:
         return item.model_copy(update=fields) if position == index else item
 

@@ -36,17 +36,19 @@ def quota_steps(inputs: MenuInputs) -> Iterator[Step]:
     quotas = State.initial(cluster).quotas if inputs.snapshot.quotas else None
     if cost is None or quotas is None:
         return
-    pods = starting_with(cluster, inputs.subject.pods[0])
+    pods = starting_with(cluster, inputs.subject.pods[0])  # the pods that must start together
     all_demands = demands(cluster, cluster.pending)
     for demand in demands(cluster, pods):
+        # The roots of the demand's quota trees identify the series.
         roots = {[name, *quotas.usage.path(name)][-1] for name in demand}
         # The demand of all pending pods, under the choice of flavors that overlaps most with this one.
         competing = max(all_demands, key=lambda total: sum(name in total for name in demand), default=demand)
-        shared = Counter({name: max(n, competing[name]) for name, n in demand.items()})
+        combined_demand = Counter({name: max(n, competing[name]) for name, n in demand.items()})
+        # What the competing pods charge to other quotas counts as used already.
         usage_with_others = quotas.usage.copy()
         usage_with_others.charge((name, n) for name, n in competing.items() if name not in demand)
         for_subject = tuple(increases_for(quotas.usage, demand))
-        for_all = tuple(increases_for(usage_with_others, shared))
+        for_all = tuple(increases_for(usage_with_others, combined_demand))
         distinct = [increases for increases in dict.fromkeys((for_subject, for_all)) if increases]
         for level, increases in enumerate(distinct, start=1):
             step = Step(

@@ -106,7 +106,7 @@ class StepSetSearch:
             self._on_progress(results.n_tried)
             trial = self._trials.run(steps)
             if trial.outcome is TrialOutcome.HELPS:
-                results.trials.append(self._refined(trial))
+                results.trials.append(self._with_minimal_amounts(trial))
                 results.cheapest.append(self._all_cuts_proven)
                 if not steps:
                     results.complete = True
@@ -114,7 +114,7 @@ class StepSetSearch:
                 self._master.demand_better(steps)
             else:
                 self._all_cuts_proven &= trial.outcome is not TrialOutcome.OPEN
-                self._master.rule_out(StepLevels.of(self._widened(trial)), trial.fixed_series)
+                self._master.rule_out(StepLevels.of(self._strengthen_cut(trial)), trial.fixed_series)
 
     def run_among(self, sets: Iterable[tuple[Step, ...]], alternatives: int) -> None:
         """Try the given sets in order, without proving that any is the cheapest.
@@ -131,17 +131,22 @@ class StepSetSearch:
             results.n_tried += 1
             self._on_progress(results.n_tried)
             if (trial := self._trials.run(steps)).outcome is TrialOutcome.HELPS:
-                results.trials.append(self._refined(trial))
+                results.trials.append(self._with_minimal_amounts(trial))
                 results.cheapest.append(False)
 
     # -- strengthening cuts --
 
-    def _widened(self, trial: StepTrial) -> tuple[Step, ...]:
-        """Extend the steps of a failed trial as far as its proof still holds, and time allows."""
+    def _strengthen_cut(self, trial: StepTrial) -> tuple[Step, ...]:
+        """Return the largest set found that contains a failed trial's steps and fails for the same reason.
+
+        The cut of a larger set rules out more. The last step of every series that the proof does not fix is
+        added, in chunks; a chunk that breaks the proof is split in half.
+        """
         steps = {step.series: step for step in trial.steps}
         open_series = self._menu.series.keys() - trial.fixed_series
         extra_steps = [step for step in self._menu.last_steps(open_series) if step not in trial.steps]
-        kinds, used_series = {s.kind for s in trial.steps}, {s.series for s in trial.steps}
+        kinds = {step.kind for step in trial.steps}
+        used_series = {step.series for step in trial.steps}
         chunks = [
             [step for step in extra_steps if step.kind not in kinds],
             # Tried first, because the master would propose these next.
@@ -152,14 +157,14 @@ class StepSetSearch:
             if not chunk:
                 continue
             larger = {**steps, **{step.series: step for step in chunk}}
-            if self._proof_holds(trial, self._ordered(larger.values())):
+            if self._proof_holds(trial, self._in_menu_order(larger.values())):
                 steps = larger
             elif len(chunk) > 1:
                 half = len(chunk) // 2
                 chunks += [chunk[half:], chunk[:half]]
             elif chunk[0].series in used_series:  # the master would go on with its next level
                 steps = self._furthest_ruled_out(trial, steps, chunk[0])
-        return self._ordered(steps.values())
+        return self._in_menu_order(steps.values())
 
     def _furthest_ruled_out(self, trial: StepTrial, steps: dict[str, Step], last: Step) -> dict[str, Step]:
         """Bisect for the highest level of a series at which the proof still holds; return that set."""
@@ -169,7 +174,7 @@ class StepSetSearch:
         while between and self._trials.seconds_left() > 0:
             half = len(between) // 2
             larger = {**steps, last.series: between[half]}
-            if self._proof_holds(trial, self._ordered(larger.values())):
+            if self._proof_holds(trial, self._in_menu_order(larger.values())):
                 steps, between = larger, between[half + 1 :]
             else:
                 between = between[:half]
@@ -178,22 +183,24 @@ class StepSetSearch:
     def _proof_holds(self, trial: StepTrial, steps: tuple[Step, ...]) -> bool:
         """Whether a larger set of steps fails in the same way as the trial."""
         if trial.outcome is TrialOutcome.INFEASIBLE:
+            # The quick check only asks whether any plan places the subject, and often settles the question.
             feasibility = self._trials.feasibility(steps)
             both_infeasible = feasibility is Feasibility.INFEASIBLE and trial.feasibility is feasibility
             if feasibility is Feasibility.NEVER or both_infeasible:  # still no plan places the subject
                 return True
-            if trial.feasibility is not Feasibility.FEASIBLE:  # the trial's proof was that no plan does
+            if trial.feasibility is not Feasibility.FEASIBLE:  # the trial rested on that check alone
                 return False
-            # Otherwise the trial failed only with the protected pods, and a whole trial has to repeat that.
+            # The trial passed the quick check, and failed because it would displace other pending pods. Only
+            # a full trial can show that again.
         return self._trials.run(steps).outcome is trial.outcome
 
-    def _ordered(self, steps: Iterable[Step]) -> tuple[Step, ...]:
+    def _in_menu_order(self, steps: Iterable[Step]) -> tuple[Step, ...]:
         chosen = set(steps)
         return tuple(step for step in self._menu.steps if step in chosen)
 
     # -- amounts --
 
-    def _refined(self, trial: StepTrial) -> StepTrial:
+    def _with_minimal_amounts(self, trial: StepTrial) -> StepTrial:
         """Reduce a successful trial's changes of requests and quotas, one at a time, while it still helps."""
         for step in trial.steps:
             if step.request is not None:
@@ -220,7 +227,10 @@ class StepSetSearch:
         return trial
 
     def _with_largest_request(self, trial: StepTrial, step: Step) -> StepTrial:
-        """Raise one request: first to the largest amount that fits, then, if needed, to one that helps."""
+        """Return the helpful trial in which a step lowers its request as little as possible.
+
+        The bisection starts at the largest amount with which any plan places the subject.
+        """
         assert step.request is not None
         if self._trials.seconds_left() <= 0:
             return trial  # a larger amount counts only after a trial of its own

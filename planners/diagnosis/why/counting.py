@@ -6,6 +6,8 @@ keeps it pending.
 For each node, the proof names one reason of the core: either a property of the node that excludes the pod, or
 a resource of which too little can ever be free. The most that can be free is the node's allocatable amount
 minus the usage of its *fixed* pods, which no pending pod may evict. This module uses no solver or encoder.
+
+A pod's *guard* is the lowest priority that may evict it in violation of its PodDisruptionBudget.
 """
 
 from __future__ import annotations
@@ -124,11 +126,11 @@ def core_by_counting(subject: Subject, reasons: Sequence[Reason]) -> list[Reason
 
 def _minimal_cover(masks: list[tuple[Reason, Bools]]) -> list[Reason]:
     """Drop, in order, each reason whose nodes are all excluded by the remaining reasons too."""
-    hits = np.sum([mask for _, mask in masks], axis=0)
+    n_excluding = np.sum([mask for _, mask in masks], axis=0)
     minimal = []
     for reason, mask in masks:
-        if (hits[mask] > 1).all():
-            hits -= mask
+        if (n_excluding[mask] > 1).all():
+            n_excluding -= mask
         else:
             minimal.append(reason)
     return minimal
@@ -165,6 +167,7 @@ def counting_proof(subject: Subject, core: Sequence[Reason]) -> dict[str, Any] |
 
 
 def _row_figures(subject: Subject, reason: Reason, fixed: FixedPods, n: int) -> dict[str, Any]:
+    """Return the fields of node n's row that show why a reason excludes it; see `counting_proof`."""
     if reason.kind == "topologySpread":
         bounds = spread_bounds(subject, reason, fixed.pods)
         return {} if bounds is None else bounds.figures(n)
@@ -192,7 +195,7 @@ def _amounts(resource: str, offered: int, used: int) -> dict[str, str]:
 # -- excluded nodes, by kind of reason --
 
 
-def _taint(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools:
+def _listed_nodes(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools:
     return _node_mask(subject.cluster, reason.facts["nodes"])
 
 
@@ -202,7 +205,7 @@ def _node_mask(cluster: Cluster, names: Iterable[str]) -> Bools:
     return mask
 
 
-def _by_labels(cluster: Cluster, accepts: Callable[[Mapping[str, str], str], bool]) -> Bools:
+def _rejected_nodes(cluster: Cluster, accepts: Callable[[Mapping[str, str], str], bool]) -> Bools:
     """Return the nodes that `accepts(labels, name)` rejects."""
     nodes = ((node.metadata.labels, node.name) for node in cluster.nodes)
     return np.array([not accepts(labels, name) for labels, name in nodes], dtype=np.bool_)
@@ -210,7 +213,7 @@ def _by_labels(cluster: Cluster, accepts: Callable[[Mapping[str, str], str], boo
 
 def _selector(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools:
     required = requirement(reason.facts["key"], "In", (reason.facts["value"],))
-    return _by_labels(subject.cluster, lambda labels, _: required.matches(labels))
+    return _rejected_nodes(subject.cluster, lambda labels, _: required.matches(labels))
 
 
 def _affinity(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools | None:
@@ -219,14 +222,14 @@ def _affinity(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools | Non
     if required is None:
         return None
     if "key" not in reason.facts:
-        return _by_labels(subject.cluster, required.matches)
+        return _rejected_nodes(subject.cluster, required.matches)
     facts = reason.facts
     label_requirement = requirement(facts["key"], facts["operator"], tuple(facts["values"]))
     if facts["ofFields"]:
-        return _by_labels(
+        return _rejected_nodes(
             subject.cluster, lambda _, name: label_requirement.matches({label_requirement.key: name})
         )
-    return _by_labels(subject.cluster, lambda labels, _: label_requirement.matches(labels))
+    return _rejected_nodes(subject.cluster, lambda labels, _: label_requirement.matches(labels))
 
 
 def _request(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools | None:
@@ -261,7 +264,7 @@ def _volume_reach(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools |
     return None if number is None else ~claims.accessible_nodes(number)
 
 
-def _running_terms(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools:
+def _running_anti_affinity(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools:
     """Return the nodes of the domains in which a fixed pod has the anti-affinity term."""
     cluster = subject.cluster
     info = subject.infos[0]
@@ -296,15 +299,15 @@ def _spread(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools | None:
 
 
 _EXCLUSIONS: dict[str, Callable[[Subject, Reason, FixedPods], Bools | None]] = {
-    "taint": _taint,
-    "unschedulable": _taint,
+    "taint": _listed_nodes,
+    "unschedulable": _listed_nodes,
     "nodeSelector": _selector,
     "nodeAffinity": _affinity,
     "request": _request,
     "slot": _slot,
     "hostPort": _port,
     "volumeReach": _volume_reach,
-    "runningAntiAffinity": _running_terms,
+    "runningAntiAffinity": _running_anti_affinity,
     "podAffinity": _pod_affinity,
     "podAntiAffinity": _pod_anti_affinity,
     "topologySpread": _spread,

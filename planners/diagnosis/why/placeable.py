@@ -6,7 +6,7 @@ this fails too, the search is repeated with the pending pods that could enable t
 (`pod_dependencies`). If there are none, the first answer is final.
 
 The pod or group is the *subject*. `Snapshot.asked` names its pods, and the tier `ASKED` is 1 if one of them
-is placed.
+is placed. A plan is *admissible* if it follows the rules for preemption and pod groups (docs/model.md).
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
 
 _FIRST_ENABLERS = 64
-"""How many enabling pods of each sort are tried before the search includes all of them."""
+"""How many counted pods, and how many preemptors, are tried first (`_likely_enablers`)."""
 _FIRST_ENABLERS_SHARE = 0.4
 """The share of the remaining time for the search with those few pods."""
 MIN_SECONDS = 0.2
@@ -103,12 +103,13 @@ def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = 
     targets = cluster.asked.intersection(cluster.pending)
     if not targets:
         return Placeability(Verdict.NO, cluster, Outcome(), alone=True)
-    tiers = 2 if cluster.kept else 1  # search only down to the tier ASKED, which KEPT precedes
+    # Optimise only down to the tier ASKED. It is the second tier if `Snapshot.kept` protects some pods.
+    tiers = 2 if cluster.kept else 1
     options = SolveOptions(
         time_limit=options.time_limit, workers=options.workers, seed=options.seed, tiers=tiers
     )
     subject_pods = co_scheduled(cluster, targets)
-    single = subject_pods[0] if len(subject_pods) == 1 else None
+    # First, try the subject as the only pending pods: by heuristics, and then with the solver.
     for plan in direct_plans(cluster, sorted(subject_pods, key=lambda i: i not in targets)):
         answer = _replayed(cluster, plan, alone=True)
         if answer.verdict is Verdict.YES:
@@ -120,12 +121,13 @@ def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = 
         raise KeyboardInterrupt
     if search.valuation.by_name()[ASKED]:
         return _replayed(subround, search.best, alone=True)
+    # Second, add the pending pods that could enable it: one by heuristics, and then all with the solver.
     others = enabling_pods(cluster, targets)
     if search.bounds[ASKED] == 0 and not others:
         return Placeability(Verdict.NO, cluster, Outcome(), alone=True)
     dependencies = frozenset(counted_by(cluster, subject_pods, others))
-    if single is not None:
-        for plan in plans_after_another_pod(cluster, single, others, dependencies):
+    if len(subject_pods) == 1:
+        for plan in plans_after_another_pod(cluster, subject_pods[0], others, dependencies):
             answer = _replayed(cluster, plan, alone=False)
             if answer.verdict is Verdict.YES:
                 return answer
@@ -142,7 +144,8 @@ def _with_others(
     likely_enablers = _likely_enablers(cluster, subject_pods, others)
     if likely_enablers:
         subround = cluster.with_queue([*subject_pods, *likely_enablers])
-        seconds = _FIRST_ENABLERS_SHARE * (options.time_limit - monotonic() + start)
+        elapsed = monotonic() - start
+        seconds = _FIRST_ENABLERS_SHARE * (options.time_limit - elapsed)
         limited = replace(options, time_limit=max(seconds, 0.1))
         search = RoundSearch(build_problem(subround), limited, None, monotonic())
         search.run([])
@@ -156,7 +159,8 @@ def _with_others(
         raise KeyboardInterrupt
     if result.valuation.by_name()[ASKED]:
         return _replayed(subround, result.best, alone=False)
-    verdict = Verdict.NO if result.bounds[ASKED][0] == 0 else Verdict.OPEN
+    upper_bound = result.bounds[ASKED][0]
+    verdict = Verdict.NO if upper_bound == 0 else Verdict.OPEN
     return Placeability(verdict, cluster, Outcome(), alone=False)
 
 

@@ -3,6 +3,8 @@
 A scheduling cycle finds the pod's node and victims. If that fails, another pending pod may be placed first:
 one that the pod's affinity or spread needs, or one that may preempt pods that it may not. Every plan found
 here is replayed before it is used, and finding none proves nothing.
+
+A *class* is a set of equivalent pods. The mask `inside` marks the nodes of the topology domain being tried.
 """
 
 from __future__ import annotations
@@ -65,26 +67,32 @@ def direct_plans(
             builder.add_evictable_usage(free, max(subject_pods, key=lambda i: cluster.pods[i].priority))
         node_sets: Iterable[Bools] = all_nodes
         if group is not None and group.topology_keys:
-            node_sets = _domains(cluster, subject_pods, group, free)
+            node_sets = _candidate_domains(cluster, subject_pods, group, free)
         for inside in node_sets:
             yield from builder.place_in_order(subject_pods, inside, evicting=evicting)
 
 
-def _domains(cluster: Cluster, subject_pods: Sequence[int], group: Group, free: Any) -> Iterator[Bools]:
-    """Yield the common domains of a group's keys with enough free capacity for it; bool[N]."""
+def _candidate_domains(
+    cluster: Cluster, subject_pods: Sequence[int], group: Group, free: Any
+) -> Iterator[Bools]:
+    """Yield the node mask of each domain with enough free capacity for a group, the largest first.
+
+    With several topology keys, a domain is a combination of one value of each.
+    """
     ids = np.stack([cluster.domains(key).ids for key in group.topology_keys])
     free = np.maximum(free, 0)
     masks = [framework_for(cluster, i).static_mask(i) for i in subject_pods]
+    # An upper bound on the members that fit on each node, from their smallest request of each resource.
     capacity = np.where(np.logical_or.reduce(masks), len(subject_pods), 0).astype(np.int64)
     for r, request in enumerate(np.array([cluster.pods[i].request for i in subject_pods]).min(axis=0)):
         if request > 0:
             capacity = np.minimum(capacity, (free[r] // request).astype(np.int64))
-    domains, of_node = np.unique(ids, axis=1, return_inverse=True)
-    total = np.bincount(of_node.ravel(), weights=capacity, minlength=domains.shape[1])
+    domains, domain_of_node = np.unique(ids, axis=1, return_inverse=True)
+    total = np.bincount(domain_of_node.ravel(), weights=capacity, minlength=domains.shape[1])
     needed = max(1, (group.min_count or 1) - len(group.running))
     for domain in np.argsort(-total, kind="stable")[:_MAX_DOMAINS]:
         if (domains[:, domain] >= 0).all() and total[domain] >= needed:
-            yield np.asarray(of_node.ravel() == domain)
+            yield np.asarray(domain_of_node.ravel() == domain)
 
 
 def plans_after_another_pod(
@@ -155,7 +163,7 @@ class _WitnessBuilder:
         evicted: list[int] = []
         bindings: list[tuple[int, int]] = []
         bound = set[int]()
-        failed = set[tuple[int, int]]()
+        failed = set[tuple[int, int]]()  # the class and the state's version of each failed attempt
         for i in subject_pods:
             attempt = (cluster.pods[i].cls, state.version)
             if attempt in failed:
@@ -165,7 +173,7 @@ class _WitnessBuilder:
             nodes = nodes[inside[nodes]]
             node = int(nodes[0]) if len(nodes) else -1
             if node < 0 and evicting:
-                node, victims = self._evicting(state, i, inside, pdb_tracker)
+                node, victims = self._preemption_node(state, i, inside, pdb_tracker)
                 if not bound.isdisjoint(victims):
                     return  # no plan evicts a pod that it binds
                 for v in victims:
@@ -180,7 +188,7 @@ class _WitnessBuilder:
         if bindings and (plan := self.with_steps(evicted, bindings)):
             yield plan
 
-    def _evicting(
+    def _preemption_node(
         self, state: State, i: int, inside: Bools, pdb_tracker: PdbTracker
     ) -> tuple[int, tuple[int, ...]]:
         """Return a node for a pod and its victims there; -1 if there is none."""
@@ -198,9 +206,9 @@ class _WitnessBuilder:
                     return n, candidate.victims
         return -1, ()
 
-    def add_evictable_usage(self, free: Any, first: int) -> None:
+    def add_evictable_usage(self, free: Any, preemptor: int) -> None:
         """Add the usage of a pod's possible victims to each node's free capacity, int[R, N]."""
-        for v in self._possible_victims(first):
+        for v in self._possible_victims(preemptor):
             free[:, self._cluster.pods[v].initial_node] += self._cluster.usage[v]
 
     def place_pair(self, first: int, node: int, pod: int) -> Iterator[Outcome]:
@@ -222,10 +230,13 @@ class _WitnessBuilder:
         fits = (free >= request[:, None]).all(axis=0) & masks[0] & masks[1]
         return [int(n) for n in np.flatnonzero(fits)]
 
-    def _possible_victims(self, first: int) -> list[int]:
-        """Return the pods that a pod may evict, ignoring budgets."""
+    def _possible_victims(self, preemptor: int) -> list[int]:
+        """Return the pods that a pod may evict, ignoring PodDisruptionBudgets.
+
+        A victim's *guard* is the priority needed to violate its budget; if that is too high, it is omitted.
+        """
         pods, never_evict = self._cluster.pods, self._never_evict
-        priority = pods[first].priority
+        priority = pods[preemptor].priority
         return [
             v
             for v in self._cluster.bound
@@ -242,6 +253,7 @@ class _WitnessBuilder:
         plan = self.with_steps(evicted, steps)
         if plan is None:
             return
+        # Reprieve the victims that are not needed, the most important first, as kube-scheduler does.
         for v in sorted(evicted, key=lambda v: (-pods[v].priority, pods[v].start)):
             fewer = self.with_steps([other for other in evicted if other != v], steps)
             if fewer is not None:

@@ -165,6 +165,7 @@ def _parents(subject: Subject, group: Group) -> Iterator[Reason]:
 
 
 def _spec_of(snapshot: Snapshot, key: str, reference: Any) -> GroupSpec | None:
+    """Return the spec of the PodGroup, or of the Workload's template, that a pod's group reference names."""
     if reference.workload:
         return next(
             (
@@ -188,6 +189,7 @@ def on_group(key: str, change: Callable[[GroupSpec], dict[str, Any]], snapshot: 
         return item.model_copy(update={"spec": item.spec.model_copy(update=change(item.spec))})
 
     def in_workload(item: Any) -> Any:
+        # The key of a template's group starts with the Workload's key and the template's name.
         templates = tuple(
             each.model_copy(update=change(each))
             if (key + "/").startswith(f"{item.key}/{each.name}/")

@@ -32,26 +32,38 @@ def reasons(subject: Subject) -> Iterator[Reason]:
     These are the preemption policy, if it protects a pod of lower priority, and each limit on the path from
     the subject's quotas to the root of the quota tree.
     """
+    yield from _preemption_policies(subject)
+    yield from _quota_limits(subject)
+
+
+def _preemption_policies(subject: Subject) -> Iterator[Reason]:
+    """Yield a reason if the queues keep the subject from preempting some pod of lower priority."""
     cluster = subject.cluster
-    has_queues = any(info.pod.spec.queueing for info in cluster.pods)
-    if has_queues:
-        for info in subject.representatives:
-            lower = (v for v in cluster.bound if cluster.pods[v].priority < info.priority)
-            if info.preempts and not all(may_evict(cluster, info.index, v) for v in lower):
-                classes = {(pod.spec.queueing or UNQUEUED).victim_class for pod in cluster.snapshot.pods}
-                classes.discard("")
-                yield Reason(
-                    kind="limit",
-                    object="the preemption policy",
-                    field="preemption",
-                    text="limit: the queues do not let it preempt every pod of lower priority",
-                    lift=on_specs(subject.keys, partial(_preempting, tuple(sorted(classes)))),
-                )
+    if not any(info.pod.spec.queueing for info in cluster.pods):
+        return
+    for info in subject.representatives:
+        lower = (v for v in cluster.bound if cluster.pods[v].priority < info.priority)
+        if info.preempts and not all(may_evict(cluster, info.index, v) for v in lower):
+            # A queue's policy lists the classes of victims that it may preempt. Lifting it allows them all.
+            classes = {(pod.spec.queueing or UNQUEUED).victim_class for pod in cluster.snapshot.pods}
+            classes.discard("")
+            yield Reason(
+                kind="limit",
+                object="the preemption policy",
+                field="preemption",
+                text="limit: the queues do not let it preempt every pod of lower priority",
+                lift=on_specs(subject.keys, partial(_preempting, tuple(sorted(classes)))),
+            )
+
+
+def _quota_limits(subject: Subject) -> Iterator[Reason]:
+    """Yield the limits of the quotas that the subject is charged to, and those of their ancestors."""
+    cluster = subject.cluster
     quotas = State.initial(cluster).quotas if cluster.snapshot.quotas else None
     if quotas is None:
         return
     usage = quotas.usage
-    charged = (i for i in (info.index for info in subject.representatives) if is_charged(cluster, i))
+    charged = (info.index for info in subject.representatives if is_charged(cluster, info.index))
     leaves = (name for i in charged for _, amounts in charges_by_nodes(cluster, i) for name, _ in amounts)
     ancestors = dict.fromkeys(quota_name for leaf in leaves for quota_name in usage.path(leaf))
     yield from _lending_limits(usage, ancestors.keys())
