@@ -5,6 +5,9 @@
 3. If none is found, check whether all pods can be placed at all, and search all orders of a small drain.
 4. If a workload with several replicas has none ready at some step, look for an order that avoids this.
 
+The *baseline* drains the nodes in name order, as `kubectl drain` would. A *rolling* drain empties a few nodes
+at a time and uncordons them again. A `Change` is one step, such as a cordon, an eviction or a binding.
+
 Every reported order has been replayed. See docs/model.md, "Moves", and docs/drain.md.
 """
 
@@ -38,7 +41,7 @@ from .steps import steps_of
 from .task import DrainOptions, task_of
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Sequence
+    from collections.abc import Callable, Collection, Iterator, Sequence
 
     from ....framework.state.moves import Change
     from ....framework.state.state import State
@@ -73,6 +76,8 @@ def drain(
     ----------
     nodes : collection of str
         Names of nodes of the snapshot.
+    wanted : DrainOptions
+        Whether the drain is rolling, and which pods may move.
     search : SolveOptions, optional
         `time_limit` covers all phases, but the greedy ones are not cut short.
     waited : float
@@ -98,7 +103,8 @@ def drain(
     baseline_run = baseline.run()
     interrupted = not _search_to_the_end(drain_search, baseline_run)
     # The search may have widened the task by gang members on other nodes.
-    baseline_task, task = task, drain_search.task
+    baseline_task = task
+    task = drain_search.task
     if drain_search.changes is not None:
         order = drain_search.changes
         _, check_interrupted = run_to_the_end(lambda: check_drained(task, order, watch))
@@ -107,24 +113,15 @@ def drain(
     stages = stages_of(task, changes)
     # If only exhausted PDBs are in the way, also report the verdict once each allows one disruption.
     once_open = None
-    if (
-        not interrupted
-        and drain_search.obstacles
-        and all(each.kind == "budget" for each in drain_search.obstacles)
-    ):
-        exhausted_budgets = frozenset(each.budget for each in drain_search.obstacles)
+    obstacles = drain_search.obstacles
+    if not interrupted and obstacles and all(each.kind == "budget" for each in obstacles):
         seconds_left = max(search.time_limit - (monotonic() - start), _MIN_SECONDS)
         remaining_search = replace(search, time_limit=seconds_left)
-        with_open_budgets = _with_one_disruption(snapshot, exhausted_budgets)
-        try:
-            opened = drain(with_open_budgets, nodes, wanted, remaining_search, progress, watch=watch)
-        except BaseException as error:
-            if not is_interrupt(error):
-                raise
-            interrupted = True
-        else:
-            interrupted = opened.stats.interrupted
-            once_open = None if interrupted else opened.verdict
+        with_open_budgets = _with_one_disruption(snapshot, frozenset(each.budget for each in obstacles))
+        once_open = _verdict_unless_interrupted(
+            partial(drain, with_open_budgets, nodes, wanted, remaining_search, progress, watch=watch)
+        )
+        interrupted = once_open is None
     moves = [move for stage in stages for batch in stage.batches for move in batch.moves]
     staying = tuple(_staying(task))
     return Drain(
@@ -150,6 +147,17 @@ def drain(
             interrupted=interrupted,
         ),
     )
+
+
+def _verdict_unless_interrupted(run_drain: Callable[[], Drain]) -> Verdict | None:
+    """Run a drain and return its verdict, or None if Ctrl-C ends it."""
+    try:
+        result = run_drain()
+    except BaseException as error:
+        if not is_interrupt(error):
+            raise
+        return None
+    return None if result.stats.interrupted else result.verdict
 
 
 def _search_to_the_end(drain_search: _DrainSearch, baseline_run: in_name_order.NameOrderResult) -> bool:
@@ -217,20 +225,21 @@ class _DrainSearch:
 
     def decide(self, baseline_run: in_name_order.NameOrderResult) -> None:
         """Find an order or a proof."""
-        self._decide(baseline_run)
+        self._find_order_or_proof(baseline_run)
         if self.changes is None and not self.task.rolling:
             self._move_whole_gangs()
         if self.changes is not None:
-            ready = self.task.moving.rules.allowances.replicas
-            self.changes = ready.with_fewest_outages(self.changes, self._reorder)
+            # A workload has an outage while none of its replicas is ready.
+            replicas = self.task.moving.rules.allowances.replicas
+            self.changes = replicas.with_fewest_outages(self.changes, self._reorder)
 
     def _reorder(self) -> Sequence[Change] | None:
-        """Search again for an order; after the first time, only while there is time."""
+        """Search for another order, or return None. Only the first call may start after the deadline."""
         task = self.task
         if self._has_reordered and self._deadline.expired:
             return None
         self._has_reordered = True
-        emptied = NodeEmptier(task, partial(self._targets, task), self._deadline, self._watch).run()
+        emptied = NodeEmptier(task, partial(self._solve_for_targets, task), self._deadline, self._watch).run()
         changes = None if emptied.remaining else emptied.changes
         if changes is None and len(task.pods) <= _MAX_EXHAUSTIVE_PODS:
             changes, _ = search_all_orders(task)
@@ -252,18 +261,21 @@ class _DrainSearch:
                 self._snapshot, list(map(task.name, task.nodes)), task.options, self._watch, companions
             )
             if not certain_obstacles(wider):
-                emptied = NodeEmptier(wider, partial(self._targets, wider), self._deadline, self._watch).run()
+                emptied = NodeEmptier(
+                    wider, partial(self._solve_for_targets, wider), self._deadline, self._watch
+                ).run()
                 if not emptied.remaining:
                     self.task, self.obstacles = wider, ()
                     self.changes = (*wider.first_steps, *emptied.changes)
                     return
 
-    def _decide(self, baseline_run: in_name_order.NameOrderResult) -> None:
+    def _find_order_or_proof(self, baseline_run: in_name_order.NameOrderResult) -> None:
+        """Run stages 1 to 3 of the module docstring, and set `changes` or `obstacles` if they succeed."""
         task = self.task
         self.obstacles = certain_obstacles(task)
         if self.obstacles:
             return
-        emptied = NodeEmptier(task, partial(self._targets, task), self._deadline, self._watch).run()
+        emptied = NodeEmptier(task, partial(self._solve_for_targets, task), self._deadline, self._watch).run()
         # A rolling drain can evict a Job's pod twice, which only the replay counts.
         needs_replay = task.rolling and task.moving.rules.allowances.jobs
         if not emptied.remaining and (not needs_replay or self._is_valid(emptied.changes)):
@@ -292,9 +304,10 @@ class _DrainSearch:
         seconds_left = self._deadline.remaining
         return replace(self._search, time_limit=seconds_left) if seconds_left > 0 else None
 
-    def _targets(
+    def _solve_for_targets(
         self, task: DrainTask, state: State, pods: Collection[int], closed: Collection[int]
     ) -> dict[int, int]:
+        """Return the solver's target node for each pod that it can place outside the `closed` nodes."""
         from .rounds import find_targets
 
         search = self._remaining_options()
@@ -303,6 +316,7 @@ class _DrainSearch:
         return find_targets(task.moving, state, pods, closed, search, self._progress)
 
     def _max_placeable(self, state: State, pods: Collection[int], closed: Collection[int]) -> int:
+        """Return an upper bound on how many of the pods fit outside the `closed` nodes."""
         from .rounds import max_placeable
 
         search = self._remaining_options()

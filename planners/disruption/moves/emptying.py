@@ -6,6 +6,9 @@ every pod.
 A rolling drain starts with the least loaded nodes, and prefers to place replacements on nodes that no longer
 need draining. If no node can be emptied that way, evicted pods stay pending until their node is uncordoned
 again, as far as their PodDisruptionBudgets allow.
+
+A *replacement* is the pod that a controller creates for an evicted one. A *stage* of a rolling drain is a set
+of nodes that are emptied together, with the steps that cordon, empty and uncordon them.
 """
 
 from __future__ import annotations
@@ -81,7 +84,7 @@ class NodeEmptier:
         self._nodes = task.nodes
         self._cordoned = task.cordoned
         self._rolling = task.rolling
-        self._placing = placing
+        self._solve_for_targets = placing
         self._deadline = deadline
         self._watch = watch
         # How many nodes are tried, and how many together: fewer after a failure, more after a success.
@@ -94,13 +97,15 @@ class NodeEmptier:
         self._uncordoned[list(task.cordoned)] = False
         self._needs_no_drain = np.ones(n, dtype=np.bool_)
         self._needs_no_drain[list(task.nodes)] = False
-        self._choices = [relocating(choice, self._needs_no_drain) for choice in (by_scores, by_best_fit)]
+        self._node_choosers = [
+            relocating(choice, self._needs_no_drain) for choice in (by_scores, by_best_fit)
+        ]
 
     def run(self) -> EmptyingResult:
         """Empty the nodes."""
         if not self._rolling:
-            steps = self._greedily(self._nodes)
-            steps = self._by_solver(self._nodes) if steps is None else steps
+            steps = self._empty_greedily(self._nodes)
+            steps = self._empty_with_solver(self._nodes) if steps is None else steps
             return EmptyingResult(steps or (), () if steps is not None else self._nodes)
         changes: list[Change] = []
         names = self._moving.cluster.node_names
@@ -112,7 +117,8 @@ class NodeEmptier:
                 break
             group, steps = stage
             changes += steps
-            self._uncordoned[list(group)] = self._needs_no_drain[list(group)] = True
+            self._uncordoned[list(group)] = True
+            self._needs_no_drain[list(group)] = True
             emptied = frozenset(group)
             todo = [n for n in todo if n not in emptied]
         return EmptyingResult(tuple(changes), tuple(todo))
@@ -130,34 +136,40 @@ class NodeEmptier:
         return list(dict.fromkeys(i for n in nodes for pod in self._pods_on(n) for i in evicted_with(pod)))
 
     def _next_stage(self, todo: Sequence[int]) -> tuple[tuple[int, ...], tuple[Change, ...]] | None:
-        """Empty as many of the next nodes together as is allowed and possible; None if none can be."""
-        first = max(self._n_candidates, self._group_size)
-        for nodes in (todo[:first], todo[first:]):
+        """Empty some nodes of `todo`; return those nodes and the steps, or None if no node can be emptied.
+
+        The methods are tried from cheap to expensive: greedy placement for groups of nodes, thorough greedy
+        placement for single nodes, the solver, and leaving pods pending. All four are tried on the first few
+        nodes before any is tried on the rest.
+        """
+        n_first = max(self._n_candidates, self._group_size)
+        for nodes in (todo[:n_first], todo[n_first:]):
             candidates = [n for n in nodes if self._may_have_capacity((n,))]
-            stage = self._first_greedily(self._groups(candidates)) or self._first_greedily(
+            stage = self._empty_first_group(self._groups(candidates)) or self._empty_first_group(
                 ((node,) for node in candidates), thoroughly=True
             )
             if stage is not None:
                 self._n_candidates = min(2 * self._n_candidates, _MAX_CANDIDATES)
                 self._group_size = min(2 * len(stage[0]), self._rolling or 1)
                 return stage
-            self._n_candidates, self._group_size = max(self._n_candidates // 2, 1), 1
+            self._n_candidates = max(self._n_candidates // 2, 1)
+            self._group_size = 1
             for node in candidates[:_MAX_SOLVER_ATTEMPTS]:
-                steps = self._by_solver((node,))
+                steps = self._empty_with_solver((node,))
                 if steps is not None:
                     return (node,), (*steps, Uncordon(node))
             for node in nodes:
-                steps = self._with_waiting_pods(node)
+                steps = self._empty_leaving_pods_pending(node)
                 if steps is not None:
                     return (node,), steps
         return None
 
-    def _first_greedily(
+    def _empty_first_group(
         self, groups: Iterable[tuple[int, ...]], *, thoroughly: bool = False
     ) -> tuple[tuple[int, ...], tuple[Change, ...]] | None:
         """Empty the first group of nodes for which greedy placement succeeds; None if all fail."""
         for group in groups:
-            steps = self._greedily(group, thoroughly=thoroughly)
+            steps = self._empty_greedily(group, thoroughly=thoroughly)
             if steps is not None:
                 return group, (*steps, *(Uncordon(n) for n in group))
             if len(group) == 1:
@@ -175,23 +187,27 @@ class NodeEmptier:
     def _may_have_capacity(self, nodes: tuple[int, ...]) -> bool:
         """Whether total capacity allows all pods of some nodes to be placed elsewhere."""
         pods = [i for n in nodes for i in self._pods_on(n)]
-        open_ = self._uncordoned.copy()
-        open_[list(nodes)] = False
-        shortage = slot_shortage(self._moving, self._state, pods, len(pods), open_)
-        return shortage is None and capacity_shortage(self._moving, self._state, pods, open_) is None
+        receiving_nodes = self._uncordoned.copy()
+        receiving_nodes[list(nodes)] = False
+        shortage = slot_shortage(self._moving, self._state, pods, len(pods), receiving_nodes)
+        return (
+            shortage is None and capacity_shortage(self._moving, self._state, pods, receiving_nodes) is None
+        )
 
-    def _greedily(self, nodes: tuple[int, ...], *, thoroughly: bool = True) -> tuple[Change, ...] | None:
+    def _empty_greedily(
+        self, nodes: tuple[int, ...], *, thoroughly: bool = True
+    ) -> tuple[Change, ...] | None:
         """Move all pods of some nodes greedily; None if that does not move them all.
 
         Parameters
         ----------
         thoroughly : bool
-            Whether to also try the second choice, and to retry pods that found no place.
+            Whether to try best fit after kube-scheduler's scores, and to retry pods that found no node.
         """
         pods = self._pods_to_move(nodes)
         was_open = self._uncordoned[list(nodes)].copy()
         self._uncordoned[list(nodes)] = False
-        for choose in self._choices if thoroughly else self._choices[:1]:
+        for choose in self._node_choosers if thoroughly else self._node_choosers[:1]:
             batches = Batches(self._moving, self._state, choose, self._uncordoned)
             order = largest_first(self._moving.cluster, pods)
             if thoroughly:
@@ -206,13 +222,13 @@ class NodeEmptier:
         self._uncordoned[list(nodes)] = was_open
         return None
 
-    def _by_solver(self, nodes: tuple[int, ...]) -> tuple[Change, ...] | None:
+    def _empty_with_solver(self, nodes: tuple[int, ...]) -> tuple[Change, ...] | None:
         """Move all pods of some nodes to the targets that the solver chooses; None if that fails."""
         pods = self._pods_to_move(nodes)
         if self._deadline.expired:
             return None
         closed = {*nodes, *np.flatnonzero(~self._uncordoned).tolist()}
-        targets = self._placing(self._state, pods, closed)
+        targets = self._solve_for_targets(self._state, pods, closed)
         if len(targets) < len(pods):
             return None
         ordered = sequence(self._moving, self._state, targets, closed=closed)
@@ -222,7 +238,7 @@ class NodeEmptier:
         self._uncordoned[list(nodes)] = False
         return (*self._cordons(nodes), *ordered.changes)
 
-    def _with_waiting_pods(self, node: int) -> tuple[Change, ...] | None:
+    def _empty_leaving_pods_pending(self, node: int) -> tuple[Change, ...] | None:
         """Empty a node, leaving pods that fit nowhere else pending until it is uncordoned.
 
         Return None if their budgets forbid that, one of them must migrate live, or one does not fit even
@@ -232,10 +248,11 @@ class NodeEmptier:
         before = self._state.copy()
         was_open = bool(self._uncordoned[node])
         self._uncordoned[node] = False
-        highest_score, best_fit = self._choices
+        highest_score, best_fit = self._node_choosers
         batches = Batches(self._moving, self._state, best_fit, self._uncordoned)
         rules = self._moving.rules
         order = largest_first(self._moving.cluster, pods)
+        # Virtual machines that migrate live cannot stay pending, so they get the free capacity first.
         unplaced = batches.run(sorted(order, key=lambda i: i not in rules.migrating))
         state = batches.state
         steps = [*self._cordons((node,)), *batches.changes]
@@ -249,5 +266,6 @@ class NodeEmptier:
             if len(binds) == len(unplaced):
                 self._state = state
                 return (*steps, *binds)
-        self._state, self._uncordoned[node] = before, was_open
+        self._state = before
+        self._uncordoned[node] = was_open
         return None

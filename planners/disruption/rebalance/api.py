@@ -1,4 +1,9 @@
-"""Maximise a goal with the fewest moves, and compare with a baseline heuristic (docs/rebalance.md)."""
+"""Maximise a goal with the fewest moves, and compare with a baseline heuristic (docs/rebalance.md).
+
+A *move* evicts a running pod and binds its replacement elsewhere. `rebalance` builds the round, computes the
+baseline, searches for a better plan, and optionally for the *frontier*: the best gain for each smaller number
+of moves. A final pass then reorders the plan and applies soft constraints, and the plan is replayed.
+"""
 
 from __future__ import annotations
 
@@ -89,11 +94,7 @@ def rebalance(
     round_ = move_round(snapshot, request, watch)
     problem = build_problem(round_.cluster, watch, round_.mobility)
     baseline = _baseline(round_, problem, watch)
-    # Reserve time for the final pass, the replay and the caller's checks. They scale like the setup so far.
-    setup = monotonic() - start
-    reserve = min(max(_DOCUMENT_SHARE * options.time_limit, 3.5 * setup), options.time_limit / 3)
-    limit = options.time_limit - reserve
-    polish_limit = options.time_limit - max(2 * reserve / 3, 2 * setup)
+    limit, final_pass_limit = _time_limits(options.time_limit, setup_seconds=monotonic() - start)
     search_options = replace(options, time_limit=limit * (1 - _FRONT_SHARE) if frontier else limit)
     interrupted = False
     search = MoveSearch(problem, search_options, progress, watch, start)
@@ -116,7 +117,8 @@ def rebalance(
         interrupted = state.interrupted
 
     def build_answer() -> Rebalance:
-        deadline = Deadline(start if interrupted else start + polish_limit)
+        n_variables, n_constraints = state.size
+        deadline = Deadline(start if interrupted else start + final_pass_limit)
         plan = with_soft_constraints(problem, in_batches(problem, best), options.prefer, deadline)
         return Rebalance(
             instance=snapshot.name,
@@ -134,15 +136,15 @@ def rebalance(
             front=points,
             assumptions=tuple(of_moves(snapshot, round_.moving, admit=round_.mobility.admits)),
             stats=Stats(
-                variables=state.size[0],
-                constraints=state.size[1],
+                variables=n_variables,
+                constraints=n_constraints,
                 verified=True,
                 interrupted=interrupted,
                 methods=state.statistics(),
             ),
         )
 
-    def solve(other: Snapshot, limits: SolveOptions) -> tuple[Tier, ...]:
+    def solve_again(other: Snapshot, limits: SolveOptions) -> tuple[Tier, ...]:
         second = rebalance(other, request, limits)
         if second.stats.interrupted:
             raise KeyboardInterrupt
@@ -150,13 +152,26 @@ def rebalance(
 
     answer, interrupted_again = run_to_the_end(build_answer)
     interrupted |= interrupted_again
+    # Name the PodDisruptionBudgets that an operator may open, unless a search without them gains nothing.
     conditions, interrupted_again = operator_conditions(
-        snapshot, round_, answer.optimal.tiers, None if interrupted else solve, options, start
+        snapshot, round_, answer.optimal.tiers, None if interrupted else solve_again, options, start
     )
     interrupted |= interrupted_again
     seconds = round(waited + monotonic() - start, 3)
     stats = answer.stats.model_copy(update={"wall_seconds": seconds, "interrupted": interrupted})
     return answer.model_copy(update={"stats": stats, "conditions": conditions})
+
+
+def _time_limits(time_limit: float, setup_seconds: float) -> tuple[float, float]:
+    """Return when the search must end, and when the final pass must, in seconds from the start.
+
+    The final pass, the replay and the caller's checks grow with the round as the setup does, so their time is
+    estimated as a multiple of `setup_seconds`. The search may run until at least two thirds of the limit. The
+    final pass may use up to a third of the reserve.
+    """
+    reserve = min(max(_DOCUMENT_SHARE * time_limit, 3.5 * setup_seconds), time_limit / 3)
+    replay_reserve = max(2 * reserve / 3, 2 * setup_seconds)
+    return time_limit - reserve, time_limit - replay_reserve
 
 
 def _baseline(round_: MoveRound, problem: Problem, listener: ProgressListener) -> Outcome:

@@ -1,6 +1,8 @@
 """Reduce a solution to the pods to evict, and the number of pods of each class to bind to each node.
 
-This is the input of `order` and `exhaustive_order`, which look for a valid sequence of those steps.
+This is the input of `order` and `exhaustive_order`, which look for a valid sequence of those steps. A
+*class* is a set of equivalent pods. `movable_by_class` lists, for each class, the groups of running pods
+whose replacements belong to it; the pods of a group `v` all run on `v.node`.
 """
 
 from __future__ import annotations
@@ -27,7 +29,7 @@ class Relocations:
     victims : tuple of int
         Running pods, by index.
     counts : dict
-        (class, node) -> the number of pods to bind, both replacements and pending pods.
+        (class, node) -> the number of pods to bind, n_cancelled replacements and pending pods.
     """
 
     victims: tuple[int, ...]
@@ -40,16 +42,17 @@ def relocations(problem: Problem, solution: Solution, *, cancel: bool = True) ->
     Parameters
     ----------
     cancel : bool
-        Whether to keep a pod if one of its class would be bound to its node; the final state is the same.
+        Whether an eviction and a binding of the same class on the same node cancel out, so that the pod
+        stays. The final state is the same either way.
     """
     counts = Counter(solution.counts)
     evictions = Counter(solution.evictions)
     if cancel:
         for index, victims in movable_by_class(problem).items():
             for v in victims:
-                both = min(evictions[v.index], counts[index, v.node])
-                evictions[v.index] -= both
-                counts[index, v.node] -= both
+                n_cancelled = min(evictions[v.index], counts[index, v.node])
+                evictions[v.index] -= n_cancelled
+                counts[index, v.node] -= n_cancelled
     evicted = sorted(pod for v in problem.victims for pod in v.pods[: evictions[v.index]])
     return Relocations(tuple(evicted), {key: number for key, number in sorted(counts.items()) if number})
 
@@ -63,27 +66,28 @@ def balanced(
     class would be bound to its node. Bindings beyond a class's replacements and pending pods are dropped.
     """
     evictable = set(candidates)
-    places = Counter(counts)
+    bindings = Counter(counts)
     evicted: list[int] = []
     by_class: dict[int, list[tuple[int, int]]] = defaultdict(list)
-    for place in sorted(places):
+    for place in sorted(bindings):
         by_class[place[0]].append(place)
     for index, victims in movable_by_class(problem).items():
-        before = len(evicted)
+        n_evicted_before = len(evicted)
         for v in victims:
             pods = [pod for pod in v.pods if pod in evictable]
-            cancelled = min(len(pods), places[index, v.node])
-            places[index, v.node] -= cancelled
+            cancelled = min(len(pods), bindings[index, v.node])
+            bindings[index, v.node] -= cancelled
             evicted += pods[cancelled:]
-        surplus = sum(places[place] for place in by_class[index]) - (len(evicted) - before)
+        n_replacements = len(evicted) - n_evicted_before
+        surplus = sum(bindings[place] for place in by_class[index]) - n_replacements
         if surplus < 0:
             return None
         surplus -= n_pending(problem, problem.classes[index])
         for place in by_class[index]:
-            dropped = min(max(surplus, 0), places[place])
-            places[place] -= dropped
+            dropped = min(max(surplus, 0), bindings[place])
+            bindings[place] -= dropped
             surplus -= dropped
-    return Relocations(tuple(sorted(evicted)), {place: n for place, n in sorted(places.items()) if n})
+    return Relocations(tuple(sorted(evicted)), {place: n for place, n in sorted(bindings.items()) if n})
 
 
 def overlaps(problem: Problem, solution: Solution) -> bool:

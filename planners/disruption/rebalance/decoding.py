@@ -2,13 +2,17 @@
 
 A solution gives only the final placement. A greedy heuristic (`order`) looks for an order first, and an
 exhaustive search (`exhaustive_order`) second. If none exists, the conflict becomes a no-good cut.
+
+A *move* evicts a running pod, the *victim*, and binds its replacement. The model counts equivalent pods by
+*class*. A *cohort* is a set of pods whose moves depend on each other, such as a gang. A `Component` is a set
+of pod classes and victim classes.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 from itertools import pairwise
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ....encoders.moves import movable_by_class
 from ....framework.state.moves import Leave, Mark, bound_nodes, pods_leaving
@@ -59,14 +63,32 @@ class DecodedMoves:
     conflict: tuple[Component, Component] | None = None
 
 
+class _OrderResult(NamedTuple):
+    """The result of a search for an order.
+
+    Attributes
+    ----------
+    moves : sequence or None
+        A complete order, if one was found.
+    partial : sequence
+        Otherwise, the longest partial order that replaces all the pods that it evicts.
+    is_infeasible : bool
+        Whether it is proven that no complete order exists.
+    """
+
+    moves: Sequence[Move] | None
+    partial: Sequence[Move] = ()
+    is_infeasible: bool = False
+
+
 def decode(problem: Problem, solution: Solution, deadline: Deadline) -> DecodedMoves:
     """Find an order for a solution's moves."""
     target = relocations(problem, solution)
-    moves, partial, is_infeasible = _order(problem, target, deadline)
+    moves, partial, is_infeasible = _find_order(problem, target, deadline)
     if moves is None and (is_infeasible or problem.devices is not None) and overlaps(problem, solution):
         # Replacing a pod by an equal one on the same node can unblock other moves, so try that too.
         target = relocations(problem, solution, cancel=False)
-        moves, partial, is_infeasible = _order(problem, target, deadline)
+        moves, partial, is_infeasible = _find_order(problem, target, deadline)
     if moves is not None:
         return DecodedMoves(*outcome_of(problem, moves), is_complete=True)
     conflict = _conflict(problem, solution) if is_infeasible else None
@@ -74,7 +96,10 @@ def decode(problem: Problem, solution: Solution, deadline: Deadline) -> DecodedM
 
 
 def in_batches(problem: Problem, outcome: Outcome) -> Outcome:
-    """Reorder a plan to keep a ready replica of each workload, in few batches, with the same result."""
+    """Return a plan with the same final placement, in a better order if one is found.
+
+    An order is better if fewer workloads are ever without a ready replica, or if it has fewer batches.
+    """
     assert problem.mobility is not None
     counts, _ = count_by_class(problem, outcome)
     target = Relocations(tuple(sorted(outcome.victims)), dict(sorted(counts.items())))
@@ -85,7 +110,7 @@ def in_batches(problem: Problem, outcome: Outcome) -> Outcome:
 
     def reorder() -> Sequence[Move] | None:
         deadline = NEVER if len(target.victims) <= _MAX_SEARCHED_MOVES else Deadline.after(0)
-        moves, _, _ = _order(problem, target, deadline)
+        moves = _find_order(problem, target, deadline).moves
         return moves if moves is not None and replays(problem, moves) else None
 
     first: Sequence[Move] = order.moves if has_fewer_batches else outcome.moves
@@ -120,27 +145,21 @@ def outcome_of(problem: Problem, moves: Sequence[Move]) -> tuple[Outcome, State]
     return Outcome(tuple(moves), bound_nodes(moves), {}, victims, allocations), end
 
 
-def _order(
-    problem: Problem, target: Relocations, deadline: Deadline
-) -> tuple[Sequence[Move] | None, Sequence[Move], bool]:
-    """Look for an order.
-
-    Return a complete order or None; if None, the longest partial order that replaces all pods that it evicts;
-    and whether it is proven that no complete order exists.
-    """
+def _find_order(problem: Problem, target: Relocations, deadline: Deadline) -> _OrderResult:
+    """Look for an order: greedily in batches, greedily one eviction at a time, and then exhaustively."""
     partial: Sequence[Move] = ()
     for is_batched in (True, False):
         if not is_batched and len(target.victims) > _MAX_SINGLE_EVICTIONS:
             break
         order = greedy_order(problem, target, in_batches=is_batched)
         if order.is_complete:
-            return order.moves, (), False
+            return _OrderResult(order.moves)
         if order.prefix_length > len(partial):
             partial = order.moves[: order.prefix_length]
     result = ExhaustiveOrder(problem, target, deadline).run()
     if result.verdict is Verdict.FOUND:
-        return result.moves, (), False
-    return None, partial, result.verdict is Verdict.NONE_EXISTS
+        return _OrderResult(result.moves)
+    return _OrderResult(None, partial, is_infeasible=result.verdict is Verdict.NONE_EXISTS)
 
 
 def _conflict(problem: Problem, solution: Solution) -> tuple[Component, Component]:
@@ -150,12 +169,14 @@ def _conflict(problem: Problem, solution: Solution) -> tuple[Component, Componen
     filters, cohorts or PodDisruptionBudgets. The second has the other victims on the target nodes, which
     could help by leaving.
     """
+    # Start from the classes that the solution binds or evicts.
     used = {index for index, _ in solution.counts}
     for index, movable in movable_by_class(problem).items():
         if any(solution.evictions.get(v.index) for v in movable):
             used.add(index)
     assert problem.mobility is not None
     rules = problem.mobility.rules
+    # Add their cohorts, all nominated pods, and the classes that filters couple to any of these.
     cohorts = {rules.cohort.get(problem.classes[index].pod) for index in used} - {None}
     used |= {
         c.index for c in problem.classes if c.pod in rules.nominees or rules.cohort.get(c.pod) in cohorts
@@ -165,6 +186,7 @@ def _conflict(problem: Problem, solution: Solution) -> tuple[Component, Componen
     for component in relations.components:
         if not classes.isdisjoint(component.classes):
             classes |= component.classes
+    # The victims in conflict belong to those classes, share a PDB with them, or count for their filters.
     charged_pdbs = {
         b for index in classes for v in movable_by_class(problem).get(index, ()) for b in v.charges
     }
@@ -175,6 +197,8 @@ def _conflict(problem: Problem, solution: Solution) -> tuple[Component, Componen
         if index in classes or not charged_pdbs.isdisjoint(v.charges)
     }
     victims |= {v for c in relations.components if not classes.isdisjoint(c.classes) for v in c.victims}
-    nodes = {n for index, n in solution.counts}
-    holders = {v.index for n in nodes for v in problem.victims_on.get(n, ())}
-    return Component(classes, frozenset(victims)), Component(frozenset(), frozenset(holders - victims))
+    target_nodes = {n for _, n in solution.counts}
+    on_target_nodes = {v.index for n in target_nodes for v in problem.victims_on.get(n, ())}
+    return Component(classes, frozenset(victims)), Component(
+        frozenset(), frozenset(on_target_nodes - victims)
+    )

@@ -2,6 +2,10 @@
 
 `decoding` uses it if the greedy heuristic of `order` fails. `ExhaustiveOrder` defines the states and steps
 for `solver.ordering.depth_first`. Each step changes the object's bookkeeping, yields, and then undoes it.
+
+A move has three steps: `Mark` makes a running pod terminating, `Leave` removes it, and `Bind` places its
+*replacement*. Equivalent pods to bind form a *pod class*, and equivalent running pods on one node form a
+*victim class*. The method `successors` yields the next states of the search.
 """
 
 from __future__ import annotations
@@ -44,26 +48,27 @@ class ExhaustiveOrder:
         self._target = target
         self._deadline = deadline
         self._rules = problem.mobility.rules
-        self._successors = problem.mobility.successors
-        self._origin = {self._successors[v]: v for v in target.victims}  # replacement -> evicted pod
+        self._replacement_of = problem.mobility.successors
+        self._original_of = {self._replacement_of[v]: v for v in target.victims}  # replacement -> evicted pod
         # By victim class: the pods that still run, those that are terminating, and their replacements' class.
         victim_class = {pod: v for v in problem.victims for pod in v.pods}
         self._to_evict: dict[int, list[int]] = {}
         for pod in reversed(target.victims):
             self._to_evict.setdefault(victim_class[pod].index, []).append(pod)
         self._marked: dict[int, list[int]] = {v: [] for v in self._to_evict}
-        self._class_of = {
+        self._replacement_class = {
             v.index: index for index, victims in movable_by_class(problem).items() for v in victims
         }
         # By pod class: the input's pending pods, and the replacements of evicted pods, that are not bound.
-        replacements = set(self._successors.values())
+        replacements = set(self._replacement_of.values())
         self._pending = {
             c.index: [i for i in reversed(c.pods) if i not in replacements] for c in problem.classes
         }
         self._unbound: dict[int, list[int]] = {c.index: [] for c in problem.classes}
-        self._places = Counter(target.counts)  # (class, node) -> the pods still to bind
+        self._bindings_left = Counter(target.counts)  # (class, node) -> the pods still to bind
         self._below_quorum: frozenset[int] = frozenset()  # bound replacements whose gang is not complete
-        self._related = relations_of(problem).component_of_victim  # has the victims that constraints count
+        # Its keys are the victim classes that some constraint between pods counts.
+        self._counted_victims = relations_of(problem).component_of_victim
         self._has_uniform_pdbs = all(
             len({v.charges for v in victims if v.index in self._to_evict}) <= 1
             for victims in movable_by_class(problem).values()
@@ -76,7 +81,7 @@ class ExhaustiveOrder:
         if size > _MAX_PODS:
             return DfsResult(Verdict.LIMIT_REACHED)
         result = depth_first(self, problem.state.copy(), _MAX_STATES, self._deadline)
-        # With devices, an order may exist that needs others than the allocator's choice.
+        # The search tries only the devices that the allocator chooses, so with devices it proves nothing.
         is_exhaustive = self._has_uniform_pdbs and problem.devices is None
         return (
             result if is_exhaustive or result.verdict is Verdict.FOUND else DfsResult(Verdict.LIMIT_REACHED)
@@ -84,13 +89,20 @@ class ExhaustiveOrder:
 
     def is_goal(self, state: State) -> bool:
         """Whether every pod has moved."""
-        has_steps_left = any(any(todo.values()) for todo in (self._to_evict, self._marked, self._places))
+        has_steps_left = any(
+            any(todo.values()) for todo in (self._to_evict, self._marked, self._bindings_left)
+        )
         return not self._below_quorum and not has_steps_left
 
     def key(self, state: State) -> Hashable:
         """Identify a state up to equivalent pods."""
         pods = (*self._to_evict.values(), *self._marked.values())
-        return tuple(map(len, pods)), tuple(self._places.values()), state.bindings(), self._below_quorum
+        return (
+            tuple(map(len, pods)),
+            tuple(self._bindings_left.values()),
+            state.bindings(),
+            self._below_quorum,
+        )
 
     def successors(self, state: State) -> Iterator[tuple[list[Move], State]]:
         """Try bindings first, then evictions, then marking a pod as terminating."""
@@ -101,15 +113,24 @@ class ExhaustiveOrder:
     def _passes(self, state: State, pod: int, node: int) -> bool:
         """Whether a pod passes every filter, and a replacement the move rules."""
         return fits(self._cluster, state, pod, node) and (
-            pod not in self._origin or not self._rules.refusal(state, pod, node)
+            pod not in self._original_of or not self._rules.refusal(state, pod, node)
         )
 
-    def _candidate(self, index: int, node: int) -> int | None:
-        """Return the next pod to bind: a replacement that may go there, or an admitted pending pod."""
-        home = self._problem.state.node_of
+    def _next_pod(self, index: int, node: int) -> int | None:
+        """Return the pod of class `index` to bind to a node next, or None.
+
+        A replacement comes first, unless its pod has just left that node and may not return. A pod that is
+        pending in the input may take only a binding that no replacement needs.
+        """
+        initial_node = self._problem.state.node_of
         unbound = self._unbound[index]
         replacement = next(
-            (i for i in reversed(unbound) if home[self._origin[i]] != node or self._rules.may_return(i)), None
+            (
+                i
+                for i in reversed(unbound)
+                if initial_node[self._original_of[i]] != node or self._rules.may_return(i)
+            ),
+            None,
         )
         if replacement is not None:
             return replacement
@@ -117,29 +138,29 @@ class ExhaustiveOrder:
             len(pods)
             for victims in (self._to_evict, self._marked)
             for v, pods in victims.items()
-            if self._class_of[v] == index
+            if self._replacement_class[v] == index
         )
-        to_bind = sum(number for (c, _), number in self._places.items() if c == index)
+        to_bind = sum(number for (c, _), number in self._bindings_left.items() if c == index)
         pending = self._pending[index]
         return pending[-1] if pending and to_bind > to_evict + len(unbound) else None
 
     def _binds(self, state: State) -> Iterator[tuple[list[Move], State]]:
         """Yield each possible binding."""
-        for index, node in sorted(place for place, count in self._places.items() if count > 0):
-            pod = self._candidate(index, node)
+        for index, node in sorted(place for place, count in self._bindings_left.items() if count > 0):
+            pod = self._next_pod(index, node)
             if pod is None or not self._passes(state, pod, node):
                 continue
-            origin = self._origin.get(pod)
-            queue = (self._pending if origin is None else self._unbound)[index]
+            origin = self._original_of.get(pod)
+            queue = self._pending[index] if origin is None else self._unbound[index]
             apply_moves(self._cluster, state, [Bind(pod, node)])
-            self._places[index, node] -= 1
+            self._bindings_left[index, node] -= 1
             queue.remove(pod)
             before = self._below_quorum
             self._below_quorum = self._rules.below_quorum(state, before if origin is None else {*before, pod})
             yield [Bind(pod, node)], state
             self._below_quorum = before
             queue.append(pod)
-            self._places[index, node] += 1
+            self._bindings_left[index, node] += 1
             state.take_back(pod)
 
     def _evictions(self, state: State) -> Iterator[tuple[list[Move], State]]:
@@ -150,12 +171,12 @@ class ExhaustiveOrder:
                     continue
                 after = state.copy()
                 pod = pods.pop()
-                unbound = self._unbound[self._class_of[v]]
+                unbound = self._unbound[self._replacement_class[v]]
                 steps: list[Move] = [Leave(pod)] if marked else [Mark(pod), Leave(pod)]
                 apply_moves(self._cluster, after, steps)
-                unbound.append(self._successors[pod])
+                unbound.append(self._replacement_of[pod])
                 yield steps, after
-                unbound.remove(self._successors[pod])
+                unbound.remove(self._replacement_of[pod])
                 pods.append(pod)
 
     def _marks(self, state: State) -> Iterator[tuple[list[Move], State]]:
@@ -164,7 +185,7 @@ class ExhaustiveOrder:
         That can help: the pod still satisfies affinity, but spread constraints no longer count it.
         """
         for v, pods in self._to_evict.items():
-            if pods and v in self._related and self._rules.allowances.permit(state, pods[-1]):
+            if pods and v in self._counted_victims and self._rules.allowances.permit(state, pods[-1]):
                 pod = pods.pop()
                 self._marked[v].append(pod)
                 state.mark(pod)

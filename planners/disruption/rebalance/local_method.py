@@ -2,6 +2,10 @@
 
 `MoveLocalSearch` improves a *placement*: a node for each pod, without an order of steps. Turning that into a
 plan through the scheduler's filters is slow, so it happens only after a gain.
+
+The search gives each `Method` *turns* on one *tier* of the lexicographic objective. To *offer* a plan is to
+submit it as a candidate for the best plan, the *incumbent*. The *kernel* is the compiled local search. The
+*relaxation* is the aggregate relaxation, whose solutions suggest which nodes to keep in use.
 """
 
 from __future__ import annotations
@@ -32,8 +36,8 @@ if TYPE_CHECKING:
 # The largest share of the remaining time for the first placement.
 _START_SHARE: Final = 0.4
 # Seconds of a first turn: a base, and more for each pod.
-_FIRST_TURN: Final = 0.25
-_TURN_PER_POD: Final = 1e-4
+_FIRST_TURN_SECONDS: Final = 0.25
+_SECONDS_PER_POD: Final = 1e-4
 # The time that is left for the last plan, as a multiple of the time that the previous one took.
 _PLANNING_RESERVE: Final = 1.5
 # Pods up to which CP-SAT goes first, and the first placement does not wait for the compiled kernel.
@@ -52,11 +56,12 @@ class LocalMoves(Method):
         self._search: MoveLocalSearch | None = None
         self._n_pods = sum(cls.size for cls in state.problem.classes)
         self._planning_seconds = 0.0  # how long it took to build the last plan
-        self._costs_above_moves: tuple[int, ...] | None = None  # in the last turn on the moves
+        # The costs of the higher tiers during the last turn on the tier `moves`.
+        self._costs_above_moves: tuple[int, ...] | None = None
         self._offered_costs: tuple[int, ...] = ()  # of the last placement for which a plan was built
 
     def applies(self, tier: int) -> bool:
-        """Whether the array model describes the goal and the tier, and there is time to build a plan."""
+        """Whether local search supports the goal and the tier, and there is time to build a plan."""
         state, problem = self.state, self.state.problem
         assert problem.mobility is not None
         is_described = problem.mobility.goal in PACKING_GOALS and is_modelled(state.names[tier])
@@ -69,7 +74,7 @@ class LocalMoves(Method):
 
     def first_budget(self, tier: int) -> float:
         """Return a time that grows with the round."""
-        return _FIRST_TURN + _TURN_PER_POD * self._n_pods
+        return _FIRST_TURN_SECONDS + _SECONDS_PER_POD * self._n_pods
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Improve a tier. After a gain, a shorter search lowers the moves before the plan is built."""
@@ -84,7 +89,7 @@ class LocalMoves(Method):
             and search.costs != self._offered_costs
         ):
             if state.names[tier] != tiers.MOVES:
-                self._lower_moves(search, floor=0, deadline=min(Deadline.after(seconds / 2), end))
+                self._lower_moves(search, lower_bound=0, deadline=min(Deadline.after(seconds / 2), end))
             self._offer(search)
         return True
 
@@ -107,29 +112,30 @@ class LocalMoves(Method):
         """Take the steps that suit a tier, until it meets its bound or they have nothing left to try."""
         state, name = self.state, self.state.names[tier]
         position = search.names.index(name)
-        floor = state.costs[tier] - state.gaps()[tier]  # the lower bound on the tier's cost
-        price = search.node_costs[0]
+        lower_bound = state.costs[tier] - state.gaps()[tier]  # the lower bound on the tier's cost
+        price, _ = search.node_costs
+        # `exchange_nodes` stops when it reaches a given pair of a price and a number of moves.
         if name == tiers.MOVES:
             # The relaxation's nodes are tried first, and again whenever no other step is left.
             is_first_turn = state.costs[:tier] != self._costs_above_moves
             self._costs_above_moves = state.costs[:tier]
             if is_first_turn:
                 self._try_relaxed_optimum(search, tier, deadline)
-            self._lower_moves(search, floor, deadline)
-            if not is_first_turn and search.placement.n_moves > floor and not deadline.expired:
+            self._lower_moves(search, lower_bound, deadline)
+            if not is_first_turn and search.placement.n_moves > lower_bound and not deadline.expired:
                 self._try_relaxed_optimum(search, tier, deadline)
         elif name in search.placement.levels:
-            while search.costs[position] > floor and not deadline.expired and search.admit(deadline):
+            while search.costs[position] > lower_bound and not deadline.expired and search.admit(deadline):
                 pass
         elif position == len(search.placement.levels):  # the price or the number of the nodes in use
-            max_saving = search.costs[position] - floor
+            max_saving = search.costs[position] - lower_bound
             if not search.exchange_nodes((price - max_saving, self._n_pods), deadline):
                 self._try_relaxed_optimum(search, tier, deadline)
         else:  # free nodes break ties in price
             search.exchange_nodes((price, 0), deadline)
 
     def _try_relaxed_optimum(self, search: MoveLocalSearch, tier: int, deadline: Deadline) -> None:
-        """Pack the nodes of the aggregate relaxation's optimum, which no small exchange may reach."""
+        """Try the set of nodes that the relaxation finds best; small exchanges might never reach it."""
         state = self.state
         if not state.relaxation.variables.used:  # the goal frees no nodes
             return
@@ -141,14 +147,14 @@ class LocalMoves(Method):
             search.switch_nodes(optimum.used, deadline)
 
     @staticmethod
-    def _lower_moves(search: MoveLocalSearch, floor: int, deadline: Deadline) -> None:
+    def _lower_moves(search: MoveLocalSearch, lower_bound: int, deadline: Deadline) -> None:
         """Alternate between returning pods and exchanging nodes of equal price, for equal times."""
         can_gain = True
-        while can_gain and search.placement.n_moves > floor and not deadline.expired:
+        while can_gain and search.placement.n_moves > lower_bound and not deadline.expired:
             start = monotonic()
             can_gain = search.cancel_moves(deadline)
             turn = Deadline.after(monotonic() - start) if can_gain else deadline
-            can_gain |= search.exchange_nodes((search.node_costs[0], floor), min(turn, deadline))
+            can_gain |= search.exchange_nodes((search.node_costs[0], lower_bound), min(turn, deadline))
 
     def _modelled_costs(self, value: ObjectiveVector) -> tuple[int, ...]:
         """Return a plan's costs in the tiers that local search describes."""
@@ -174,7 +180,7 @@ class LocalMoves(Method):
                 stayed = _nodes_in(placement, outcome) == placement.origin
                 placement.movable[stayed & (placement.node != placement.origin)] = False
                 self._load_best_plan(search)
-        self._planning_seconds = monotonic() - start + 1e-9
+        self._planning_seconds = monotonic() - start + 1e-9  # never 0, which means "not measured"
 
     def _offer_with_waiting_pods(self, placement: Placement) -> None:
         """Offer a plan in which evicted pods may wait until others have left, as a swap requires."""

@@ -3,6 +3,12 @@
 They work on a `Placement`, and `local_method` chooses among them. A pod without a node (`OUT`) is *absent*.
 A *cohort* is a set of pods whose moves depend on each other, such as a gang. A step's *effort* sets how long
 its repairs may search, and how many further pods they may move.
+
+The *kernel* is the compiled search behind `Placement`. It inserts a pod by overloading a node, and *repairs*
+the overload by relocating other pods; its *patience* is the number of steps without a gain after which it
+gives up. A pod's *origin* is its node in the input. Its *rank* is 0 if it is running, and 1, 2, ... for the
+priorities of pending pods, highest first. A node is *open* if it may hold pods, and *closed* if it is freed.
+The base class `NodeExchange` proposes nodes to close and open, and calls `layout`, `permits` and `attempt`.
 """
 
 from __future__ import annotations
@@ -37,21 +43,35 @@ _MAX_EFFORT: Final = 8
 # The effort of the first placement.
 _FIRST_EFFORT: Final = 4
 # Sets of nodes that are tried at the start, if cohorts cannot leave some of them.
-_STARTS: Final = 4
+_MAX_STARTS: Final = 4
 # The patience of the repair after a pod returns to its node, at effort 0.
 _RETURN_PATIENCE: Final = 256
 # Share of the returns in which all pods of that node return, and the pods that came to it leave.
-_WHOLE_NODE: Final = 0.2
+_WHOLE_NODE_SHARE: Final = 0.2
 
 
 class _Checkpoint(NamedTuple):
-    """A copy of the placement before a step. `absent` and `breaches` are those of `Placement`."""
+    """A copy of the placement before a step.
+
+    `absent` counts the pods of each rank without a node, and `breaches` the broken constraints between pods.
+    """
 
     nodes: Ints
     in_use: Bools
     costs: tuple[int, ...]
     absent: tuple[int, ...]
     breaches: int
+
+
+class _Start(NamedTuple):
+    """A starting point: the nodes in use, and each pod's new node, or `OUT` if it does not move."""
+
+    in_use: Bools
+    targets: Ints
+
+    @property
+    def n_moves(self) -> int:
+        return int((self.targets != OUT).sum())
 
 
 class MoveLocalSearch(NodeExchange):
@@ -72,12 +92,13 @@ class MoveLocalSearch(NodeExchange):
         self._mobility = problem.mobility
         self._relaxation = relaxation
         self.names = relaxation.choice.names
-        self._kept = relaxation.choice.kept  # the nodes that cannot be freed
+        self._never_freed = relaxation.choice.kept  # the nodes that cannot be freed
         prices = relaxation.choice.prices
         if tiers.PRICE not in self.names:
             prices = np.ones_like(prices)
         super().__init__(base_model(problem), prices, seed)
-        self.placement = placement = Placement(problem, kernel, seed)
+        placement = Placement(problem, kernel, seed)
+        self.placement = placement
         # The position of each running pod in the placement's arrays.
         self._position = {old: placement.position[new] for old, new in self._mobility.successors.items()}
         self._cohorts = self._find_cohorts()
@@ -87,12 +108,12 @@ class MoveLocalSearch(NodeExchange):
         charges = [(k, self._position[i], n) for k, (pods, _) in enumerate(limits) for i, n in pods.items()]
         self._charges = np.array(charges, dtype=np.int64).reshape(-1, 3).T
         self._allowances = np.array([limit for _, limit in limits])
-        self._steps = 0
+        self._n_efforts_drawn = 0
 
     def _find_cohorts(self) -> list[list[int]]:
         """Return the running pods that the kernel cannot move, by cohort, the largest first."""
         placement, cohort_of = self.placement, self._mobility.rules.cohort
-        uncounted = capacities_of(self._problem).uncounted
+        uncounted = capacities_of(self._problem).uncounted  # classes that the kernel's capacities omit
         cohorts: dict[int, list[int]] = defaultdict(list)
         for old, new in self._mobility.successors.items():
             if new in cohort_of or placement.pod_class[self._position[old]] in uncounted:
@@ -120,7 +141,7 @@ class MoveLocalSearch(NodeExchange):
 
     def start(self, deadline: Deadline) -> None:
         """Start from the input: admit the pending pods, and free the nodes that the relaxation suggests."""
-        closing = [] if self._kept.all() else self._move_cohorts(deadline.fraction(0.5))
+        closing = [] if self._never_freed.all() else self._move_cohorts(deadline.fraction(0.5))
         self.admit(deadline.fraction(0.5) if closing else deadline, _FIRST_EFFORT)
         self._close_in_batches(closing, deadline)
 
@@ -133,17 +154,17 @@ class MoveLocalSearch(NodeExchange):
         """Move the cohorts off a suggested set of nodes; return the nodes that none of them stays on."""
         placement = self.placement
         blocked: list[int] = []  # suggested nodes that a cohort could not leave
-        starts: list[tuple[Bools, Ints]] = []  # the nodes in use, and the new node of each pod or `OUT`
-        for _ in range(_STARTS):
+        starts: list[_Start] = []
+        for _ in range(_MAX_STARTS):
             suggested = self._relaxation.nodes_to_free(deadline, keep=blocked)
-            in_use = ~np.isin(np.arange(len(self._kept)), suggested)
+            in_use = ~np.isin(np.arange(len(self._never_freed)), suggested)
             targets = self._cohort_targets(in_use, deadline)
-            starts.append((in_use, targets))
+            starts.append(_Start(in_use, targets))
             blocked += [node for node in suggested if in_use[node]]
             if not in_use[suggested].any() or deadline.expired:
                 break
         # Take the cheapest start, and of those the one with the fewest moves.
-        in_use, targets = min(starts, key=lambda start: (self.prices @ start[0], (start[1] != OUT).sum()))
+        in_use, targets = min(starts, key=lambda start: (self.prices @ start.in_use, start.n_moves))
         placement.assign_accepted(np.where(targets == OUT, placement.node, targets))
         return [*np.flatnonzero(~in_use).tolist()]
 
@@ -155,25 +176,27 @@ class MoveLocalSearch(NodeExchange):
         """
         problem = self._problem
         state = problem.state.copy()
-        homes = problem.state.node_of
+        origins = problem.state.node_of
         for cohort in self._cohorts:
-            leaving = [pod for pod in cohort if not in_use[homes[pod]]]
+            leaving = [pod for pod in cohort if not in_use[origins[pod]]]
             attempts = [leaving] if leaving == cohort else [leaving, cohort]
             steps = None
             for pods in attempts:
                 if steps is None and not deadline.expired:
                     state, steps = try_moving(problem, state, pods, in_use, tightest)
-            in_use[homes[leaving]] = steps is None
+            in_use[origins[leaving]] = steps is None
         return np.asarray(state.node_of[self.placement.pods], dtype=np.int64)
 
     def _close_in_batches(self, nodes: Sequence[int], deadline: Deadline) -> None:
         """Close some nodes at once. If their pods do not all fit elsewhere, try each half of them."""
-        pods = np.bincount(self.placement.node[self.placement.node != OUT], minlength=len(self._kept))
+        pods = np.bincount(self.placement.node[self.placement.node != OUT], minlength=len(self._never_freed))
+        # The nodes with the fewest pods per price come first.
         batches = [sorted(nodes, key=lambda node: int(pods[node]) / max(int(self.prices[node]), 1))]
         while batches and not deadline.expired:
             batch = batches.pop()
             if not self._exchange(batch, [], _FIRST_EFFORT, deadline.fraction(0.6)) and len(batch) > 1:
-                batches += batch[len(batch) // 2 :], batch[: len(batch) // 2]
+                half = len(batch) // 2
+                batches += [batch[half:], batch[:half]]
 
     # -- pending pods --
 
@@ -188,7 +211,8 @@ class MoveLocalSearch(NodeExchange):
         for rank in range(1, len(placement.absent)):
             for patience, extra_moves in _escalation(effort):
                 absent = self._absent_pods(rank)
-                failed: set[int] = set()  # classes
+                failed: set[int] = set()  # classes of equivalent pods, which are not tried again
+                # Random factors on the sizes vary the order from one call to the next.
                 noise = self.random.uniform(1, 1.5, len(self.model.size))[placement.pod_class[absent]]
                 for p in absent[np.argsort(placement.size[absent] * noise, kind="stable")].tolist():
                     if deadline.expired:
@@ -201,7 +225,7 @@ class MoveLocalSearch(NodeExchange):
                     placement.insert(np.array([p]), 0, patience, min(extra_moves, spare_moves), deadline)
                     placement.open[:] = before.in_use
                     placement.open[placement.node[placement.node != OUT]] = True
-                    if not self._commit(before) or placement.absent[rank] == before.absent[rank]:
+                    if not self._keep_or_restore(before) or placement.absent[rank] == before.absent[rank]:
                         failed.add(placement.pod_class[p])
         return bool(((placement.node == OUT) & placement.movable).any())
 
@@ -213,16 +237,20 @@ class MoveLocalSearch(NodeExchange):
         return int(self.prices @ self.placement.open), self.placement.n_moves
 
     def layout(self) -> Layout:
-        """Describe the placement. A node's tie cost is minus the moves that using it saves."""
+        """Describe the placement to `NodeExchange`.
+
+        The *tie cost* decides between node sets of equal price. It is minus the number of moves that using
+        a node saves.
+        """
         placement = self.placement
         nodes = np.flatnonzero(placement.open)
         is_placed = placement.node != OUT
-        closable = ~self._kept
+        closable = ~self._never_freed
         closable[placement.node[is_placed & ~placement.movable]] = False
         is_running = (placement.origin != OUT) & placement.movable
         # Using a node saves the moves of the pods that are still on it, or could return once it opens.
         saved = is_running & (~placement.moved | ~placement.open[placement.origin])
-        tie_costs = -np.bincount(placement.origin[saved], minlength=len(self._kept))
+        tie_costs = -np.bincount(placement.origin[saved], minlength=len(self._never_freed))
         if {tiers.PRICE, tiers.FREE_NODES} <= set(self.names):  # free nodes rank between price and moves
             tie_costs += len(saved) + 1
         return Layout(
@@ -265,28 +293,32 @@ class MoveLocalSearch(NodeExchange):
         returning = np.isin(placement.origin, opening) & placement.movable
         placement.assign(np.where(returning, placement.origin, nodes))
         self._reinsert(before, effort, deadline)
-        return self._commit(before)
+        return self._keep_or_restore(before)
 
     # -- moves --
 
     def cancel_moves(self, deadline: Deadline) -> bool:
-        """Try once to return each moved pod whose node is in use; return whether there was such a pod."""
-        placement, effort = self.placement, self._next_effort()
+        """Try once to put each moved pod back on its origin, if that is open.
+
+        Return whether there was such a pod.
+        """
+        placement = self.placement
+        effort = self._next_effort()
         moved = np.flatnonzero(placement.moved & placement.open[placement.origin] & placement.movable)
         pod_sets = [[p] for p in self.random.permutation(moved).tolist()]
         pod_sets += ([self._position[pod] for pod in cohort] for cohort in self._cohorts)
         for pods in pod_sets:
             if deadline.expired:
                 break
-            homes = placement.origin[pods]
-            if (placement.node[pods] == homes).all() or not placement.open[homes].all():
+            origins = placement.origin[pods]
+            if (placement.node[pods] == origins).all() or not placement.open[origins].all():
                 continue
             before = self._checkpoint()
             nodes = before.nodes.copy()
-            if len(pods) == 1 and self.random.random() < _WHOLE_NODE:
-                nodes[(nodes == homes[0]) & (placement.origin != homes[0]) & placement.movable] = OUT
-                nodes[(placement.origin == homes[0]) & placement.movable] = homes[0]
-            nodes[pods] = homes
+            if len(pods) == 1 and self.random.random() < _WHOLE_NODE_SHARE:
+                nodes[(nodes == origins[0]) & (placement.origin != origins[0]) & placement.movable] = OUT
+                nodes[(placement.origin == origins[0]) & placement.movable] = origins[0]
+            nodes[pods] = origins
             placement.assign(nodes)
             spare_moves = before.costs[-1] - placement.n_moves  # the last cost is the number of moves
             is_repaired = placement.repair(_RETURN_PATIENCE, extra_moves=0)
@@ -294,7 +326,7 @@ class MoveLocalSearch(NodeExchange):
                 is_repaired = placement.repair(_RETURN_PATIENCE << effort, spare_moves)
             if is_repaired:
                 self._reinsert(before, effort, deadline)
-                self._commit(before)
+                self._keep_or_restore(before)
             else:
                 placement.assign(before.nodes)
         return bool(len(moved))
@@ -303,8 +335,8 @@ class MoveLocalSearch(NodeExchange):
 
     def _next_effort(self) -> int:
         """Return the next of 0, 1, 0, 2, 0, 1, 0, 3, ..., which gives each effort the same total time."""
-        self._steps += 1
-        trailing_zeros = (self._steps & -self._steps).bit_length() - 1
+        self._n_efforts_drawn += 1
+        trailing_zeros = (self._n_efforts_drawn & -self._n_efforts_drawn).bit_length() - 1
         return min(trailing_zeros, _MAX_EFFORT)
 
     def _absent_pods(self, rank: int) -> Ints:
@@ -324,6 +356,7 @@ class MoveLocalSearch(NodeExchange):
                 spare_moves = max_moves - placement.n_moves
                 if level == len(settings) or spare_moves < 0 or not len(pods) or deadline.expired:
                     return
+                # Pods that had a node before the step come first, and among those the largest.
                 pods = pods[np.lexsort((-placement.size[pods], before.nodes[pods] == OUT))]
                 patience, extra_moves = settings[level]
                 target = n_absent - 1 if extra_moves else goal  # the next pod may need no extra moves
@@ -335,7 +368,7 @@ class MoveLocalSearch(NodeExchange):
         nodes, in_use = placement.node.copy(), placement.open.copy()
         return _Checkpoint(nodes, in_use, self.costs, placement.absent, placement.breaches)
 
-    def _commit(self, before: _Checkpoint) -> bool:
+    def _keep_or_restore(self, before: _Checkpoint) -> bool:
         """Keep the placement if it is valid and no worse than a checkpoint; otherwise restore that."""
         placement = self.placement
         # Rank 0 has the running pods, which must all have a node.

@@ -20,16 +20,16 @@ if TYPE_CHECKING:
     from ....framework.definitions.arrays import Bools
 
 PACKING_GOALS: Final = ("admit", "free-nodes", "cheapest", "pack")
-"""The goals that the array model describes."""
+"""The goals that local search and the node relaxation support."""
 
 
 def is_modelled(name: str) -> bool:
-    """Whether a tier counts pods, nodes or prices."""
+    """Whether the relaxations model a tier of the objective: it counts pods, nodes, prices or moves."""
     return name.startswith("scheduled") or name in (tiers.PRICE, tiers.FREE_NODES, "pack", tiers.MOVES)
 
 
 def move_choice(problem: Problem, names: Sequence[str]) -> NodeChoice:
-    """Return the choice of nodes, with the modelled tiers down to the moves."""
+    """Return a problem's `NodeChoice`, with those of the tiers `names` that are modelled, up to `moves`."""
     mobility, count = problem.mobility, problem.cluster.n_nodes
     assert mobility is not None
     modelled = [name for name in names if is_modelled(name)]
@@ -38,7 +38,7 @@ def move_choice(problem: Problem, names: Sequence[str]) -> NodeChoice:
         nodes=np.arange(count),
         kept=_kept_nodes(problem),
         prices=np.zeros(count, dtype=np.int64) if mobility.prices is None else mobility.prices,
-        # A group's minimum size, negated to make it an upper limit.
+        # A node group must keep `len(nodes) - max_freed` nodes. Limits are upper limits, so that is negated.
         limits=[(dict.fromkeys(nodes, -1), max_freed - len(nodes)) for nodes, max_freed in mobility.floors],
     )
 

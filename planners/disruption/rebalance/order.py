@@ -4,6 +4,9 @@ A step either evicts one pod, or binds a replacement or pending pod of a class t
 Pods of a class are equivalent, so the specific pod is chosen at binding time. A *place* is a pair of a class
 and a node on which pods of that class are still to be bound. A *cohort* is a set of pods whose moves depend
 on each other, such as a gang.
+
+`MoveOrder` records the steps so far and what remains. `_GreedyOrder` chooses the steps. In both, `index` is
+the number of a class, and a running pod's *successor* is its replacement.
 """
 
 from __future__ import annotations
@@ -44,7 +47,9 @@ class MoveOrder:
 
     def __init__(self, problem: Problem, target: Relocations) -> None:
         assert problem.mobility is not None
-        self.problem, self.cluster, self.target = problem, problem.cluster, target
+        self.problem = problem
+        self.cluster = problem.cluster
+        self.target = target
         self.successors = problem.mobility.successors
         self.class_of = {i: c.index for c in problem.classes for i in c.pods}
         self.victim_class = {p: v for v in problem.victims for p in v.pods}
@@ -71,7 +76,7 @@ class MoveOrder:
         return not (self.to_evict or self.places or self._n_unbound or self.below_quorum)
 
     def index_of(self, victim: int) -> int:
-        """Return the class of a running pod's successor."""
+        """Return the class of a running pod's replacement."""
         return self.class_of[self.successors[victim]]
 
     def may_evict(self, pod: int) -> bool:
@@ -109,7 +114,7 @@ class MoveOrder:
         )
 
     def bind(self, pod: int, node: int) -> None:
-        """Bind a pod that passes."""
+        """Bind a pod to a node; the caller has checked `passes`."""
         move = Bind(pod, node)
         apply_moves(self.cluster, self.state, [move])
         self.moves.append(move)
@@ -177,15 +182,15 @@ class _GreedyOrder:
             if order.is_complete or not order.to_evict or not self._evict_next():
                 return order
 
-    def _changed(self, node: int, component: int | None) -> None:
-        """Record that a pod was bound to a node or left it."""
+    def _mark_stale(self, node: int, component: int | None) -> None:
+        """Mark the places that are affected when a pod of a `component` is bound to a node or leaves it."""
         self._all_stale = self._order.problem.devices is not None  # devices can serve other nodes too
         self._stale.update(self._on_node.get(node, ()))
         if component is not None:
             self._stale_components.add(component)
 
     def _take_stale(self) -> set[tuple[int, int]]:
-        """Return the destinations that may have changed since the last call."""
+        """Return the places whose feasibility may have changed since the last call."""
         stale = self._stale.union(*(self._in_component.get(k, ()) for k in self._stale_components))
         stale.update(self._order.places if self._all_stale else ())
         self._stale, self._stale_components, self._all_stale = set(), set(), False
@@ -195,19 +200,21 @@ class _GreedyOrder:
         """Bind every pod that passes the filters. Pods with constraints on other pods go first."""
         order, relations = self._order, self._relations
         while stale := self._take_stale():
-            for index, node in sorted(stale, key=lambda place: (not self._carries(place[0]), place)):
+            for index, node in sorted(
+                stale, key=lambda place: (not self._depends_on_other_pods(place[0]), place)
+            ):
                 while (index, node) in order.places:
                     pod = order.candidate(index, node)
                     if pod is None or not order.passes(pod, node) or not self._completes_gang(pod, node):
                         break
                     order.bind(pod, node)
-                    self._changed(node, relations.component_of_class.get(index))
+                    self._mark_stale(node, relations.component_of_class.get(index))
 
     def _completes_gang(self, pod: int, node: int) -> bool:
         """Whether a replacement's gang reaches its quorum without another eviction."""
         order, rules, state = self._order, self._order.rules, self._order.state
         if order.below_quorum & {i for group in rules.groups_of(pod) for i in group.members}:
-            return True
+            return True  # the gang was checked when its first member was bound
         if not rules.groups_of(pod) or pod not in order.unbound[order.class_of[pod]]:
             return True
         # Try binding the rest of the cohort to its places, and undo that afterwards.
@@ -225,31 +232,34 @@ class _GreedyOrder:
             state.take_back(i)
         return complete
 
-    def _carries(self, index: int) -> bool:
-        """Whether a class has constraints on other pods."""
+    def _depends_on_other_pods(self, index: int) -> bool:
+        """Whether a class's own filters depend on other pods, as affinity and spread do."""
         return self._relations.is_carrier(self._order.problem.classes[index])
 
-    def _open_places(self, index: int) -> int:
-        """Count the destinations of a class that pass the filters now."""
+    def _count_feasible_bindings(self, index: int) -> int:
+        """Count the remaining bindings of a class whose nodes pass the filters now."""
         order = self._order
         pod = order.problem.classes[index].pod
         places = (p for p in self._of_class.get(index, ()) if p in order.places)
         return sum(order.places[place] for place in places if order.passes(pod, place[1]))
 
     def _evict_next(self) -> bool:
-        """Evict the next pods; return false if none may be evicted."""
+        """Evict the pods whose replacements have a feasible place, or else one blocking pod.
+
+        Return whether any pod was evicted.
+        """
         order = self._order
         victims = sorted(order.to_evict, key=lambda v: (order.index_of(v), v))
-        open_places: dict[int, int] = {}
+        spare_bindings: dict[int, int] = {}  # by class: feasible bindings that no evicted pod waits for
         evicted = False
         for v in victims:
             if not order.may_evict(v):
                 continue
             index = order.index_of(v)
-            if index not in open_places:
-                open_places[index] = self._open_places(index) - len(order.unbound[index])
-            if open_places[index] > 0:
-                open_places[index] -= 1
+            if index not in spare_bindings:
+                spare_bindings[index] = self._count_feasible_bindings(index) - len(order.unbound[index])
+            if spare_bindings[index] > 0:
+                spare_bindings[index] -= 1
                 self._evict(v)
                 evicted = True
                 if not self._in_batches:
@@ -262,7 +272,7 @@ class _GreedyOrder:
         return first is not None
 
     def _blocking_pods(self, victims: Sequence[int]) -> Iterator[int]:
-        """Yield evictable pods: first on nodes that pods already wait for, then on other destinations."""
+        """Yield evictable pods: those on nodes that a pod waits for, then on any target node, then all."""
         order, home = self._order, self._order.problem.state.node_of
         awaited = {n for c, n in order.places if order.candidate(c, n) is not None}
         destinations = {n for _, n in order.places}
@@ -275,5 +285,5 @@ class _GreedyOrder:
         home, index = int(order.state.node_of[pod]), order.index_of(pod)
         order.evict(pod)
         component_of = self._relations.component_of_victim
-        self._changed(home, component_of.get(order.victim_class[pod].index))
+        self._mark_stale(home, component_of.get(order.victim_class[pod].index))
         self._stale.update(self._of_class.get(index, ()))

@@ -5,6 +5,10 @@ to the filters that turn a placement into a plan (`placement_moves`).
 
 The kernel's `cost` array is indexed by tier. Entry 0 (`FORBIDDEN`) counts broken constraints, entry r + 1 the
 absent pods of rank r, and the last entry the pods that are on another node than in the input.
+
+`OUT` as a node means that a pod is *absent*: it has no node. The array model lists *items*: first the pending
+pods and replacements, and then the running pods, whose classes are *victim classes*. A *counter* represents
+one spread, affinity or port constraint, and its *carriers* are the classes that have the constraint.
 """
 
 from __future__ import annotations
@@ -41,6 +45,8 @@ if TYPE_CHECKING:
 # While the kernel is not compiled: the limit on the patience of a repair, and the relative work of a step.
 _INTERPRETED_PATIENCE: Final = 32
 _INTERPRETED_SLOWDOWN: Final = 100
+# The entry of the kernel's `cost` array that counts the absent pods of rank 0.
+_RUNNING_TIER: Final = 1
 
 
 class Placement:
@@ -74,8 +80,10 @@ class Placement:
         self.kernel = kernel
         model = base_model(problem)
         count = int(model.first_item[model.n_pending])  # the model lists the running pods after these
-        self.pods, self.pod_class = model.pods[:count], model.item_class[:count]
+        self.pods = model.pods[:count]
+        self.pod_class = model.item_class[:count]
         self.position = {pod: p for p, pod in enumerate(self.pods.tolist())}
+        # A running pod and its replacement share one position.
         running = [self.position[problem.mobility.successors[pod]] for pod in model.pods[count:].tolist()]
         # On its original node a pod has its victim class, so it counts for others but is not checked.
         home_class = self.pod_class.copy()
@@ -87,12 +95,16 @@ class Placement:
         ranks = [rank_of.get(cls.priority, 0) for cls in problem.classes] + [0] * len(problem.victims)
         self.rank = np.array(ranks, dtype=np.int64)[home_class]
         # Replicas that attract each other can move one by one within their domain, so they need no counter.
+        # The rules below AFFINITY are ceilings and spread. A `necessary` counter holds in every plan.
         counters = [each for each in model.counters if each.rule < Rule.AFFINITY or each.necessary]
         items = Items(home_class, self.pod_class, self.origin)
         self.allowed = _allowed_nodes(model, counters)
         state = build_state(_with_costs(model, ranks, self.levels), items, self.allowed, counters, kernel)
         self._state = copy_state(state, seed)
-        self.node, self.movable, self.open = self._state.node, self._state.movable, self._state.open
+        # These are the kernel's own arrays, not copies.
+        self.node = self._state.node
+        self.movable = self._state.movable
+        self.open = self._state.open
         self.size = self._state.size[home_class]
         self.assign(self.origin)
 
@@ -104,7 +116,7 @@ class Placement:
     @property
     def n_moves(self) -> int:
         """The number of running pods that are on another node, or on none."""
-        return int(self._state.cost[-1] + self._state.cost[1])
+        return int(self._state.cost[-1] + self._state.cost[_RUNNING_TIER])
 
     @property
     def absent(self) -> tuple[int, ...]:
@@ -138,7 +150,7 @@ class Placement:
         tier = int(self.rank[pods[0]]) + 1
         state.floor[tier] = goal
         # The kernel counts an inserted running pod as a move too.
-        state.scalars[EXTRA_MOVES] = extra_moves + 1 if tier == 1 else extra_moves
+        state.scalars[EXTRA_MOVES] = extra_moves + 1 if tier == _RUNNING_TIER else extra_moves
         patience = self._capped(patience)
         while len(pods) and state.cost[tier] > goal:
             n_absent = state.cost[tier]
@@ -149,7 +161,8 @@ class Placement:
 
     def repair(self, patience: int, extra_moves: int) -> bool:
         """Remove all overload as `insert` does, or change nothing; return whether that succeeded."""
-        return bool(self._run(search.REPAIR, self.node[:0], 0, self._capped(patience), extra_moves))
+        no_pods = self.node[:0]
+        return bool(self._run(search.REPAIR, no_pods, patience=self._capped(patience), steps=extra_moves))
 
     def _capped(self, patience: int) -> int:
         return min(patience, _INTERPRETED_PATIENCE) if self.kernel is search.run_task else patience
@@ -174,7 +187,10 @@ def _with_costs(model: ArrayModel, ranks: Sequence[int], levels: Sequence[str]) 
 
 
 def _allowed_nodes(model: ArrayModel, counters: Sequence[DomainCounter]) -> list[Bools]:
-    """Return each class's nodes. If no counter has its pod affinity, it stays near the pods that match."""
+    """Return the nodes that each class may use.
+
+    If no counter enforces a class's pod affinity, it is restricted to the domains that satisfy it now.
+    """
     affinities = (counter for counter in counters if counter.rule >= Rule.AFFINITY)
     counted = {k for counter in affinities for k in counter.carriers or counter.matching}
     pairs = zip(model.problem.classes, usable_nodes(model), strict=True)

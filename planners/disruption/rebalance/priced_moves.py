@@ -1,6 +1,8 @@
 """Apply the node relaxation to rebalancing, for bounds and placements of large rounds.
 
-`packing.priced_model` describes how moves and freed nodes are modelled.
+The *node relaxation* is the solver's column generation over the packings of single nodes. It works on a
+`PricedModel`; `packing.priced_model` describes how that models moves and freed nodes. A *tier* is one term of
+the lexicographic objective, given here by its position.
 """
 
 from __future__ import annotations

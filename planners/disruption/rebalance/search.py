@@ -1,4 +1,10 @@
-"""The search for the best moves: its methods, under the scheduler of any round (docs/model.md)."""
+"""Assemble the methods that search for the best plan of moves, and run them (docs/algorithms.md).
+
+The objective is a list of *tiers* in order of importance, such as the freed nodes and then the moves. Each
+`Method` contributes plans or bounds to the shared `MoveState`, whose best plan is the *incumbent*. `schedule`
+divides the time among the methods, as it does for `solve`. A round is *large* if it has too many variables
+for CP-SAT to go first.
+"""
 
 from __future__ import annotations
 
@@ -28,14 +34,17 @@ _RELAXATION_SHARE: Final = 0.2
 
 
 class AggregateBounds(Method):
-    """The aggregate relaxation, once for each tier and set of values above it."""
+    """Bounds the tiers with the aggregate relaxation, a small integer program over total capacities.
+
+    A tier is bounded again whenever the values of the tiers above it change.
+    """
 
     name = "aggregate relaxation"
     state: MoveState
 
     def __init__(self, state: MoveState) -> None:
         super().__init__(state)
-        self._bounded: set[tuple[int, ...]] = set()
+        self._bounded: set[tuple[int, ...]] = set()  # the costs above each tier that has been bounded
 
     def applies(self, tier: int) -> bool:
         """Whether the tier has yet to be bounded."""
@@ -46,13 +55,14 @@ class AggregateBounds(Method):
         return self.state.large
 
     def run(self, tier: int, deadline: Deadline) -> bool:
-        """Bound all tiers."""
+        """Bound all tiers; return False, since more time would gain nothing."""
         self.bound_tiers()
         return False
 
     def bound_tiers(self) -> None:
         """Bound each tier, given the incumbent's values of the tiers above."""
-        state, costs = self.state, self.state.update()
+        state = self.state
+        costs = state.update()
         for tier, name in enumerate(state.names):
             if costs[:tier] not in self._bounded:
                 self._bounded.add(costs[:tier])
@@ -94,10 +104,14 @@ class MoveSearch:
             )
 
         bounds = AggregateBounds(state)
-        on_model = WholeModel(state), Neighbourhoods(state), LinearRelaxation(state, has_aggregate_bound)
+        cp_model_methods = (
+            WholeModel(state),
+            Neighbourhoods(state),
+            LinearRelaxation(state, has_aggregate_bound),
+        )
         methods = [SkewRepair(state), bounds, LocalMoves(state), *PricedMoves(state).methods()]
         try:
-            schedule(state, [*methods, *on_model])
+            schedule(state, [*methods, *cp_model_methods])
         except KeyboardInterrupt:
             state.interrupted = True
         for name in state.names:

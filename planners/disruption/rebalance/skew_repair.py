@@ -4,7 +4,9 @@ A constraint's *excess* is the number of pods by which its domains exceed the mi
 goal minimises the total excess. `Descent` moves pods through the scheduler's filters, and `SkewBounds`
 bounds the excess and the moves. Neither needs a CP-SAT model.
 
-`Skew.domain_of` is -1 for a node that is not counted, so arrays by domain get an extra last entry.
+A `Skew` describes one constraint: each node's domain, and the matching pods in each domain. A moved pod's
+*successor* is the replacement that its controller creates. `Skew.domain_of` is -1 for a node that is not
+counted, so arrays by domain get an extra last entry.
 """
 
 from __future__ import annotations
@@ -37,10 +39,10 @@ if TYPE_CHECKING:
     from ....solver.deadline import Deadline
     from .state import MoveState
 
-# Pods that are tried for one move, the most promising first.
-_CANDIDATES: Final = 12
+# Pods that are rated together, and then tried with the most promising first.
+_CANDIDATES_PER_BATCH: Final = 12
 # Pods that are tried as the first move of a pair.
-_SUPPORTERS: Final = 4
+_MAX_SUPPORTERS: Final = 4
 
 
 class SkewRepair(Method):
@@ -101,15 +103,15 @@ class Descent:
         self._moves: list[Move] = []
         self._moved: set[int] = set()
         self._supporters_by_class: dict[int, list[int]] = {}
-        # Pods that cannot move alone are never tried.
+        # Pods that cannot move alone, because they share a volume or their group moves whole, are skipped.
         rules = problem.mobility.rules
         self._coupled = {pod for pods in (*rules.sharers, *rules.wholes) for pod in pods}
         # The constraints that count each running pod or replacement.
-        self._counting: dict[int, list[int]] = defaultdict(list)
+        self._constraints_counting: dict[int, list[int]] = defaultdict(list)
         for k, skew in enumerate(self._skews):
             for pods in (*(v.pods for v in skew.matching.victims), *(c.pods for c in skew.matching.classes)):
                 for pod in pods:
-                    self._counting[pod].append(k)
+                    self._constraints_counting[pod].append(k)
 
     def run(self, deadline: Deadline) -> list[Move]:
         """Move pods until no single move or pair lowers the excess, and return the steps."""
@@ -134,22 +136,22 @@ class Descent:
         victims = sorted(skew.matching.victims, key=lambda v: -counts[skew.domain_of[v.node]])
         unmoved = (next((pod for pod in v.pods if pod not in self._moved), None) for v in victims)
         pods = [pod for pod in unmoved if pod is not None and pod not in self._coupled]
-        for first in range(0, len(pods), _CANDIDATES):
-            rated = [(pod, self._changes(pod)) for pod in pods[first : first + _CANDIDATES]]
+        for first in range(0, len(pods), _CANDIDATES_PER_BATCH):
+            rated = [(pod, self._excess_changes(pod)) for pod in pods[first : first + _CANDIDATES_PER_BATCH]]
             yield from sorted(rated, key=lambda item: item[1].min())
 
-    def _changes(self, pod: int) -> Ints:
+    def _excess_changes(self, pod: int) -> Ints:
         """Return how the total excess changes if a pod moves to each node."""
         home, successor = self._problem.state.node_of[pod], self._mobility.successors[pod]
         changes = np.zeros(self._problem.cluster.n_nodes, dtype=np.int64)
-        for k in {*self._counting[pod], *self._counting[successor]}:
+        for k in {*self._constraints_counting[pod], *self._constraints_counting[successor]}:
             skew, counts = self._skews[k], self._counts[k].copy()
             before = _excess(skew, counts)
-            if k in self._counting[pod] and skew.domain_of[home] >= 0:
+            if k in self._constraints_counting[pod] and skew.domain_of[home] >= 0:
                 counts[skew.domain_of[home]] -= 1
             # The excess after the replacement arrives in each domain. Equal counts give equal results.
             after = np.full(len(counts) + 1, _excess(skew, counts))
-            if k in self._counting[successor]:
+            if k in self._constraints_counting[successor]:
                 for count in np.unique(counts).tolist():
                     equal = np.flatnonzero(counts == count)
                     with_arrival = counts.copy()
@@ -165,7 +167,7 @@ class Descent:
             """Prefer the largest gain, then the emptiest domains, then the tightest fit."""
             best = nodes[changes[nodes] == changes[nodes].min()]
             crowding = np.zeros(len(best), dtype=np.int64)
-            for k in self._counting[successor]:
+            for k in self._constraints_counting[successor]:
                 crowding += np.append(self._counts[k], 0)[self._skews[k].domain_of[best]]
             return tightest(state, successor, best[crowding == crowding.min()])
 
@@ -184,7 +186,7 @@ class Descent:
         """Add a pod's move to the counts, or with `sign` -1, take it out again."""
         home, successor = self._problem.state.node_of[pod], self._mobility.successors[pod]
         for counted, node, change in ((pod, home, -sign), (successor, target, sign)):
-            for k in self._counting[counted]:
+            for k in self._constraints_counting[counted]:
                 if (domain := self._skews[k].domain_of[node]) >= 0:
                     self._counts[k][domain] += change
 
@@ -195,7 +197,9 @@ class Descent:
         if changes.min() >= 0 or len(self._moved) + 2 > self._mobility.limit:
             return False
         supporters = (other for other in self._supporters(pod) if other != pod and other not in self._moved)
-        return any(self._move_pair(supporter, pod, changes) for supporter in islice(supporters, _SUPPORTERS))
+        return any(
+            self._move_pair(supporter, pod, changes) for supporter in islice(supporters, _MAX_SUPPORTERS)
+        )
 
     def _supporters(self, pod: int) -> list[int]:
         """Return the pods that can move alone and satisfy a pod's required affinity, if it has one."""
@@ -215,12 +219,12 @@ class Descent:
         cluster, successors = self._problem.cluster, self._mobility.successors
         usage = cluster.usage[successors[supporter]] + cluster.usage[successors[pod]]
         has_room = (usage[:, None] <= np.maximum(cluster.allocatable - self._state.requested, 0)).all(axis=0)
-        supporter_changes = self._changes(supporter)
+        supporter_changes = self._excess_changes(supporter)
         state_before, n_steps = self._state.copy(), len(self._moves)
         if not self._move(supporter, np.where(has_room & (changes < 0), supporter_changes + changes, 0)):
             return False
         target = int(self._state.node_of[successors[supporter]])
-        if self._move(pod, supporter_changes[target] + self._changes(pod)):
+        if self._move(pod, supporter_changes[target] + self._excess_changes(pod)):
             return True
         self._state = state_before
         self._count_move(supporter, target, -1)
@@ -252,35 +256,22 @@ class SkewBounds:
             replaced = {v.index for cls in skew.matching.classes for v in movable.get(cls.index, ())}
             self._movers.append({v.index for v in skew.matching.victims} | replaced)
         self._minima: list[Ints] = []  # the minimum counts that it may end with, as a column
-        self._floors: list[int] = []  # a lower bound on its excess
+        self._min_excesses: list[int] = []  # a lower bound on its excess
         for skew, movers in zip(self._skews, self._movers, strict=True):
-            reachable = np.zeros(len(skew.running) + 1, dtype=np.int64)
-            always_counted = int(skew.fixed.sum())  # pods that count wherever they go
-            counted = {v.index for v in skew.matching.victims if skew.domain_of[v.node] >= 0}
-            for cls in skew.matching.classes:
-                reachable[np.unique(skew.domain_of[cls.mask])] += cls.size
-                if (skew.domain_of[cls.mask] >= 0).all():
-                    always_counted += sum(v.size for v in movable.get(cls.index, ()) if v.index in counted)
-            ceilings = skew.running + reachable[:-1]  # the most pods in each domain
-            pods = int(skew.fixed.sum()) + sum(problem.victims[v].size for v in movers)
-            highest = 0 if skew.counts_from_zero else min(int(ceilings.min()), pods // len(ceilings))
-            allowed = highest + skew.constraint.max_skew
-            # Unmovable pods above the allowed count are excess, and so are pods that no domain can take.
-            floor = max(
-                np.maximum(skew.fixed - allowed, 0).sum(),
-                always_counted - np.minimum(ceilings, allowed).sum(),
-            )
-            self._minima.append(np.arange(highest + 1)[:, None])
-            self._floors.append(int(floor))
-        self.min_skew = sum(self._floors)
+            highest_minimum, min_excess = _constraint_bounds(problem, skew, movers)
+            self._minima.append(np.arange(highest_minimum + 1)[:, None])
+            self._min_excesses.append(min_excess)
+        self.min_skew = sum(self._min_excesses)
 
     def min_moves(self, total: int) -> int:
         """Bound the moves of every plan whose skew is at most `total`."""
         needed = []
-        for skew, minima, floor in zip(self._skews, self._minima, self._floors, strict=True):
+        # For each possible final minimum, the domains below it need arrivals, and those too far above it need
+        # evictions, less the excess that may remain.
+        for skew, minima, min_excess in zip(self._skews, self._minima, self._min_excesses, strict=True):
             arrivals = np.maximum(minima - skew.running, 0).sum(axis=1)
             evictions = np.maximum(skew.running - minima - skew.constraint.max_skew, 0).sum(axis=1)
-            max_excess = floor + total - self.min_skew  # if all other constraints are at their floors
+            max_excess = min_excess + total - self.min_skew  # if all others have their least excess
             needed.append(int(np.maximum(arrivals, evictions - max_excess).min()))
         # Add up the moves of constraints that share no pod, the largest first.
         moves = 0
@@ -290,3 +281,27 @@ class SkewBounds:
                 moves += needed[k]
                 used |= self._movers[k]
         return moves
+
+
+def _constraint_bounds(problem: Problem, skew: Skew, movers: set[int]) -> tuple[int, int]:
+    """Return an upper bound on a constraint's final minimum count, and a lower bound on its excess.
+
+    `movers` are the classes of running pods whose moves can change its counts.
+    """
+    movable = movable_by_class(problem)
+    max_arrivals = np.zeros(len(skew.running) + 1, dtype=np.int64)
+    always_counted = int(skew.fixed.sum())  # pods that count wherever they go
+    counted = {v.index for v in skew.matching.victims if skew.domain_of[v.node] >= 0}
+    for cls in skew.matching.classes:
+        max_arrivals[np.unique(skew.domain_of[cls.mask])] += cls.size
+        if (skew.domain_of[cls.mask] >= 0).all():
+            always_counted += sum(v.size for v in movable.get(cls.index, ()) if v.index in counted)
+    ceilings = skew.running + max_arrivals[:-1]  # the most pods in each domain
+    n_pods = int(skew.fixed.sum()) + sum(problem.victims[v].size for v in movers)
+    # The minimum count exceeds neither the lowest ceiling nor the average.
+    highest_minimum = 0 if skew.counts_from_zero else min(int(ceilings.min()), n_pods // len(ceilings))
+    allowed = highest_minimum + skew.constraint.max_skew
+    # Unmovable pods above the allowed count are excess, and so are pods that no domain can take.
+    unmovable_excess = np.maximum(skew.fixed - allowed, 0).sum()
+    overflow = always_counted - np.minimum(ceilings, allowed).sum()
+    return highest_minimum, int(max(unmovable_excess, overflow))

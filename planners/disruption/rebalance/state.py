@@ -2,6 +2,10 @@
 
 It extends the solver's `SearchState` with rebalancing's tiers (`value`), and with its ways to order a
 solution's moves (`decoding`, `order`).
+
+A *tier* is one term of the lexicographic objective, and the *incumbent* is the best plan so far. To *offer* a
+plan is to submit it as a candidate for the incumbent. `problem.mobility` describes the movable pods and the
+goal.
 """
 
 from __future__ import annotations
@@ -91,7 +95,10 @@ class MoveState(SearchState):
         return value
 
     def decode(self, solution: Solution, names: Sequence[str]) -> Decoded:
-        """Turn a solution into a plan, and offer it; one without an order is excluded."""
+        """Turn a CP-SAT solution into a plan and offer it; return how the plan compares in the tiers `names`.
+
+        If the solution's moves are proven to have no valid order, a no-good cut excludes it from the model.
+        """
         decoded = decode(self.problem, solution, min(self.deadline, Deadline.after(self._order_seconds)))
         value = self.offer(decoded.outcome, decoded.end)
         if not decoded.is_complete:
@@ -119,7 +126,8 @@ class MoveState(SearchState):
     ) -> None:
         """Order the moves of a heuristic's placement, and offer them if they replay.
 
-        `counts` gives the pods by class and node. It may have too few or too many, and break the move rules.
+        `victims` are the pods to evict, and `counts` the pods to bind, by class and node. The two need not
+        match in number, nor follow the move rules.
         """
         problem, mobility = self.problem, self.problem.mobility
         assert mobility is not None

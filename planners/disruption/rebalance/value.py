@@ -1,6 +1,8 @@
 """The tiers of a plan of moves: the goal's gain, then the number of moves (docs/rebalance.md).
 
-The values come from the plan's final state, independently of the model.
+The values come from the plan's final state, independently of the model. A *tier* is one term of the
+lexicographic objective. `Mobility` holds the goal, and maps each movable pod to its replacement
+(`successors`).
 """
 
 from __future__ import annotations
@@ -50,7 +52,11 @@ def value_of(
 
 
 def free_nodes(cluster: Cluster, mobility: Mobility, end: State) -> Bools:
-    """Return the nodes that end with no pod that could run elsewhere; bool[N]."""
+    """Return the nodes that count as freed in a state; bool[N].
+
+    A freed node holds no movable pod, replacement or newly placed pod, and is not one that must be kept. A
+    node group with a minimum size has only its most expensive empty nodes freed.
+    """
     movers = {*mobility.successors, *mobility.successors.values()}
     if mobility.admits:
         movers.update(cluster.pending)
@@ -73,6 +79,7 @@ def pending_by_priority(cluster: Cluster, mobility: Mobility) -> Counter[int]:
 def _tiers(
     cluster: Cluster, mobility: Mobility, outcome: Outcome, end: State, prefer: str
 ) -> Iterator[TierValue]:
+    """Yield the tiers in order of importance: placed pods, the goal, the moves, and the tie-breakers."""
     placed = outcome.placed
     if mobility.admits:
         replacements = frozenset(mobility.successors.values())
