@@ -1,4 +1,7 @@
-"""Write the model of one tier, with the higher tiers fixed, as a CP-SAT proto or as free-format MPS."""
+"""Write the model of one tier, with the higher tiers fixed, as a CP-SAT proto or as free-format MPS.
+
+A *tier* is one term of the lexicographic objective. The higher tiers are fixed at the solved plan's values.
+"""
 
 from __future__ import annotations
 
@@ -38,10 +41,11 @@ def exported(solved: SolvedRound, options: SolveOptions, tier: str | None, path:
     tier = tier or names[0]
     if tier not in names:
         raise KubestowError(f"the model has no tier {tier!r}; choose one of {', '.join(names)}")
-    cp, goal = model.context.model, model.goals[tier]
+    cp = model.context.model
+    goal = model.goals[tier]
     for name in names[: names.index(tier)]:
         model.fix(name, values[name])
-        cp.proto.constraints[model.constraints - 1].name = name
+        cp.proto.constraints[model.constraints - 1].name = name  # the constraint that `fix` has just added
     if path.endswith(".mps"):
         return "".join(f"{line}\n" for line in _mps(model, tier)).encode()
     (cp.maximize if goal.sense == "max" else cp.minimize)(goal.terms.expression())
@@ -60,21 +64,26 @@ def _mps(model: RoundModel, tier: str) -> Iterator[str]:
 
     Conditional constraints become big-M rows, which are exact for integers.
     """
-    proto, goal, rows = model.context.model.proto, model.goals[tier], linearise(model.rows)
+    proto = model.context.model.proto
+    goal = model.goals[tier]
+    rows = linearise(model.rows)
     # A conjunction becomes one row for each literal; any other constraint becomes one row.
     row_names = [
         c.name for c in proto.constraints for _ in (c.bool_and.literals if c.has_bool_and() else [0])
     ]
     names = _unique(row_names[r] or "row" for r in np.concatenate(row_origins(model.rows)))
     variables = _unique(variable.name or "x" for variable in proto.variables)
+    # Each row is `low <= expression <= high`; LOWEST and HIGHEST mean that a side is unbounded.
     sides = list(zip(names, rows.floor.tolist(), rows.ceiling.tolist(), strict=True))
     yield from (f"NAME {tier}", "OBJSENSE", f"    {goal.sense.upper()}", "ROWS", " N objective")
     yield from (f" {'G' if high == HIGHEST else 'L'} {name}" for name, _, high in sides)
     yield from ("COLUMNS", " MARKER 'MARKER' 'INTORG'")
-    columns, cost = rows.terms.transposed(len(variables)), model.cost(tier)
+    columns = rows.terms.transposed(len(variables))
+    cost = model.cost(tier)  # for minimisation, so it is negated again if the tier is maximised
     for x, variable in enumerate(variables):
         yield f" {variable} objective {-cost[x] if goal.sense == 'max' else cost[x]}"
         yield from (f" {variable} {names[r]} {a}" for r, a in zip(*columns.of(x), strict=True) if a)
+    # MPS stores the objective's constant as a negated right-hand side.
     yield from (" MARKER 'MARKER' 'INTEND'", "RHS", f" rhs objective {-goal.terms.constant}")
     yield from (f" rhs {name} {low if high == HIGHEST else high}" for name, low, high in sides)
     yield "RANGES"

@@ -5,6 +5,11 @@ costs the node's price. A move is an eviction, and a row requires a replacement 
 
 The *base model* is the array model of the problem, which has N nodes. The priced model has N' nodes, since it
 may hold several copies of a node that can be bought. `OUT` as a node means that a pod is absent.
+
+An *array model* (`solver.arrays.model`) is the input of the solver's *engines*: local search and the node
+relaxation. It numbers *classes* of equivalent pods, first the pending ones and then the *victims*, the
+running pods that may be evicted. Its *items* are the single pods, in the same order. A *tier* is one term of
+the lexicographic objective, and a *counter* represents one spread, affinity or port constraint.
 """
 
 from __future__ import annotations
@@ -108,10 +113,11 @@ class PricedModel:
         self.problem = problem
         self.choice = choice
         self._base = base_model(problem)
-        self._is_new = np.isin(choice.nodes, list(choice.twins))
-        self._is_optional = self._is_new & ~choice.kept
-        self._certain_domains: dict[int, int] = {}  # by key: the number of domains that exist in every plan
-        self._demand, self._capacity = self._amounts()
+        self._is_purchasable = np.isin(choice.nodes, list(choice.twins))
+        self._is_optional = self._is_purchasable & ~choice.kept  # nodes that some plans do not buy
+        # By topology key: the number of domains that exist in every plan.
+        self._certain_domains: dict[int, int] = {}
+        self._demand, self._capacity = self._demands_and_capacities()
         self.groups = self._group_nodes()
         self._group_node = [int(choice.nodes[nodes[0]]) for nodes in self.groups]  # one node of the problem
         prices = choice.prices[self._group_node].tolist()
@@ -142,12 +148,13 @@ class PricedModel:
         if name == tiers.FREE_NODES:
             return -1, int((~choice.kept).sum()), 1
         if name == NODES:
-            return 1, int((choice.kept & self._is_new).sum()), 1
+            return 1, int((choice.kept & self._is_purchasable).sum()), 1
         if name == "pack":
             return 1, int(choice.kept.sum()), 1
         if name == tiers.MOVES:
             return 1, 0, 1
-        return -1, sum(c.size for c in self._admitted if tiers.scheduled(c.priority) == name), 1
+        # A tier of scheduled pods: its cost is the number of absent pods of that priority.
+        return -1, sum(c.size for c in self._pending_classes if tiers.scheduled(c.priority) == name), 1
 
     # -- assignments --
 
@@ -183,13 +190,13 @@ class PricedModel:
 
     # -- construction --
 
-    def _amounts(self) -> tuple[Ints, Ints]:
+    def _demands_and_capacities(self) -> tuple[Ints, Ints]:
         """Return demands and capacities. One more dimension keeps pods without requests off unused nodes."""
         demand, capacity = self._base.demand, self._base.capacity[self.choice.nodes]
-        weightless = ~demand.any(axis=1)
-        if weightless.any():
-            total = np.full(len(capacity), self._base.size @ weightless)
-            return np.column_stack((demand, weightless)), np.column_stack((capacity, total))
+        requests_nothing = ~demand.any(axis=1)
+        if requests_nothing.any():
+            total = np.full(len(capacity), self._base.size @ requests_nothing)
+            return np.column_stack((demand, requests_nothing)), np.column_stack((capacity, total))
         return demand, capacity
 
     def _group_nodes(self) -> list[Ints]:
@@ -206,7 +213,7 @@ class PricedModel:
         return [np.array(nodes) for nodes in groups.values()]
 
     @cached_property
-    def _admitted(self) -> list[PodClass]:
+    def _pending_classes(self) -> list[PodClass]:
         """The classes that have a pod that is pending in the input, and whose placements a tier counts."""
         problem = self.problem
         movable = movable_by_class(problem)
@@ -217,7 +224,7 @@ class PricedModel:
             and tiers.scheduled(c.priority) in self.choice.names
         ]
 
-    def _shifted(self, classes: Iterable[int]) -> list[int]:
+    def _renumber_classes(self, classes: Iterable[int]) -> list[int]:
         """Renumber classes of the base model: the victims now follow the placeholders."""
         return [k if k < self._n_pod_classes else k + len(self.groups) for k in classes]
 
@@ -229,6 +236,7 @@ class PricedModel:
         limits = {id(c.limit): c.limit for c in problem.classes}
         limits = {key: limit[nodes] for key, limit in limits.items()}
         classes = [replace(c, limit=limits[id(c.limit)]) for c in problem.classes]
+        # A class's *region* is the mask of its feasible nodes. A placeholder class may use only its group.
         regions = Regions()
         renumbered = [regions.number(mask[nodes]) for mask in base.regions]
         region = [renumbered[k] for k in base.region.tolist()]
@@ -242,7 +250,8 @@ class PricedModel:
         def with_placeholders(by_class: Ints, placeholders: Ints) -> Ints:
             return np.concatenate((by_class[:n_pod_classes], placeholders, by_class[n_pod_classes:]))
 
-        sizes, first = np.array([(len(g), g[0]) for g in self.groups], dtype=np.int64).reshape(-1, 2).T
+        sizes = np.array([len(group) for group in self.groups], dtype=np.int64)
+        first_nodes = np.array([group[0] for group in self.groups], dtype=np.int64)
         # Only a victim that is not `free` needs a preemptor, and a move has none.
         victims = (
             problem.victims
@@ -253,14 +262,14 @@ class PricedModel:
         home = np.where(base.home == OUT, OUT, self._position[base.home])
         overcommitted = np.zeros(self._capacity.shape, dtype=np.bool_)
         overcommitted[:, : base.overcommitted.shape[1]] = base.overcommitted[nodes]
-        shares = base.shares
+        shares = base.shares  # the devices that pods share; placeholders use none
         zeros = np.zeros(len(self.groups), dtype=np.int64)
         return replace(
             base,
             problem=replace(problem, classes=tuple(classes), victims=victims),
             size=with_placeholders(base.size, sizes),
             home=with_placeholders(home, zeros + OUT),
-            demand=with_placeholders(self._demand, self._capacity[first]),
+            demand=with_placeholders(self._demand, self._capacity[first_nodes]),
             capacity=self._capacity,
             overcommitted=overcommitted,
             region=np.array(region, dtype=np.int64),
@@ -273,13 +282,16 @@ class PricedModel:
                 count=np.append(shares.count, zeros),
             ),
             keys=keys,
-            counters=[self._counter(counter, keys, key_of) for counter in base.counters],
-            gangs=self._gangs(keys, key_of),
+            counters=[self._copy_counter(counter, keys, key_of) for counter in base.counters],
+            gangs=self._copy_gangs(keys, key_of),
             costs=self._costs(),
         )
 
     def _topology_keys(self) -> tuple[TopologyKeys, list[int]]:
-        """Return the model's keys, and the new number of each base key. Copies get their own hostname."""
+        """Return the model's topology keys, and the new number of each key of the base model.
+
+        If a node and its twin differ in a key, as in the hostname, each copy gets a domain of its own.
+        """
         if not self.choice.twins:
             return self._base.keys, list(range(len(self._base.keys.domains)))
         nodes = self.choice.nodes
@@ -293,20 +305,28 @@ class PricedModel:
             numbers.append(keys.number(np.where(is_per_node, unique_domains, domains[nodes])))
         return keys, numbers
 
-    def _counter(self, counter: DomainCounter, keys: TopologyKeys, key_of: Sequence[int]) -> DomainCounter:
+    def _copy_counter(
+        self, counter: DomainCounter, keys: TopologyKeys, key_of: Sequence[int]
+    ) -> DomainCounter:
         """Copy the counter of a topology constraint onto the nodes of the choice.
 
         Bounds use only `necessary` counters. A counter remains so only if its rule holds for every selection
         of the optional nodes.
         """
         if not self.choice.twins:
-            return replace(counter, matching=self._shifted(counter.matching)) if self.groups else counter
-        fixed, key = counter.fixed_nodes, key_of[counter.key]
+            return (
+                replace(counter, matching=self._renumber_classes(counter.matching))
+                if self.groups
+                else counter
+            )
+        key = key_of[counter.key]
+        fixed = counter.fixed_nodes  # the node of each matching pod that stays in every plan
         rule, necessary = counter.rule, counter.necessary
-        if len(fixed):
+        if len(fixed):  # each copy of a node gets that node's fixed pods
             counts = np.bincount(fixed, minlength=len(self._position))[self.choice.nodes]
             fixed = np.repeat(np.arange(len(counts)), counts)
-            necessary &= keys.is_per_node(key) or not self._is_optional[fixed].any()  # DaemonSet pods
+            # The DaemonSet pods of a node that is not bought must not count against other nodes.
+            necessary &= keys.is_per_node(key) or not self._is_optional[fixed].any()
         if isinstance(counter.source, SpreadConstraint):
             pods = len(fixed) + int(self._base.size[list(counter.matching)].sum())
             domains = keys.sizes[key]
@@ -318,10 +338,10 @@ class PricedModel:
                 self._certain_domains[key] = len(np.unique(certain[certain >= 0]))
             # Domains of unbought nodes must not lower the minimum: there are none, or it is 0 anyway.
             necessary &= too_few or self._certain_domains[key] > min(pods, domains - 1)
-        matching = self._shifted(counter.matching) if self.groups else counter.matching
+        matching = self._renumber_classes(counter.matching) if self.groups else counter.matching
         return replace(counter, rule=rule, key=key, matching=matching, fixed_nodes=fixed, necessary=necessary)
 
-    def _gangs(self, keys: TopologyKeys, key_of: Sequence[int]) -> Gangs:
+    def _copy_gangs(self, keys: TopologyKeys, key_of: Sequence[int]) -> Gangs:
         """Copy the gangs, with the new numbers of their classes, topology keys and nodes."""
         gangs = self._base.gangs
         renumbered = []
@@ -329,7 +349,7 @@ class PricedModel:
             leaves = [
                 replace(
                     leaf,
-                    classes=self._shifted(leaf.classes),
+                    classes=self._renumber_classes(leaf.classes),
                     key=key_of[leaf.key],
                     nodes=None if leaf.nodes is None else leaf.nodes[self.choice.nodes],
                 )
@@ -338,8 +358,8 @@ class PricedModel:
             renumbered.append(replace(gang, key=key_of[gang.key], leaves=leaves))
         return Gangs(
             renumbered,
-            [self._counter(counter, keys, key_of) for counter in gangs.counters],
-            set(self._shifted(gangs.running_members)),
+            [self._copy_counter(counter, keys, key_of) for counter in gangs.counters],
+            set(self._renumber_classes(gangs.running_members)),
         )
 
     def _costs(self) -> Costs:
@@ -347,7 +367,7 @@ class PricedModel:
         problem, names = self.problem, self.choice.names
         position = {name: t for t, name in enumerate(names, start=1)}
         absence: list[Cost] = [()] * len(problem.classes)
-        for cls in self._admitted:
+        for cls in self._pending_classes:
             absence[cls.index] = ((position[tiers.scheduled(cls.priority)], 1),)
         for node in self._group_node:
             amounts = dict.fromkeys((NODES, tiers.FREE_NODES, "pack"), 1)
@@ -369,6 +389,7 @@ class PricedModel:
         """
         problem, choice = self.problem, self.choice
         offset = self._n_pod_classes + len(self.groups)  # the first victim class
+        # The weight of the nodes in use is that of all nodes, less that of the nodes with a placeholder.
         for weights, limit in choice.limits:
             total = sum(weights.get(node, 0) for node in choice.nodes.tolist())
             terms = {
@@ -379,10 +400,12 @@ class PricedModel:
                 yield {k: a // unit for k, a in terms.items() if a}, (limit - total) // unit
         if (mobility := problem.mobility) is None:
             return
-        admitted = {cls.index for cls in self._admitted}
+        admitted = {cls.index for cls in self._pending_classes}
         for index, victims in movable_by_class(problem).items():
+            # evicted - placed <= 0: each evicted pod is replaced.
             yield {index: -1, **{offset + v.index: 1 for v in victims}}, 0
             if index in admitted:
+                # placed - evicted <= pending: only pending pods are placed besides the replacements.
                 pending = problem.classes[index].size - sum(v.size for v in victims)
                 yield {index: 1, **{offset + v.index: -1 for v in victims}}, pending
         if mobility.most is not None:

@@ -1,6 +1,8 @@
 """The base class through which a planner runs the node relaxation's methods on its choice of nodes.
 
-It converts between the planner's tiers and the costs of a `PricedModel`.
+The *node relaxation* is the solver's column generation over the packings of single nodes. It runs in a
+compiled *kernel*, and minimises the costs of a `PricedModel`. This class converts between those costs and the
+planner's *tiers*, the terms of its lexicographic objective. Subclasses supply the model.
 """
 
 from __future__ import annotations
@@ -61,6 +63,8 @@ class PricedSearch(RelaxedProblem):
     def add_bound(self, tier: int, cost: int) -> None:
         """Record a lower bound on a tier's cost as a bound on its value."""
         state, name = self.state, self.state.names[tier]
-        if state.costs != state.incumbent.valuation.costs:  # a candidate may not be in the model
+        # The best costs may be those of a candidate that is not a plan yet. The model may exclude that
+        # candidate, so do not let the bound pass its cost.
+        if state.costs != state.incumbent.valuation.costs:
             cost = min(cost, self.costs(tier)[-1])
         state.add_bound(name, self.model(tier).bound(name, cost), state.above(tier))

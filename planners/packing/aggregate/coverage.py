@@ -7,6 +7,9 @@ contains its region. For each dimension, each node set S and each rounding unit 
 
 With a = 1, this compares total capacity with total demand. With the size of a large pod as the unit, it
 counts how many such pods fit on each node. The rows need no variable per class and node.
+
+A *dimension* is a resource or another countable capacity (`dimensions`). A *class* is a set of equivalent
+pods, and a *victim class* is a set of equivalent running pods on one node.
 """
 
 from __future__ import annotations
@@ -38,9 +41,10 @@ _CANDIDATE_UNITS: Final = 64
 
 
 class _RunningPods(NamedTuple):
-    """A number of movable pods that end in a region. Each consumes at least the least of some victim classes.
+    """A number of movable pods that end in a region.
 
-    A negative number removes pods that another entry counts in a smaller region.
+    They come from the victim classes `victims`, and each is counted with the smallest usage among those. A
+    negative number of `pods` removes pods that another entry counts in a smaller region.
     """
 
     region: Bools

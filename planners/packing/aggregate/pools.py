@@ -7,6 +7,10 @@ each dimension and each rounding unit a (1, or the request of a large pod):
     z(c, p) <= Σ_{n in p} limit(c, n)·used(n)
 
 Unlike covering rows, these keep one pool's spare memory from making up for another's spare CPU.
+
+A *class* is a set of equivalent pods, and a *dimension* is a resource or another countable capacity.
+limit(c, n) is the most pods of class c that node n accepts, and used(n) the number of copies of n in use. A
+*kept* node is in use in every plan, and any other is *optional*. Capacity is *stranded* if no pod can use it.
 """
 
 from __future__ import annotations
@@ -58,15 +62,15 @@ def add_pool_rows(problem: Problem, variables: Variables) -> None:
         accepted = np.flatnonzero(pool_limits)
         copies_in_use = variables.used.get(int(nodes[0]))  # None if the pool is in use in every plan
         copies = int(variables.copies[nodes[0]])
-        uppers = np.minimum(sizes[accepted], pool_limits[accepted] * copies)
-        assigned = [variables.model.new_int_var(0, upper, "") for upper in uppers.tolist()]
+        upper_bounds = np.minimum(sizes[accepted], pool_limits[accepted] * copies)
+        assigned = [variables.model.new_int_var(0, upper, "") for upper in upper_bounds.tolist()]
         rows = []  # a load, and the capacity of one copy of the pool
-        for group, variable, upper in zip(accepted.tolist(), assigned, uppers.tolist(), strict=True):
+        for group, variable, upper in zip(accepted.tolist(), assigned, upper_bounds.tolist(), strict=True):
             unassigned[group].add(variable, upper, -1)
             rows.append((Terms([variable], [1], [upper]), int(pool_limits[group])))
         for free, amounts in zip(supply[:, nodes], group_demand[accepted].T, strict=True):
-            for unit in 1, *_stranding_units(free, amounts, uppers):
-                load = Terms(list(assigned), (amounts // unit).tolist(), uppers.tolist())
+            for unit in 1, *_stranding_units(free, amounts, upper_bounds):
+                load = Terms(list(assigned), (amounts // unit).tolist(), upper_bounds.tolist())
                 rows.append((load, int((free // unit).sum())))
         for load, capacity in rows:
             if copies_in_use is None:
@@ -124,16 +128,19 @@ def _coarse_pools(problem: Problem) -> Ints:
     One pool is split repeatedly: by feasible nodes, spread domains, node sizes and stranded capacity. The
     divisions that concern the most pods come first.
     """
-    concerned: Counter[bytes] = Counter()  # a division, as a label for each node -> the pods that it concerns
+    # A *division* gives each node a label. It is weighted by the number of pods that it concerns.
+    pods_by_division: Counter[bytes] = Counter()
     for cls in problem.classes:
-        concerned[cls.mask.astype(np.int32).tobytes()] += cls.size
+        pods_by_division[cls.mask.astype(np.int32).tobytes()] += cls.size
     for group in spread_groups(problem, hard_constraints):
-        concerned[group.domain_of.astype(np.int32).tobytes()] += sum(c.size for c in group.carriers)
+        pods_by_division[group.domain_of.astype(np.int32).tobytes()] += sum(c.size for c in group.carriers)
     # The last two divisions concern all pods a little, so they count as a fraction of them.
-    concerned[_sizes(problem).astype(np.int32).tobytes()] += len(problem.cluster.pending) // 3
-    concerned[_stranded(problem).astype(np.int32).tobytes()] += len(problem.cluster.pending) // 4
+    pods_by_division[_size_labels(problem).astype(np.int32).tobytes()] += len(problem.cluster.pending) // 3
+    pods_by_division[_has_stranded_capacity(problem).astype(np.int32).tobytes()] += (
+        len(problem.cluster.pending) // 4
+    )
     pools = np.zeros(problem.cluster.n_nodes, dtype=np.int64)
-    for division, _ in concerned.most_common():
+    for division, _ in pods_by_division.most_common():
         labels = np.frombuffer(division, dtype=np.int32).astype(np.int64)
         distinct, finer = np.unique(labels * _MAX_POOLS + pools, return_inverse=True)
         if len(distinct) <= _MAX_POOLS:
@@ -141,7 +148,7 @@ def _coarse_pools(problem: Problem) -> Ints:
     return pools
 
 
-def _sizes(problem: Problem) -> Ints:
+def _size_labels(problem: Problem) -> Ints:
     """Label the nodes by their size in the requested resources, in steps of a factor √2."""
     cluster = problem.cluster
     requested = cluster.usage[list(cluster.pending)].any(axis=0)
@@ -150,8 +157,11 @@ def _sizes(problem: Problem) -> Ints:
     return np.unique(steps.T, axis=0, return_inverse=True)[1].reshape(-1)
 
 
-def _stranded(problem: Problem) -> Bools:
-    """Return the nodes on which a shortage of memory or of CPU strands most of the other."""
+def _has_stranded_capacity(problem: Problem) -> Bools:
+    """Return the nodes on which the cluster's scarcer resource, CPU or memory, is mostly stranded.
+
+    On such a node, the other resource suffices for less than a third of what is free of the scarcer one.
+    """
     usage = problem.cluster.usage[list(problem.cluster.pending), :2].sum(axis=0, dtype=float)
     # Multiplying each resource by the total demand for the other makes the two comparable.
     cpu, memory = np.maximum(problem.free_now[:2], 0) * usage[::-1, None]

@@ -3,12 +3,15 @@
 With at most T matching pods in D domains, a binding sees a minimum of at most (T − 1) // D. So no domain
 grows beyond that plus maxSkew, which is its *ceiling*. Each domain must also hold the pods that the others
 cannot, which is its *floor*. The aggregate relaxation uses ceilings for nodes, and floors for zones.
+
+A *class* is a set of equivalent pods. A *victim* is a set of equivalent movable pods on one node. A
+`SpreadGroup` is one constraint, with its domains and the pods that it matches.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
@@ -26,8 +29,26 @@ if TYPE_CHECKING:
     from ....framework.definitions.arrays import Bools, Ints
 
 
+class _Ceiling(NamedTuple):
+    """The ceiling that one spread constraint sets for one class.
+
+    Attributes
+    ----------
+    domain_of : int64[N]
+        Each node's domain; -1 if the constraint does not count the node.
+    victims : list of VictimClass
+        The class's movable pods that the constraint counts.
+    """
+
+    group: SpreadGroup
+    cls: PodClass
+    domain_of: Ints
+    victims: list[VictimClass]
+    ceiling: int
+
+
 def spread_floors(problem: Problem, existing: Bools) -> dict[int, list[tuple[Bools, int]]]:
-    """Return, for each class, the nodes of each domain with the fewest movable pods that must end there.
+    """Return the floors of each class, as pairs of a domain's node mask and its minimum of movable pods.
 
     Nodes that are not `existing` may be absent, or be bought many times.
     """
@@ -36,6 +57,7 @@ def spread_floors(problem: Problem, existing: Bools) -> dict[int, list[tuple[Boo
         if group.constraint.topology_key != HOSTNAME:
             running = Counter(domain_of[victim.node] for victim in victims for _ in victim.pods)
             limits = {domain: max(ceiling, running[domain]) for domain in group.domains}
+            # If all other domains are full, a domain still holds its own limit less the spare capacity.
             spare = sum(limits.values()) - running.total()
             if minima := [(domain_of == d, limit - spare) for d, limit in limits.items() if limit > spare]:
                 floors[cls.index] = minima
@@ -49,14 +71,8 @@ def host_ceilings(problem: Problem, existing: Bools) -> Iterator[tuple[PodClass,
             yield cls, ceiling * (cls.mask & (domain_of >= 0)), [victim.index for victim in victims]
 
 
-def _ceilings(
-    problem: Problem, existing: Bools
-) -> Iterator[tuple[SpreadGroup, PodClass, Ints, list[VictimClass], int]]:
-    """Yield the ceiling of each pair of a spread constraint and a class that has it.
-
-    The values are the constraint's group, the class, each node's domain (-1 if the node is not counted), the
-    class's movable pods that the constraint counts, and the ceiling.
-    """
+def _ceilings(problem: Problem, existing: Bools) -> Iterator[_Ceiling]:
+    """Yield the ceiling of each pair of a spread constraint and a class that has it."""
     movable = movable_by_class(problem)
     for group in spread_groups(problem, hard_constraints):
         matching = group.matching
@@ -74,4 +90,4 @@ def _ceilings(
             victims = [v for v in movable.get(cls.index, ()) if v.index in counted and domain_of[v.node] >= 0]
             uncounted_nodes = cls.mask & (domain_of < 0) & (group.domain_of >= 0)
             if not uncounted_nodes.any():
-                yield group, cls, domain_of, victims, ceiling
+                yield _Ceiling(group, cls, domain_of, victims, ceiling)
