@@ -2,7 +2,7 @@
 
 Plugins compute their results once per group instead of once per pod. Each pod gets these group numbers:
 
-- `label_cls`: pods that every selector in the cluster treats alike;
+- `label_cls`, the *label class*: pods that every selector in the cluster treats alike;
 - `unit`, the *count class*: pods that also have equal affinity terms and host ports, so that they have the
   same effect on other pods' constraints;
 - `cls`, the *class*: pods that are also equivalent for every filter and score;
@@ -54,47 +54,67 @@ def build_cluster(
 
 def classify(cluster: Cluster, watch: ProgressListener = ignore_progress) -> None:
     """Assign the group numbers of all pods, and index the count classes by their labels."""
-    label_classes: dict[Hashable, int] = {}
-    units: dict[Hashable, int] = {}
-    # Pods of one workload share their labels and terms, which are slow to compare.
-    first_with_objects: dict[Hashable, PodInfo] = {}
-    term_numbers: dict[Hashable, int] = {}
-    number_of_terms: dict[int, int] = {}
-    usage = LabelUsage(cluster)
-    classes: dict[Hashable, int] = {}
-    but_claims: dict[Hashable, int] = {}
-    labelled: list[LabelClass] = []
-    unit_labels: list[int] = []
-    unit_pods: list[int] = []
+    count_classes = _CountClasses(cluster)
     signatures = _Signatures(cluster)
+    classes: dict[Hashable, int] = {}
+    classes_ignoring_claims: dict[Hashable, int] = {}
     for info in cluster.pods:
         if info.index % _PODS_PER_REPORT == 0:
             watch("classifying: pods", info.index, len(cluster.pods))
-        # Throughout, `table.setdefault(key, len(table))` numbers the distinct keys from 0.
-        first = first_with_objects.setdefault(
-            (info.namespace, id(info.labels), id(info.terms), info.ports), info
-        )
-        if first is not info:
-            info.label_cls, info.unit = first.label_cls, first.unit
-        else:
-            key = usage.key(info.namespace, info.labels)
-            info.label_cls = label_classes.setdefault(key, len(label_classes))
-            if info.label_cls == len(labelled):
-                labelled.append(LabelClass(info.namespace, info.labels))
-            if id(info.terms) not in number_of_terms:
-                number_of_terms[id(info.terms)] = term_numbers.setdefault(info.terms, len(term_numbers))
-            unit = (info.label_cls, number_of_terms[id(info.terms)], info.ports)
-            info.unit = units.setdefault(unit, len(units))
-            if info.unit == len(unit_labels):  # a new count class
-                unit_labels.append(info.label_cls)
-                unit_pods.append(info.index)
+        count_classes.assign(info)
         info.signature, without_claims = signatures.of(info)
-        info.cls = classes.setdefault((info.unit, info.signature), len(classes))
-        info.but_claims = but_claims.setdefault((info.unit, without_claims), len(but_claims))
-    cluster.readings.end()
-    cluster.unit_pods = unit_pods
+        info.cls = _number_in(classes, (info.unit, info.signature))
+        info.but_claims = _number_in(classes_ignoring_claims, (info.unit, without_claims))
+    cluster.readings.end()  # the parse cache no longer needs the entries of the earlier cluster
+    cluster.unit_pods = count_classes.first_pods
     cluster.unit_of = np.array([info.unit for info in cluster.pods], dtype=np.int64)
-    cluster.units = MatcherIndex(labelled, np.array(unit_labels, dtype=np.int64))
+    cluster.units = count_classes.matcher_index()
+
+
+def _number_in(numbers: "dict[Hashable, int]", key: "Hashable") -> int:
+    """Return the number of a key. A new key gets the next free number, starting from 0."""
+    return numbers.setdefault(key, len(numbers))
+
+
+class _CountClasses:
+    """Numbers the label classes and count classes. `first_pods` lists the first pod of each count class."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.first_pods: list[int] = []
+        self._label_usage = LabelUsage(cluster)
+        self._label_classes: list[LabelClass] = []
+        self._label_class_of_unit: list[int] = []
+        self._label_numbers: dict[Hashable, int] = {}
+        self._term_numbers: dict[Hashable, int] = {}
+        self._unit_numbers: dict[Hashable, int] = {}
+        # Labels and terms are slow to compare. Replicas share these objects, so their ids are tried first.
+        self._pod_by_object_ids: dict[Hashable, PodInfo] = {}
+        self._term_number_by_id: dict[int, int] = {}
+
+    def assign(self, info: PodInfo) -> None:
+        """Set a pod's `label_cls` and `unit`."""
+        object_ids = (info.namespace, id(info.labels), id(info.terms), info.ports)
+        replica = self._pod_by_object_ids.setdefault(object_ids, info)
+        if replica is not info:
+            info.label_cls = replica.label_cls
+            info.unit = replica.unit
+            return
+
+        info.label_cls = _number_in(self._label_numbers, self._label_usage.key(info.namespace, info.labels))
+        if info.label_cls == len(self._label_classes):  # a new label class
+            self._label_classes.append(LabelClass(info.namespace, info.labels))
+
+        if id(info.terms) not in self._term_number_by_id:
+            self._term_number_by_id[id(info.terms)] = _number_in(self._term_numbers, info.terms)
+        terms_number = self._term_number_by_id[id(info.terms)]
+        info.unit = _number_in(self._unit_numbers, (info.label_cls, terms_number, info.ports))
+        if info.unit == len(self.first_pods):  # a new count class
+            self._label_class_of_unit.append(info.label_cls)
+            self.first_pods.append(info.index)
+
+    def matcher_index(self) -> MatcherIndex:
+        """Return the index that finds the count classes which match a selector."""
+        return MatcherIndex(self._label_classes, np.array(self._label_class_of_unit, dtype=np.int64))
 
 
 class _Signatures:
@@ -132,4 +152,4 @@ class _Signatures:
         return full, without_claims
 
     def _number(self, pod_signature: "Hashable") -> int:
-        return self._table.setdefault(pod_signature, len(self._table))
+        return _number_in(self._table, pod_signature)
