@@ -41,7 +41,7 @@ class Binding:
     def __init__(self, cluster: "Cluster", profile: Profile) -> None:
         self._cluster = cluster
         self._profile = profile
-        self._missing_state_error = self._without_state()
+        self._missing_state_error = self._find_missing_state_error()
         calls = profile.calls
         volumes, devices = names.VOLUME_BINDING, names.DYNAMIC_RESOURCES
         self._volumes_not_assumed = calls(volumes, PRE_BIND) and not calls(volumes, RESERVE)
@@ -74,7 +74,7 @@ class Binding:
         """Return the error with which binding pod i fails, or None if it succeeds."""
         return self._missing_state_error or self._volume_error(i) or self._claim_error(state, i)
 
-    def _without_state(self) -> Status | None:
+    def _find_missing_state_error(self) -> Status | None:
         """Return the error that every pod gets if a plugin runs without its PreFilter, or None."""
         for point in (RESERVE, PRE_BIND):
             for name in self._profile.points[point]:
@@ -87,10 +87,8 @@ class Binding:
         if not self._volumes_not_assumed:
             return None
         claims = claims_of(self._cluster).of(i)
-        filtered = self._profile.calls(names.VOLUME_BINDING, FILTER) and claims is not None
-        if not filtered:
+        if claims is None or not self._profile.calls(names.VOLUME_BINDING, FILTER):
             return _failed(PRE_BIND, names.VOLUME_BINDING, "no pod volumes found for node")
-        assert claims is not None
         return _failed(PRE_BIND, names.VOLUME_BINDING, NOT_ASSUMED) if claims.unbound else None
 
     def _claim_error(self, state: "State", i: int) -> Status | None:

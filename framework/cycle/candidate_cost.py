@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 OFFSET: Final = 2**31
-"""Keeps sums of priorities positive, so that more victims weigh more."""
+"""Added to each priority (an int32) before summing, so that a further victim never lowers the sum."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,7 +27,7 @@ class Candidate:
     victims : tuple of int
         The most important first.
     violations : int
-        How many of the victims break a budget, by upstream's own count for this node alone.
+        How many of the victims violate a PodDisruptionBudget (PDB), counted for this node alone.
     """
 
     node: int
@@ -36,12 +36,12 @@ class Candidate:
 
 
 class CandidateCost(NamedTuple):
-    """The cost of a preemption candidate; lower is better.
+    """The cost of a preemption candidate. Fields are compared in order, and lower is better.
 
     Attributes
     ----------
     violations : int
-        How many of the victims break a budget.
+        How many of the victims violate a PDB.
     highest : int
         The priority of the most important victim.
     sum : int

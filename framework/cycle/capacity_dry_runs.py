@@ -38,6 +38,7 @@ _MAX_CLASSES: Final = 64
 """The number of classes whose runs are cached; the least recently used are dropped first."""
 
 _LATEST: Final = np.iinfo(np.int64).max
+"""A start time after all others, which excludes a pod from a minimum."""
 
 
 class Attempt(NamedTuple):
@@ -81,6 +82,8 @@ class CapacityDryRuns:
     __slots__ = ("_forced", "_moment", "_versions", "costs", "evicts", "fits")
 
     def __init__(self, n_nodes: int) -> None:
+        # For each node, the `PotentialVictims.versions` entry and the forced victim for which its result was
+        # computed. Version 0 marks a result as stale.
         self._versions: Ints = np.zeros(n_nodes, dtype=np.int64)
         self._moment = NEVER
         self._forced: Ints = np.full(n_nodes, -1, dtype=np.int64)
@@ -91,11 +94,13 @@ class CapacityDryRuns:
     def update(self, attempt: Attempt, nodes: Ints, forced: Ints) -> None:
         """Recompute the stale results of `nodes`; `forced` holds each node's forced victim, or -1."""
         log = attempt.state.nominations.dirty_nodes
-        renominated = log.since(self._moment)
-        if renominated is None:  # the log does not reach back far enough, so any node may have changed
+        changed_nominations = log.since(self._moment)
+        if (
+            changed_nominations is None
+        ):  # the log does not reach back far enough, so any node may have changed
             self._versions[:] = 0
         else:
-            self._versions[renominated] = 0
+            self._versions[changed_nominations] = 0
         self._moment = log.moment
         attempt.victims.prepare(attempt.state, attempt.pdb_tracker, nodes)
         stale = (self._versions[nodes] != attempt.victims.versions[nodes]) | (self._forced[nodes] != forced)
@@ -177,12 +182,12 @@ def _dry_run(attempt: Attempt, nodes: Ints, forced: Ints) -> tuple[Bools, Victim
     """
     requests = attempt.requests
     freed = attempt.victims.evictable_usage  # the last row is the number of evictable pods
-    listed = attempt.victims.on(nodes)
-    pods, positions = listed.pods, listed.positions
+    potential = attempt.victims.on(nodes)
+    pods, positions = potential.pods, potential.positions
     usage = np.ones((len(requests.rows) + 1, len(pods)), dtype=np.int64)  # the last row is for pod slots
     usage[:-1] = attempt.state.cluster.usage.take(pods, axis=0).T[requests.row_index]
     spare = spare_capacity(attempt, freed, nodes)
-    for capacity in attempt.capacities:
+    for capacity in attempt.capacities:  # each adds a row, like one more resource
         amounts = capacity.usage[pods][None]
         usage = np.concatenate((usage, amounts))
         spare = np.concatenate(
@@ -194,8 +199,9 @@ def _dry_run(attempt: Attempt, nodes: Ints, forced: Ints) -> tuple[Bools, Victim
     usable[positions[is_forced]] = True
     fits: Bools = usable & (freed[-1, nodes] > 0) & (spare >= 0).all(axis=0)
     is_victim = fits[positions]
-    _reprieve(is_victim, (is_victim & ~is_forced).nonzero()[0], positions, usage, spare)
-    return fits, VictimList(pods[is_victim], positions[is_victim], listed.violates[is_victim])
+    may_stay = (is_victim & ~is_forced).nonzero()[0]
+    _reprieve(is_victim, may_stay, positions, usage, spare)
+    return fits, VictimList(pods[is_victim], positions[is_victim], potential.violates[is_victim])
 
 
 def spare_capacity(attempt: Attempt, freed: Ints, nodes: Ints, *, nominated: bool = True) -> Ints:
@@ -230,7 +236,10 @@ def _prefix_sums(values: Ints) -> Ints:
 
 
 def _sum_by_position(values: Ints, positions: Ints, size: int) -> Ints:
-    """Sum values (int64[R, M]) by ascending position; exact, unlike bincount with weights."""
+    """Return the sum of `values` (int64[R, M]) for each of `size` nodes; int64[R, size].
+
+    `positions` must be ascending. `np.bincount` is not used because it sums floats, which round.
+    """
     edges = _prefix_sums(values).take(positions.searchsorted(np.arange(size + 1)), axis=1)
     return edges[:, 1:] - edges[:, :-1]
 
@@ -245,11 +254,11 @@ def _reprieve(is_victim: Bools, candidates: Ints, positions: Ints, usage: Ints, 
     is_victim : bool[M]
         Cleared for the reprieved pods.
     candidates : int64[W]
-        The pods that may be reprieved, by node and then in turn.
+        The indices among the M pods of those that may be reprieved, sorted by node and then reprieve order.
     positions : int64[M]
     usage : int64[R, M]
     spare : int64[R, K]
-        The capacity left after removing all pods and placing the preemptor; changed.
+        The capacity left after removing all pods and placing the preemptor; updated in place.
     """
     while True:
         fits_alone = (usage.take(candidates, axis=1) <= spare.take(positions[candidates], axis=1)).all(axis=0)

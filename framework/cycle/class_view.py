@@ -5,8 +5,11 @@ pods are usually scheduled consecutively, and each cycle changes only one node. 
 only on the node and its own pods are therefore rerun only on changed nodes. Plugins that depend on other
 nodes run in every cycle, at the cost of a few array operations.
 
-A node is *open* if it passes all node-local filters. Its *points* are the weighted sum of its node-local
-scores.
+A plugin is *static* if it ignores other pods (`Scope.NODE`), and *node-local* if it reads at most the pods of
+the node itself. A node is *open* if it passes all node-local filters. Its *points* are the weighted sum of
+its node-local scores, and its *load* is its allocatable and requested resources (`load_cache`).
+
+`ClassViews` keeps the `ClassView` of each class, which starts from the static scores in `StaticScores`.
 
 N is the number of nodes. Ranks are stored as `points * N + tie-breaker`, so that one `argmax` finds the best
 node. A *moment* is a point in a log of changed nodes (`DirtyNodes`).
@@ -35,12 +38,15 @@ _MAX_BYTES: Final = 2**26
 _BYTES_PER_NODE: Final = 17
 """The size of a view for each node: two int64 rankings and one Boolean mask."""
 
-_LAST: Final = np.iinfo(np.int64).min
+_INFEASIBLE: Final = np.iinfo(np.int64).min
 """The rank of an infeasible node, below all others."""
 
 _MAX_SINGLE_NODES: Final = 64
 """Up to this many nodes are evaluated individually; more are evaluated as a batch."""
 
+
+_MIN_VIEWS: Final = 8
+"""This many views are kept even if they exceed the memory limit."""
 
 _MAX_RANKINGS: Final = 256
 """The maximum number of cached rankings; beyond it, all are dropped."""
@@ -67,6 +73,14 @@ class StaticRanking(NamedTuple):
     errors: dict[ScorePlugin, Status]
 
 
+class _LocalScorer(NamedTuple):
+    """A scorer that reads the pods of one node, with its PreScore data and its weight in the profile."""
+
+    plugin: ScorePlugin
+    data: Any
+    weight: int
+
+
 class StaticScores:
     """A cache of the `StaticRanking`s of one framework. `nodes` holds the indices of all nodes."""
 
@@ -74,7 +88,7 @@ class StaticScores:
         self.nodes: Ints = np.arange(len(name_ranks), dtype=np.int64)
         self._scorers = [plugin for plugin in scorers if plugin.scope is Scope.NODE]
         self._weights = profile.weights
-        self._by_name: Ints = len(name_ranks) - 1 - name_ranks
+        self._tie_breakers: Ints = len(name_ranks) - 1 - name_ranks
         self._rankings: dict[Hashable, StaticRanking] = {}
 
     def of(self, i: int) -> StaticRanking:
@@ -102,7 +116,7 @@ class StaticScores:
                     relative.append(plugin)
                 else:  # the normalised scores do not depend on which nodes are feasible
                     total += plugin.normalize(data, raw) * self._weights[plugin.name]
-        return StaticRanking(key, total * len(self.nodes) + self._by_name, relative, errors)
+        return StaticRanking(key, total * len(self.nodes) + self._tie_breakers, relative, errors)
 
 
 class ClassView:
@@ -122,16 +136,16 @@ class ClassView:
     """
 
     __slots__ = (
-        "_base",
-        "_base_view",
-        "_by_load",
-        "_local",
+        "_depends_only_on_load",
+        "_local_scorers",
         "_moment",
         "_n_nodes",
         "_node_change_moment",
         "_order_view",
         "_static_mask",
         "_static_mask_view",
+        "_static_ranks",
+        "_static_ranks_view",
         "error",
         "key",
         "order",
@@ -142,13 +156,13 @@ class ClassView:
         self, scorers: list[ScorePlugin], profile: "Profile", cycle: "CycleState", static: StaticScores
     ) -> None:
         static_ranking = static.of(cycle.pod)
-        self._base = static_ranking.ranking
-        n_nodes = len(self._base)
+        self._static_ranks = static_ranking.ranking
+        n_nodes = len(self._static_ranks)
         self._n_nodes = n_nodes
         self._moment = NEVER
         self._node_change_moment = NEVER
         self._static_mask: Bools = np.ones(n_nodes, dtype=np.bool_)
-        self._local: list[tuple[ScorePlugin, Any, int]] = []  # (node-local scorer, PreScore data, weight)
+        self._local_scorers: list[_LocalScorer] = []
         self.relative: list[ScorePlugin] = []
         self.error: Status | None = None
         for scorer in scorers:
@@ -160,32 +174,37 @@ class ClassView:
                 self.error = self.error or static_ranking.errors.get(scorer)
         local_plugins: list[tuple[Plugin, Any]] = [
             *_local_filters(cycle),
-            *((s, data) for s, data, _ in self._local),
+            *((scorer.plugin, scorer.data) for scorer in self._local_scorers),
         ]
-        self._by_load = all(plugin.by_load(data) for plugin, data in local_plugins)
-        # Built-in plugins cache the data of these scopes for the framework's lifetime, and share equal data.
-        inputs = [
-            (plugin, id(data))
-            for plugin, data in (*cycle.entries, *local_plugins)
-            if plugin.scope is not Scope.CLUSTER
-        ]
-        shared = self._by_load and all(
-            plugin.name in names.BUILT_IN for plugin, _ in (*inputs, *local_plugins)
-        )
-        self.key = (
-            (static_ranking.key, id(cycle.outside), self.error, *self.relative, *inputs) if shared else None
-        )
-        self.order: Ints = self._base.copy()
+        self._depends_only_on_load = all(plugin.by_load(data) for plugin, data in local_plugins)
+        self.key = self._sharing_key(cycle, static_ranking, local_plugins)
+        self.order: Ints = self._static_ranks.copy()
         # For a few nodes, Python integers read through memory views are faster than array operations.
         self._static_mask_view = self._static_mask.data
-        self._base_view = self._base.data
+        self._static_ranks_view = self._static_ranks.data
         self._order_view = self.order.data
 
     @property
     def open(self) -> Bools:
         """The nodes that pass every node-local filter; bool[N]."""
-        mask: Bools = self.order != _LAST
+        mask: Bools = self.order != _INFEASIBLE
         return mask
+
+    def _sharing_key(
+        self, cycle: "CycleState", static_ranking: StaticRanking, local_plugins: list[tuple[Plugin, Any]]
+    ) -> Hashable | None:
+        """Return a key made of everything that the view's results depend on; None if that is unknown."""
+        # Built-in plugins keep their node-local data for the framework's lifetime, and use one object for
+        # equal data. Its id therefore identifies it. A custom plugin makes no such promise.
+        inputs = [
+            (plugin, id(data))
+            for plugin, data in (*cycle.entries, *local_plugins)
+            if plugin.scope is not Scope.CLUSTER
+        ]
+        all_built_in = all(plugin.name in names.BUILT_IN for plugin, _ in (*inputs, *local_plugins))
+        if not (self._depends_only_on_load and all_built_in):
+            return None
+        return (static_ranking.key, id(cycle.outside), self.error, *self.relative, *inputs)
 
     def _classify_scorer(self, plugin: ScorePlugin, weight: int, i: int, all_nodes: Ints) -> None:
         """File a scorer that depends on other pods under either `relative` or the node-local scorers."""
@@ -197,7 +216,7 @@ class ClassView:
         if isinstance(data, Status):
             self.error = self.error or data
         elif data is not None:
-            self._local.append((plugin, data, weight))
+            self._local_scorers.append(_LocalScorer(plugin, data, weight))
 
     def _filter_static(self, cycle: "CycleState") -> None:
         """Run the static filters, which ignore other pods, on all nodes."""
@@ -208,7 +227,7 @@ class ClassView:
             if plugin.scope is Scope.NODE and np.count_nonzero(data):
                 passes &= data == 0
         self._static_mask[:] = passes
-        self.order[:] = _LAST
+        self.order[:] = _INFEASIBLE
 
     def _refilter_static(self, cycle: "CycleState", nodes: Iterable[int]) -> None:
         """Rerun the static filters on a few nodes."""
@@ -216,7 +235,7 @@ class ClassView:
         for n in nodes:
             outside = cycle.outside is not None and cycle.outside[n]
             self._static_mask[n] = not outside and not any(data[n] for data in verdicts)
-            self.order[n] = _LAST
+            self.order[n] = _INFEASIBLE
 
     def refresh(
         self, cls: int, cycle: "CycleState", state: "State", changed_nodes: DirtyNodes, loads: LoadCache
@@ -226,7 +245,9 @@ class ClassView:
         Parameters
         ----------
         cls : int
+            The view's number, under which `loads` stores its results.
         cycle : CycleState
+            The PreFilter results of a pod of the class.
         state : State
             The state, which logs the nodes whose pods have changed.
         changed_nodes : DirtyNodes
@@ -234,35 +255,36 @@ class ClassView:
         loads : LoadCache
             Cache for results that depend only on a node's allocatable and requested resources.
         """
-        dirty = state.dirty_nodes.since(self._moment)
-        self._moment = state.dirty_nodes.moment
-        changed = changed_nodes.since(self._node_change_moment)
-        self._node_change_moment = changed_nodes.moment
-        # A log returns None if it cannot tell which nodes changed. All nodes are then evaluated.
-        if changed is None:
-            self._filter_static(cycle)
-            dirty = None
-        elif changed:
-            self._refilter_static(cycle, set(changed))
-            dirty = None if dirty is None else [*dirty, *changed]
+        dirty = self._catch_up(cycle, state, changed_nodes)
         if dirty is None or len(dirty) * 4 > self._n_nodes:  # beyond a quarter, evaluating all is faster
             nodes = self._static_mask.nonzero()[0]
         else:
             static_mask = self._static_mask_view
-            dirty_nodes_to_check = [n for n in set(dirty) if static_mask[n]]
-            if not dirty_nodes_to_check:
+            stale = [n for n in set(dirty) if static_mask[n]]
+            if not stale:
                 return
-            if len(dirty_nodes_to_check) <= _MAX_SINGLE_NODES and self._by_load:
-                self._record(
-                    dirty_nodes_to_check,
-                    loads.points(
-                        cls, state, dirty_nodes_to_check, lambda nodes: self._evaluate(cycle, state, nodes)
-                    ),
-                )
+            if len(stale) <= _MAX_SINGLE_NODES and self._depends_only_on_load:
+                results = loads.points(cls, state, stale, lambda nodes: self._evaluate(cycle, state, nodes))
+                self._record(stale, results)
                 return
-            nodes = np.array(dirty_nodes_to_check, dtype=np.int64)
+            nodes = np.array(stale, dtype=np.int64)
         passes, points = self._evaluate(cycle, state, nodes)
-        self.order[nodes] = np.where(passes, self._base[nodes] + points * self._n_nodes, _LAST)
+        self.order[nodes] = np.where(passes, self._static_ranks[nodes] + points * self._n_nodes, _INFEASIBLE)
+
+    def _catch_up(self, cycle: "CycleState", state: "State", changed_nodes: DirtyNodes) -> list[int] | None:
+        """Read both logs and update the static mask. Return the nodes to re-evaluate, or None for all."""
+        pods_changed = state.dirty_nodes.since(self._moment)
+        self._moment = state.dirty_nodes.moment
+        fields_changed = changed_nodes.since(self._node_change_moment)
+        self._node_change_moment = changed_nodes.moment
+        # A log returns None if it cannot tell which nodes changed.
+        if fields_changed is None:
+            self._filter_static(cycle)
+            return None
+        if not fields_changed:
+            return pods_changed
+        self._refilter_static(cycle, set(fields_changed))
+        return None if pods_changed is None else [*pods_changed, *fields_changed]
 
     def _evaluate(self, cycle: "CycleState", state: "State", nodes: Ints) -> NodeResults:
         """Run the node-local filters, and score the nodes that pass."""
@@ -273,15 +295,18 @@ class ClassView:
         points = np.zeros(len(nodes), dtype=np.int64)
         passed = nodes[passes]
         if len(passed):
-            points[passes] = sum(s.score(data, state, cycle.pod, passed) * w for s, data, w in self._local)
+            points[passes] = sum(
+                plugin.score(data, state, cycle.pod, passed) * weight
+                for plugin, data, weight in self._local_scorers
+            )
         return passes, points
 
     def _record(self, nodes: Iterable[int], results: Iterable[Points]) -> None:
         """Record the results of a few nodes."""
         size = self._n_nodes
-        base, order = self._base_view, self._order_view
+        base, order = self._static_ranks_view, self._order_view
         for n, points in zip(nodes, results, strict=True):
-            order[n] = _LAST if points is None else base[n] + points * size
+            order[n] = _INFEASIBLE if points is None else base[n] + points * size
 
     def points(self, nodes: Ints) -> Ints:
         """Return the points of the given open nodes; int64[K]."""
@@ -291,11 +316,11 @@ class ClassView:
     def first(self) -> int | None:
         """Return the open node that ranks highest in `order`, or None if no node is open."""
         n = int(self.order.argmax())
-        return n if self._order_view[n] != _LAST else None
+        return n if self._order_view[n] != _INFEASIBLE else None
 
     def best(self, passed: Bools) -> int | None:
         """Return the node in `passed` (bool[N]) that ranks highest in `order`, or None if there is none."""
-        n = int(np.where(passed, self.order, _LAST).argmax())
+        n = int(np.where(passed, self.order, _INFEASIBLE).argmax())
         return n if passed[n] else None
 
 
@@ -330,7 +355,7 @@ class ClassViews:
         self._number_of_key: dict[Hashable, int] = {}
         self._changed_nodes = DirtyNodes()
         self._loads = LoadCache()
-        self._max_views = max(8, max_bytes // (_BYTES_PER_NODE * max(len(name_ranks), 1)))
+        self._max_views = max(_MIN_VIEWS, max_bytes // (_BYTES_PER_NODE * max(len(name_ranks), 1)))
 
     def __len__(self) -> int:
         return len(self._views)
@@ -351,7 +376,9 @@ class ClassViews:
             number = cls if view.key is None else self._number_of_key.setdefault(view.key, cls)
             self._number_of_class[cls] = number
         # Removing and reinserting the view keeps the dictionary in order of last use.
-        view = self._views.pop(number, view) or ClassView(self._scorers, self._profile, cycle, self._static)
+        view = self._views.pop(number, view)
+        if view is None:  # the class's view was dropped to save memory
+            view = ClassView(self._scorers, self._profile, cycle, self._static)
         if len(self._views) >= self._max_views:
             del self._views[next(iter(self._views))]
         self._views[number] = view

@@ -3,6 +3,10 @@
 Every tie that kube-scheduler breaks at random goes to the smallest node name, and every node is scored.
 `apply` binds the pod (DefaultBinder), with the devices that DynamicResources reserved.
 
+`schedule_one` runs `find_node` and, if that fails, `run_post_filter`. Neither changes the state: they return
+a `Cycle`, which `apply` then carries out. Most cycles take their node from a *view*, the cached results of a
+class of equivalent pods (`class_view`).
+
 Source: kube-scheduler 1.34.1 schedule_one.go.
 
 Pods (`i`) and nodes (`n`) are indices into the `Cluster`. N is the number of nodes, and K of feasible nodes.
@@ -96,7 +100,7 @@ class Cycle:
 
     @property
     def violations(self) -> int:
-        """How many of the victims break a budget, by upstream's count."""
+        """How many of the victims violate a PodDisruptionBudget (PDB), as kube-scheduler counts them."""
         best = self.preemption.best if self.preemption else None
         return best.violations if best else 0
 
@@ -173,8 +177,12 @@ def find_node(framework: "Framework", state: "State", i: int, within: Bools | No
         return cycle
     # Normally the class's cached view chooses the node. After a failed cycle the next one probably fails too,
     # and needs every node's verdict for its message, so all nodes are filtered first.
-    result = framework.filter_all(state, i, nominated=True, within=within) if framework.last_failed else None
-    view = framework.view(state, i) if result is None or len(result.feasible) else None
+    result = None
+    if framework.last_failed:
+        result = framework.filter_all(state, i, nominated=True, within=within)
+    may_fit = result is None or len(result.feasible) > 0
+    view = framework.view(state, i) if may_fit else None
+    # A node, the status of a scorer that failed, or None if no node passes.
     chosen = None if view is None else _choose(framework, view, state, cycle)
     if chosen is not None:
         cycle.brief = True
@@ -194,7 +202,7 @@ def find_node(framework: "Framework", state: "State", i: int, within: Bools | No
 
 
 def _choose(framework: "Framework", view: "ClassView", state: "State", cycle: Cycle) -> int | Status | None:
-    """Choose the pod's node from its class's cached results; None if no node passes."""
+    """Return the best node by the view; None if no node passes, and a `Status` if a scorer fails."""
     i = cycle.pod
     # Without scores that depend on the set of feasible nodes, the view's cached order is final.
     by_order = not view.relative and view.error is None
@@ -245,6 +253,7 @@ def complete(framework: "Framework", state: "State", cycle: Cycle) -> None:
 
 
 def _bind(framework: "Framework", state: "State", cycle: Cycle, n: int) -> None:
+    """Record in `cycle` that its pod is bound to node n, or the error of Reserve or PreBind."""
     failed = framework.binding_error(state, cycle.pod)
     if failed is not None:
         cycle.error = failed.message
@@ -313,7 +322,9 @@ def _pre_filter_ran(framework: "Framework", rejection: Status | None, plugin: st
 def apply(state: "State", cycle: Cycle, pdb_tracker: PdbTracker) -> list[int]:
     """Apply a cycle's outcome: bind the pod, or nominate it and mark its victims as terminating.
 
-    Victims stay on their node for now. Those with a PDB guard (KEP-4664) are charged to their PDBs at once.
+    Victims stay on their node for now. Those whose priority class guards their PDBs (KEP-4664) use up a
+    disruption at once, because they go through the Eviction API.
+
     Pods of lower priority that were nominated to the node lose their nomination, unless all victims were
     already terminating.
 

@@ -5,7 +5,7 @@ Only the other, *stateful* plugins run again, and their data is merged into the 
 """
 
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ..plugins import FilterPlugin
 
@@ -56,6 +56,14 @@ Entries = list[tuple[FilterPlugin, Any]]
 _PLACEHOLDER: Final = object()
 
 
+class _Template(NamedTuple):
+    """The `entries` and `in_turn` of a `CycleState`, with placeholders for the data of stateful plugins."""
+
+    entries: Entries
+    placeholder_positions: list[int]
+    in_turn: bool
+
+
 class CachedPreFilter:
     """The cached PreFilter results of one class of pods.
 
@@ -82,7 +90,7 @@ class CachedPreFilter:
     ) -> None:
         self._filters = filters
         self._constant_data = constant_data
-        self._templates: dict[tuple[str, ...], tuple[Entries, list[int], bool]] = {}
+        self._templates: dict[tuple[str, ...], _Template] = {}
         self.outside = outside
         self.stateful = stateful
 
@@ -106,11 +114,11 @@ class CachedPreFilter:
                 entries[k] = (plugin, variable_data[plugin.name])
         return entries, in_turn
 
-    def _template(self, names: tuple[str, ...]) -> tuple[Entries, list[int], bool]:
-        """Return the entries with placeholders for `names`, the placeholders' positions, and `in_turn`."""
+    def _template(self, names: tuple[str, ...]) -> _Template:
+        """Return the template for cycles in which the stateful plugins in `names` have data."""
         data_by_plugin = {**self._constant_data, **dict.fromkeys(names, _PLACEHOLDER)}
         entries = [
             (plugin, data_by_plugin[plugin.name]) for plugin in self._filters if plugin.name in data_by_plugin
         ]
         placeholder_positions = [k for k, (_, data) in enumerate(entries) if data is _PLACEHOLDER]
-        return entries, placeholder_positions, any(plugin.in_turn for plugin, _ in entries)
+        return _Template(entries, placeholder_positions, any(plugin.in_turn for plugin, _ in entries))

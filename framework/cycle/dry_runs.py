@@ -9,6 +9,9 @@
   must leave, and is called the *forced* victim. The other pods are reprieved by arithmetic on their requests
   (`capacity_dry_runs`), with the same result as `preemption.dry_run`.
 - All other nodes are *special*, and go through `preemption.dry_run`.
+
+`DryRuns` then holds the results of the plain nodes. In array shapes, K counts the nodes of one call, and a
+*position* is an index into these. A pod is *relevant* if it matters to a filter other than NodeResourcesFit.
 """
 
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -69,7 +72,8 @@ def screen(
     """Classify nodes as hopeless, plain or special; the arguments are those of `DryRuns`."""
     requests = requests_of(result)
     special = np.full(len(nodes), requests is None, dtype=np.bool_)
-    screening = Screening(~special, special, np.full(len(nodes), -1, dtype=np.int64))
+    # Every node starts as hopeless, or as special if the arithmetic does not apply to this preemptor.
+    screening = Screening(hopeless=~special, special=special, forced=np.full(len(nodes), -1, dtype=np.int64))
     if requests is None:
         return screening
     victims = framework.potential_victims.of(state, i, pdb_tracker)
@@ -84,14 +88,18 @@ def screen(
     additive = np.ones(len(nodes), dtype=np.bool_)
     for capacity in capacities.values():
         additive &= capacity.nodes[nodes]
-    # On `additive` nodes, the filters in `capacities` count as resources, so they are left out here.
-    for without, part in ((tuple(capacities), fits & additive), ((), fits & ~additive)):
-        places = part.nonzero()[0]
-        if places.size:
-            partial_screening = _by_other_filters(framework, state, i, result, nodes[places], without)
-            screening.hopeless[places] = partial_screening.hopeless
-            screening.special[places] = partial_screening.special
-            screening.forced[places] = partial_screening.forced
+
+    def reclassify(mask: Bools, ignored_filters: tuple[str, ...]) -> None:
+        positions = mask.nonzero()[0]
+        if positions.size:
+            part = _by_other_filters(framework, state, i, result, nodes[positions], ignored_filters)
+            screening.hopeless[positions] = part.hopeless
+            screening.special[positions] = part.special
+            screening.forced[positions] = part.forced
+
+    # On `additive` nodes, the filters in `capacities` count as resources, so they are ignored here.
+    reclassify(fits & additive, ignored_filters=tuple(capacities))
+    reclassify(fits & ~additive, ignored_filters=())
     screening.special[~additive] = True
     return screening._replace(capacities=tuple(capacities.values()))
 
@@ -121,7 +129,7 @@ class DryRuns:
     helps : bool[K]
         The plain nodes on which evictions make the preemptor fit.
     violations : int64[K]
-        How many of a candidate's victims break a budget.
+        How many of a candidate's victims violate a PodDisruptionBudget.
     """
 
     __slots__ = ("_nodes", "_runs", "decided", "helps", "violations")
@@ -136,15 +144,15 @@ class DryRuns:
         nodes: Ints,
         screening: Screening | None = None,
     ) -> None:
-        failed, special, forced, capacities = screening or screen(
+        is_hopeless, special, forced, capacities = screening or screen(
             framework, state, i, result, pdb_tracker, nodes
         )
         self._nodes = nodes
-        self.decided: Bools = failed
+        self.decided: Bools = is_hopeless
         self.helps: Bools = np.zeros(len(nodes), dtype=np.bool_)
         self.violations: Ints = np.zeros(len(nodes), dtype=np.int64)
         requests = requests_of(result)
-        plain = ~(failed | special)
+        plain = ~(is_hopeless | special)
         if requests is None or not plain.any():
             return
         attempt = Attempt(
@@ -156,7 +164,7 @@ class DryRuns:
         fits = runs.fits[nodes] & plain
         self.helps = fits & runs.evicts[nodes]
         # Fitting without a victim contradicts Filter. Leave such a node undecided, so `dry_run` reports it.
-        self.decided = failed | (plain & ~fits) | self.helps
+        self.decided = is_hopeless | (plain & ~fits) | self.helps
         self.violations = np.where(self.helps, runs.costs[0].take(nodes), 0)  # row 0 holds the violations
 
     def cheapest(self, places: Ints) -> tuple[CandidateCost, int]:
@@ -202,19 +210,20 @@ def _by_other_filters(
     """Classify nodes using all filters except NodeResourcesFit and those named in `without`."""
     cluster, relevant = state.cluster, framework.relevant_pods(result.cycle, without)
     pods, positions = relevant_victims(state, i, nodes, relevant)
-    failed, exact = hopeless(result, state, i, nodes, relevant, pods, positions, without)
+    is_hopeless, exact = hopeless(result, state, i, nodes, relevant, pods, positions, without)
     n_relevant = np.bincount(positions, minlength=len(nodes))
+    # A single relevant pod can be handled here only if every filter could evaluate its removal (`exact`).
     special = n_relevant > (1 if exact else 0)
     has_atomic_group = nodes_with_atomic_groups(cluster, state)
     if has_atomic_group is not None:
         special |= has_atomic_group[nodes]
-        # A pod that satisfies an affinity may stay with its group.
-        failed &= ~has_atomic_group[nodes] | (n_relevant == 0)
+        # A relevant pod may stay because of its group's priority, and then satisfy the preemptor's affinity.
+        is_hopeless &= ~has_atomic_group[nodes] | (n_relevant == 0)
     forced = np.full(len(nodes), -1, dtype=np.int64)
-    single = ~(failed | special)[positions]
-    if single.any():
+    is_only_relevant_pod = ~(is_hopeless | special)[positions]
+    if is_only_relevant_pod.any():
         # A node's only relevant pod is forced out if the filters reject the preemptor while no pod leaves.
         rejected_now, _ = hopeless(result, state, i, nodes, relevant, _NONE, _NONE, without)
-        single &= rejected_now[positions]
-        forced[positions[single]] = pods[single]
-    return Screening(failed, special, forced)
+        is_only_relevant_pod &= rejected_now[positions]
+        forced[positions[is_only_relevant_pod]] = pods[is_only_relevant_pod]
+    return Screening(is_hopeless, special, forced)

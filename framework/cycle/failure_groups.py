@@ -2,9 +2,13 @@
 
 The message of an unschedulable pod counts the nodes by the reason why preemption does not help there. With
 these groups, one dry run per group is enough to write that message.
+
+Nodes are grouped by an integer *key* that packs the rejecting filter, its *verdict* (0 passes, any other
+value is a reason) and the details that its message depends on. Pod i is the preemptor, and a pod is
+*relevant* if it matters to a filter other than NodeResourcesFit.
 """
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
 
@@ -24,6 +28,24 @@ if TYPE_CHECKING:
 
 _MAX_RESOURCES = 30
 """The largest number of requested resources whose shortages fit in the bits of a key."""
+
+_BYTE: Final = 256
+"""Multiplying a key by this frees its lowest byte for one more value."""
+
+_NO_VICTIMS_KEY: Final = 0
+_UNKNOWN: Final = -1
+
+
+class _PodChanges(NamedTuple):
+    """Pods that leave (sign -1) or arrive (sign 1), and the index of each one's node in `nodes`."""
+
+    pods: Ints
+    positions: Ints
+    signs: Ints
+
+
+_NONE: Final[Ints] = np.zeros(0, dtype=np.int64)
+_NO_CHANGES: Final = _PodChanges(_NONE, _NONE, _NONE)
 
 
 def failure_keys(
@@ -50,30 +72,30 @@ def failure_keys(
         np.ones(len(nodes), dtype=np.bool_) if has_atomic_group is None else ~has_atomic_group[nodes]
     )
     no_victims = undecided & (attempt.victims.usage[-1, nodes] == 0)
-    keys[no_victims] = 0
+    keys[no_victims] = _NO_VICTIMS_KEY
     undecided &= ~no_victims
     relevant = framework.relevant_pods(result.cycle)
     victims, victim_positions = relevant_victims(state, i, nodes, relevant)
     nominees, nominee_positions = relevant_nominees(state, i, nodes, relevant)
-    # The change that the dry run makes: victims leave (sign -1), and nominated pods arrive (sign 1).
-    pods = np.concatenate((victims, nominees))
-    positions = np.concatenate((victim_positions, nominee_positions))
-    signs = np.where(np.arange(len(pods)) < len(victims), -1, 1)
+    without_nominees = _PodChanges(victims, victim_positions, np.full(len(victims), -1))
+    with_nominees = _PodChanges(
+        pods=np.concatenate((victims, nominees)),
+        positions=np.concatenate((victim_positions, nominee_positions)),
+        signs=np.concatenate((without_nominees.signs, np.full(len(nominees), 1))),
+    )
     for nominated in (True, False):
-        size = len(pods) if nominated else len(victims)
-        for place, (plugin, data) in enumerate(result.cycle.entries, 1):
+        changes = with_nominees if nominated else without_nominees
+        for filter_number, (plugin, data) in enumerate(result.cycle.entries, 1):
             if not undecided.any():
                 return keys
             if isinstance(plugin, NodeResourcesFit):
                 reasons = _shortages(attempt, nodes, nominated=nominated)
             else:
-                changed = size if relevant is not None and plugin.name in relevant.filters else 0
-                reasons = _reasons(
-                    attempt, plugin, data, nodes, (pods[:changed], positions[:changed], signs[:changed])
-                )
+                is_affected = relevant is not None and plugin.name in relevant.filters
+                reasons = _reasons(attempt, plugin, data, nodes, changes if is_affected else _NO_CHANGES)
             failed = undecided & (reasons > 0)
-            keys[failed] = reasons[failed] * 256 + place  # the lowest byte identifies the filter
-            undecided &= reasons == 0
+            keys[failed] = reasons[failed] * _BYTE + filter_number
+            undecided &= reasons == 0  # a node with an unknown reason keeps its unique key
     return keys
 
 
@@ -81,25 +103,22 @@ def _shortages(attempt: Attempt, nodes: Ints, *, nominated: bool) -> Ints:
     """Return a bit mask of each node's shortages without its lower-priority pods; 0 if there are none."""
     requests = attempt.requests
     short = spare_capacity(attempt, attempt.victims.usage, nodes, nominated=nominated) < 0
-    oversized = (
-        short[:-1] & (requests.demand > attempt.state.cluster.allocatable[requests.row_index][:, nodes])
-    ).any(axis=0)
+    allocatable = attempt.state.cluster.allocatable[requests.row_index][:, nodes]
+    oversized = (short[:-1] & (requests.demand > allocatable)).any(axis=0)
     # Bit 0: a request exceeds the node's allocatable. The other bits: each resource, then the pod slots.
     bits: Ints = (2 << np.arange(len(short))) @ short + oversized
     return bits
 
 
-def _reasons(
-    attempt: Attempt, plugin: "FilterPlugin", data: Any, nodes: Ints, change: tuple[Ints, Ints, Ints]
-) -> Ints:
-    """Return a key of each node's status after a change (as in `judge_after`): 0 passes, -1 is unknown."""
-    pods, positions, _ = change
-    after = plugin.judge_after(data, nodes, *change) if pods.size else None
+def _reasons(attempt: Attempt, plugin: "FilterPlugin", data: Any, nodes: Ints, changes: _PodChanges) -> Ints:
+    """Return a key for one filter's status on each node after the changes: 0 if it passes, or `_UNKNOWN`."""
+    # None if nothing changes, or if the filter cannot evaluate changes on many nodes at once.
+    after = plugin.judge_after(data, nodes, *changes) if changes.pods.size else None
     verdicts = plugin.filter_all(data, attempt.state, attempt.i)[nodes] if after is None else after
     reasons: Ints = verdicts.astype(np.int64)
     failed = reasons.nonzero()[0]
     if failed.size:  # the lowest byte is the verdict, and the rest distinguishes its messages
-        reasons[failed] += plugin.reason_keys(data, attempt.state, nodes[failed]) * 256
+        reasons[failed] += plugin.reason_keys(data, attempt.state, nodes[failed]) * _BYTE
     if after is None:
-        reasons[positions] = -1
+        reasons[changes.positions] = _UNKNOWN
     return reasons

@@ -2,6 +2,9 @@
 
 The result stores only which filter rejected each node, and that filter's *verdict*, a small integer that
 encodes the reason. The text of a node's status is built on demand.
+
+For each node, `rejected_by` holds the index of the rejecting filter in `CycleState.entries`, or one of the
+negative markers `PASSED`, `OUTSIDE` (not among the nodes that the pod names) and `_OVERRIDDEN`.
 """
 
 from collections import Counter
@@ -24,17 +27,20 @@ if TYPE_CHECKING:
 _OVERRIDDEN: Final = -3
 """In place of a filter's index: the node's status was set by `override`. Below `PASSED` and `OUTSIDE`."""
 
+_BYTE: Final = 256
+"""The number of values that a verdict or a filter index can have, since each is stored in one byte."""
+
 REASON_OUTSIDE: Final = "node(s) didn't satisfy plugin(s) [NodeAffinity]"
 STATUS_OUTSIDE: Final = Status(Code.UNRESOLVABLE, names.NODE_AFFINITY, (REASON_OUTSIDE,))
 
 
 @cache
 def _code_table(codes: tuple[tuple[Code, ...], ...]) -> NDArray[np.int8]:
-    """Return a flat table in which entry `filter index * 256 + verdict` is the `Code` of that verdict.
+    """Return a flat table in which entry `filter index * _BYTE + verdict` is the `Code` of that verdict.
 
     Three extra rows at the end serve the negative indices `_OVERRIDDEN`, `OUTSIDE` and `PASSED`.
     """
-    table = np.zeros((len(codes) - _OVERRIDDEN, 256), dtype=np.int8)
+    table = np.zeros((len(codes) + abs(_OVERRIDDEN), _BYTE), dtype=np.int8)
     for row, plugin_codes in zip(table, codes, strict=False):
         row[: len(plugin_codes)] = plugin_codes
     table[OUTSIDE] = Code.UNRESOLVABLE
@@ -76,7 +82,7 @@ class FilterResult:
             self.codes[:] = cycle.rejected.code
         else:
             table = _code_table(tuple([plugin.codes for plugin, _ in cycle.entries]))
-            self.codes[:] = table.take(rejected_by.astype(np.intp) * 256 + verdicts)
+            self.codes[:] = table.take(rejected_by.astype(np.intp) * _BYTE + verdicts)
 
     @property
     def pre_filter(self) -> Status | None:
@@ -151,23 +157,29 @@ class FilterResult:
         """Count the rejected nodes in `within` by status, building each distinct status only once."""
         rejected = self.codes != Code.SUCCESS.value
         nodes = np.flatnonzero(rejected if within is None else rejected & within)
-        rejected_by = self._rejected_by[nodes]
-        keys = np.zeros_like(nodes)
-        for k, (plugin, data) in enumerate(self.cycle.entries if self.cycle.rejected is None else ()):
-            if not plugin.fixed_reasons and (positions := (rejected_by == k).nonzero()[0]).size:
-                keys[positions] = plugin.reason_keys(data, self.state, nodes[positions])
-        individual = rejected_by == _OVERRIDDEN
-        if self._nominated_pods is not None:
-            individual |= self._nominated_pods.capacity_only[nodes] | np.isin(
-                nodes, self._nominated_pods.mixed
-            )
-        # Combine the reason, the filter and the verdict in one key. `~nodes` gives a node a unique reason.
-        keys = (np.where(individual, ~nodes, keys) * 256 + rejected_by) * 256 + self._verdicts[nodes]
-        _, first, sizes = np.unique(keys, return_index=True, return_counts=True)
+        _, first, sizes = np.unique(self._status_keys(nodes), return_index=True, return_counts=True)
         counts: Counter[Status] = Counter()
         for n, size in zip(nodes[first].tolist(), sizes.tolist(), strict=True):
             counts[self.status(n)] += size
         return counts
+
+    def _status_keys(self, nodes: Ints) -> Ints:
+        """Return a key for each of some rejected nodes, such that equal keys mean equal statuses."""
+        rejected_by = self._rejected_by[nodes]
+        reason_keys = np.zeros_like(nodes)
+        filters = self.cycle.entries if self.cycle.rejected is None else []
+        for k, (plugin, data) in enumerate(filters):
+            if not plugin.fixed_reasons and (positions := (rejected_by == k).nonzero()[0]).size:
+                reason_keys[positions] = plugin.reason_keys(data, self.state, nodes[positions])
+
+        # `reason_keys` ignores nominated pods, so each node that has any gets a unique negative key.
+        has_nominees = rejected_by == _OVERRIDDEN
+        if self._nominated_pods is not None:
+            has_nominees |= self._nominated_pods.capacity_only[nodes]
+            has_nominees |= np.isin(nodes, self._nominated_pods.mixed)
+        reason_keys[has_nominees] = ~nodes[has_nominees]
+        keys: Ints = (reason_keys * _BYTE + rejected_by) * _BYTE + self._verdicts[nodes].astype(np.int64)
+        return keys
 
     def status(self, n: int) -> Status:
         """Return node n's status, with its reasons."""
@@ -181,7 +193,7 @@ class FilterResult:
         if k == OUTSIDE:
             return STATUS_OUTSIDE
         plugin, data = self.cycle.entries[k]
-        fork = plugin.fork(data, self.state, self.cycle.pod, n)
+        fork = plugin.fork(data, self.state, self.cycle.pod, n)  # the filter's data for this node
         if self._nominated_pods is not None:
             self._nominated_pods.fill(k, fork, n)
         return plugin.status(fork, int(self._verdicts[n]))

@@ -4,6 +4,9 @@ If a node's nominated pods affect only NodeResourcesFit, the pass with them is t
 vectorised capacity check covers both. The other, *mixed* nodes are filtered in bulk if the plugins support it
 (`FilterPlugin.judge_after`), and otherwise one by one (`node_filter`).
 
+Filters are identified by their index in `CycleState.entries`. A *verdict* is a filter's result for a node: 0
+passes, and any other value is a reason. N counts all nodes, and K a subset of the nodes or pods.
+
 Source: kube-scheduler 1.34.1 framework/runtime/framework.go (RunFilterPluginsWithNominatedPods).
 """
 
@@ -120,16 +123,18 @@ class NominatedPods:
         self._expected = state.nominations.expected(i)
         self._nominees_on: Callable[[int], Nominees] | None = None
         self.capacity_only: Bools = self._expected.count > 0
-        # The relevant nominated pods, and below, the position of each one's node in `mixed`.
+        # `_pods` are the relevant nominated pods, and `_positions` the index of each one's node in `mixed`.
         self._pods, nodes = (_NONE, _NONE) if relevant is None else state.nominations.among(i, relevant.pods)
         self.mixed: Ints = np.bincount(nodes).nonzero()[0]
         self._positions: Ints = self.mixed.searchsorted(nodes)
         self.capacity_only[self.mixed] = False
+        # NodeResourcesFit with its data, and its index; past the end if the profile does not run it.
         self._fit_index = len(cycle.entries)
         self._fit: tuple[NodeResourcesFit, ResourceRequests] | None = None
         for place, (plugin, data) in enumerate(cycle.entries):
             if isinstance(plugin, NodeResourcesFit):
-                self._fit_index, self._fit = place, (plugin, data)
+                self._fit_index = place
+                self._fit = (plugin, data)
 
     def full(self, state: "State", passed: Bools) -> Ints:
         """Return the `capacity_only` nodes in `passed` (bool[N]) that nominated pods make too full."""
@@ -160,7 +165,7 @@ class NominatedPods:
         full = new_verdicts != 0
         rejected_by[nodes[full]] = self._fit_index
         verdicts[nodes[full]] = new_verdicts[full]
-        # Statuses are written later, when other pods may be nominated.
+        # Keep a copy for `fill`, which builds messages later, when the nominations may have changed.
         self._expected = NominatedUsage(self._expected.usage.copy(), self._expected.count.copy())
         inside = rejected_by[self.mixed] != OUTSIDE
         mixed_verdicts = self.filter_mixed(state)
@@ -218,13 +223,14 @@ class NominatedPods:
         nominees = None if self._nominees_on is None else self._nominees_on(n)
         if nominees is None:
             return
-        filtering, _ = self._cycle.entries[place]
+        filter_plugin, _ = self._cycle.entries[place]
         for j in nominees.pods:
-            filtering.add(fork, j)
-        if isinstance(filtering, NodeResourcesFit):
-            filtering.take_slots(fork, nominees.empty)
+            filter_plugin.add(fork, j)
+        if isinstance(filter_plugin, NodeResourcesFit):
+            filter_plugin.take_slots(fork, nominees.empty)
 
     def _fit_verdicts(self, state: "State", nodes: Ints) -> NDArray[np.uint8]:
+        """Return NodeResourcesFit's verdicts on some nodes with their nominated pods present."""
         if self._fit is None or not nodes.size:
             return np.zeros(len(nodes), dtype=np.uint8)
         plugin, requests = self._fit

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 
-_series = count(1)  # gives each tracker a unique number
+_tracker_numbers = count(1)  # gives each tracker a unique number
 
 
 @dataclass(slots=True)
@@ -61,9 +61,9 @@ class EvictionAllowance:
 
     def allows(self, victims: Iterable[int]) -> bool:
         """Whether these further victims may be evicted; pods terminating in the input always may."""
-        later = self.copy()
-        later.spend(victims)
-        return all(number is None or number >= 0 for number in (later.evictions, later.violations))
+        after = self.copy()
+        after.spend(victims)
+        return all(left is None or left >= 0 for left in (after.evictions, after.violations))
 
     def spend(self, victims: Iterable[int]) -> None:
         """Count victims against the limits, skipping those that are already counted or terminating."""
@@ -93,11 +93,11 @@ class PdbTracker:
         The remaining eviction limits; None if there are none.
     """
 
-    __slots__ = ("_charged_pods", "_charges", "_cluster", "_series", "allowance", "allowed")
+    __slots__ = ("_charged_pods", "_charges", "_cluster", "_tracker_number", "allowance", "allowed")
 
     def __init__(self, cluster: "Cluster") -> None:
         self._cluster = cluster
-        self._series = next(_series)
+        self._tracker_number = next(_tracker_numbers)
         self.allowed = [budget.allowed for budget in budgets(cluster)]
         self._charged_pods: set[int] = set()
         self._charges = _charges_by_pod(cluster)
@@ -106,7 +106,7 @@ class PdbTracker:
     @property
     def moment(self) -> tuple[int, int]:
         """A cache key that changes with each charge and differs between trackers."""
-        return self._series, len(self._charged_pods)
+        return self._tracker_number, len(self._charged_pods)
 
     @property
     def charged_pods(self) -> frozenset[int]:

@@ -66,9 +66,10 @@ class PotentialVictims:
         self.importance = importance_of(cluster)
         self._priority = priority
         self._moment = NEVER
+        # The PDB tracker as of the last call to `follow`, to find out what has changed since.
         self._pdb_moment: tuple[int, int] | None = None
-        self._allowed: Ints | None = None
-        self._charged_pods: frozenset[int] = frozenset()
+        self._last_allowed: Ints | None = None
+        self._last_charged_pods: frozenset[int] = frozenset()
         self._nodes_of_budget: dict[int, set[int]] = {}
         self.usage: Ints = np.zeros((len(cluster.resources) + 1, cluster.n_nodes), dtype=np.int64)
         self.evictable_usage: Ints = np.zeros_like(self.usage)
@@ -101,14 +102,15 @@ class PotentialVictims:
         """Invalidate the nodes with a pod that was newly charged, or whose PDB's allowance has changed."""
         allowed = np.array(pdb_tracker.allowed, dtype=np.int64)
         charged_pods = pdb_tracker.charged_pods
-        if self._allowed is not None:
-            for budget in np.flatnonzero(allowed != self._allowed).tolist():
-                self.versions[list(self._nodes_of_budget.pop(budget, ()))] = 0
-            nodes = state.node_of[list(charged_pods ^ self._charged_pods)]
+        if self._last_allowed is not None:
+            for budget in np.flatnonzero(allowed != self._last_allowed).tolist():
+                affected_nodes = self._nodes_of_budget.pop(budget, ())
+                self.versions[list(affected_nodes)] = 0
+            nodes = state.node_of[list(charged_pods ^ self._last_charged_pods)]
             self.versions[nodes[nodes >= 0]] = 0
         self._pdb_moment = pdb_tracker.moment
-        self._allowed = allowed
-        self._charged_pods = charged_pods
+        self._last_allowed = allowed
+        self._last_charged_pods = charged_pods
 
     def _lower_priority_pods(self, state: "State", n: int) -> list[int]:
         infos, priority = state.cluster.pods, self._priority
@@ -116,6 +118,7 @@ class PotentialVictims:
 
     @staticmethod
     def _sum_into(table: Ints, n: int, cluster: "Cluster", pods: list[int]) -> None:
+        """Write the total usage and the number of `pods` into column n of `table`."""
         table[:-1, n] = cluster.usage.take(pods, axis=0).sum(axis=0)
         table[-1, n] = len(pods)
 
@@ -134,7 +137,7 @@ class PotentialVictims:
             else:
                 self.evictable_usage[:, n] = self.usage[:, n]
             if violating_pods := violating(cluster, state, lower, self._priority, pdb_tracker):
-                lower.sort(key=lambda j: j not in violating_pods)
+                lower.sort(key=lambda j: j not in violating_pods)  # violating pods are reprieved first
             if len(lower) > self._pods.shape[1]:
                 self._pods = np.pad(self._pods, ((0, 0), (0, len(lower) - self._pods.shape[1])))
             self._pods[n, : len(lower)] = lower
@@ -146,12 +149,14 @@ class PotentialVictims:
         """Return the evictable pods of some prepared nodes."""
         sizes = self._sizes[nodes]
         positions = np.arange(len(nodes)).repeat(sizes)
-        ranks_on_node = np.arange(len(positions)) - (sizes.cumsum() - sizes)[positions]
+        first_of_node = sizes.cumsum() - sizes
+        ranks_on_node = np.arange(len(positions)) - first_of_node[positions]
         victim_nodes = nodes[positions]
+        flat_indices = victim_nodes * self._pods.shape[1] + ranks_on_node
         return VictimList(
-            self._pods.take(victim_nodes * self._pods.shape[1] + ranks_on_node),
-            positions,
-            ranks_on_node < self._n_violating[victim_nodes],
+            pods=self._pods.take(flat_indices),
+            positions=positions,
+            violates=ranks_on_node < self._n_violating[victim_nodes],
         )
 
 

@@ -4,6 +4,10 @@ On each rejected node on which preemption may help, remove all lower-priority po
 fits, reprieve as many as possible: first those whose eviction would violate a budget, then the others, each
 by descending importance. The rest are victims. The node with the lowest cost wins.
 
+`preempt` chooses the node, and `dry_run` finds the victims on one node. For speed, `preempt` evaluates most
+nodes in bulk (`dry_runs`). A *candidate* is a node on which evictions make the preemptor fit, and a
+*protected* pod has a lower priority but may not be evicted (`reprieve_order`).
+
 Sources: kube-scheduler 1.34.1 framework/preemption/preemption.go,
 plugins/defaultpreemption/default_preemption.go; KEP-4664 for the guard.
 
@@ -110,7 +114,7 @@ class Preemption:
                 assert isinstance(status, Status)  # dry runs on many nodes at once agree with those on one
                 statuses[status] += size
         statuses[NOT_HELPFUL] += n_nodes - statuses.total()
-        return f"preemption: {fit_error(n_nodes, +statuses)}"
+        return f"preemption: {fit_error(n_nodes, +statuses)}"  # unary plus drops counts of 0
 
 
 def preempt(
@@ -165,57 +169,20 @@ def preempt(
         dry_runs = {n: retry(n) for n in potential[promising].tolist()}
         outcome.failed = {n: status for n, status in dry_runs.items() if isinstance(status, Status)}
         return outcome
-    size = min_candidates + min_candidates // 8  # the batch size: usually enough, with little waste
-    # As upstream, try the nodes in order until there are enough candidates and one violates no PDB. Each
-    # batch decides most of its nodes at once, and the others get an individual dry run. The best candidate is
-    # only a node index if it comes from a batch; its victims are computed at the end.
-    best: tuple[CandidateCost, Candidate | int] | None = None
-    n_candidates, has_clean_candidate = 0, False
-    for start in range(0, len(promising), size):
-        places = promising[start : start + size]
-        nodes = potential[places]
-        batch = DryRuns(framework, state, i, result, pdb_tracker, nodes, screening.subset(places))
-        helps = batch.helps.copy()
-        violations = batch.violations.copy()
-        for place in np.flatnonzero(~batch.decided).tolist():
-            earlier_stop = _stop_position(
-                helps[:place],
-                violations[:place],
-                n_candidates,
-                has_clean_candidate=has_clean_candidate,
-                min_candidates=min_candidates,
-            )
-            if earlier_stop is not None:
-                break
-            candidate = retry(int(nodes[place]))
-            if isinstance(candidate, Status):
-                outcome.failed[int(nodes[place])] = candidate
-                continue
-            helps[place], violations[place] = True, candidate.violations
-            cost = cost_of(cluster, candidate)
-            if best is None or cost < best[0]:
-                best = cost, candidate
-        end = _stop_position(
-            helps,
-            violations,
-            n_candidates,
-            has_clean_candidate=has_clean_candidate,
-            min_candidates=min_candidates,
-        )
-        helpful = np.flatnonzero(batch.helps[:end])
-        if helpful.size:
-            cost, place = batch.cheapest(helpful)
-            if best is None or cost < best[0]:
-                best = cost, int(nodes[place])
-        if end is not None:
+
+    search = _CandidateSearch(cluster, retry, min_candidates, outcome.failed, failed_in_bulk)
+    # Some nodes fail, so a margin of one eighth usually lets the first batch suffice.
+    batch_size = min_candidates + min_candidates // 8
+    for start in range(0, len(promising), batch_size):
+        positions = promising[start : start + batch_size]
+        nodes = potential[positions]
+        batch = DryRuns(framework, state, i, result, pdb_tracker, nodes, screening.subset(positions))
+        search.add_batch(nodes, batch)
+        if search.is_finished:
             break
-        failed_in_bulk[nodes[batch.decided & ~batch.helps]] = True
-        n_candidates += int(helps.sum())
-        has_clean_candidate |= bool((violations[helps] == 0).any())
-    if best is not None:
-        _, winner = best
-        chosen = retry(winner) if isinstance(winner, int) else winner
-        assert isinstance(chosen, Candidate)  # dry runs on many nodes at once agree with those on one
+
+    chosen = search.best_candidate()
+    if chosen is not None:
         if pdb_tracker.within_limits(chosen.victims):
             outcome.best = chosen
         else:
@@ -223,24 +190,84 @@ def preempt(
     return outcome
 
 
-def _stop_position(
-    helps: Bools, violations: Ints, n_candidates: int, *, has_clean_candidate: bool, min_candidates: int
-) -> int | None:
-    """Return how many nodes it takes to find enough candidates, including one without violations.
+class _CandidateSearch:
+    """Keeps the cheapest candidate among the nodes that kube-scheduler would try.
 
-    Parameters
-    ----------
-    helps : bool[K]
-    violations : int64[K]
-        How many budgets each candidate's victims break.
-    n_candidates : int
-        The number of earlier candidates; `has_clean_candidate` is true if one violates no PDB.
+    It tries the nodes in order until it has `min_candidates` candidates, of which one violates no PDB.
+    Failed nodes are recorded in `failed` and `failed_in_bulk`, the fields of a `Preemption`.
     """
-    if n_candidates + len(helps) < min_candidates:
-        return None
-    done = has_clean_candidate | np.logical_or.accumulate(helps & (violations == 0))
-    done &= n_candidates + np.cumsum(helps) >= min_candidates
-    return int(done.argmax()) + 1 if done.any() else None
+
+    def __init__(
+        self,
+        cluster: "Cluster",
+        dry_run_on: Callable[[int], Candidate | Status],
+        min_candidates: int,
+        failed: dict[int, Status],
+        failed_in_bulk: Bools,
+    ) -> None:
+        self.is_finished = False
+        self._cluster = cluster
+        self._dry_run_on = dry_run_on
+        self._min_candidates = min_candidates
+        self._failed = failed
+        self._failed_in_bulk = failed_in_bulk
+        self._n_candidates = 0
+        self._has_candidate_without_violations = False
+        self._best_cost: CandidateCost | None = None
+        # A batch computes only costs, so its best candidate is just a node index until the end.
+        self._best: Candidate | int | None = None
+
+    def add_batch(self, nodes: Ints, batch: DryRuns) -> None:
+        """Try the next nodes. Those that the batch could not decide get an individual dry run."""
+        helps = batch.helps.copy()
+        violations = batch.violations.copy()
+        for position in np.flatnonzero(~batch.decided).tolist():
+            if self._nodes_until_finished(helps[:position], violations[:position]) is not None:
+                break
+            n = int(nodes[position])
+            candidate = self._dry_run_on(n)
+            if isinstance(candidate, Status):
+                self._failed[n] = candidate
+                continue
+            helps[position] = True
+            violations[position] = candidate.violations
+            self._keep_if_cheaper(cost_of(self._cluster, candidate), candidate)
+
+        end = self._nodes_until_finished(helps, violations)
+        bulk_candidates = np.flatnonzero(batch.helps[:end])
+        if bulk_candidates.size:
+            cost, position = batch.cheapest(bulk_candidates)
+            self._keep_if_cheaper(cost, int(nodes[position]))
+        if end is not None:
+            self.is_finished = True
+            return
+        self._failed_in_bulk[nodes[batch.decided & ~batch.helps]] = True
+        self._n_candidates += int(helps.sum())
+        self._has_candidate_without_violations |= bool((violations[helps] == 0).any())
+
+    def best_candidate(self) -> Candidate | None:
+        """Return the cheapest candidate with its victims, or None if there is none."""
+        if not isinstance(self._best, int):
+            return self._best
+        candidate = self._dry_run_on(self._best)
+        assert isinstance(candidate, Candidate)  # dry runs on many nodes at once agree with those on one
+        return candidate
+
+    def _keep_if_cheaper(self, cost: CandidateCost, candidate: Candidate | int) -> None:
+        if self._best_cost is None or cost < self._best_cost:
+            self._best_cost = cost
+            self._best = candidate
+
+    def _nodes_until_finished(self, helps: Bools, violations: Ints) -> int | None:
+        """Return after how many of the next nodes the search ends; None if it needs more than these.
+
+        `helps` marks the candidates among them, and `violations` counts the victims that violate a PDB.
+        """
+        if self._n_candidates + len(helps) < self._min_candidates:
+            return None
+        done = self._has_candidate_without_violations | np.logical_or.accumulate(helps & (violations == 0))
+        done &= self._n_candidates + np.cumsum(helps) >= self._min_candidates
+        return int(done.argmax()) + 1 if done.any() else None
 
 
 def _ineligible(cluster: "Cluster", state: "State", i: int, result: FilterResult) -> str:
@@ -254,6 +281,7 @@ def _ineligible(cluster: "Cluster", state: "State", i: int, result: FilterResult
     if node is None or result.codes[node] == Code.UNRESOLVABLE:
         return ""
     pods = cluster.pods
+    # Wait for victims that are still leaving: those of this round, and those preempted in the input.
     waiting = any(
         pods[j].priority < info.priority
         and state.terminating[j]

@@ -1,7 +1,10 @@
 """Find the nodes on which preemption cannot help, for many nodes at once.
 
 Such a node rejects the preemptor, with or without nominated pods, even after all lower-priority pods are
-removed. Its dry run would end before any reprieve.
+removed. Its preemption dry run can be skipped.
+
+A *relevant* pod is one that matters to a filter other than NodeResourcesFit, and a *nominee* is a pod that is
+nominated to a node. In array shapes, K counts the nodes of a call and M the pods that leave them.
 """
 
 from typing import TYPE_CHECKING, Any, Final
@@ -65,10 +68,12 @@ def hopeless(
         places = np.concatenate((positions, nominee_positions))
         signs = np.concatenate((leaving, np.ones(len(nominees), dtype=np.int64)))
         changes.append((changed_pods, places, signs))
-    affected = relevant.filters if relevant is not None and (pods.size or nominees.size) else frozenset()
-    failed, exact = np.zeros(len(nodes), dtype=np.bool_), True
+    has_changes = pods.size or nominees.size
+    affected_filters = relevant.filters if relevant is not None and has_changes else frozenset()
+    failed = np.zeros(len(nodes), dtype=np.bool_)
+    exact = True
     for plugin, data in result.cycle.entries:
-        if plugin.name not in affected:
+        if plugin.name not in affected_filters:
             if not isinstance(plugin, NodeResourcesFit) and plugin.name not in without:
                 failed |= ~plugin.passing(data, state, i)[nodes]
             continue
@@ -82,12 +87,12 @@ def hopeless(
             no_pod_leaves = np.bincount(positions, minlength=len(nodes)) == 0
             failed |= no_pod_leaves & ~plugin.passing(data, state, i)[nodes]
             undecided = no_pod_leaves[nominee_positions] & ~failed[nominee_positions]
-            for place in set(nominee_positions[undecided].tolist()):
-                failed[place] = _rejects(plugin, data, state, i, int(nodes[place]))
+            for k in set(nominee_positions[undecided].tolist()):
+                failed[k] = _rejects_with_nominees(plugin, data, state, i, int(nodes[k]))
     return failed, exact
 
 
-def _rejects(plugin: "FilterPlugin", data: Any, state: "State", i: int, n: int) -> bool:
+def _rejects_with_nominees(plugin: "FilterPlugin", data: Any, state: "State", i: int, n: int) -> bool:
     """Whether a filter rejects pod i with the nominated pods present."""
     fork = plugin.fork(data, state, i, n)
     for j in state.nominations.beside(i, n).pods:

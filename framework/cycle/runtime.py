@@ -5,11 +5,14 @@
 and any other value is a reason. A *view* holds the cached results of one class of equivalent pods
 (`class_view`), and a *fork* is a filter's copy of its data for one node.
 
+There are three ways to filter: `filter_all` gives every node's reason, `filter_node` and `filter_nominated`
+check one node, and `passed` and `first` use a view to find feasible nodes quickly, without reasons.
+
 Source: kube-scheduler 1.34.1 framework/runtime/framework.go, schedule_one.go.
 """
 
 from collections.abc import Hashable, Mapping
-from typing import TYPE_CHECKING, Any, Final, cast
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
 
 import numpy as np
 
@@ -43,6 +46,14 @@ _MAX_RELEVANT_PODS: Final = 2**21
 """The number of pods that `Framework.relevant_pods` caches over all classes before it is cleared."""
 
 
+class _LatestPreFilter(NamedTuple):
+    """The latest result of `Framework.pre_filter`, and the state and pod class for which it holds."""
+
+    state_version: int
+    pod_class: int
+    result: CycleState
+
+
 class Framework:
     """The plugins of one profile on one cluster.
 
@@ -70,25 +81,29 @@ class Framework:
 
         self._pre_filters = [p for p in plugins_at(PRE_FILTER) if isinstance(p, FilterPlugin)]
         # Plugins whose PreFilter or PreScore is disabled although they need it are replaced by failing ones.
-        lost = profile.missing_state(FILTER, PRE_FILTER)
-        unscored = profile.missing_state(SCORE, PRE_SCORE)
+        without_filter_state = profile.missing_state(FILTER, PRE_FILTER)
+        without_score_state = profile.missing_state(SCORE, PRE_SCORE)
         filters = (
-            p if p in self._pre_filters else without_pre_filter(cluster, p, lost=p.name in lost)
+            p
+            if p in self._pre_filters
+            else without_pre_filter(cluster, p, lost=p.name in without_filter_state)
             for p in plugins_at(FILTER)
         )
-        scorers = (LostScore(cluster, p.name) if p.name in unscored else p for p in plugins_at(SCORE))
+        scorers = (
+            LostScore(cluster, p.name) if p.name in without_score_state else p for p in plugins_at(SCORE)
+        )
         self._filters = [p for p in filters if isinstance(p, FilterPlugin)]
         self._scores = [p for p in scorers if isinstance(p, ScorePlugin) and p.scores]
         self._binding = Binding(cluster, profile)
         # A plugin without PreFilter (NodeName, ...) still prepares its verdicts, after all that have one.
         self._order = [*self._pre_filters, *(p for p in self._filters if p not in self._pre_filters)]
+        # The plugins that override `follow_taints`.
         self._taint_readers = [p for p in self._order if type(p).follow_taints is not Plugin.follow_taints]
         self._static_masks = StaticMasks(
             cluster, self._binding, self._order, self._filters, self._pre_filters
         )
         self._cached_pre_filters: dict[int, CachedPreFilter | None] = {}
-        # The latest result of `pre_filter`: (version of the state, pod class, result).
-        self._last: tuple[int, int, CycleState] | None = None
+        self._last: _LatestPreFilter | None = None
         self._relevant: dict[Hashable, RelevantPods | None] = {}
         self._relevant_size = 0
         self._views = ClassViews(self._scores, profile, cluster.name_ranks)
@@ -99,13 +114,13 @@ class Framework:
     def pre_filter(self, state: "State", i: int) -> CycleState:
         """Run PreFilter for pod i.
 
-        UnschedulableAndUnresolvable and errors end it at once; Unschedulable is kept while the other plugins
-        go on. Pods of one class in one state share the result.
+        It stops at a plugin that returns UnschedulableAndUnresolvable or an error. After Unschedulable, the
+        remaining plugins still run. Pods of one class in one state share the result.
         """
         cls = self.cluster.pods[i].cls
         last = self._last
-        if last is not None and last[0] == state.version and last[1] == cls:
-            return last[2]
+        if last is not None and last.state_version == state.version and last.pod_class == cls:
+            return last.result
         cycle = CycleState(i)
         claimless_class = self.cluster.pods[i].but_claims
         if claimless_class in self._cached_pre_filters:
@@ -133,14 +148,15 @@ class Framework:
                 if plugin.name in data_by_plugin
             ]
             cycle.in_turn = any(plugin.in_turn for plugin, _ in cycle.entries)
-        self._last = (state.version, cls, cycle)
+        self._last = _LatestPreFilter(state.version, cls, cycle)
         return cycle
 
     def _cache_pre_filters(self, state: "State", i: int) -> CachedPreFilter | None:
-        """Run the constant PreFilters, once for equivalent pods; None if they reject the pod.
+        """Run and cache the PreFilters that do not depend on the state; None if one rejects pod i.
 
-        A rejection is not cached, because an earlier plugin may reject the pod first. The result for a pod's
-        ResourceClaims is never constant.
+        A rejection is not cached, because an earlier plugin may reject the pod first. The result for
+        ResourceClaims always depends on the state, so pods that differ only in their claims
+        (`PodInfo.but_claims`) share an entry.
         """
         cls = self.cluster.pods[i].but_claims
         constant = [plugin for plugin in self._order if plugin.is_settled(i)]
@@ -200,10 +216,10 @@ class Framework:
         return result
 
     def filter_node(self, state: "State", i: int, n: int, skip: frozenset[str] = frozenset()) -> Status:
-        """Whether pod i may be bound to one node now: Filter without nominations, Reserve, PreBind.
+        """Return whether pod i may be bound to node n now: Filter without nominations, Reserve, PreBind.
 
-        This applies the filters' rules, even if upstream's search would miss a solution
-        (`FilterPlugin.permits`).
+        The filters named in `skip` are ignored. A node passes if the filters' rules allow it, even if
+        kube-scheduler's device search would miss the solution (`FilterPlugin.permits`).
         """
         cycle = self.pre_filter(state, i)
         if cycle.rejected is not None:
@@ -305,9 +321,9 @@ class Framework:
         return passed
 
     def first(self, view: ClassView, state: "State", i: int) -> int | None:
-        """Return the first node in a view's order if pod i passes there; None if unknown.
+        """Return the view's best node if pod i passes all filters there; None if `passed` is needed.
 
-        Cluster-wide filters are evaluated for this node only.
+        This shortcut runs the filters that depend on other nodes for the best node only.
         """
         if state.nominated:
             return None
