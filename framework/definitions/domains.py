@@ -91,7 +91,8 @@ class Domains:
     def to_nodes(self, per_domain: NDArray[Any], missing: Any = 0) -> NDArray[Any]:
         """Expand per-domain values to per-node values; nodes without the label get `missing`."""
         padded = np.empty(self.size + 1, dtype=per_domain.dtype)
-        padded[:-1], padded[-1] = per_domain, missing
+        padded[:-1] = per_domain
+        padded[-1] = missing
         return padded.take(self._bins)
 
     def nodes_of(self, chosen: tuple[bool, ...]) -> Bools:

@@ -1,5 +1,8 @@
 """Profiles: which plugins are called at which extension point, in which order, with which weight.
 
+`profiles_of` turns a KubeSchedulerConfiguration into `Profile` objects. For each, `expand` merges the
+`multiPoint` section with the default plugins, and then applies the sections of the single extension points.
+
 Sources: kube-scheduler 1.34.1 apis/config/v1/default_plugins.go (mergePluginSet),
 framework/runtime/framework.go (expandMultiPointPlugins, getScoreWeights).
 """
@@ -38,8 +41,11 @@ from .workload_cycles import PROPOSAL, WorkloadCycle
 _MULTI_POINT: Final = "multi_point"
 _COSCHEDULING: Final = "Coscheduling"
 _OUTSIDE_POD_CYCLE: Final = (
-    *(names.GANG_SCHEDULING, names.TOPOLOGY_PLACEMENT_GENERATOR, "PodGroupPodsCount"),
-    *("DeferredPodScheduling", _COSCHEDULING),
+    names.GANG_SCHEDULING,
+    names.TOPOLOGY_PLACEMENT_GENERATOR,
+    names.POD_GROUP_PODS_COUNT,
+    "DeferredPodScheduling",
+    _COSCHEDULING,
 )
 """Plugins that a profile may name although they have no part in the cycle of a single pending pod."""
 
@@ -128,14 +134,14 @@ class Profile:
 
     @property
     def follows_claims(self) -> bool:
-        """Whether the profile binds a pod only after its claims were allocated for other pods.
+        """Whether the profile can bind a pod only if its ResourceClaims are already allocated.
 
         This is the case if DynamicResources runs at PreFilter and at Reserve or PreBind, but not at Filter.
         It then allocates nothing itself and accepts any node.
         """
         devices = names.DYNAMIC_RESOURCES
-        bound = self.calls(devices, RESERVE) or self.calls(devices, PRE_BIND)
-        return bound and self.calls(devices, PRE_FILTER) and not self.calls(devices, FILTER)
+        runs_at_binding = self.calls(devices, RESERVE) or self.calls(devices, PRE_BIND)
+        return runs_at_binding and self.calls(devices, PRE_FILTER) and not self.calls(devices, FILTER)
 
     @property
     def reserves_claims(self) -> bool:
@@ -178,7 +184,7 @@ def _merge(defaults: Sequence[PluginRef], custom: PluginSet) -> list[PluginRef]:
     return merged + [ref for ref in custom.enabled if ref.name not in replaced]
 
 
-def _expand(
+def _plugins_at(
     point: str, specific: PluginSet, multi: Sequence[PluginRef], plugins: Mapping[str, PluginEntry]
 ) -> tuple[str, ...]:
     """List the plugins of one extension point: overrides first, then multiPoint's, then the rest."""
@@ -248,7 +254,7 @@ def expand(profile: KubeSchedulerProfile, release: Release, gates: FeatureGates)
         if entry.gate is None or gates.enabled(entry.gate)
     ]
     multi = _merge(defaults, sets[_MULTI_POINT])
-    points = {point: _expand(point, sets[point], multi, available) for point in POINTS}
+    points = {point: _plugins_at(point, sets[point], multi, available) for point in POINTS}
     where = f"KubeSchedulerConfiguration: profile {profile.scheduler_name}"
     if points[QUEUE_SORT] != (names.PRIORITY_SORT,):
         raise KubestowError(f"{where}: plugins.queueSort: exactly {names.PRIORITY_SORT} must be enabled")

@@ -3,6 +3,9 @@
 A rule that changed is a field here, and the plugin that follows it reads the field; no plugin compares
 versions.
 
+`RELEASES` at the end has all of them. 1.34 and 1.36 are written out, and the others list their differences
+from one of these. A *workload cycle* schedules a pod group as a unit (`workload_cycles`).
+
 Sources: kube-scheduler 1.34.1, 1.36.2 and 1.37 (apis/config/v1/default_plugins.go, kube_features.go and the
 plugins' own files).
 """
@@ -104,7 +107,7 @@ class Release:
     gates: Mapping[str, bool] = field(default_factory=dict)
 
     def enabling(self, gates: frozenset[str]) -> Release:
-        """Return the release with alpha gates on, and with the plugins of the same names."""
+        """Return a copy in which the given gates are on, and plugins of the same names are available."""
         on = gates.intersection(self.gates)
         return replace(self, absent=self.absent - on, gates={**self.gates, **dict.fromkeys(on, True)})
 
@@ -131,6 +134,7 @@ PROPOSED_GATES: Final = frozenset(
 )
 """Gates that are proposed in a KEP but are in no release."""
 
+# Gates that are enabled by default in 1.34 and later.
 _ON: Final = (
     "MinDomainsInPodTopologySpread",
     "NodeInclusionPolicyInPodTopologySpread",
