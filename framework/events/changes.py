@@ -3,6 +3,9 @@
 A finished pod counts as deleted. Assigned and unscheduled pods have separate handlers, so binding a pod is an
 addition for one and a deletion for the other.
 
+`occurrences` is the entry point. An `Occurrence` is an event together with the two versions and its
+*audience*, the pending pods for which the queue evaluates its queueing hints.
+
 Source: kube-scheduler 1.34.1 eventhandlers.go, framework/events.go.
 """
 
@@ -110,6 +113,7 @@ def _unfinished_pod(item: KubeObject | None) -> Pod | None:
 
 
 def _pod_occurrences(old: Pod | None, new: Pod | None, gates: FeatureGates) -> tuple[Occurrence, ...]:
+    """Return the events of a pod's change, split between the handlers of assigned and of pending pods."""
     if (
         old is not None
         and new is not None
@@ -143,7 +147,7 @@ def _pending_occurrences(old: Pod | None, new: Pod | None) -> tuple[Occurrence, 
     if old is None:
         if new is None:
             return ()
-        # Its group may have waited for it.
+        # A new pending pod can help others only if it completes their pod group.
         audience = Audience.NOBODY if group_name(new) is None else Audience.ALL
         return (Occurrence(events.POD_ADD, None, new, audience),)
     if new is None:
@@ -202,7 +206,8 @@ def pod_events(old: Pod, new: Pod, gates: FeatureGates = _ALL_ON) -> tuple[Clust
     actions = [action for changed, action in _POD_CHANGES if changed(old, new)]
     if _scaled_down(old, new, gates):
         # In upstream's order, a scale-down comes right after a label change, if there is one.
-        actions.insert(actions.count(Action.UPDATE_POD_LABEL), Action.UPDATE_POD_SCALE_DOWN)
+        position = 1 if Action.UPDATE_POD_LABEL in actions else 0
+        actions.insert(position, Action.UPDATE_POD_SCALE_DOWN)
     return tuple(ClusterEvent(resource, action) for action in actions or [Action.UPDATE])
 
 
