@@ -1,5 +1,8 @@
 """A plugin's interface to the scheduling queue: its registered events and their hint functions.
 
+A *hint function* decides whether one event may make one rejected pod schedulable. It returns `queue(why)` to
+retry the pod or `skip(why)` to leave it waiting. Each plugin subclasses `HintPlugin`.
+
 Source: KEP-4247; kube-scheduler 1.34.1 framework/interface.go (EnqueueExtensions).
 """
 
@@ -47,7 +50,8 @@ class Registration:
     automatic : bool
         Whether the scheduler added it by itself.
     concerns : callable or None
-        Selects the pods that it can affect; None for all. The hint returns QueueSkip for the others.
+        Selects the pending pods that the event can affect; None for all.
+        The hint returns QueueSkip for the others.
     """
 
     event: ClusterEvent

@@ -42,7 +42,7 @@ class DynamicResources(HintPlugin):
         )
 
     def traits(self, pod: Pod) -> Hashable:
-        """Return the names of the pod's claims, or the pod itself if some are created for it."""
+        """Return a key that is equal for pods with the same claims; unique if one is from a template."""
         claims = pod.spec.resource_claims
         if any(claim.resource_claim_name is None for claim in claims):
             return identity(pod)

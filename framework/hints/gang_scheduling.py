@@ -1,6 +1,7 @@
 """Queueing hints of GangScheduling, for a pod that waits for its group or for more members of it.
 
-Members of a group hierarchy wait together, so any addition to it may unblock all of them.
+A *tree* is a hierarchy of CompositePodGroups with PodGroups as leaves. Its members wait together, so any
+addition to it may unblock all of them. A *unit* is the tree of a group, or the group itself if it has none.
 
 Source: kube-scheduler 1.36 and later, plugins/gangscheduling.
 """

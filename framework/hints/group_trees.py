@@ -34,6 +34,7 @@ class GroupTrees:
     def __init__(self, objects: ObjectStore, gates: FeatureGates) -> None:
         self._objects = objects
         self.known = knows_trees(gates)
+        # Only for walking up from a group. It sees changes to the store, because `by_key` returns views.
         self._parents = Hierarchy(objects.by_key(CompositePodGroup), objects.by_key(PodGroup), {})
 
     def unit(self, pod: Pod) -> UnitName | None:
@@ -59,6 +60,7 @@ class GroupTrees:
         return self._tree(path) if path and self._parents.complete(path) else None
 
     def _tree(self, path: list[str]) -> TreeName:
+        """Return the name of the tree, given a group's ancestors with the root last."""
         namespace, _, name = path[-1].partition("/")
         return TreeName(namespace, name)
 
@@ -72,6 +74,7 @@ class GroupTrees:
         path = self._parents.path(name.key)
         if not self._parents.complete(path):
             return self._parents.waits(name.key, {}) or ""
+        # `_parents` knows no children, so collect this tree's children and member counts from the store.
         children: dict[str, tuple[Child, ...]] = {}
         member_counts: dict[str, int] = {}
         stack = [path[-1]]
@@ -111,4 +114,4 @@ class GroupTrees:
 
 def _group(key: str) -> GroupName:
     namespace, _, name = key.partition("/")
-    return GroupName(namespace, "", name, "")
+    return GroupName(namespace, workload="", group=name, replica="")

@@ -1,7 +1,10 @@
-"""InterPodAffinity: hints for pods blocked by affinity or anti-affinity.
+"""Queueing hints of InterPodAffinity: which events retry a pod that its (anti-)affinity keeps pending.
 
 Namespace selectors are matched against an empty label set. Existing pods' terms are ignored, so this plugin
 never requeues a pod that only they reject.
+
+In the hint functions, `pod` is the rejected pod, and `old` and `new` are the versions of the object that
+changed; None before an addition and after a deletion.
 
 Source: kube-scheduler 1.34.1 plugins/interpodaffinity/plugin.go.
 """

@@ -1,4 +1,7 @@
-"""PodTopologySpread: a pod waits for counts or domains to change.
+"""Queueing hints of PodTopologySpread: retry a rejected pod if the counts or domains may have changed.
+
+In the hint functions, `pod` is the rejected pod, and `old` and `new` are the versions of the object that
+changed; None before an addition and after a deletion. A node is *eligible* if it has all topology keys.
 
 Source: kube-scheduler 1.34.1 plugins/podtopologyspread (plugin.go, common.go).
 """
@@ -53,7 +56,7 @@ class PodTopologySpread(HintPlugin):
     def traits(self, pod: Pod) -> Hashable:
         """Return the pod's namespace, its constraints as JSON, and the labels that go into them."""
         explicit = [c for c in pod.spec.topology_spread_constraints if c.is_hard]
-        if not explicit and not pod.spec.topology_spread_constraints and self._default_constraints():
+        if not pod.spec.topology_spread_constraints and self._default_constraints():
             # Defaults depend on services and controllers, which can change at any time.
             return identity(pod)
         keys = sorted({key for c in explicit for key in c.match_label_keys})
@@ -96,6 +99,7 @@ class PodTopologySpread(HintPlugin):
         return _Constraint(constraint.topology_key, selector, honors and policies)
 
     def _default_selector(self, pod: Pod) -> CompiledSelector:
+        # `DefaultSelectors` reads services and controllers from a snapshot, so wrap the current ones in one.
         owners = Snapshot(
             name="",
             now=EARLIEST,
@@ -108,7 +112,7 @@ class PodTopologySpread(HintPlugin):
         return selectors.select(pod.namespace, pod.metadata.labels, pod.metadata.controller)
 
     def _after_pod(self, pod: Pod, old: Pod | None, new: Pod | None) -> QueueingHint:
-        if any(version is not None and not _is_relevant(version, pod) for version in (old, new)):
+        if any(version is not None and not _may_count_for(version, pod) for version in (old, new)):
             return skip("the other pod is unassigned or in another namespace")
         constraints = self._constraints(pod)
         if old is None or new is None:
@@ -144,7 +148,8 @@ class PodTopologySpread(HintPlugin):
         return skip("the node's eligibility and domains are unchanged")
 
 
-def _is_relevant(other: Pod, pod: Pod) -> bool:
+def _may_count_for(other: Pod, pod: Pod) -> bool:
+    """Whether `other` is the pod itself, or an assigned pod in its namespace."""
     if identity(other) == identity(pod):
         return True
     return other.namespace == pod.namespace and bool(other.spec.node_name)

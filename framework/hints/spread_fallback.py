@@ -2,6 +2,9 @@
 
 Upstream does not implement them. If the gate PodTopologySpreadFallbackMode is off, the hints equal
 upstream's.
+
+A hard constraint *falls back*, that is, becomes soft, once all its `fallbackCriteria` hold: preemption has
+failed, or node provisioning has failed or timed out (`index.fallback`). A pod is retried when that happens.
 """
 
 from collections.abc import Hashable
@@ -36,7 +39,7 @@ class FallbackSpread(PodTopologySpread):
         return events
 
     def traits(self, pod: Pod) -> Hashable:
-        """Return the fields that the hints read, including status and age if the pod can fall back."""
+        """Return a key that is equal for pods with equal hint results; unique if the pod can fall back."""
         if self._may_fall_back(pod):
             return identity(pod)
         return super().traits(pod)

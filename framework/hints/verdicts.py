@@ -15,7 +15,7 @@ from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod
 from ..definitions.profile import Profile, profiles_of
 from ..definitions.releases import RELEASES
-from ..events.changes import identity, occurrences
+from ..events.changes import Occurrence, identity, occurrences
 from ..events.events import ClusterEvent
 from ..events.objects import ObjectStore
 from ..events.time_event import time_event
@@ -101,27 +101,44 @@ def judge(
     if isinstance(new, Pod) and identity(new) == identity(pod):
         pod = new
     hints = HintMap(_profile(case, gates, version), store, gates)
-    verdicts = []
     emitted = occurrences(old, new, gates) if case.time is None else (time_event(case.time),)
-    for occurrence in emitted:
-        waiting = hints.matching(occurrence.event)
-        # For other kinds there is no handler unless some plugin waits for the action.
-        handled = bool(waiting) or isinstance(occurrence.old or occurrence.new, (Pod, Node))
-        offered = handled and occurrence.offered(pod)
-        matched = [
-            item
-            for name, item in waiting
-            if offered and name == case.plugin and (item.concerns is None or item.concerns(pod))
-        ]
-        answer = NOT_REGISTERED if offered else NOT_OFFERED
-        failed = False
-        for item in matched:
-            answer, failed = ask(item.function, pod, occurrence.old, occurrence.new)
-            if answer.queue:
-                break
-        automatic = bool(matched) and all(item.automatic for item in matched)
-        verdicts.append(EventVerdict(occurrence.event, offered, bool(matched), automatic, answer, failed))
-    return Verdict(tuple(verdicts))
+    return Verdict(tuple(_judge_event(hints, case.plugin, pod, occurrence) for occurrence in emitted))
+
+
+def _judge_event(hints: HintMap, plugin: str, pod: Pod, occurrence: Occurrence) -> EventVerdict:
+    """Run a plugin's hints for one event until one of them answers Queue."""
+    registrations = hints.matching(occurrence.event)
+    # The scheduler always watches pods and nodes, and other kinds only if a plugin registers the event.
+    is_watched = bool(registrations) or isinstance(occurrence.old or occurrence.new, (Pod, Node))
+    if not (is_watched and occurrence.offered(pod)):
+        return EventVerdict(
+            occurrence.event,
+            offered=False,
+            registered=False,
+            automatic=False,
+            answer=NOT_OFFERED,
+            failed=False,
+        )
+
+    matched = [
+        item
+        for name, item in registrations
+        if name == plugin and (item.concerns is None or item.concerns(pod))
+    ]
+    answer = NOT_REGISTERED
+    failed = False
+    for item in matched:
+        answer, failed = ask(item.function, pod, occurrence.old, occurrence.new)
+        if answer.queue:
+            break
+    return EventVerdict(
+        occurrence.event,
+        offered=True,
+        registered=bool(matched),
+        automatic=bool(matched) and all(item.automatic for item in matched),
+        answer=answer,
+        failed=failed,
+    )
 
 
 def _profile(case: HintCase, gates: FeatureGates, version: KubeVersion) -> Profile:
