@@ -4,7 +4,8 @@ Everything that does not depend on where pods are placed is computed here once, 
 (`caches`). Placement is recorded separately, in a `State`. Create a cluster with
 `framework.build.build_cluster`, which also assigns the pods to classes.
 
-In array shapes, N counts the nodes, P the pods and R the resources.
+A *round* schedules all pods that are pending in one snapshot. In array shapes, N counts the nodes, P the pods
+and R the resources.
 """
 
 from collections import Counter
@@ -186,76 +187,39 @@ class Cluster:
     def _read_pods(self, watch: ProgressListener) -> tuple[tuple[PodInfo, ...], list[Requests]]:
         """Parse the pods, reusing a similar cluster's results. `_number_resources` fills in their amounts."""
         parse_cache = self.readings
-        gates, now = self.gates, self.snapshot.now
-        sidecars = gates.enabled("SidecarContainers")
-        guards = gates.enabled("DisruptionPolicyInPriorityClass")
-        fallback = gates.enabled("PodTopologySpreadFallbackMode")
-        spread = {
-            name: cast("PodTopologySpreadArgs", profile.args(names.POD_TOPOLOGY_SPREAD))
-            for name, profile in self.profiles.items()
-        }
-        preempting = {name for name, profile in self.profiles.items() if profile.preempts}
-
-        def fallback_criteria(pod: Pod) -> frozenset[str]:
-            return criteria_held(pod, spread.get(pod.spec.scheduler_name), now) if fallback else frozenset()
-
-        terms = TermParser(self.namespaces)
+        parser = _PodParser(self, self._selectors)
         infos: list[PodInfo] = []
         requests: list[Requests] = []
         for source, node in self._relevant_pods():
-            if len(infos) % _PODS_PER_REPORT == 0:
-                watch("indexing: pods", len(infos), len(self.snapshot.pods))
-            parsed = parse_cache.lookup(source)
-            if parsed is not None and (parsed[0].initial_node >= 0) == (node >= 0):
-                earlier_info, pod_requests = parsed
-                info = earlier_info.again()
-                info.index = len(infos)
-                info.initial_node = node
-                info.start = source.status.start_time or now
-                if fallback and (criteria := fallback_criteria(info.pod)) != info.held:
-                    info.held = criteria
-                    info.signature = -1  # to be computed again
-                infos.append(info)
-                requests.append(pod_requests)
-                parse_cache.store(source, info, pod_requests)
-                continue
-            pod = without_gated_fields(source, self.gates)
-            spec = pod.spec
-            requests.append(parse_cache.requests.of(pod, on_node=node >= 0))
-            labels = pod.metadata.labels
-            infos.append(
-                PodInfo(
-                    index=len(infos),
-                    pod=pod,
-                    key=pod.key,
-                    namespace=pod.namespace,
-                    labels=labels,
-                    priority=pod.priority,
-                    preempts=(spec.preemption_policy != "Never" and spec.scheduler_name in preempting)
-                    or bool(spec.queueing and spec.queueing.preempts),
-                    guard=spec.allow_disruption_by_priority_greater_than_or_equal if guards else None,
-                    scheduler=spec.scheduler_name,
-                    request=(),
-                    usage=(),
-                    score_request=(),
-                    nonzero=(0, 0),
-                    ports=host_ports(pod, sidecars=sidecars),
-                    terms=terms.parse(pod),
-                    terminating=pod.is_terminating,
-                    preempted=terminates_by_preemption(pod),
-                    start=pod.status.start_time or now,
-                    created=pod.metadata.creation_timestamp or EARLIEST,
-                    initial_node=node,
-                    nominated=pod.status.nominated_node_name or "",
-                    held=fallback_criteria(pod),
-                    default_selector=self._selectors.select(pod.namespace, labels, pod.metadata.controller),
-                )
-            )
-            parse_cache.store(source, infos[-1], requests[-1])
+            index = len(infos)
+            if index % _PODS_PER_REPORT == 0:
+                watch("indexing: pods", index, len(self.snapshot.pods))
+            earlier = parse_cache.lookup(source)
+            # A pod's requests depend on whether it is on a node, so that must be unchanged.
+            if earlier is not None and (earlier[0].initial_node >= 0) == (node >= 0):
+                earlier_info, pod_requests = earlier
+                info = parser.reuse(earlier_info, source, index, node)
+            else:
+                pod = without_gated_fields(source, self.gates)
+                pod_requests = parse_cache.requests.of(pod, on_node=node >= 0)
+                info = parser.parse(pod, index, node)
+            infos.append(info)
+            requests.append(pod_requests)
+            parse_cache.store(source, info, pod_requests)
         return tuple(infos), requests
 
     def _number_resources(self, requests: list[Requests]) -> None:
         """Number the resources, and convert the amounts of all pods and nodes to vectors and arrays."""
+        self.resources = self._resource_names(requests)
+        self.resource_index = {name: r for r, name in enumerate(self.resources)}
+        if self.readings.begin_signatures(self.resources):  # reused signatures refer to other resources
+            for info in self.pods:
+                info.signature = -1
+        total_usage = self._fill_pod_amounts(requests)
+        self._build_tables(total_usage)
+
+    def _resource_names(self, requests: list[Requests]) -> tuple[str, ...]:
+        """Return the resources that every cluster has, then those that pods or scoring strategies name."""
         resources = dict.fromkeys(FIRST_RESOURCES)
         for pod_requests in {id(each): each for each in requests}.values():
             resources.update(dict.fromkeys(pod_requests.request))
@@ -266,15 +230,14 @@ class Cluster:
             resources.update(
                 (item.name, None) for item in (*fit.scoring_strategy.resources, *balanced.resources)
             )
-        self.resources = tuple(resources)
-        self.resource_index = {name: r for r, name in enumerate(self.resources)}
+        return tuple(resources)
 
-        def vector(amounts: Mapping[str, int]) -> tuple[int, ...]:
-            return tuple(amounts.get(name, 0) for name in self.resources)
+    def _vector(self, amounts: Mapping[str, int]) -> tuple[int, ...]:
+        return tuple(amounts.get(name, 0) for name in self.resources)
 
-        if self.readings.begin_signatures(self.resources):
-            for info in self.pods:
-                info.signature = -1
+    def _fill_pod_amounts(self, requests: list[Requests]) -> int:
+        """Set the amounts of each `PodInfo`, and return an upper bound on any sum of them."""
+        vector = self._vector
         # Replicas share one `Requests` object, so only the first pod that has it converts its amounts.
         representatives: dict[int, PodInfo] = {}
         copies: Counter[int] = Counter()
@@ -295,19 +258,22 @@ class Cluster:
                 info.request, info.usage = first.request, first.usage
                 info.score_request, info.nonzero = first.score_request, first.nonzero
 
+        return sum(
+            copies[requests_id] * (sum(map(max, info.usage, info.score_request)) + sum(info.nonzero))
+            for requests_id, info in representatives.items()
+        )
+
+    def _build_tables(self, total_usage: int) -> None:
+        """Create the resource arrays, with Python integers if int64 could overflow."""
         allocatable = [self.readings.allocatable(node) for node in self.nodes]
         max_allocatable = max((amount for node in allocatable for amount in node.values()), default=0)
-        total_usage = sum(
-            copies[each] * (sum(map(max, info.usage, info.score_request)) + sum(info.nonzero))
-            for each, info in representatives.items()
-        )
         self.dtype: type = np.int64 if max(max_allocatable, total_usage) < _EXACT_IN_64_BITS else object
 
         def table(rows: list[tuple[int, ...]], width: int) -> NDArray[Any]:
             return np.array(rows, dtype=self.dtype).reshape(len(rows), width)
 
         width = len(self.resources)
-        self.allocatable = table([vector(node) for node in allocatable], width).T.copy()
+        self.allocatable = table([self._vector(node) for node in allocatable], width).T.copy()
         self.usage = table([info.usage for info in self.pods], width)
         self.nonzero = table([info.nonzero for info in self.pods], 2)
         self.allowed_pods: Ints = np.array([node.get("pods", 0) for node in allocatable], dtype=np.int64)
@@ -330,7 +296,8 @@ class Cluster:
             else:
                 untried.append(info.index)
         pending.sort(key=lambda i: queue_key(self.pods[i]))
-        self.pending = self.round = tuple(pending)
+        self.pending = tuple(pending)
+        self.round = self.pending
         self.gated = tuple(gated)
         self.untried = tuple(untried)
         self.bound = tuple(bound)
@@ -380,7 +347,7 @@ class Cluster:
 
     @cached_attribute(Dependency.PODS)
     def guards(self) -> Ints:
-        """Each pod's `PodInfo.guard`, or a value below every priority if it has none; int64[P]."""
+        """The lowest priority that may violate each pod's PDBs (KEP-4664), or int64's minimum; int64[P]."""
         unguarded = np.iinfo(np.int64).min
         return np.array([unguarded if i.guard is None else i.guard for i in self.pods], dtype=np.int64)
 
@@ -416,6 +383,72 @@ class Cluster:
         This is for plugins, whose dependencies are unknown. kubestow's own code uses `caches.cached`.
         """
         return cast("T", _plugin_value(self, key, make))
+
+
+class _PodParser:
+    """Creates the `PodInfo`s of one cluster, without their resource amounts."""
+
+    def __init__(self, cluster: Cluster, selectors: DefaultSelectors) -> None:
+        self._selectors = selectors
+        self._terms = TermParser(cluster.namespaces)
+        self._now = cluster.snapshot.now
+        self._has_sidecars = cluster.gates.enabled("SidecarContainers")
+        self._has_guards = cluster.gates.enabled("DisruptionPolicyInPriorityClass")
+        self._has_fallback = cluster.gates.enabled("PodTopologySpreadFallbackMode")
+        self._spread_args = {
+            name: cast("PodTopologySpreadArgs", profile.args(names.POD_TOPOLOGY_SPREAD))
+            for name, profile in cluster.profiles.items()
+        }
+        self._preempting_profiles = {name for name, profile in cluster.profiles.items() if profile.preempts}
+
+    def parse(self, pod: Pod, index: int, node: int) -> PodInfo:
+        """Return the parsed pod, given its index and its node (-1 for none)."""
+        spec = pod.spec
+        labels = pod.metadata.labels
+        may_preempt = spec.preemption_policy != "Never" and spec.scheduler_name in self._preempting_profiles
+        queue_may_preempt = bool(spec.queueing and spec.queueing.preempts)
+        return PodInfo(
+            index=index,
+            pod=pod,
+            key=pod.key,
+            namespace=pod.namespace,
+            labels=labels,
+            priority=pod.priority,
+            preempts=may_preempt or queue_may_preempt,
+            guard=spec.allow_disruption_by_priority_greater_than_or_equal if self._has_guards else None,
+            scheduler=spec.scheduler_name,
+            request=(),
+            usage=(),
+            score_request=(),
+            nonzero=(0, 0),
+            ports=host_ports(pod, sidecars=self._has_sidecars),
+            terms=self._terms.parse(pod),
+            terminating=pod.is_terminating,
+            preempted=terminates_by_preemption(pod),
+            start=pod.status.start_time or self._now,
+            created=pod.metadata.creation_timestamp or EARLIEST,
+            initial_node=node,
+            nominated=pod.status.nominated_node_name or "",
+            held=self._fallback_criteria(pod),
+            default_selector=self._selectors.select(pod.namespace, labels, pod.metadata.controller),
+        )
+
+    def reuse(self, earlier: PodInfo, pod: Pod, index: int, node: int) -> PodInfo:
+        """Return a copy of another cluster's result for a pod, with this cluster's indices and time."""
+        info = earlier.again()
+        info.index = index
+        info.initial_node = node
+        info.start = pod.status.start_time or self._now
+        if self._has_fallback and (criteria := self._fallback_criteria(info.pod)) != info.held:
+            info.held = criteria
+            info.signature = -1  # to be computed again
+        return info
+
+    def _fallback_criteria(self, pod: Pod) -> frozenset[str]:
+        """Return the `fallbackCriteria` of the pod's spread constraints (KEP-3990) that hold now."""
+        if not self._has_fallback:
+            return frozenset()
+        return criteria_held(pod, self._spread_args.get(pod.spec.scheduler_name), self._now)
 
 
 @cached(Dependency.STRUCTURE)

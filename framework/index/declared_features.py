@@ -22,6 +22,7 @@ def required_features(spec: PodSpec) -> frozenset[str]:
     containers = (*spec.containers, *spec.init_containers)
     if any(rule.action == "RestartAllContainers" for c in containers for rule in c.restart_policy_rules):
         features.add(RESTART_ALL)
+    # The parser keeps only the volume mounts that have bind mount options.
     if any(container.volume_mounts for container in containers):
         features.add(BIND_MOUNT_OPTIONS)
     if spec.host_network and spec.host_users is False:

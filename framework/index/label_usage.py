@@ -24,10 +24,13 @@ class LabelUsage:
     """
 
     def __init__(self, cluster: "Cluster") -> None:
-        # A namespace of None stands for all.
-        self._values: set[tuple[str | None, str, str]] = set()
-        self._tested_keys: set[tuple[str | None, str]] = set()
-        self._compared_keys: set[tuple[str | None, str]] = set()
+        # Each entry starts with a namespace, or None for all namespaces, followed by a label key.
+        # `In` and `NotIn` distinguish only the values that they list.
+        self._listed_values: set[tuple[str | None, str, str]] = set()
+        # `Exists` and `DoesNotExist` distinguish only whether a pod has the key.
+        self._presence_keys: set[tuple[str | None, str]] = set()
+        # `Gt`, `Lt` and `matchLabelKeys` may distinguish every value of the key.
+        self._any_value_keys: set[tuple[str | None, str]] = set()
         self._reads_all = any(
             not names.BUILT_IN.issuperset(plugins)
             for profile in cluster.profiles.values()
@@ -41,7 +44,7 @@ class LabelUsage:
         for profile in cluster.profiles.values():
             args = cast("PodTopologySpreadArgs", profile.args(names.POD_TOPOLOGY_SPREAD))
             self._add_spread(None, args.default_constraints)
-        # The pods of a workload share these objects.
+        # Replicas share these objects, so one pod of each workload is enough.
         distinct = {
             (p.namespace, id(p.terms), id(p.pod.spec.topology_spread_constraints), id(p.default_selector)): p
             for p in cluster.pods
@@ -59,13 +62,13 @@ class LabelUsage:
         for key, value in sorted(labels.items()):
             if (
                 self._reads_all
-                or (namespace, key, value) in self._values
-                or (None, key, value) in self._values
-                or (namespace, key) in self._compared_keys
-                or (None, key) in self._compared_keys
+                or (namespace, key, value) in self._listed_values
+                or (None, key, value) in self._listed_values
+                or (namespace, key) in self._any_value_keys
+                or (None, key) in self._any_value_keys
             ):
                 visible.append((key, value))
-            elif (namespace, key) in self._tested_keys or (None, key) in self._tested_keys:
+            elif (namespace, key) in self._presence_keys or (None, key) in self._presence_keys:
                 visible.append((key, None))
         # Preemption ignores the PDBs of a pod without labels.
         return namespace, bool(labels), tuple(visible)
@@ -74,15 +77,15 @@ class LabelUsage:
         for scope in index_scopes(namespaces):
             for item in selector.requirements:
                 if item.operator in ("In", "NotIn"):
-                    self._values.update((scope, item.key, value) for value in item.values)
+                    self._listed_values.update((scope, item.key, value) for value in item.values)
                 elif item.operator in ("Exists", "DoesNotExist"):
-                    self._tested_keys.add((scope, item.key))
+                    self._presence_keys.add((scope, item.key))
                 else:
-                    self._compared_keys.add((scope, item.key))
+                    self._any_value_keys.add((scope, item.key))
 
     def _add_spread(self, namespaces: Scope, constraints: "Iterable[TopologySpreadConstraint]") -> None:
         for constraint in constraints:
             if constraint.label_selector is not None:
                 self._add(namespaces, constraint.label_selector.compiled)
             for scope in index_scopes(namespaces):
-                self._compared_keys.update((scope, key) for key in constraint.match_label_keys)
+                self._any_value_keys.update((scope, key) for key in constraint.match_label_keys)

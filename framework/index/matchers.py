@@ -71,7 +71,7 @@ class Matcher:
 class MatcherIndex:
     """All matchers of one cluster, created on first use and shared by equal queries.
 
-    Selectors must be the cluster's own: label classes ignore the labels that none of those reads.
+    Query only with selectors that occur in the cluster, because label classes ignore all other labels.
 
     Parameters
     ----------
@@ -112,8 +112,9 @@ class MatcherIndex:
         key = tuple(terms)
 
         def weigh() -> dict[int, int]:
-            selected = [set(self.select(*term)) for term in key] or [set(range(len(self.label_classes)))]
-            return {unit: 1 for c in set.intersection(*selected) for unit in self._units_of_label_class[c]}
+            selections = [set(self.select(*term)) for term in key]
+            matching = set.intersection(*selections) if key else set(range(len(self.label_classes)))
+            return {unit: 1 for label_class in matching for unit in self._units_of_label_class[label_class]}
 
         return self.get(key, weigh)
 

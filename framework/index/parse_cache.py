@@ -55,7 +55,8 @@ class ParseCache:
         if before is not None and len(before.requests) <= _MAX_ENTRIES:
             self.requests = before.requests
         if before is not None:
-            self.signatures, self.resources = before.signatures, before.resources
+            self.signatures = before.signatures
+            self.resources = before.resources
 
     def lookup(self, pod: Pod) -> tuple[PodInfo, Requests] | None:
         """Return the other cluster's parsed values for a pod; None if it has none."""
@@ -76,11 +77,14 @@ class ParseCache:
         """Drop the inherited signatures if they refer to other resources; return whether it did so."""
         forgotten = resources != self.resources
         if forgotten:
-            self.signatures, self.resources = {}, resources
+            self.signatures = {}
+            self.resources = resources
         return forgotten
 
     def end(self) -> None:
         """Release the earlier cluster's entries, and drop tables that are too large to pass on."""
-        self._pods_before, self._nodes_before = {}, {}
+        self._pods_before = {}
+        self._nodes_before = {}
         if len(self.signatures) > _MAX_ENTRIES:
-            self.signatures, self.resources = {}, ()
+            self.signatures = {}
+            self.resources = ()

@@ -1,4 +1,9 @@
-"""`PodInfo`: the parsed scheduling data of a pod, which does not depend on where pods are placed."""
+"""`PodInfo`: the parsed scheduling data of a pod, which does not depend on where pods are placed.
+
+`Requests` holds a pod's amounts by resource name, before the cluster has numbered its resources, and
+`RequestsIndex` shares them between replicas. The *scorer's defaults* are the cpu and memory that
+kube-scheduler assumes, for scoring only, if a container requests none.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, fields
@@ -34,8 +39,8 @@ class PodInfo:
     preempts : bool
         Whether it may preempt: preemptionPolicy is not Never, and its profile reaches preemption.
     guard : int or None
-        KEP-4664: only a preemptor of at least this priority may break this pod's budgets; None if nothing
-        guards it, or if the gate is off.
+        KEP-4664: only a preemptor of at least this priority may violate this pod's PodDisruptionBudgets;
+        None if the pod sets no such limit, or if the gate is off.
     request, usage : tuple of int
         The amounts of `Cluster.resources` that it needs to be placed, and that it holds on a node. They
         differ during an in-place resize.
@@ -67,7 +72,7 @@ class PodInfo:
     nominated : str
         The input's nominatedNodeName, empty for none.
     held : frozenset of str
-        KEP-3990: the fallback criteria that hold for it in the input; empty if the gate is off.
+        The `fallbackCriteria` of its spread constraints (KEP-3990) that hold; empty if the gate is off.
     default_selector : CompiledSelector
         The selector of default spread constraints (services and controller); empty if there is none.
     """
@@ -138,13 +143,14 @@ class RequestsIndex:
         return len(self._entries)
 
     def of(self, pod: Pod, *, on_node: bool) -> Requests:
-        """Return a pod's requests; a pod that is on no node has no status that could differ from its spec."""
+        """Return a pod's requests. If it is `on_node`, an in-place resize in its status counts too."""
         spec, status = pod.spec, pod.status
         statuses = [
             (item.name, id(item.resources), id(item.allocated_resources))
             for item in (*status.container_statuses, *status.init_container_statuses)
             if on_node and (item.resources is not None or item.allocated_resources)
         ]
+        # The key covers only containers, so rare pods whose requests depend on other fields are not cached.
         if spec.resources is not None or spec.overhead or (statuses and pod.condition("PodResizePending")):
             return _requests_of(pod, on_node=on_node, gates=self._gates)
         key: tuple[object, ...] = (id(spec.containers), id(spec.init_containers), *statuses)

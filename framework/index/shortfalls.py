@@ -14,6 +14,9 @@ from ...models.kubernetes.quantity import format_quantity
 if TYPE_CHECKING:
     from .cluster import Cluster
 
+_MAX_EXACT_LENGTH: Final = 7
+"""Amounts with more characters than this are rounded in messages."""
+
 _SHOWN: Final = 3
 """The number of blocking pods that a message names; it only counts the rest."""
 
@@ -54,7 +57,7 @@ def amount(resource: str, number: int) -> str:
 def readable(resource: str, number: int) -> str:
     """Format an amount like `amount`, but rounded if it would have many digits."""
     exact = amount(resource, number)
-    if resource == "cpu" or len(exact) <= 7:
+    if resource == "cpu" or len(exact) <= _MAX_EXACT_LENGTH:
         return exact
     for suffix, size in (("Ti", 2**40), ("Gi", 2**30), ("Mi", 2**20), ("Ki", 2**10)):
         if abs(number) >= size:

@@ -1,6 +1,10 @@
 """The signature of an incoming pod: pods with equal signatures filter and score identically.
 
 It excludes the name, creation time, nominated node, and fields that only matter once a pod runs.
+
+`framework.build` combines it with the pod's labels, affinity terms and host ports to form *classes* of
+equivalent pods, for which results are cached. Any field that a plugin starts to read must therefore be added
+to `signature`.
 """
 
 from collections.abc import Collection, Hashable
@@ -10,7 +14,7 @@ from .declared_features import required_features
 from .podinfo import PodInfo
 
 
-def _spread(constraint: TopologySpreadConstraint) -> Hashable:
+def _spread_key(constraint: TopologySpreadConstraint) -> Hashable:
     selector = constraint.label_selector
     return (
         constraint.max_skew,
@@ -45,7 +49,7 @@ def claims_as_written(info: PodInfo, consumers: Collection[str]) -> Hashable:
     return entries, (info.key if is_unique else "")
 
 
-def _extended(container: Container) -> tuple[Hashable, ...]:
+def _extended_requests(container: Container) -> tuple[Hashable, ...]:
     """Return a container's extended resource requests, because DRA allocates them per container."""
     return tuple(
         (name, q.as_integer_ratio()) for name, q in container.resources.requests.items() if "/" in name
@@ -81,10 +85,10 @@ def signature(info: PodInfo, volumes: Hashable, claims: Hashable) -> tuple[Hasha
         None if required is None else required.compiled,
         tuple((p.weight, p.preference.compiled) for p in (node_affinity.preferred if node_affinity else ())),
         spec.tolerations,
-        tuple(_spread(constraint) for constraint in constraints),
+        tuple(_spread_key(constraint) for constraint in constraints),
         info.held,
         None if constraints else info.default_selector,
-        tuple((c.image, _extended(c)) for c in (*spec.init_containers, *spec.containers)),
+        tuple((c.image, _extended_requests(c)) for c in (*spec.init_containers, *spec.containers)),
         tuple(volume.image.reference for volume in spec.volumes if volume.image),
         volumes,
         claims,

@@ -97,13 +97,17 @@ class TaintClasses:
 
     def _set(self, changed: Mapping[int, tuple[Taint, ...]]) -> None:
         # Work on copies, because the original in `exchanged` shares these objects.
-        numbers, lists, of_node = dict(self._numbers), list(self.lists), self.of_node.copy()
+        numbers = dict(self._numbers)
+        lists = list(self.lists)
+        of_node = self.of_node.copy()
         for n, taints in changed.items():
             number = numbers.setdefault(_key(taints), len(lists))
             if number == len(lists):
                 lists.append(taints)
             of_node[n] = number
-        self._numbers, self.lists, self.of_node = numbers, tuple(lists), of_node
+        self._numbers = numbers
+        self.lists = tuple(lists)
+        self.of_node = of_node
 
 
 def _key(taints: tuple[Taint, ...]) -> tuple[tuple[str, str, str], ...]:
