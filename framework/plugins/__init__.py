@@ -87,7 +87,8 @@ def check_factories(
         ):
             is_declared = bool(points & kind_points)
             if issubclass(factory, kind) != is_declared:
-                can, claim = ("cannot", "it does") if is_declared else ("can", "it does not")
+                can = "cannot" if is_declared else "can"
+                claim = "it does" if is_declared else "it does not"
                 raise RegistryError(f"FACTORIES: {name} {can} {what}, but its entry in PLUGINS says {claim}")
 
 

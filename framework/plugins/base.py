@@ -6,6 +6,10 @@ are added or removed for nominations and preemption dry runs.
 
 `i` is the pod being scheduled, `j` another pod and `n` a node, all as indices into the `Cluster`. In array
 shapes, N counts all nodes, K a subset of them and P the pods. A *class* is a set of equivalent pods.
+
+A filter works in two ways, which must agree: `filter_all` evaluates all nodes at once, and `fork`, `add`,
+`remove` and `check` evaluate one node. Both give a *verdict*, a small integer that is 0 if the node passes.
+Methods with a default implementation are optional, and most of them only enable faster paths.
 """
 
 from collections.abc import Hashable
@@ -78,8 +82,9 @@ class Plugin:
     def by_load(self, data: Any) -> bool:
         """Whether the result depends only on `data` and a node's allocatable and requested resources.
 
-        A built-in plugin must then keep `data`, as classes with the same object share their results. A custom
-        plugin's results are not shared between classes, so they may also depend on the pod.
+        If so, results are cached. For a built-in plugin, classes whose `data` is the same object share them,
+        so the plugin must keep that object alive. A custom plugin's results are cached for each class, so
+        they may also depend on the pod.
         """
         return False
 
@@ -144,7 +149,7 @@ class FilterPlugin(Plugin):
         return None
 
     def as_capacity(self, data: Any, state: "State", i: int) -> NodeCapacity | None:
-        """Describe the filter as a resource, so that preemption can reprieve in bulk; None if it is none."""
+        """Describe the filter as a resource, which speeds up preemption; None if it is not like one."""
         return None
 
     def judge_after(self, data: Any, nodes: Ints, pods: Ints, at: Ints, by: Ints) -> Verdicts | None:
@@ -237,7 +242,7 @@ class StaticFilter(FilterPlugin):
 
     def pre_filter(self, state: "State", i: int) -> Any:
         """Return the verdicts, cached by pod class."""
-        cls = self.cluster.pods[i].but_claims
+        cls = self.cluster.pods[i].but_claims  # the pod's class if ResourceClaims are ignored
         if cls not in self._by_class:
             self._by_class[cls] = self.verdicts(i)
         return self._by_class[cls]
@@ -253,8 +258,8 @@ class StaticFilter(FilterPlugin):
 
     def check(self, fork: Any) -> int:
         """Return the node's verdict."""
-        verdict: int = fork[0]
-        return verdict
+        verdict, _, _ = fork
+        return int(verdict)
 
     def reasons(self, fork: Any, verdict: int) -> tuple[str, ...]:
         """Return the messages for the verdict."""
@@ -267,7 +272,8 @@ class StaticFilter(FilterPlugin):
 
     def missing(self, fork: Any, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
         """Return details of the pod's unmet needs."""
-        return self.lacking(i, fork[2], verdict)
+        _, _, n = fork
+        return self.lacking(i, n, verdict)
 
 
 class ScorePlugin(Plugin):

@@ -4,6 +4,14 @@ An allocated claim restricts the pod to nodes that can access its devices. Filte
 for each node, and Reserve keeps the chosen node's result. Preemption cannot resolve a rejection: it frees no
 device.
 
+`base` describes the methods. `i` is the pod being scheduled and `n` a node. A *verdict* is 0 if the node
+passes, and otherwise selects a reason. A *fork* is the filter's data for one node.
+
+An *extended resource*, such as `example.com/gpu`, comes from a device plugin on the nodes that *offer* it. On
+other nodes, the scheduler makes an extra claim for it. The allocator has two modes: kube-scheduler's own
+search, and *permitted*, which also finds the allocations that this search misses although the rules allow
+them.
+
 Source: kube-scheduler plugins/dynamicresources (dynamicresources.go, extendeddynamicresources.go).
 """
 
@@ -64,6 +72,16 @@ _REASONS: Final = {
 }
 
 
+class _NodeGroup(NamedTuple):
+    """Nodes (bool[N]) that offer the same extended resources, and so must allocate the same claims.
+
+    `cache` has the allocator's results for these claims; None if there is nothing to allocate.
+    """
+
+    nodes: Bools
+    cache: AllocationCache | None
+
+
 @dataclass(slots=True, eq=False)
 class _PodClaimsState:
     """The PreFilter state of a pod.
@@ -72,15 +90,14 @@ class _PodClaimsState:
     ----------
     unallocated : tuple of str
         The claims that are to be allocated, in the pod's order.
-    allocated : list of (str, bool[N])
-        The allocated claims, each with the nodes that can access its devices.
+    allocated : list of (str, bool[N] or None)
+        The allocated claims, each with the nodes that can access its devices; None if all nodes can.
     extended : tuple of str
         The pod's extended resources that need DRA devices on nodes without a device plugin for them.
     stale : str
         The claim that an earlier attempt created for the extended resources; empty for none.
-    caches : list of (bool[N], AllocationCache or None)
-        The nodes, grouped by which extended resources they offer through device plugins, with the
-        allocator's results for each group; None if there is nothing to allocate.
+    node_groups : list of _NodeGroup
+        Every node is in exactly one of them.
     """
 
     pod: int
@@ -88,7 +105,11 @@ class _PodClaimsState:
     allocated: list[tuple[str, Bools | None]]
     extended: tuple[str, ...]
     stale: str
-    caches: list[tuple[Bools, AllocationCache | None]]
+    node_groups: list[_NodeGroup]
+
+    def cache_of(self, n: int) -> AllocationCache | None:
+        """Return the allocator's results for the group of node n."""
+        return next(group.cache for group in self.node_groups if group.nodes[n])
 
 
 @dataclass(slots=True, eq=False)
@@ -142,7 +163,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         return self._index is None or not self._index.requests_devices(i)
 
     def pre_filter(self, state: "State", i: int) -> _PodClaimsState | Status | None:
-        """Look at the pod's claims; skips a pod without any."""
+        """Sort the pod's claims into allocated and unallocated ones; skip a pod without any."""
         index = self._index
         if index is None or state.claims is None or not index.requests_devices(i):
             return None
@@ -164,9 +185,9 @@ class DynamicResources(FilterPlugin, ScorePlugin):
                 unallocated_keys.append(key)
             else:
                 allocated_claims.append((key, index.accessible_nodes(allocation)))
-        stale = self._stale(state.claims, i, extended)
-        caches = self._split_by_offered(index, i, [index.spec(key) for key in unallocated_keys], extended)
-        return _PodClaimsState(i, tuple(unallocated_keys), allocated_claims, extended, stale, caches)
+        stale = self._leftover_claim(state.claims, i, extended)
+        groups = self._split_by_offered(index, i, [index.spec(key) for key in unallocated_keys], extended)
+        return _PodClaimsState(i, tuple(unallocated_keys), allocated_claims, extended, stale, groups)
 
     def refuses(self, i: int) -> bool:
         """Whether the pod waits for claims that do not exist."""
@@ -207,7 +228,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
                     )
         return None
 
-    def _stale(self, claims: "ClaimState", i: int, extended: Sequence[str]) -> str:
+    def _leftover_claim(self, claims: "ClaimState", i: int, extended: Sequence[str]) -> str:
         """Return the claim that an earlier attempt left for the pod's extended resources; empty for none."""
         if not extended or self._index is None:
             return ""
@@ -226,10 +247,10 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         if data.stale:
             return np.full(self.cluster.n_nodes, NO_FIT, dtype=np.uint8)
         verdicts = np.zeros(self.cluster.n_nodes, dtype=np.uint8)
-        for _, reached in data.allocated:
-            if reached is not None:
-                verdicts[~reached] = _ELSEWHERE
-        for nodes, cache in data.caches:
+        for _, accessible in data.allocated:
+            if accessible is not None:
+                verdicts[~accessible] = _ELSEWHERE
+        for nodes, cache in data.node_groups:
             if cache is not None:
                 allocator_verdicts = cache.verdicts(state.claims, passed & nodes)
                 np.copyto(verdicts, allocator_verdicts, where=nodes & (allocator_verdicts != FITS))
@@ -261,7 +282,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         return (_REASONS[verdict],)
 
     def missing(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
-        """Name the claims."""
+        """Report the claims that the node cannot access or cannot allocate."""
         if verdict == _ELSEWHERE:
             return tuple(
                 Missing(
@@ -269,18 +290,16 @@ class DynamicResources(FilterPlugin, ScorePlugin):
                 )
                 for key in self._unreachable(fork.pod, fork.node)
             )
-        unallocated = (
-            [*fork.pod.unallocated, *fork.pod.extended] if verdict == NO_FIT and not fork.pod.stale else []
-        )
-        text = f"not enough free devices on this node for {', '.join(unallocated)}"
-        if not unallocated:
+        unallocated = [*fork.pod.unallocated, *fork.pod.extended]
+        if verdict != NO_FIT or fork.pod.stale or not unallocated:
             return ()
+        text = f"not enough free devices on this node for {', '.join(unallocated)}"
         return (Missing("devices", text, facts={"claims": unallocated}), *self._exhausted(fork))
 
     def _exhausted(self, fork: _Fork) -> Iterator[Missing]:
-        """Yield the counters that alone keep the pod's claims from the node."""
+        """Yield each shared counter of partitionable devices that by itself keeps the claims off the node."""
         assert fork.state.claims is not None
-        cache = next(cache for nodes, cache in fork.pod.caches if nodes[fork.node])
+        cache = fork.pod.cache_of(fork.node)
         if cache is None or not self._index or not self._index.inventory.counters.values:
             return
         for label, value, left in cache.exhausted(fork.state.claims, fork.node):
@@ -299,7 +318,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         if data.stale:
             return AllocatorResult(NO_FIT)
         assert state.claims is not None
-        cache = next(cache for nodes, cache in data.caches if nodes[n])
+        cache = data.cache_of(n)
         if cache is None:
             return AllocatorResult(FITS)
         return (cache.permitted if permitted else cache).on_node(state.claims, n)
@@ -312,8 +331,8 @@ class DynamicResources(FilterPlugin, ScorePlugin):
 
     def _split_by_offered(
         self, index: DeviceIndex, i: int, specs: Sequence[ClaimSpec], extended: Sequence[str]
-    ) -> list[tuple[Bools, AllocationCache | None]]:
-        """Find the allocator's results for each group of nodes that offer the same extended resources."""
+    ) -> list[_NodeGroup]:
+        """Group the nodes by which of the pod's extended resources they offer."""
         # Each entry is (some nodes, the resources that they do not offer). Each resource splits every entry.
         divided: list[tuple[Bools, tuple[str, ...]]] = [(self._all_nodes, ())]
         for resource in extended:
@@ -324,13 +343,13 @@ class DynamicResources(FilterPlugin, ScorePlugin):
                 for part in ((nodes & is_offered, missing), (nodes & ~is_offered, (*missing, resource)))
             ]
         classes, pod = mapped_resources(self.cluster), self.cluster.pods[i].pod
-        caches: list[tuple[Bools, AllocationCache | None]] = []
+        groups: list[_NodeGroup] = []
         for nodes, missing in divided:
             extended_specs = (
                 [index.specs.of(claim_for(pod, {name: classes[name] for name in missing}))] if missing else []
             )
-            caches.append((nodes, self._cache_for(index, (*specs, *extended_specs))))
-        return caches
+            groups.append(_NodeGroup(nodes, self._cache_for(index, (*specs, *extended_specs))))
+        return groups
 
     def _cache_for(self, index: DeviceIndex, specs: tuple[ClaimSpec, ...]) -> AllocationCache | None:
         """Return the results for some claims, shared by all pods with equal requests."""
@@ -347,7 +366,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
 
     def repeats(self, data: _PodClaimsState) -> RepeatedAllocation | None:
         """Return a counter of how often the pod's claims fit on nodes; None unless all are unallocated."""
-        allocation_cache = data.caches[0][1]
+        allocation_cache = data.node_groups[0].cache
         if data.allocated or data.extended or allocation_cache is None or self._index is None:
             return None
         repeated = self._repeats.get(allocation_cache)
@@ -436,7 +455,8 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             for key in self._unreachable(data, n)
         }
         for key, _ in data.allocated:
-            if key in blamed and state.claims.reserved.get(key, frozenset()) <= {i}:
+            other_consumers = state.claims.reserved.get(key, frozenset()) - {i}
+            if key in blamed and not other_consumers:
                 return FreedClaim(DEALLOCATED, key)
         return FreedClaim(NOTHING_HELPS)
 

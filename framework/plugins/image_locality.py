@@ -58,7 +58,7 @@ class ImageLocality(ScorePlugin):
 def scaled_sizes(cluster: "Cluster") -> dict[str, tuple[Ints, int]]:
     """Return the nodes that have each image, and its bytes scaled by their share of all nodes.
 
-    The size of a name is the one on the first node that has it.
+    If nodes report different sizes for an image, the first node's counts.
     """
     sizes: dict[str, int] = {}
     nodes_by_image: dict[str, list[int]] = {}

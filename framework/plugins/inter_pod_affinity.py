@@ -6,9 +6,13 @@ The filter uses three counts, each per domain of a topology key:
 - (b) pods that match every required affinity term of the incoming pod;
 - (c) pods that match a required anti-affinity term of the incoming pod.
 
-Pods are grouped in two ways (see `PodInfo`). Rules are cached by `but_claims`, the class of incoming pods
-that differ at most in their ResourceClaims. Matchers count by `unit`, the class of pods that no selector
-distinguishes and that have equal affinity terms and host ports.
+A `Matcher` selects the pods that a count includes, and `State.tally` sums them by domain. The *carriers* of a
+term are the existing pods that have it. Rules are cached for each class of equivalent pods
+(`PodInfo.but_claims`), and matchers look up a pod by its `unit`, the class of pods that count alike.
+
+`base` describes the methods. `i` is the pod being scheduled and `n` a node. A *verdict* is 0 if the node
+passes, and otherwise selects a reason. A *fork* is the filter's data for one node, on which preemption adds
+and removes other pods (`j`).
 
 Source: kube-scheduler 1.34.1 plugins/interpodaffinity (filtering.go, scoring.go).
 """
@@ -58,12 +62,22 @@ class _Rule:
 class _Rules:
     """The definitions of counts (a) to (c) for one class of pods, which do not depend on the state.
 
-    `existing` defines (a), `affinity` (b) and `anti_affinity` (c). `keys` are the domains of each required
-    affinity term; the same pods count for all of them. `self_match` is whether the pod matches these terms.
+    Attributes
+    ----------
+    existing : list of _Rule
+        Count (a), for each topology key: the existing pods that repel this pod.
+    affinity_domains : list of Domains
+        The domains of each required affinity term.
+    affinity : _Rule or None
+        Count (b); the same pods count in all of `affinity_domains`. None without required affinity.
+    self_match : bool
+        Whether the pod matches its own required affinity terms.
+    anti_affinity : list of _Rule
+        Count (c), for each topology key: the pods that this pod repels.
     """
 
     existing: list[_Rule]
-    keys: list[Domains]
+    affinity_domains: list[Domains]
     affinity: _Rule | None
     self_match: bool
     anti_affinity: list[_Rule]
@@ -136,11 +150,17 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         if rules is None:
             return None
         existing = [_count(state, rule) for rule in rules.existing]
-        if not rules.keys and not rules.anti_affinity and not any(counts.any() for counts in existing):
+        if (
+            not rules.affinity_domains
+            and not rules.anti_affinity
+            and not any(counts.any() for counts in existing)
+        ):
             return None
         affinity: list[Ints] = []
         if rules.affinity is not None:
-            affinity = [state.tally(rules.affinity.matcher, domains.bins) for domains in rules.keys]
+            affinity = [
+                state.tally(rules.affinity.matcher, domains.bins) for domains in rules.affinity_domains
+            ]
         return _Counts(
             rules=rules,
             existing=existing,
@@ -201,17 +221,18 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
     def check(self, fork: _Fork) -> int:
         """Return the node's verdict, with the same precedence as `_verdicts`."""
         counts, rules, n = fork.counts, fork.counts.rules, fork.node
-        if rules.keys:
+        if rules.affinity_domains:
             has_match = True
             n_matches = counts.total_matches
-            for domains, per_domain in zip(rules.keys, counts.affinity, strict=True):
+            for domains, per_domain in zip(rules.affinity_domains, counts.affinity, strict=True):
                 domain = int(domains.ids[n])
                 if domain < 0:
                     return _AFFINITY
                 # Upstream adds up terms with the same key, which does not change whether a count is zero.
                 has_match &= int(per_domain[domain]) + fork.affinity > 0
                 n_matches += fork.affinity
-            if not has_match and not (n_matches == 0 and rules.self_match):
+            is_first_of_group = n_matches == 0 and rules.self_match
+            if not has_match and not is_first_of_group:
                 return _AFFINITY
         for rule, per_domain, delta in zip(
             rules.anti_affinity, counts.anti_affinity, fork.anti_affinity, strict=True
@@ -327,8 +348,10 @@ def _verdicts(data: _Counts, nodes: Nodes, size: int, added: Callable[[_Rule], I
             verdicts[rule.domains.present[nodes] & (in_domain > 0)] = verdict
     added_matches = 0 if rules.affinity is None else added(rules.affinity)
     # If no pod matches anywhere, a pod that matches its own terms may be the first of its group.
-    is_first_of_group = (data.total_matches + added_matches * len(rules.keys) == 0) & rules.self_match
-    for domains, counts in zip(rules.keys, data.affinity, strict=True):
+    is_first_of_group = (
+        data.total_matches + added_matches * len(rules.affinity_domains) == 0
+    ) & rules.self_match
+    for domains, counts in zip(rules.affinity_domains, data.affinity, strict=True):
         has_match = domains.to_nodes(counts)[nodes] + added_matches > 0
         verdicts[~(domains.present[nodes] & (has_match | is_first_of_group))] = _AFFINITY
     return verdicts
@@ -337,12 +360,10 @@ def _verdicts(data: _Counts, nodes: Nodes, size: int, added: Callable[[_Rule], I
 def _preferences(cluster: "Cluster", i: int, args: InterPodAffinityArgs) -> Iterator[_PreferredTerm]:
     """List the preferred terms that affect pods of i's class: their own, then those of other pods."""
     terms = cluster.pods[i].terms
-    incoming = ((1, terms.preferred_affinity), (-1, terms.preferred_anti_affinity))
-    if args.ignore_preferred_terms_of_existing_pods and not any(
-        incoming_terms for _, incoming_terms in incoming
-    ):
+    has_own_preferences = terms.preferred_affinity or terms.preferred_anti_affinity
+    if args.ignore_preferred_terms_of_existing_pods and not has_own_preferences:
         return
-    for sign, incoming_terms in incoming:
+    for sign, incoming_terms in ((1, terms.preferred_affinity), (-1, terms.preferred_anti_affinity)):
         for term in incoming_terms:
             matcher = term_matcher(cluster, term)
             if matcher is not None:
@@ -364,10 +385,12 @@ def _make_rules(cluster: "Cluster", i: int) -> _Rules | None:
         existing.setdefault(group.term.topology_key, []).append(group.carriers)
     if not existing and not terms.required_affinity and not terms.required_anti_affinity:
         return None
-    keys = [cluster.domains(term.topology_key) for term in terms.required_affinity]
+    affinity_domains = [cluster.domains(term.topology_key) for term in terms.required_affinity]
     affinity = None
-    if keys:
-        affinity = _Rule(keys[0], term_matcher(cluster, *terms.required_affinity) or cluster.units.sum_of(()))
+    if affinity_domains:
+        matcher_of_all_terms = term_matcher(cluster, *terms.required_affinity)
+        # The sum of no matchers matches no pod.
+        affinity = _Rule(affinity_domains[0], matcher_of_all_terms or cluster.units.sum_of(()))
     anti_affinity: dict[str, list[Matcher]] = {}
     for term in terms.required_anti_affinity:
         matcher = term_matcher(cluster, term)
@@ -375,7 +398,7 @@ def _make_rules(cluster: "Cluster", i: int) -> _Rules | None:
             anti_affinity.setdefault(term.topology_key, []).append(matcher)
     return _Rules(
         existing=_rules_by_key(cluster, existing),
-        keys=keys,
+        affinity_domains=affinity_domains,
         affinity=affinity,
         self_match=matches_all(cluster, terms.required_affinity, i),
         anti_affinity=_rules_by_key(cluster, anti_affinity),
@@ -383,7 +406,7 @@ def _make_rules(cluster: "Cluster", i: int) -> _Rules | None:
 
 
 def _rules_by_key(cluster: "Cluster", matchers: dict[str, list[Matcher]]) -> list[_Rule]:
-    """Return one count for each topology key: any term's count is positive if their sum is."""
+    """Return one rule for each topology key. Only zero counts pass, so its matchers can be summed."""
     return [_Rule(cluster.domains(key), cluster.units.sum_of(each)) for key, each in matchers.items()]
 
 

@@ -4,6 +4,9 @@ Most such plugins cannot find their cycle state, so the attempt ends in an error
 (`LostFilter`, `LostScore`). The others recompute the state. They then reject each node in cases where their
 PreFilter would have rejected the pod (`NodeByNode`).
 
+`base.StaticFilter` describes the methods. `i` is the pod being scheduled and `n` a node. A *verdict* is 0 if
+the node passes, and otherwise selects a reason.
+
 Source: kube-scheduler 1.34.1 plugins/*, and framework/runtime/framework.go for the texts around the errors.
 """
 
@@ -60,7 +63,8 @@ class NodeByNode(StaticFilter):
 
     def __init__(self, plugin: StaticFilter) -> None:
         super().__init__(plugin.cluster, PluginArgs())
-        self.name, self.codes = plugin.name, plugin.codes  # type: ignore[misc]  # it stands for the plugin
+        self.name = plugin.name  # type: ignore[misc]  # it stands for the plugin
+        self.codes = plugin.codes  # type: ignore[misc]
         self._plugin = plugin
 
     def verdicts(self, i: int) -> Verdicts | None:
@@ -71,6 +75,7 @@ class NodeByNode(StaticFilter):
     def explain(self, i: int, n: int, verdict: int) -> tuple[str, ...]:
         """Return the plugin's status for the node, or for the pod."""
         result = self._plugin.verdicts(i)
+        # NodeAffinity detects conflicting terms only in PreFilter, so its Filter reports a plain mismatch.
         if isinstance(result, Status) and not isinstance(self._plugin, NodeAffinity):
             return result.reasons
         return self._plugin.explain(i, n, verdict)
@@ -99,7 +104,10 @@ class LostScore(ScorePlugin):
 
 
 def without_pre_filter(cluster: "Cluster", plugin: Plugin, *, lost: bool) -> Plugin:
-    """Return the substitute for a filter whose PreFilter is disabled; it fails if `lost`."""
+    """Return the substitute for a filter whose PreFilter is disabled.
+
+    `lost` is whether the plugin needs PreFilter's state and cannot recompute it.
+    """
     if lost:
         return LostFilter(cluster, plugin.name)
     has_pre_filter = PRE_FILTER in cluster.release.plugins[plugin.name].points

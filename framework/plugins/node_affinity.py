@@ -1,5 +1,8 @@
 """NodeAffinity: the pod's nodeSelector and node affinity, and the profile's added affinity.
 
+`base.StaticFilter` describes the methods. `i` is the pod being scheduled and `n` a node. A *verdict* is 0 if
+the node passes, and otherwise selects a reason.
+
 Source: kube-scheduler 1.34.1 plugins/nodeaffinity.
 """
 

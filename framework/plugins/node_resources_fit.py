@@ -1,5 +1,13 @@
 """NodeResourcesFit: a pod's requested resources must be free on the node.
 
+`base` describes the methods. `i` is the pod being scheduled and `n` a node. A *verdict* is 0 if the node
+passes, and otherwise selects a reason. A *fork* is the filter's data for one node, on which preemption adds
+and removes other pods (`j`).
+
+The filter also requires a free *slot*, since a node allows only so many pods. An extended resource is
+*served* if DRA devices may provide it; it is then checked here only on nodes that offer it through a device
+plugin. R counts the requested resources.
+
 Source: kube-scheduler 1.34.1 plugins/noderesources (fit.go, resource_allocation.go, least_allocated.go,
 most_allocated.go, requested_to_capacity_ratio.go).
 """
@@ -35,7 +43,10 @@ TOO_MANY_PODS: Final = "Too many pods"
 
 # The filter's verdicts: too little is free now, or a request exceeds the node's whole allocatable.
 _SHORT: Final = 1
-_NEVER: Final = 2
+_OVERSIZED: Final = 2
+
+_MAX_MASK_RESOURCES: Final = 32
+"""The largest number of requested resources whose shortages `reason_keys` packs into a bit mask."""
 
 
 @dataclass(slots=True, eq=False)
@@ -72,7 +83,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
     def __init__(self, cluster: "Cluster", args: PluginArgs) -> None:
         super().__init__(cluster, args)
         fit = cast("NodeResourcesFitArgs", args)
-        self._checked = checked_resources(cluster, fit)
+        self._is_checked = checked_resources(cluster, fit)
         self._strategy = fit.scoring_strategy
         shape = self._strategy.requested_to_capacity_ratio
         if self._strategy.type == "RequestedToCapacityRatio":
@@ -91,9 +102,9 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         info = self.cluster.pods[i]
         requests = self._requests.get(info.request)
         if requests is None:
-            rows = [r for r, amount in enumerate(info.request) if amount > 0 and self._checked[r]]
+            rows = [r for r, amount in enumerate(info.request) if amount > 0 and self._is_checked[r]]
             served = [r in self._served for r in rows]
-            requests = self._requests[info.request] = self._make(
+            requests = self._requests[info.request] = self._new_requests(
                 rows, [info.request[r] for r in rows], served
             )
         return requests
@@ -102,12 +113,12 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         """Return True: PreFilter does not depend on the state."""
         return True
 
-    def _make(self, rows: list[int], amounts: list[int], served: list[bool]) -> ResourceRequests:
+    def _new_requests(self, rows: list[int], amounts: list[int], served: list[bool]) -> ResourceRequests:
         demand: Amounts = np.array(amounts, dtype=self.cluster.dtype).reshape(-1, 1)
         return ResourceRequests(rows, amounts, served, rows_of(rows), demand)
 
     def by_load(self, data: ResourceRequests | ScoredResources) -> bool:
-        """Whether the result depends only on the node's load, which fails if DRA may provide a resource."""
+        """Whether the result depends only on a node's allocatable and requested amounts, not on DRA."""
         return isinstance(data, ScoredResources) or not any(data.served)
 
     def judge(self, data: ResourceRequests, state: "State", i: int, nodes: Nodes) -> Verdicts:
@@ -124,22 +135,24 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         return self._verdicts(data, nodes, used, state.pod_count[nodes] + expected.count[nodes])
 
     def _verdicts(self, data: ResourceRequests, nodes: Nodes, used: Amounts, pods: Ints) -> Verdicts:
+        """Return the verdicts of some nodes, given the resources `used` and the number of `pods` on each."""
         cluster = self.cluster
         full = pods >= cluster.allowed_pods[nodes]
         allocatable = block(cluster.allocatable, data.row_index, nodes)
         short = np.asarray(data.demand > allocatable - used, dtype=np.bool_)
-        never = np.asarray(data.demand > allocatable, dtype=np.bool_)
+        oversized = np.asarray(data.demand > allocatable, dtype=np.bool_)
         if any(data.served):
             # Devices may serve resources that the node lacks; DynamicResources checks those.
             checked = np.ones(short.shape, dtype=np.bool_)
             for k, r in enumerate(data.rows):
                 if data.served[k]:
                     checked[k] = nodes_that_offer(cluster, cluster.resources[r])[nodes]
-            short, never = short & checked, never & checked
+            short &= checked
+            oversized &= checked
         insufficient = np.logical_or.reduce(short, axis=0) | full
-        never &= cluster.release.oversized_unresolvable
-        # An oversized request is also insufficient, so the sum is 0, `_SHORT` or `_NEVER`.
-        verdicts: Verdicts = insufficient.astype(np.uint8) + np.logical_or.reduce(never, axis=0)
+        oversized &= cluster.release.oversized_unresolvable
+        # An oversized request is also insufficient, so the sum is 0, `_SHORT` or `_OVERSIZED`.
+        verdicts: Verdicts = insufficient.astype(np.uint8) + np.logical_or.reduce(oversized, axis=0)
         return verdicts
 
     def fork(self, data: ResourceRequests, state: "State", i: int, n: int) -> _Fork:
@@ -161,7 +174,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         ]
         if len(checked) == len(requests.rows):
             return requests
-        return self._make(
+        return self._new_requests(
             [requests.rows[k] for k in checked],
             [requests.amounts[k] for k in checked],
             [requests.served[k] for k in checked],
@@ -198,7 +211,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
             if amount > fork.free[k]:
                 verdict = max(verdict, _SHORT)
                 if amount > self.cluster.allocatable[fork.requests.rows[k], fork.node]:
-                    return _NEVER if self.cluster.release.oversized_unresolvable else _SHORT
+                    return _OVERSIZED if self.cluster.release.oversized_unresolvable else _SHORT
         return verdict
 
     def reasons(self, fork: _Fork, verdict: int) -> tuple[str, ...]:
@@ -210,12 +223,11 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         return ((TOO_MANY_PODS,) if fork.slots < 1 else ()) + tuple(insufficient)
 
     def reason_keys(self, data: ResourceRequests, state: "State", nodes: Ints) -> Ints:
-        """Return the shortages of each node as a bit mask."""
-        if any(data.served) or len(data.rows) > 32:
+        """Return a key that is equal for nodes with equal shortages: a bit mask, or else the node's index."""
+        if any(data.served) or len(data.rows) > _MAX_MASK_RESOURCES:
             return nodes
-        free = block(self.cluster.allocatable, data.row_index, nodes) - block(
-            state.requested, data.row_index, nodes
-        )
+        allocatable = block(self.cluster.allocatable, data.row_index, nodes)
+        free = allocatable - block(state.requested, data.row_index, nodes)
         short = np.vstack((data.demand > free, state.pod_count[nodes] >= self.cluster.allowed_pods[nodes]))
         return np.asarray((1 << np.arange(len(short))) @ short, dtype=np.int64)
 
@@ -291,7 +303,7 @@ def resource_demand(cluster: "Cluster", i: int) -> tuple[int, ...] | None:
         return None
     fit = cast("NodeResourcesFitArgs", profile.args(names.NODE_RESOURCES_FIT))
     checked = zip(cluster.pods[i].request, checked_resources(cluster, fit), strict=True)
-    return tuple(amount if counts else 0 for amount, counts in checked)
+    return tuple(amount if is_checked else 0 for amount, is_checked in checked)
 
 
 def shape_table(shape: Sequence[UtilizationShapePoint]) -> Ints:

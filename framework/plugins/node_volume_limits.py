@@ -12,6 +12,14 @@ pod uses it and no VolumeAttachment names it, and *shared* otherwise.
 A driver with `preventPodSchedulingIfMissing` must be installed on the node (KEP-5030). If several are
 missing, the first by name is reported.
 
+`base` describes the methods. `i` is the pod being scheduled and `n` a node. A *verdict* is 0 if the node
+passes, and otherwise selects a reason. A *fork* is the filter's data for one node, on which preemption adds
+and removes other pods (`j`).
+
+Only exclusive CSI volumes always change a node's count when their pod arrives or leaves. The others are
+*irregular*: shared volumes, and those of in-tree plugins, which count only on nodes that have migrated to
+CSI. The vectorised methods `as_capacity` and `judge_after` need special cases for them.
+
 Source: kube-scheduler plugins/nodevolumelimits/csi.go.
 """
 
@@ -51,7 +59,21 @@ class _Incoming(NamedTuple):
 
 @dataclass(slots=True, eq=False)
 class _Fork:
-    """One node: its missing drivers, volume counts, the users of each volume, and later changes."""
+    """The incoming pod's volumes on one node.
+
+    Attributes
+    ----------
+    absent : list of str
+        The required drivers that the node lacks.
+    exclusive, shared : dict, tuple of Attached
+        The incoming pod's volumes that count on this node; the exclusive ones as a number by driver.
+    counts, limits : dict
+        By driver, the number of attached volumes and the node's limit.
+    attached : mapping
+        Volume -> node -> the number of pods that use it there, in the state.
+    changed : dict
+        Volume -> its number of users on this node, if added or removed pods have changed it.
+    """
 
     node: int
     absent: list[str]
@@ -100,15 +122,15 @@ class NodeVolumeLimits(FilterPlugin):
         for driver, added in new.items():
             full |= (added > 0) & (added > attachments.limits[driver] - state.volumes.counts[driver])
         verdicts = full.astype(np.uint8)
-        verdicts[self._absent(data.volumes)] = _ABSENT
+        verdicts[self._lacks_driver(data.volumes)] = _ABSENT
         return verdicts
 
     def possible(self, i: int) -> "Bools | None":
         """Return the nodes on which every driver is installed that must be; None for all."""
-        absent = self._absent(attachments_of(self.cluster).of_pod(i))
+        absent = self._lacks_driver(attachments_of(self.cluster).of_pod(i))
         return ~absent if absent.any() else None
 
-    def _absent(self, data: PodAttachments) -> "Bools":
+    def _lacks_driver(self, data: PodAttachments) -> "Bools":
         """Return the nodes that lack a driver which must be there; bool[N]."""
         attachments = attachments_of(self.cluster)
         mask = np.zeros(self.cluster.n_nodes, dtype=np.bool_)
@@ -146,7 +168,7 @@ class NodeVolumeLimits(FilterPlugin):
     def as_capacity(self, data: _Incoming, state: "State", i: int) -> NodeCapacity:
         """Describe the limit as a resource on nodes that stay below it, or have only exclusive volumes."""
         cluster = self.cluster
-        # `irregular` is positive for a pod whose volumes cannot simply be counted, such as shared ones.
+        # Each pod's number of exclusive CSI volumes by driver, and of irregular volumes.
         exclusive, irregular = attachments_of(cluster).exclusive_volumes
         nominated, nodes = state.nominations.among(i, with_volumes(cluster).nonzero()[0])
 
@@ -157,11 +179,18 @@ class NodeVolumeLimits(FilterPlugin):
         headroom = self._headroom(data)
         stays_below_limit = headroom >= arriving(volume_counts(cluster))
         if irregular[i] or len(data.volumes.exclusive) != 1:
-            return NodeCapacity(stays_below_limit, np.zeros_like(irregular), np.zeros_like(headroom))
-        regular = ~self._absent(data.volumes) & (arriving(irregular) == 0)
+            # No single sum describes this pod. On the nodes that stay below the limit, the filter always
+            # passes, like a resource that no pod uses.
+            return NodeCapacity(
+                stays_below_limit, usage=np.zeros_like(irregular), spare=np.zeros_like(headroom)
+            )
+
+        # The sum is exact on nodes that have the driver, and no running or nominated irregular volume.
+        regular = ~self._lacks_driver(data.volumes) & (arriving(irregular) == 0)
         hosts = state.node_of[irregular.nonzero()[0]]
         regular[hosts[hosts >= 0]] = False
-        usage = exclusive[data.volumes.exclusive[0][0]]
+        driver, _, _ = data.volumes.exclusive[0]
+        usage = exclusive[driver]
         return NodeCapacity(stays_below_limit | regular, usage, headroom - arriving(usage))
 
     def _headroom(self, data: _Incoming) -> "Ints":
@@ -177,13 +206,13 @@ class NodeVolumeLimits(FilterPlugin):
         headroom: Ints = np.min(
             [limits[driver] - counts[driver] - count for driver, count in new.items()], axis=0
         )
-        headroom[self._absent(data.volumes)] = -1
+        headroom[self._lacks_driver(data.volumes)] = -1
         return headroom
 
     def judge_after(self, data: _Incoming, nodes: "Ints", pods: "Ints", at: "Ints", by: "Ints") -> Verdicts:
-        """Filter nodes after adding and removing pods.
+        """Return the verdicts of `nodes` after adding and removing pods.
 
-        A node is checked individually if it is near its limit and a volume that is not exclusive is involved.
+        `pods[m]` is added to node `nodes[at[m]]` if `by[m]` is 1, and removed from it if `by[m]` is -1.
         """
         state, attachments = data.state, attachments_of(self.cluster)
         assert state.volumes is not None
@@ -196,16 +225,26 @@ class NodeVolumeLimits(FilterPlugin):
         for driver, _, count in data.volumes.exclusive:
             attached = state.volumes.counts[driver][nodes] + by_node(by * exclusive[driver][pods])
             verdicts[attached + count > attachments.limits[driver][nodes]] = _FULL
-        verdicts[self._absent(data.volumes)[nodes]] = _ABSENT
-        tight: Bools = np.full(len(nodes), irregular[data.pod] > 0) | (by_node(irregular[pods]) > 0)
-        if not tight.any():
+        verdicts[self._lacks_driver(data.volumes)[nodes]] = _ABSENT
+        # These sums are exact except on nodes where an irregular volume is involved.
+        inexact: Bools = np.full(len(nodes), irregular[data.pod] > 0) | (by_node(irregular[pods]) > 0)
+        if not inexact.any():
             return verdicts
-        verdicts[tight] = 0
-        tight &= self._headroom(data)[nodes] < by_node(volume_counts(self.cluster)[pods] * (by > 0))
-        forks = {k: self.fork(data, data.state, data.pod, int(nodes[k])) for k in tight.nonzero()[0].tolist()}
-        for j, k, sign in zip(*(column[tight[at]].tolist() for column in (pods, at, by)), strict=True):
-            (self.add if sign > 0 else self.remove)(forks[k], j)
-        verdicts[tight] = [self.check(fork) for fork in forks.values()]
+
+        # Such a node passes if it could attach all arriving volumes. Otherwise, replay its changes on a fork.
+        verdicts[inexact] = 0
+        arriving = by_node(volume_counts(self.cluster)[pods] * (by > 0))
+        near_limit = inexact & (self._headroom(data)[nodes] < arriving)
+        forks = {k: self.fork(data, state, data.pod, int(nodes[k])) for k in near_limit.nonzero()[0].tolist()}
+        replayed = near_limit[at]
+        for j, k, sign in zip(
+            pods[replayed].tolist(), at[replayed].tolist(), by[replayed].tolist(), strict=True
+        ):
+            if sign > 0:
+                self.add(forks[k], j)
+            else:
+                self.remove(forks[k], j)
+        verdicts[near_limit] = [self.check(fork) for fork in forks.values()]
         return verdicts
 
     def add(self, fork: _Fork, j: int) -> None:
@@ -235,10 +274,12 @@ class NodeVolumeLimits(FilterPlugin):
         """Return the node's verdict."""
         if fork.absent:
             return _ABSENT
-        full = any(fork.counts[driver] + new > fork.limits[driver] for driver, new in self._new(fork).items())
+        full = any(
+            fork.counts[driver] + new > fork.limits[driver] for driver, new in self._new_volumes(fork).items()
+        )
         return _FULL if full else 0
 
-    def _new(self, fork: _Fork) -> dict[str, int]:
+    def _new_volumes(self, fork: _Fork) -> dict[str, int]:
         """Return how many volumes of each driver no pod of the node uses yet."""
         new = dict(fork.exclusive)
         for volume in fork.shared:
@@ -254,7 +295,7 @@ class NodeVolumeLimits(FilterPlugin):
                 for driver in fork.absent
             )
         shortfalls: list[Missing] = []
-        for driver, count in sorted(self._new(fork).items()):
+        for driver, count in sorted(self._new_volumes(fork).items()):
             attached, limit = fork.counts[driver], fork.limits[driver]
             over = attached + count - limit
             if over > 0:
@@ -265,8 +306,10 @@ class NodeVolumeLimits(FilterPlugin):
 
     def reason_keys(self, data: _Incoming, state: "State", nodes: "Ints") -> "Ints":
         """Return a key for each node that lacks a driver, whose message names it; 0 for other nodes."""
-        keys: Ints = (nodes + 1) * self._absent(data.volumes)[nodes]
-        return np.minimum(keys, 1) if len(attachments_of(self.cluster).absent) == 1 else keys
+        lacks_driver = self._lacks_driver(data.volumes)[nodes]
+        if len(attachments_of(self.cluster).absent) == 1:  # all messages name the same driver
+            return lacks_driver.astype(np.int64)
+        return np.where(lacks_driver, nodes + 1, 0)
 
     def reasons(self, fork: _Fork, verdict: int) -> tuple[str, ...]:
         """Return the reason: the node is full, or a driver is missing."""

@@ -8,13 +8,22 @@ where the global minimum is the smallest count of any domain, and 0 while there 
 minDomains. Counts are over the nodes that have all keys of the pod's hard constraints and pass the
 constraint's policies.
 
+`base` describes the methods. `i` is the pod being scheduled and `n` a node. A *verdict* is 0 if the node
+passes, and otherwise selects a reason. A *fork* is the filter's data for one node, on which preemption adds
+and removes other pods (`j`).
+
+Those nodes are *eligible*. A `_Rule` holds the fixed part of a hard constraint, and a `_Count` adds the
+current counts. Soft constraints (`_SoftRule`) only score. Rules are cached for each class of equivalent pods
+(`PodInfo.but_claims`). A `Matcher` selects the pods to count, and `Bins` maps the eligible nodes to their
+domains.
+
 Source: kube-scheduler 1.34.1 plugins/podtopologyspread (filtering.go, scoring.go).
 """
 
 import math
 from dataclasses import dataclass
 from itertools import compress
-from typing import TYPE_CHECKING, ClassVar, Final
+from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -53,7 +62,7 @@ class _Rule:
 
     `exists` marks the domains that have an eligible node. `matcher` selects the pods that PreFilter counts,
     and `update_matcher` those that AddPod and RemovePod count. As upstream, the two differ for an empty
-    selector.
+    selector. `self_match` is 1 if the pod matches its own selector, and otherwise 0.
     """
 
     domains: Domains
@@ -66,13 +75,13 @@ class _Rule:
     self_match: int
     min_domains: int
     below_min_domains: bool
-    _present: list[bool]
+    _exists_as_list: list[bool]
 
     def min_count(self, counts: Ints) -> int:
         """Return the smallest count of an existing domain, infinite if there is none."""
         if len(counts) > _FEW_DOMAINS:
             return int(counts.min(initial=_INFINITE, where=self.exists))
-        return min(compress(counts.tolist(), self._present), default=_INFINITE)
+        return min(compress(counts.tolist(), self._exists_as_list), default=_INFINITE)
 
     def within(self, counts: Ints, limit: int) -> Bools:
         """Return the nodes whose domain has a count of no more than `limit`; bool[N], shared."""
@@ -106,22 +115,23 @@ class _Count:
     rule: _Rule
     counts: Ints
     min_count: int
-    _others: tuple[int, int] | None = None
+    _cached_two_smallest: tuple[int, int] | None = None
 
     @property
     def min_domain(self) -> int:
         """The first domain with the smallest count, -1 if there is none."""
-        return self._rest()[0]
+        return self._two_smallest()[0]
 
     @property
-    def second(self) -> int:
+    def second_smallest(self) -> int:
         """The smallest count of the other domains, infinite if there is none."""
-        return self._rest()[1]
+        return self._two_smallest()[1]
 
-    def _rest(self) -> tuple[int, int]:
-        if self._others is None:
-            self._others = _second_smallest(np.where(self.rule.exists, self.counts, _INFINITE))
-        return self._others
+    def _two_smallest(self) -> tuple[int, int]:
+        """Return `min_domain` and `second_smallest`, computed on first use."""
+        if self._cached_two_smallest is None:
+            self._cached_two_smallest = _second_smallest(np.where(self.rule.exists, self.counts, _INFINITE))
+        return self._cached_two_smallest
 
     def verdicts_after(self, nodes: Ints, deltas: Ints) -> Verdicts:
         """Filter some nodes after their domains' counts have changed by `deltas`; uint8[len(nodes)]."""
@@ -129,7 +139,8 @@ class _Count:
         matching = rule.domains.to_nodes(self.counts)[nodes] + deltas
         minimum: Ints | int = 0
         if not rule.below_min_domains:
-            others = np.where(domain_ids == self.min_domain, self.second, self.min_count)
+            # After a change, the minimum is the node's own count or the smallest of the other domains.
+            others = np.where(domain_ids == self.min_domain, self.second_smallest, self.min_count)
             minimum = np.where(deltas, np.minimum(others, matching), self.min_count)
         verdicts: Verdicts = np.zeros(len(nodes), dtype=np.uint8)
         verdicts[matching - minimum > rule.max_skew - rule.self_match] = _SKEWED
@@ -151,15 +162,21 @@ class _Fork:
     deltas: list[int]
 
 
+class _SoftCount(NamedTuple):
+    """A soft constraint on the feasible nodes: which have its key, and their domains' matching pods."""
+
+    has_key: Bools
+    matching: Ints
+    weight: float
+    max_skew: int
+
+
 @dataclass(slots=True, eq=False)
 class _Preference:
-    """PreScore's data on the feasible nodes, of which those in `ignored` lack a required key and score 0.
-
-    Each constraint has a row: (the nodes with its key, each node's matching pods, its weight, its maxSkew).
-    """
+    """PreScore's data on the feasible nodes, of which those in `ignored` lack a required key and score 0."""
 
     ignored: Bools
-    rows: list[tuple[Bools, Ints, float, int]]
+    counts: list[_SoftCount]
 
 
 class PodTopologySpread(FilterPlugin, ScorePlugin):
@@ -196,7 +213,7 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         for count in data:
             by_domain = np.full(count.rule.domains.size + 1, _NO_KEY, dtype=np.uint8)
             by_domain[:-1] = np.where(count.counts > count.limit(), _SKEWED, 0)
-            rule_result = by_domain[count.rule.domains.ids]  # a node without the label is in the last place
+            rule_result = by_domain[count.rule.domains.ids]  # id -1 (no label) selects the last entry
             verdicts = rule_result if verdicts is None else np.where(verdicts == 0, rule_result, verdicts)
         assert verdicts is not None  # without a constraint the plugin skips
         return verdicts
@@ -266,10 +283,11 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
     def _count_and_minimum(self, count: _Count, domain: int, delta: int) -> tuple[int, int]:
         """Return the matching pods in a domain after a change there, and the global minimum then."""
         matching = int(count.counts[domain]) + delta
-        others = count.second if domain == count.min_domain else count.min_count
+        others = count.second_smallest if domain == count.min_domain else count.min_count
         if count.rule.below_min_domains:
             return matching, 0
-        return matching, min(others, matching) if delta else count.min_count
+        minimum = min(others, matching) if delta else count.min_count
+        return matching, minimum
 
     def reasons(self, fork: _Fork, verdict: int) -> tuple[str, ...]:
         """Return the reason for a verdict."""
@@ -319,19 +337,21 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
             return None
         has_keys = soft.has_keys[nodes]
         scored = nodes[has_keys]
-        rows: list[tuple[Bools, Ints, float, int]] = []
+        counts: list[_SoftCount] = []
         for rule in soft.rules:
-            domains = rule.domains
-            size = len(scored) if rule.bins is None else domains.count(scored)
-            counted = _counted(rule, state, nodes)
-            rows.append((domains.present[nodes], counted, math.log(size + 2), rule.max_skew))
-        return _Preference(~has_keys, rows)
+            n_domains = len(scored) if rule.bins is None else rule.domains.count(scored)
+            # Upstream's weight: more domains mean smaller counts, and adding 2 keeps the logarithm positive.
+            weight = math.log(n_domains + 2)
+            counts.append(
+                _SoftCount(rule.domains.present[nodes], _counted(rule, state, nodes), weight, rule.max_skew)
+            )
+        return _Preference(~has_keys, counts)
 
     def score(self, data: _Preference, state: "State", i: int, nodes: Ints) -> Ints:
         """Return the rounded sum over constraints of count * ln(domains + 2) + maxSkew - 1."""
         total = np.zeros(len(nodes), dtype=np.float64)
-        for present, counted, weight, max_skew in data.rows:
-            total += np.where(present & ~data.ignored, counted * weight + float(max_skew - 1), 0.0)
+        for has_key, matching, weight, max_skew in data.counts:
+            total += np.where(has_key & ~data.ignored, matching * weight + float(max_skew - 1), 0.0)
         return _round(total)
 
     def normalize(self, data: _Preference, scores: Ints) -> Ints:
@@ -354,7 +374,7 @@ def _make_rule(cluster: "Cluster", i: int, constraint: spread.SpreadConstraint) 
     matcher = spread.count_matcher(cluster, constraint)
     namespace = frozenset((constraint.namespace,))
     if constraint.selector is None:
-        update_matcher = cluster.units.sum_of(())
+        update_matcher = cluster.units.sum_of(())  # matches no pod
     else:
         update_matcher = cluster.units.pods(namespace, constraint.selector)
     return _Rule(
@@ -368,7 +388,7 @@ def _make_rule(cluster: "Cluster", i: int, constraint: spread.SpreadConstraint) 
         self_match=int(constraint.self_match),
         min_domains=constraint.min_domains,
         below_min_domains=int(np.count_nonzero(exists)) < constraint.min_domains,
-        _present=exists.tolist() if domains.size <= _FEW_DOMAINS else [],
+        _exists_as_list=exists.tolist() if domains.size <= _FEW_DOMAINS else [],
     )
 
 

@@ -2,6 +2,9 @@
 
 kube-scheduler has no such plugin: a queueing system checks this before or instead of it. Every profile gets
 the filter if the input has quotas. Source: docs/quotas.md.
+
+`base` describes the methods. `i` is the pod being scheduled and `n` a node. A *verdict* is 0 if the node
+passes, and otherwise selects a reason. A *fork* is the filter's data for one node.
 """
 
 from collections.abc import Iterable
@@ -79,9 +82,9 @@ class QueueQuota(FilterPlugin):
         return (f"Insufficient quota for {fork.what}",)
 
     def reason_keys(self, data: _Shortfalls, state: "State", nodes: Ints) -> Ints:
-        """Return each node's shortfall."""
+        """Return a key that is equal for nodes on which the same quota is exceeded."""
         return data.of_node[nodes] + 1
 
     def missing(self, fork: Missing, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
-        """Return the amounts."""
+        """Return the exceeded quota with the requested, used and allowed amounts."""
         return (fork,)

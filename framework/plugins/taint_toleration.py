@@ -1,5 +1,8 @@
 """TaintToleration: keeps pods off nodes with taints that they do not tolerate.
 
+`base.StaticFilter` describes the methods. `i` is the pod being scheduled and `n` a node. A *verdict* is 0 if
+the node passes, and otherwise selects a reason.
+
 Source: kube-scheduler plugins/tainttoleration.
 """
 
@@ -31,7 +34,7 @@ class TaintToleration(StaticFilter, ScorePlugin):
     def __init__(self, cluster: "Cluster", args: "PluginArgs") -> None:
         super().__init__(cluster, args)
         self._by_tolerations: dict[tuple[Toleration, ...], Verdicts] = {}
-        self._taint_sets: Ints | None = None
+        self._first_node_with_same_taints: Ints | None = None
 
     def verdicts(self, i: int) -> Verdicts:
         """Return every node's verdict."""
@@ -45,7 +48,7 @@ class TaintToleration(StaticFilter, ScorePlugin):
     def follow_taints(self, nodes: Ints) -> None:
         """Update the cached verdicts of the nodes whose taints have changed."""
         cluster = self.cluster
-        self._taint_sets = None
+        self._first_node_with_same_taints = None
         for tolerations, verdicts in self._by_tolerations.items():
             for n in nodes.tolist():
                 taint = first_untolerated(cluster.nodes[n].spec.taints, tolerations, cluster.gates)
@@ -53,11 +56,13 @@ class TaintToleration(StaticFilter, ScorePlugin):
 
     def reason_keys(self, data: Verdicts, state: "State", nodes: Ints) -> Ints:
         """Return a key for each distinct list of taints."""
-        if self._taint_sets is None:
+        if self._first_node_with_same_taints is None:
             first: dict[object, int] = {}
             numbered = enumerate(self.cluster.nodes)
-            self._taint_sets = np.array([first.setdefault(node.spec.taints, n) for n, node in numbered])
-        return self._taint_sets[nodes]
+            self._first_node_with_same_taints = np.array(
+                [first.setdefault(node.spec.taints, n) for n, node in numbered]
+            )
+        return self._first_node_with_same_taints[nodes]
 
     def explain(self, i: int, n: int, verdict: int) -> tuple[str, ...]:
         """Name the first taint that the pod does not tolerate."""

@@ -4,6 +4,9 @@ A bound claim needs an accessible volume. A WaitForFirstConsumer claim takes the
 volume, or is provisioned if the class's topology and the driver's capacity allow. `framework.volumes.state`
 tracks a round's bindings, so each volume is used once.
 
+`base` describes the methods. `i` is the pod being scheduled and `n` a node. A *verdict* is 0 if the node
+passes, and otherwise selects a reason. A *fork* is the filter's data for one node.
+
 Source: kube-scheduler 1.34.1 plugins/volumebinding.
 """
 

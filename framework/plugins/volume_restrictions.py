@@ -3,6 +3,10 @@
 As upstream, a ReadWriteOncePod claim in use counts once however many pods use it, and AddPod and RemovePod
 compare claim names without their namespaces.
 
+`base` describes the methods. `i` is the pod being scheduled and `n` a node. A *verdict* is 0 if the node
+passes, and otherwise selects a reason. A *fork* is the filter's data for one node, on which preemption adds
+and removes other pods (`j`).
+
 Source: kube-scheduler 1.34.1 plugins/volumerestrictions.
 """
 

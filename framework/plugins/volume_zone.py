@@ -3,6 +3,9 @@
 A node without any such label accepts every volume. A volume's deprecated beta label is compared with the
 node's beta label, or with its current label if the node has no beta label. The reverse does not apply.
 
+`base.StaticFilter` describes the methods. `i` is the pod being scheduled and `n` a node. A *verdict* is 0 if
+the node passes, and otherwise selects a reason.
+
 Source: kube-scheduler 1.34.1 plugins/volumezone.
 """
 
