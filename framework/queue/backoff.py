@@ -20,7 +20,7 @@ class BackoffQueue:
         The first backoff, which doubles with each failure, and its limit (nanoseconds); a limit of 0 means
         that no pod backs off.
     windows : bool
-        The gate SchedulerPopFromBackoffQ.
+        Whether the end of a backoff is rounded down to a whole second (gate SchedulerPopFromBackoffQ).
 
     Attributes
     ----------
@@ -33,10 +33,14 @@ class BackoffQueue:
         self._longest = longest
         self._windows = windows
         # Within one window, rejected pods are in the active queue's order (`rank`).
-        self.rejected = PodHeap(
-            lambda item: (self.expiration(item), *(item.rank if windows else (item.sequence,)))
-        )
-        self.errors = PodHeap(lambda item: (self.expiration(item), item.sequence))
+        self.rejected = PodHeap(self._by_expiration_and_rank if windows else self._by_expiration)
+        self.errors = PodHeap(self._by_expiration)
+
+    def _by_expiration(self, item: QueuedPod) -> tuple[int, ...]:
+        return (self.expiration(item), item.sequence)
+
+    def _by_expiration_and_rank(self, item: QueuedPod) -> tuple[int, ...]:
+        return (self.expiration(item), *item.rank)
 
     def __len__(self) -> int:
         return len(self.rejected.by_key) + len(self.errors.by_key)

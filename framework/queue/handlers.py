@@ -1,5 +1,9 @@
 """Event handlers, which translate cluster changes into calls to the queue.
 
+`change` accepts any object and derives its events (`Occurrence`). An event either adds, updates or deletes a
+pending pod in the queue, or may requeue the unschedulable pods in its `Audience`. Queueing hints select these
+pods; if their gate is off, `_preselected` applies kube-scheduler's older checks.
+
 Source: kube-scheduler 1.34.1 eventhandlers.go.
 """
 
@@ -123,8 +127,10 @@ class EventHandlers:
             self._queue.delete(pod)
 
     def _requeue_affected(self, occurrence: Occurrence) -> None:
+        """Let the queue retry the unschedulable pods that an event may help."""
         if not self._queue.is_of_interest(occurrence.event):
             return
+        # This audience means that a pod lost its nomination, which matters only for this scheduler's pods.
         if occurrence.audience is Audience.LOWER_OR_EQUAL and not (
             isinstance(occurrence.old, Pod) and self._queue.responsible_for(occurrence.old)
         ):

@@ -1,4 +1,4 @@
-"""In-flight pods, and the events that arrive while they are being scheduled.
+"""Pods that are being scheduled (*in flight*), and the events that arrive in the meantime.
 
 An event is kept until all pods that were in flight at its arrival are done. They have not seen it, and it may
 resolve their rejection.
@@ -15,7 +15,7 @@ from .queued_pod import QueuedPod
 
 
 class InFlight:
-    """One ordered list of pods and events; an event concerns the pods in front of it.
+    """Pods and events, numbered in one sequence; an event concerns the pods with lower positions.
 
     Attributes
     ----------
@@ -61,9 +61,12 @@ class InFlight:
             return
         if not self._events:
             return
+        if not self.pods_by_uid:
+            self._events.clear()
+            return
         # Pods are in the order of their positions, since they are only appended.
-        oldest = next(iter(self.pods_by_uid.values()))[0] if self.pods_by_uid else self._position + 1
-        while self._events and self._events[0][0] < oldest:
+        oldest_position, _ = next(iter(self.pods_by_uid.values()))
+        while self._events and self._events[0][0] < oldest_position:
             self._events.popleft()
 
     def pods(self) -> list[QueuedPod]:

@@ -1,4 +1,9 @@
-"""The queue's periodic work: a tick every second, and flushes and time events every 30 seconds."""
+"""Run the scheduling queue's periodic work while its virtual clock advances.
+
+A *tick*, every second, activates the pods whose backoff is over. A *flush*, every 30 seconds, retries the
+pods that have been unschedulable for too long. A *time event*, also every 30 seconds, lets pods react to a
+timeout (KEP-3990). Work that would change nothing is skipped.
+"""
 
 from collections.abc import Iterator
 from typing import Final

@@ -1,6 +1,9 @@
 """Replay a script of events and scheduling attempts (a `Timeline`) through the scheduling queue.
 
 The output records the queue's contents after every step, for comparison with kube-scheduler's.
+
+Each step's `op` selects a method of `_Replay`. The queue also does periodic work: a *tick* ends backoffs, and
+a *flush* retries pods that have waited too long (`periodic`).
 """
 
 from collections.abc import Callable, Iterator
@@ -69,6 +72,8 @@ def replay(
 
 
 class _Replay:
+    """One run of a script. Each operation returns the output fields that it adds to its step."""
+
     def __init__(self, timeline: Timeline, gates: FeatureGates, version: KubeVersion) -> None:
         self._timeline = timeline
         self._queue = SchedulingQueue(
@@ -94,27 +99,28 @@ class _Replay:
         }
 
     def steps(self) -> Iterator[dict[str, Any]]:
-        listed: set[tuple[int, str]] = set()
+        """Run the steps, and yield a trace entry for each, and for periodic work that has an effect."""
+        recorded_work: set[tuple[int, str]] = set()  # the time and kind of periodic work in the trace
         for number, step in enumerate(self._timeline.steps, start=1):
             time = from_seconds(step.at)
-            before = self._state()
+            before = self._queue_contents()
             for when, name in work_until(self._queue, time):
-                after = self._state()
-                if after != before and (when, name) not in listed:
+                after = self._queue_contents()
+                if after != before and (when, name) not in recorded_work:
                     yield {"at": to_seconds(when), "op": name, "auto": True, **after}
-                    listed.add((when, name))
+                    recorded_work.add((when, name))
                 before = after
             if step.periodic:
-                if (time, step.op) not in listed:
-                    yield {**_input_fields(step), **self._state()}
-                    listed.add((time, step.op))
+                if (time, step.op) not in recorded_work:
+                    yield {**_input_fields(step), **self._queue_contents()}
+                    recorded_work.add((time, step.op))
                 continue
             try:
                 output = self._operations[step.op](step)
             except InputError as error:
                 place = f"{self._timeline.name}: step {number}"
                 raise InputError(self._timeline.file, place, error.field, error.message) from None
-            yield {**_input_fields(step), **output, **self._state()}
+            yield {**_input_fields(step), **output, **self._queue_contents()}
 
     def _event(self, step: Step) -> dict[str, Any]:
         occurrences = self._handlers.change(step.old, step.new)
@@ -129,18 +135,18 @@ class _Replay:
         output = {"popped": popped.item.key, "poppedFrom": "backoff" if popped.early else "active"}
         return {**output, "poppedWith": _keys(other_members)} if other_members else output
 
-    def _take(self, step: Step) -> QueuedPod:
+    def _take_popped(self, step: Step) -> QueuedPod:
         item = self._popped.pop(step.pod, None)
         if item is None:
             raise InputError("", "", "pod", f"{step.pod} is not in flight")
         return item
 
     def _fail(self, step: Step) -> dict[str, Any]:
-        self._queue.fail(self._take(step), step.plugins, step.pending)
+        self._queue.fail(self._take_popped(step), step.plugins, step.pending)
         return {}
 
     def _bound(self, step: Step) -> dict[str, Any]:
-        self._queue.done(self._take(step))
+        self._queue.done(self._take_popped(step))
         return {}
 
     def _activate(self, step: Step) -> dict[str, Any]:
@@ -149,7 +155,7 @@ class _Replay:
             self._queue.activate([pod])
         return {}
 
-    def _state(self) -> dict[str, Any]:
+    def _queue_contents(self) -> dict[str, Any]:
         queue = self._queue
         active, backoff, unschedulable = queue.active, queue.backoff, queue.unschedulable
         return {

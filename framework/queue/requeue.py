@@ -1,5 +1,9 @@
 """Decide which unschedulable pods an event requeues, by evaluating the plugins' queueing hints.
 
+A pod's *rejectors* are the plugins that rejected its last attempt, and only their hints are asked. A `Group`
+holds pods for which a hint gives the same answer (`unschedulable`), so one call decides for all. A plugin
+that rejected with the status Pending lets the pod skip its backoff.
+
 Source: kube-scheduler 1.34.1 backend/queue/scheduling_queue.go (isPodWorthRequeuing), KEP-4247.
 """
 
@@ -138,14 +142,14 @@ class _EventEvaluation:
         changed_pod = group.pods.get(self._changed_key)
         if changed_pod is not None and changed_pod in self._settled:
             changed_pod = None
-        others = len(group.pods) - self._n_settled[group]
+        n_other_pods = len(group.pods) - self._n_settled[group]
         if changed_pod is not None:
-            others -= 1
+            n_other_pods -= 1
             if self._evaluator.ask(plugin, registration, changed_pod, self._occurrence):
                 self._wake(changed_pod, plugin)
-        if others:
+        if n_other_pods:
             representative = next(item for item in group.pods.values() if item.key != self._changed_key)
-            if self._evaluator.ask(plugin, registration, representative, self._occurrence, others):
+            if self._evaluator.ask(plugin, registration, representative, self._occurrence, n_other_pods):
                 for item in group.pods.values():
                     if item.key != self._changed_key and item not in self._settled:
                         self._wake(item, plugin)

@@ -3,6 +3,11 @@
 A pod is in exactly one place: activeQ (to be tried next), backoffQ (delayed after a failed attempt), among
 the unschedulable pods (waiting for an event, or kept out by PreEnqueue), or in flight (being scheduled).
 
+Callers `add`, `update` and `delete` pending pods, `pop` one to schedule it, and end its attempt with `done`
+or `fail`. `move_all` handles a cluster event (`Occurrence`): the queueing hints of the plugins that rejected
+a pod choose a `Strategy`, and `Transitions` moves the pod accordingly. A pod that PreEnqueue keeps out is
+*gated*.
+
 Source: kube-scheduler 1.34.1 backend/queue/scheduling_queue.go; KEP-4247, KEP-5142.
 """
 
@@ -116,7 +121,7 @@ class SchedulingQueue:
         self.cycle = 0
         self._pop_early = gates.enabled("SchedulerPopFromBackoffQ")
         self._sequence = 0
-        self._move_request_cycle = -1  # the value of `cycle` when the latest event arrived
+        self._cycle_of_latest_event = -1  # upstream's moveRequestCycle
         profiles = profiles_of(configuration, RELEASES[version], gates)
         hints = {name: HintMap(profile, objects, gates) for name, profile in profiles.items()}
         self._evaluator = HintEvaluator(hints, self.counts)
@@ -148,7 +153,7 @@ class SchedulingQueue:
 
     def add(self, pod: Pod) -> None:
         """Add a new pod."""
-        self._transitions.to_active(self._new(pod), _ADDED)
+        self._transitions.to_active(self._new_item(pod), _ADDED)
 
     def update(self, old: Pod, new: Pod) -> None:
         """Record a pending pod's new version, which may requeue it."""
@@ -164,7 +169,7 @@ class SchedulingQueue:
             return
         item = self._transitions.unschedulable.get(new.key)
         if item is None:
-            self._transitions.to_active(self._new(new), str(events.POD_UPDATE))
+            self._transitions.to_active(self._new_item(new), str(events.POD_UPDATE))
             return
         item.pod = new
         self._transitions.unschedulable.put(item)
@@ -175,8 +180,10 @@ class SchedulingQueue:
             return
         for occurrence in occurrences:
             strategy = self._evaluator.requeue_strategy(item, occurrence)
-            if strategy and self._transitions.requeue(item, strategy, str(occurrence.event)) != UNSCHEDULABLE:
-                return
+            if strategy is not Strategy.SKIP:
+                destination = self._transitions.requeue(item, strategy, str(occurrence.event))
+                if destination != UNSCHEDULABLE:
+                    return
 
     def delete(self, pod: Pod) -> None:
         """Remove a pod that was deleted or bound by another component; one in flight stays until `done`."""
@@ -194,7 +201,7 @@ class SchedulingQueue:
                 continue
             if self.hints_enabled and identity(pod) in self._in_flight:
                 self._in_flight.record(Occurrence(events.FORCE_ACTIVATE, None, pod))
-            self._move_request_cycle = self.cycle
+            self._cycle_of_latest_event = self.cycle
 
     def punish(self, pod: Pod) -> None:
         """Retry a pending pod as after an error, because an operation started for it has failed.
@@ -209,10 +216,7 @@ class SchedulingQueue:
         self._transitions.remove(pod.key)
         item.unschedulable_plugins.clear()
         item.pending_plugins.clear()
-        self._sequence += 1
-        item.timestamp = self.clock.now
-        item.sequence = self._sequence
-        item.expiration = None
+        self._restart_waiting_time(item)
         self._transitions.requeue(item, Strategy.AFTER_BACKOFF, labels.FORCE_ACTIVATE)
 
     # -- attempts ------------------------------------------------------------
@@ -228,14 +232,15 @@ class SchedulingQueue:
         if waiting.active.by_key:
             item = waiting.active.pop()
         elif self._pop_early and waiting.backoff.rejected.by_key:
-            item, early = waiting.backoff.pop_early(), True
+            item = waiting.backoff.pop_early()
+            early = True
         else:
             return None  # the most common case in a simulation
         if item is None:
             return None
         if early:
             self.counts.incoming[ACTIVE, labels.POP_FROM_BACKOFF] += 1
-        self._start(item)
+        self._start_attempt(item)
         return Popped(item, early)
 
     def pull_group(self, item: QueuedPod) -> list[QueuedPod]:
@@ -255,10 +260,10 @@ class SchedulingQueue:
         if item is None or item.gated:
             return None
         waiting.remove(key)
-        self._start(item)
+        self._start_attempt(item)
         return item
 
-    def _start(self, item: QueuedPod) -> None:
+    def _start_attempt(self, item: QueuedPod) -> None:
         self.cycle += 1
         item.attempts += 1
         item.expiration = None
@@ -290,10 +295,7 @@ class SchedulingQueue:
             item.consecutive_errors = 0
         else:
             item.consecutive_errors += 1
-        self._sequence += 1
-        item.timestamp = self.clock.now
-        item.sequence = self._sequence
-        item.expiration = None
+        self._restart_waiting_time(item)
         self._evaluator.register_rejectors(item)
         self._transitions.requeue(item, self._strategy_after_attempt(item), labels.SCHEDULE_ATTEMPT_FAILURE)
         self.done(item)
@@ -302,9 +304,16 @@ class SchedulingQueue:
         """End a pod's time in flight: it is bound, or back in the queue."""
         self._in_flight.done(item.uid)
 
-    def _new(self, pod: Pod) -> QueuedPod:
+    def _new_item(self, pod: Pod) -> QueuedPod:
         self._sequence += 1
         return QueuedPod(pod, self.clock.now, self._sequence)
+
+    def _restart_waiting_time(self, item: QueuedPod) -> None:
+        """Stamp a pod as queued now, which also restarts its backoff."""
+        self._sequence += 1
+        item.timestamp = self.clock.now
+        item.sequence = self._sequence
+        item.expiration = None
 
     def _strategy_after_attempt(self, item: QueuedPod) -> Strategy:
         """Return a pod's requeue strategy, given the events while it was in flight."""
@@ -312,11 +321,11 @@ class SchedulingQueue:
             return Strategy.AFTER_BACKOFF
         if not self.hints_enabled:
             # Without hints, any event since the last pop of any pod may have made this pod schedulable.
-            return Strategy.AFTER_BACKOFF if self._move_request_cycle >= self.cycle else Strategy.SKIP
+            return Strategy.AFTER_BACKOFF if self._cycle_of_latest_event >= self.cycle else Strategy.SKIP
         best = Strategy.SKIP
         for occurrence in self._in_flight.events_for(item.uid):
             best = max(best, self._evaluator.requeue_strategy(item, occurrence))
-            if best is Strategy.IMMEDIATELY or (best and not item.pending_plugins):
+            if best is Strategy.IMMEDIATELY or (best is Strategy.AFTER_BACKOFF and not item.pending_plugins):
                 break
         return best
 
@@ -354,9 +363,9 @@ class SchedulingQueue:
                 if not item.gated or hints[item.scheduler].is_registered(item.gating_plugin, occurrence.event)
             }
         for item, strategy in strategies.items():
-            if strategy:
+            if strategy is not Strategy.SKIP:
                 self._transitions.requeue(item, strategy, str(occurrence.event))
-        self._move_request_cycle = self.cycle
+        self._cycle_of_latest_event = self.cycle
         if self.hints_enabled:
             self._in_flight.record(occurrence)
 
@@ -387,7 +396,7 @@ class SchedulingQueue:
     def next_tick(self) -> int | None:
         """Return the next whole second at which a tick moves a pod, None without pods in backoffQ."""
         completion = self._transitions.backoff.next_completion()
-        # All work due by now is done.
+        # The tick of the current second has already run.
         return None if completion is None else max(completion, floor_to_second(self.clock.now) + SECOND)
 
     def next_flush(self) -> int | None:

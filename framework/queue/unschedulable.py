@@ -4,6 +4,8 @@ An event concerns only pods that certain plugins rejected, and equivalent pods n
 are therefore grouped by profile, rejecting plugin, gating plugin, priority and traits.
 
 A pod's *traits* are the fields that a plugin's hints read (`HintPlugin.traits`).
+
+A pod is *gated* if a PreEnqueue plugin, its *gating plugin*, keeps it out of the active queue.
 """
 
 from collections.abc import Hashable, Iterator, Mapping
@@ -39,7 +41,7 @@ class UnschedulablePods:
     def __init__(self, hints: Mapping[str, HintMap]) -> None:
         self._hints = hints
         self.by_key: dict[str, QueuedPod] = {}
-        self._ungated: dict[str, QueuedPod] = {}
+        self._ungated: dict[str, QueuedPod] = {}  # in the order of their timestamps
         # (profile, rejecting plugin) -> group key -> group. `_memberships` lists each pod's pairs of keys.
         self._groups: dict[tuple[str, str], dict[Hashable, Group]] = {}
         self._memberships: dict[str, list[tuple[tuple[str, str], Hashable]]] = {}
@@ -62,6 +64,7 @@ class UnschedulablePods:
     def put(self, item: QueuedPod) -> None:
         """Add a pod, or note that its version, its rejectors or its gate changed."""
         key = item.key
+        # A pod that was and stays ungated keeps its position in `_ungated`.
         keeps_position = self.by_key.get(key) is item and not item.gated and key in self._ungated
         self._leave_groups(key)
         self.by_key[key] = item
@@ -130,7 +133,8 @@ class UnschedulablePods:
 def _traits(item: QueuedPod, plugin: str, hints: HintMap) -> Hashable:
     """Return the fields of a pod that a plugin's hints read, cached for each version."""
     if item.traits_of is not item.pod:
-        item.traits, item.traits_of = {}, item.pod
+        item.traits = {}
+        item.traits_of = item.pod
     if plugin not in item.traits:
         hint_plugin = hints.plugin(plugin)
         item.traits[plugin] = () if hint_plugin is None else hint_plugin.traits(item.pod)
