@@ -4,6 +4,9 @@ A tree is scheduled as one unit, like a PodGroup without a parent. A CompositePo
 its members are those of all PodGroups below it, its topology constraint holds for all of them together, and
 its policy counts children instead of pods.
 
+The *leaves* of a tree are its PodGroups, and a *gang* is a group with an all-or-nothing policy. `hierarchy`
+has the bare structure of the trees; this module adds their pods.
+
 Sources: KEP-6012; docs/reference/groups.md.
 """
 
@@ -129,6 +132,7 @@ class _TreeBuilder:
         self._queue_position = {i: place for place, i in enumerate(cluster.pending)}
 
     def composite(self, key: str) -> Composite:
+        """Return the CompositePodGroup with this key, with its subtree and the members of all its leaves."""
         children = tuple(self._children(key))
         below = [leaf for child in children for leaf in leaves_of(child)]
         item = self._trees.composites[key]
@@ -136,6 +140,7 @@ class _TreeBuilder:
         self._next_index += 1
         waits = next((leaf.waits for leaf in below if leaf.waits is not None), None)
         running = tuple(i for leaf in below for i in leaf.running)
+        pending = [i for leaf in below for i in leaf.pending]
         is_atomic = is_evicted_whole(self._cluster, item.spec)
         return Composite(
             index=index,
@@ -144,9 +149,7 @@ class _TreeBuilder:
             namespace=item.namespace,
             members=tuple(i for leaf in below for i in leaf.members),
             running=running,
-            pending=tuple(
-                sorted((i for leaf in below for i in leaf.pending), key=self._queue_position.__getitem__)
-            ),
+            pending=tuple(sorted(pending, key=self._queue_position.__getitem__)),
             deleted=(),
             gated=tuple(i for leaf in below for i in leaf.gated),
             known=tuple(i for leaf in below for i in leaf.known),
@@ -167,6 +170,7 @@ class _TreeBuilder:
         )
 
     def _children(self, key: str) -> Iterator[Group]:
+        """Yield the children of a CompositePodGroup that have members, building the composite ones."""
         for child in self._trees.children.get(key, ()):
             if not child.composite:
                 if child.key in self._leaves:

@@ -4,6 +4,9 @@ Unlike in preemption (`budgets`), an empty selector covers the whole namespace, 
 is rejected. An unhealthy pod is evicted free of charge if `unhealthyPodEvictionPolicy` allows it, or if the
 budget already has enough healthy pods.
 
+A budget *charges* a pod if evicting it uses up one of the allowed disruptions. It *gains* a healthy pod
+whenever an unhealthy one is moved, because the replacement is assumed to become healthy.
+
 Source: kubernetes pkg/registry/core/pod/storage/eviction.go.
 """
 
@@ -62,7 +65,8 @@ class EvictionBudget:
 
     def charges(self, cluster: Cluster, i: int, gained: int = 0) -> bool:
         """Whether evicting pod i, which the budget covers, uses up one of its disruptions."""
-        pod = cluster.pods[i].pod  # one without a node is a replacement, which is healthy once it is bound
+        pod = cluster.pods[i].pod
+        # A pod without a node is the replacement of a moved pod, and is healthy once it is bound.
         return not pod.spec.node_name or needs_disruption(pod, self.source, cluster.snapshot.now, gained)
 
 

@@ -1,4 +1,4 @@
-"""The user's limits on evictions (`models.eviction_limits`), as greedy, the solver and the replay apply them.
+"""Apply the user's limits on evictions (`models.eviction_limits`) to a cluster's pods and to a plan.
 
 Source: docs/model.md, "Limits on evictions".
 """
@@ -28,28 +28,28 @@ def never_evict_mask(cluster: Cluster) -> Bools | None:
     limits = cluster.snapshot.limits
     # `kept` are the pods that the caller does not want to lose their place.
     protected = cluster.kept.union(
-        i.index for i in cluster.pods if NON_PREEMPTIBLE in i.pod.metadata.annotations
+        info.index for info in cluster.pods if NON_PREEMPTIBLE in info.pod.metadata.annotations
     )
     if not limits.never and limits.evictions != 0 and not protected:
         return None
     return np.array(
         [
-            not i.terminating and (i.index in protected or limits.spares(i.namespace, i.labels))
-            for i in cluster.pods
+            not info.terminating and (info.index in protected or limits.spares(info.namespace, info.labels))
+            for info in cluster.pods
         ],
         dtype=np.bool_,
     )
 
 
 def broken_limits(cluster: Cluster, evicted: Collection[int], violations: int) -> Iterator[str]:
-    """Yield which limits a plan breaks.
+    """Yield a message for each limit that a plan breaks.
 
     Parameters
     ----------
     evicted : collection of int
         The evicted pods; pods that terminate in the input count towards no limit.
     violations : int
-        How many of them break a budget.
+        How many of them violate a PodDisruptionBudget.
     """
     limits, pods, protected = cluster.snapshot.limits, cluster.pods, never_evict_mask(cluster)
     victims = [v for v in evicted if not pods[v].terminating]

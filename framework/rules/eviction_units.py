@@ -3,7 +3,8 @@
 By default each pod is its own unit. The bound, non-terminating members of a group with disruptionMode `all`
 (`PodGroup` in v1alpha2) form one unit. So do all members below the topmost CompositePodGroup with that mode,
 regardless of lower modes. A pod placed on any member's node may preempt the whole unit. A queueing system
-also preempts for quota, so the preemptor of a pod with a victim class may be on any node.
+also preempts for quota, so a pod that only such a system evicts (`victim_class`) may be preempted from
+any node.
 
 Sources: docs/reference/groups.md;
 KEP-5710, "Workload-aware preemption": members elsewhere leave with those on the

@@ -7,6 +7,10 @@ wins if both are set.
 The `WorkloadCycle` variant of the first pending member's profile decides which pods count and which rules
 apply. A PodGroup with a parent is part of a tree (`hierarchy`), which is blocked or admitted as a whole.
 
+`groups` returns a `Group` for each. A *gang* is a group with a `minCount`. The `WorkloadCycle` is the version
+of the algorithm that schedules a group, and a *translated* group is one that kubestow created from another
+scheduler's objects. A group *waits* if none of its members can be placed in any state.
+
 Sources: KEP-4671, KEP-5832, KEP-5732, KEP-5710, KEP-6012; kube-scheduler plugins/gangscheduling (PreEnqueue),
 1.35 and later.
 """
@@ -122,8 +126,8 @@ class Group:
         return self.min_count is not None or bool(self.topology_keys)
 
 
-class _Rules(NamedTuple):
-    """The rules of the object that a reference names."""
+class _Definition(NamedTuple):
+    """The spec and apiVersion of the PodGroup or Workload template that pods refer to."""
 
     spec: GroupSpec
     version: str
@@ -171,61 +175,78 @@ def _build_groups(cluster: "Cluster") -> tuple[Group, ...]:
             members.setdefault(reference, []).append(info.index)
     if not members:
         return ()
-    pod_groups = {item.key: _Rules(item.spec, item.api_version) for item in cluster.snapshot.pod_groups}
-    templates = {
-        (item.namespace, item.name, template.name): _Rules(template, item.api_version)
-        for item in cluster.snapshot.workloads
-        for template in item.spec.pod_group_templates
-    }
-    queue_position = {i: place for place, i in enumerate(cluster.pending)}
-    gated = frozenset(cluster.gated)
-    trees = _Trees(cluster, members)
-    all_groups: list[Group] = []
-    for reference, pods in members.items():
+    builder = _GroupBuilder(cluster, members)
+    return tuple(builder.build(index, name, pods) for index, (name, pods) in enumerate(members.items()))
+
+
+class _GroupBuilder:
+    """Creates the `Group`s of one cluster, given the members of each."""
+
+    def __init__(self, cluster: "Cluster", members: Mapping[GroupName, Sequence[int]]) -> None:
+        self._cluster = cluster
+        self._pod_groups = {
+            item.key: _Definition(item.spec, item.api_version) for item in cluster.snapshot.pod_groups
+        }
+        self._templates = {
+            (item.namespace, item.name, template.name): _Definition(template, item.api_version)
+            for item in cluster.snapshot.workloads
+            for template in item.spec.pod_group_templates
+        }
+        self._queue_position = {i: position for position, i in enumerate(cluster.pending)}
+        self._gated = frozenset(cluster.gated)
+        self._trees = _Trees(cluster, members)
+
+    def _definition(self, reference: GroupName) -> _Definition | None:
+        """Return the definition that a group's pods refer to; None if the input lacks it."""
         if reference.workload:
-            rules = templates.get((reference.namespace, reference.workload, reference.group))
-        else:
-            rules = pod_groups.get(f"{reference.namespace}/{reference.group}")
-        queued = sorted((i for i in pods if i in queue_position), key=queue_position.__getitem__)
-        spec = GroupSpec() if rules is None else rules.spec
-        min_count, desired_count = _policy(cluster, spec)
+            return self._templates.get((reference.namespace, reference.workload, reference.group))
+        return self._pod_groups.get(f"{reference.namespace}/{reference.group}")
+
+    def build(self, index: int, reference: GroupName, pods: Sequence[int]) -> Group:
+        """Return the group with these members."""
+        cluster = self._cluster
+        definition = self._definition(reference)
+        spec = GroupSpec() if definition is None else definition.spec
+        min_count, desired_count = _min_and_desired_count(cluster, spec)
         topology = _topology(cluster, spec)
+        evicted_whole = is_evicted_whole(cluster, spec)
+
         running = tuple(i for i in pods if cluster.pods[i].initial_node >= 0)
-        is_atomic = is_evicted_whole(cluster, spec)
+        queued = sorted((i for i in pods if i in self._queue_position), key=self._queue_position.__getitem__)
         cycle = _cycle_of(cluster, queued or pods)
         deleted = _deleted(cluster, pods) if cycle.deleted_lead else []
-        counted = [i for i in pods if _is_schedulable(cluster, i)] if cycle.counts_schedulable else pods
-        missing = _waits(cluster, reference, rules, min_count, len(counted), trees)
-        popped = sorted((*queued, *deleted), key=lambda i: (*queue_key(cluster.pods[i]), i))
-        waits = missing or trees.inconsistency(reference)
+        known = [i for i in pods if _is_schedulable(cluster, i)] if cycle.counts_schedulable else pods
+
+        # PreEnqueue may keep the group out of the queue. If not, its cycle may still end in an error.
+        pre_enqueue = _pre_enqueue_message(cluster, reference, definition, min_count, len(known), self._trees)
+        waits = pre_enqueue or self._trees.inconsistency(reference)
         if waits is None:
-            waits = _inconsistency(reference, rules, [cluster.pods[i] for i in popped], cycle)
-        all_groups.append(
-            Group(
-                index=len(all_groups),
-                key=reference.key,
-                name=reference.name,
-                namespace=reference.namespace,
-                members=tuple(pods),
-                running=running,
-                pending=tuple(queued),
-                deleted=tuple(deleted),
-                gated=tuple(i for i in pods if i in gated),
-                known=tuple(counted),
-                min_count=min_count,
-                desired_count=desired_count,
-                topology_keys=_keys(topology, "Required"),
-                preferred_keys=_keys(topology, "Preferred"),
-                waits=waits,
-                enqueued=missing is None,
-                evicted_whole=is_atomic,
-                unit=tuple(i for i in running if is_atomic and not cluster.pods[i].terminating),
-                priority=spec.priority,
-                cycle=cycle,
-                parent=trees.parent(spec),
-            )
+            in_queue = sorted((*queued, *deleted), key=lambda i: (*queue_key(cluster.pods[i]), i))
+            waits = _inconsistency(reference, definition, [cluster.pods[i] for i in in_queue], cycle)
+
+        return Group(
+            index=index,
+            key=reference.key,
+            name=reference.name,
+            namespace=reference.namespace,
+            members=tuple(pods),
+            running=running,
+            pending=tuple(queued),
+            deleted=tuple(deleted),
+            gated=tuple(i for i in pods if i in self._gated),
+            known=tuple(known),
+            min_count=min_count,
+            desired_count=desired_count,
+            topology_keys=_keys(topology, "Required"),
+            preferred_keys=_keys(topology, "Preferred"),
+            waits=waits,
+            enqueued=pre_enqueue is None,
+            evicted_whole=evicted_whole,
+            unit=tuple(i for i in running if evicted_whole and not cluster.pods[i].terminating),
+            priority=spec.priority,
+            cycle=cycle,
+            parent=self._trees.parent(spec),
         )
-    return tuple(all_groups)
 
 
 def _cycle_of(cluster: "Cluster", pods: Sequence[int]) -> WorkloadCycle:
@@ -254,7 +275,7 @@ def _is_schedulable(cluster: "Cluster", i: int) -> bool:
     return info.initial_node >= 0 or info.scheduler in cluster.profiles
 
 
-def _policy(cluster: "Cluster", spec: GroupSpec) -> tuple[int | None, int | None]:
+def _min_and_desired_count(cluster: "Cluster", spec: GroupSpec) -> tuple[int | None, int | None]:
     """Return minCount and desiredCount, as far as the gates honour them."""
     policy = spec.scheduling_policy
     if policy.gang is not None:
@@ -311,7 +332,7 @@ class _Trees:
         return self._waits[top]
 
     def inconsistency(self, reference: GroupName) -> str | None:
-        """Return why a tree's cycle ends in an error: all its groups and pods have one priority."""
+        """Return the error if a tree's groups and queued pods differ in priority or scheduler; else None."""
         root = self._root(reference)
         if self._hierarchy is None or root not in self._queued:
             return None
@@ -319,22 +340,25 @@ class _Trees:
             version = self._hierarchy.composites[root].api_version
             specs = map(self._hierarchy.spec, self._hierarchy.below(root))
             # `_inconsistency` reads only these two fields of a spec.
-            rules = {(spec.priority, spec.translated_from): _Rules(spec, version) for spec in specs}
-            messages = (_inconsistency(reference, each, self._queued[root], V1_37) for each in rules.values())
+            distinct = {(spec.priority, spec.translated_from): _Definition(spec, version) for spec in specs}
+            messages = (
+                _inconsistency(reference, each, self._queued[root], V1_37) for each in distinct.values()
+            )
             self._inconsistencies[root] = next((text for text in messages if text is not None), None)
         return self._inconsistencies[root]
 
     def _root(self, reference: GroupName) -> str:
+        """Return the key of the topmost CompositePodGroup above a group; empty if there is none."""
         if self._hierarchy is None or reference.workload:
             return ""
         path = self._hierarchy.path(reference.key)
         return path[-1] if path and path[-1] in self._hierarchy.composites else ""
 
 
-def _waits(
+def _pre_enqueue_message(
     cluster: "Cluster",
     reference: GroupName,
-    rules: _Rules | None,
+    definition: _Definition | None,
     min_count: int | None,
     n_members: int,
     trees: _Trees,
@@ -342,11 +366,15 @@ def _waits(
     """Return why GangScheduling's PreEnqueue waits: for the object, its tree, or enough pods."""
     if not cluster.gates.enabled("GangScheduling"):
         return None
-    if rules is not None and trees.parent(rules.spec):
+    if definition is not None and trees.parent(definition.spec):
         return trees.waits(reference)
     has_workload = f"{reference.namespace}/{reference.workload}" in _workload_keys(cluster)
     return missing_of_group(
-        reference, exists=rules is not None, workload=has_workload, min_count=min_count, n_members=n_members
+        reference,
+        exists=definition is not None,
+        workload=has_workload,
+        min_count=min_count,
+        n_members=n_members,
     )
 
 
@@ -380,14 +408,14 @@ def missing_of_group(
 
 
 def _inconsistency(
-    reference: GroupName, rules: _Rules | None, pods: Sequence["PodInfo"], cycle: WorkloadCycle
+    reference: GroupName, definition: _Definition | None, pods: Sequence["PodInfo"], cycle: WorkloadCycle
 ) -> str | None:
     """Return the error for a group whose queued pods differ in a field that must be equal.
 
     v1alpha1 has no cycle for a group, and no such rule. A group that states no priority takes that of its
     pods.
     """
-    if rules is None or reference.workload or not pods:
+    if definition is None or reference.workload or not pods:
         return None
     name = pods[0].scheduler
     other = next((info.scheduler for info in pods if info.scheduler != name), None)
@@ -396,9 +424,9 @@ def _inconsistency(
             "all pods in a single pod group should have the same .spec.schedulerName set, "
             f'got: "{other}" and "{name}"'
         )
-    if not cycle.one_priority or rules.spec.translated_from or rules.version not in _ONE_PRIORITY:
+    if not cycle.one_priority or definition.spec.translated_from or definition.version not in _ONE_PRIORITY:
         return None
-    group_priority = rules.spec.priority
+    group_priority = definition.spec.priority
     priority = pods[0].priority if group_priority is None else group_priority
     differing = next((info.priority for info in pods if info.priority != priority), None)
     if differing is not None:

@@ -91,38 +91,40 @@ class Hierarchy:
         path = self.path(key)
         missing = next((above for above in path if above not in self.composites), None)
         if missing is not None:
-            return _unready(missing)
+            return _waiting_message(missing)
         root = path[-1]
         error = self._cycle_error(path) or self._layout_error(root)
         if error:
             return f"invalid pod group hierarchy: {error}"
-        return None if self._ready(Child(True, root), member_counts) else _unready(root)
+        return None if self._ready(Child(composite=True, key=root), member_counts) else _waiting_message(root)
 
     def _cycle_error(self, path: list[str]) -> str:
         repeated = parent_of(self.composites[path[-1]])
-        return f"the parents of composite pod group {_quoted(repeated)} form a circle" if repeated else ""
+        return (
+            f"the parents of composite pod group {_quoted_name(repeated)} form a circle" if repeated else ""
+        )
 
     def _layout_error(self, root: str) -> str:
         """Return the fault in the layout below a root; empty if there is none."""
         if self.is_too_deep(root):
-            return f"composite pod group {_quoted(root)} has more than {MAX_LEVELS} levels"
+            return f"composite pod group {_quoted_name(root)} has more than {MAX_LEVELS} levels"
         references = (self.spec(node).workload_ref for node in self.below(root))
         workloads = {reference.workload_name for reference in references if reference is not None}
         if len(workloads) > 1:
             names = ", ".join(f'"{name}"' for name in sorted(workloads))
-            return f"composite pod group {_quoted(root)} refers to several workloads: {names}"
+            return f"composite pod group {_quoted_name(root)} refers to several workloads: {names}"
         return ""
 
     def is_too_deep(self, root: str) -> bool:
         """Whether a tree has more levels than one may have."""
-        level = [Child(True, root)]
+        level = [Child(composite=True, key=root)]
         for _ in range(_TRANSLATED_LEVELS if self.composites[root].spec.translated_from else MAX_LEVELS):
             level = [child for node in level if node.composite for child in self.children.get(node.key, ())]
         return bool(level)
 
     def below(self, key: str) -> list[Child]:
         """Return the root of a valid tree and all nodes below it, parents before children."""
-        nodes = [Child(True, key)]
+        nodes = [Child(composite=True, key=key)]
         for node in nodes:  # the list grows while it is traversed
             if node.composite:
                 nodes += self.children.get(node.key, ())
@@ -163,12 +165,12 @@ def hierarchy(cluster: "Cluster") -> Hierarchy | None:
 
 def overlooked_parents(snapshot: Snapshot) -> list[str]:
     """Return a warning if PodGroups name parents although the release does not support that."""
-    parts = sum(bool(parent_of(item)) for item in snapshot.pod_groups if not item.spec.translated_from)
-    if not parts or FeatureGates().known_to(snapshot.kube_version).enabled(_GATE):
+    n_children = sum(bool(parent_of(item)) for item in snapshot.pod_groups if not item.spec.translated_from)
+    if not n_children or FeatureGates().known_to(snapshot.kube_version).enabled(_GATE):
         return []
-    whose = "1 PodGroup is" if parts == 1 else f"{parts} PodGroups are"
+    subject = "1 PodGroup is" if n_children == 1 else f"{n_children} PodGroups are"
     return [
-        f"kube-scheduler {snapshot.kube_version} does not support CompositePodGroups: {whose} "
+        f"kube-scheduler {snapshot.kube_version} does not support CompositePodGroups: {subject} "
         f"scheduled without the parent; group hierarchies need --kube-version {SINCE[_GATE]}"
     ]
 
@@ -197,13 +199,14 @@ def in_order(items: Iterable[PodGroup | CompositePodGroup]) -> tuple[Child, ...]
 
 
 def _order(item: CompositePodGroup | PodGroup) -> tuple[bool, float, str]:
+    """Return a sort key: objects without a creation time first, then by creation, then by name."""
     created = item.metadata.creation_timestamp
     return created is not None, created.timestamp() if created is not None else 0.0, item.name
 
 
-def _unready(key: str) -> str:
-    return f"waiting for composite pod group {_quoted(key)} {QUORUM}"
+def _waiting_message(key: str) -> str:
+    return f"waiting for composite pod group {_quoted_name(key)} {QUORUM}"
 
 
-def _quoted(key: str) -> str:
+def _quoted_name(key: str) -> str:
     return f'"{key.partition("/")[2]}"'

@@ -3,6 +3,10 @@
 A pod is movable if a controller recreates it wherever it fits in this cluster. DaemonSet, mirror and
 terminating pods do not move, but do not prevent emptying their node. All other unmovable pods do.
 
+`why_not` checks one pod by itself. `movable` adds the rules that involve several pods: Job failure limits,
+ResourceQuotas, and sets of pods that must move together. A *replacement* is the pod that the controller
+creates after an eviction.
+
 Sources: kubectl drain; cluster-autoscaler's and Karpenter's annotations; docs/model.md, "Moves".
 """
 
@@ -133,7 +137,7 @@ def movable(
     reasons = {i: why_not(cluster, i, options) for i in cluster.bound}
     moving = {i for i, reason in reasons.items() if reason is None and (among is None or i in among)}
 
-    def keep(pods: Iterable[int], reason: UnmovableReason) -> None:
+    def make_unmovable(pods: Iterable[int], reason: UnmovableReason) -> None:
         """Make pods unmovable; those that already have a reason keep it."""
         for i in moving.intersection(pods):
             reasons[i] = reason
@@ -141,24 +145,30 @@ def movable(
 
     if all_move:
         failing = failing_jobs(_factory(cluster).owners, (cluster.pods[i].pod for i in moving))
-        keep((cluster.pod_index[key] for key in failing), "fails-job")
+        make_unmovable((cluster.pod_index[key] for key in failing), "fails-job")
         for limit in quota_limits(cluster, moving):
-            keep(limit.growth, "exceeds-quota")
-    restarting = restart_sets(cluster, moving) if all_move else []
-    if not all_move:
-        keep(
-            (cluster.pod_index[key] for key in _restarts(cluster).groups if key in cluster.pod_index),
-            "restarts-group",
-        )
+            make_unmovable(limit.growth, "exceeds-quota")
+        restarting = restart_sets(cluster, moving)
+    else:
+        # The caller may evict a single pod, which must not restart any other.
+        restarting = []
+        keys = _restarts(cluster).groups
+        make_unmovable((cluster.pod_index[key] for key in keys if key in cluster.pod_index), "restarts-group")
+
     sharers, atomic = volume_sharers(cluster), atomic_units(cluster)
     in_atomic = {i for pods in atomic for i in pods}
-    keep((i for i in in_atomic if not whole_groups or cluster.pods[i].pod.spec.workload_ref), "evicted-whole")
+    # The groups of a Workload (`workloadRef`) never move, even if the caller can move whole groups.
+    make_unmovable(
+        (i for i in in_atomic if not whole_groups or cluster.pods[i].pod.spec.workload_ref), "evicted-whole"
+    )
     # Pods that must move together all stay if one of them does.
     for pods in merged_sets((*sharers, *atomic, *restarting)):
         if not moving.issuperset(pods):
-            keep((i for members in restarting if members[0] in pods for i in members), "restarts-group")
-            keep(in_atomic.intersection(pods), "evicted-whole")
-            keep(pods, "shared-volume")
+            make_unmovable(
+                (i for members in restarting if members[0] in pods for i in members), "restarts-group"
+            )
+            make_unmovable(in_atomic.intersection(pods), "evicted-whole")
+            make_unmovable(pods, "shared-volume")
     return Movable(
         tuple(i for i, reason in reasons.items() if reason is None),
         {i: reason for i, reason in reasons.items() if reason is not None},
@@ -180,8 +190,8 @@ def atomic_units(cluster: Cluster) -> list[tuple[int, ...]]:
 def restart_sets(cluster: Cluster, evicted: Iterable[int]) -> list[tuple[int, ...]]:
     """Return the sets of running pods that their controllers restart together if some pods are evicted."""
     groups, index = _restarts(cluster).groups, cluster.pod_index
-    hit = {groups[key] for i in evicted if (key := cluster.pods[i].key) in groups}
-    return merged_sets([index[key] for key in keys if key in index] for keys in hit)
+    restarted_groups = {groups[key] for i in evicted if (key := cluster.pods[i].key) in groups}
+    return merged_sets([index[key] for key in keys if key in index] for keys in restarted_groups)
 
 
 def quota_limits(cluster: Cluster, moved: Iterable[int]) -> list[QuotaLimit]:
@@ -221,15 +231,16 @@ def why_not(cluster: Cluster, i: int, options: MoveOptions) -> UnmovableReason |
     factory = _factory(cluster)
     template = factory.owners.template(pod)
     owner = factory.owners.of(pod)
+    # Both the pod's scheduler and any non-default one in its template must have a profile.
     schedulers = {info.scheduler} | ({(template or pod).spec.scheduler_name} - {"default-scheduler"})
     use_annotations = not options.ignore_annotations
-    selected = any(each.matches(info.namespace, info.labels) for each in options.never_move)
+    matches_never_move = any(each.matches(info.namespace, info.labels) for each in options.never_move)
     rules: tuple[tuple[UnmovableReason, bool], ...] = (
         ("terminating", info.terminating),
         ("stops-with-node", stops_with_node(_workload_kinds(cluster), pod)),
         ("no-controller", pod.metadata.controller is None),
         ("other-scheduler", not schedulers <= cluster.profiles.keys()),
-        ("never-move", selected),
+        ("never-move", matches_never_move),
         ("safe-to-evict", use_annotations and annotations.get(SAFE_TO_EVICT) == "false"),
         ("do-not-disrupt", use_annotations and do_not_disrupt(pod, cluster.snapshot.now)),
         ("empty-dir", not options.delete_emptydir_data and any(v.empty_dir is not None for v in volumes)),

@@ -59,8 +59,8 @@ def protected_nodes(snapshot: Snapshot, options: MoveOptions) -> dict[str, str]:
     if not options.ignore_annotations:
         for pod in snapshot.pods:
             active = not (pod.is_terminal or pod.is_terminating)
-            stays = is_daemon(pod) or is_mirror(pod)
-            if pod.spec.node_name and active and stays and do_not_disrupt(pod, snapshot.now):
+            goes_with_node = is_daemon(pod) or is_mirror(pod)
+            if pod.spec.node_name and active and goes_with_node and do_not_disrupt(pod, snapshot.now):
                 reasons[pod.spec.node_name] = f"its pod {pod.key} is annotated {DO_NOT_DISRUPT}"
         for node, key in product(snapshot.nodes, (SCALE_DOWN_DISABLED, DO_NOT_DISRUPT)):
             if node.metadata.annotations.get(key) == "true":

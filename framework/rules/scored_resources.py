@@ -1,5 +1,8 @@
 """Input of the resource scorers: the nodes' allocatable and requested amounts of some resources.
 
+For scoring, kube-scheduler assumes *default* cpu and memory requests for containers that set none.
+`State.nonzero` has each node's totals with these defaults, and `State.requested` those without.
+
 Source: kube-scheduler 1.34.1 plugins/noderesources/resource_allocation.go.
 """
 
@@ -30,12 +33,12 @@ class ScoredResources:
 
     Attributes
     ----------
-    rows : rows
-        Their indices in `Cluster.resources`; `numbers` holds the same as an array.
+    rows : int64[R] or slice
+        Their indices in `Cluster.resources`; `numbers` holds the same, always as an array.
     request : int[R, 1]
         The amounts that the pod adds.
     weights : int64[R, 1]
-    defaulted : rows
+    defaulted : array of int
         Which of the R rows use the scorer's defaults for missing requests. These are cpu and memory, which
         have the same row indices in `State.nonzero`.
     """

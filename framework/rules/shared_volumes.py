@@ -17,11 +17,11 @@ def volume_sharers(cluster: Cluster) -> list[tuple[int, ...]]:
     """Return the sets of running pods that ReadWriteOnce claims tie to one node."""
     snapshot = cluster.snapshot
     modes = {volume.name: volume.spec.access_modes for volume in snapshot.persistent_volumes}
-    users: dict[str, set[int]] = {
-        claim.key: set()
-        for claim in snapshot.persistent_volume_claims
-        if set(modes.get(claim.spec.volume_name or "") or claim.spec.access_modes) == {"ReadWriteOnce"}
-    }
+    users: dict[str, set[int]] = {}  # ReadWriteOnce claim -> the pods that use it
+    for claim in snapshot.persistent_volume_claims:
+        access_modes = modes.get(claim.spec.volume_name or "") or claim.spec.access_modes
+        if set(access_modes) == {"ReadWriteOnce"}:
+            users[claim.key] = set()
     if not users:
         return []
     for i in cluster.bound:
@@ -45,6 +45,7 @@ def merged_sets(sets: Iterable[Iterable[int]]) -> list[tuple[int, ...]]:
     """Merge the sets that overlap."""
     set_of: dict[int, frozenset[int]] = {}  # each item's merged set so far
     for items in sets:
-        union = frozenset[int]().union(*{set_of.get(i) or frozenset((i,)) for i in items})
+        overlapping = {set_of.get(i, frozenset((i,))) for i in items}
+        union = frozenset[int]().union(*overlapping)
         set_of.update(dict.fromkeys(union, union))
     return sorted(tuple(sorted(items)) for items in set(set_of.values()))

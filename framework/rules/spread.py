@@ -1,5 +1,10 @@
 """Topology spread constraints, parsed once and shared by the plugin and by everything else that reads them.
 
+`constraints_of` returns the constraints of pod `i`, an index into `Cluster.pods`. A constraint is *hard* if
+it filters and *soft* if it only scores. A DoNotSchedule constraint *falls back* to soft once all its
+`fallbackCriteria` hold. Masks over the N nodes that are marked *shared* are cached, so do not modify them.
+Caches are keyed by the pod's class of equivalent pods, `PodInfo.but_claims`.
+
 Sources: kube-scheduler 1.34.1 plugins/podtopologyspread (common.go, filtering.go), KEP-895, KEP-3022,
 KEP-3094, KEP-3243, KEP-3990.
 """
@@ -50,9 +55,9 @@ class SpreadConstraint:
     when : str
         `DoNotSchedule` or `ScheduleAnyway`, as written.
     affinity_policy, taints_policy : str
-        `Honor` or `Ignore`: nodes that a pod may not use take part in the count or not.
+        `Honor` excludes the nodes that fail the pod's node affinity, or its tolerations; `Ignore` does not.
     criteria : tuple of str
-        KEP-3990, empty if the gate is off.
+        Its `fallbackCriteria` (KEP-3990); empty if the gate is off.
     fallen_back : bool
         Whether all criteria hold for the pod in the input: then it is soft in this round.
     self_match : bool
@@ -60,7 +65,7 @@ class SpreadConstraint:
     index : int
         Its place in the pod's list (in the profile's, for a default constraint).
     namespace : str
-        The pod's: only pods there count.
+        The pod's namespace; only pods in it count.
     """
 
     topology_key: str
@@ -94,7 +99,10 @@ def _parse(
         selector = constraint.label_selector.compiled
         if constraint.match_label_keys and gates.enabled("MatchLabelKeysInPodTopologySpread"):
             selector = selector.and_also(
-                *(requirement(key, "In", (value,)) for key, value in _present(constraint, info.labels))
+                *(
+                    requirement(key, "In", (value,))
+                    for key, value in _match_label_values(constraint, info.labels)
+                )
             )
     honours_policies = gates.enabled("NodeInclusionPolicyInPodTopologySpread")
     may_fall_back = gates.enabled("PodTopologySpreadFallbackMode") and constraint.is_hard
@@ -116,7 +124,9 @@ def _parse(
     )
 
 
-def _present(constraint: TopologySpreadConstraint, labels: Mapping[str, str]) -> list[tuple[str, str]]:
+def _match_label_values(
+    constraint: TopologySpreadConstraint, labels: Mapping[str, str]
+) -> list[tuple[str, str]]:
     return [(key, labels[key]) for key in constraint.match_label_keys if key in labels]
 
 

@@ -1,9 +1,9 @@
 """Assign each eviction to a priority level of the objective.
 
 The objective has one *level* for each priority among the queued pods, and optimises higher levels first. An
-eviction is charged to the lowest level above the victim's priority. If the victim is guarded (KEP-4664) and
-its eviction violates a PodDisruptionBudget, it is charged to the lowest such level that also reaches the
-guard.
+eviction is charged to the lowest level above the victim's priority. A victim may have a *guard* (KEP-4664),
+the lowest priority that may violate its PodDisruptionBudgets. An eviction that violates one is charged to the
+lowest such level that also reaches the guard.
 
 An eviction therefore happens only if its level or a higher one gains from it. In particular, a pod that
 reaches the guard but needs no eviction does not lift the guard for a pod of lower priority.
@@ -34,9 +34,9 @@ def charged_level(levels: Sequence[int], priority: int, guard: int | None = None
 def victim_priorities(cluster: Cluster) -> dict[int, list[int]]:
     """Return, for each level, the victim priorities that can be charged to it, highest first; shared.
 
-    The priorities of pending pods count too, because greedy may evict a pod that it has bound. A guarded pod
-    with a budget can be charged to either of two levels. All pods of the input are considered, so that every
-    part of a round has the same tiers.
+    The priorities of pending pods count too, because kube-scheduler may evict a pod that it has just bound.
+    A guarded pod with a budget can be charged to either of two levels. All pods of the input are considered,
+    so that the objective has the same terms if a round is solved in parts.
     """
     levels = cluster.levels
     pairs = {(charged_level(levels, priority), priority) for priority in cluster.priorities}
@@ -46,6 +46,6 @@ def victim_priorities(cluster: Cluster) -> dict[int, list[int]]:
         if info.guard is not None and charged_budgets(cluster, info.index)
     }
     return {
-        level: sorted((q for victim_level, q in pairs if victim_level == level), reverse=True)
+        level: sorted((priority for charged, priority in pairs if charged == level), reverse=True)
         for level in levels
     }
