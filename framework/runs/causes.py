@@ -1,7 +1,8 @@
 """Find causes of a rejection that kube-scheduler's own messages do not mention.
 
-These are PDB guards (KEP-4664), pods that are still terminating, and exhausted DRA counters. `explain` lists
-them for each node, and this module collects them for the summary.
+These are *guards*, which let only high priorities violate a pod's PodDisruptionBudgets (KEP-4664), pods that
+are still terminating, and exhausted counters of partitionable DRA devices. `explain` writes a JSON *row* for
+each node (`explain._nodes` defines the keys), and this module collects the causes from these rows.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -66,6 +67,7 @@ def causes(rows: Sequence[Mapping[str, Any]]) -> Iterator[dict[str, Any]]:
 
 
 def _guards(rejected: Sequence[Mapping[str, Any]]) -> Iterator[dict[str, Any]]:
+    """Yield one cause for each guard priority that prevents preemption on some of the rejected nodes."""
     nodes: dict[str, list[str]] = {}
     for row in rejected:
         for reason in (row["preemption"] or {}).get("reasons", ()):
@@ -85,6 +87,7 @@ def _guards(rejected: Sequence[Mapping[str, Any]]) -> Iterator[dict[str, Any]]:
 
 
 def _counters(rejected: Sequence[Mapping[str, Any]]) -> Iterator[dict[str, Any]]:
+    """Yield one cause for each exhausted counter, whether it is a node's first or a further rejection."""
     nodes: dict[str, list[str]] = {}
     for row in rejected:
         for rejection in (row, *row["also"]):

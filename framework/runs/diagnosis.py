@@ -1,7 +1,8 @@
 """kube-scheduler's message for an unscheduled pod in a given state.
 
 Results report this message for each pod that a plan leaves pending. Computing it takes a scheduling cycle, so
-the latest one is cached for each kind of equivalent pods, together with the version of the state.
+the latest one is cached, together with the version of the state. Its key is the pod's *kind*: a value that
+is equal for pods that fit on the same nodes (`kind_of`), or else the pod's narrower class (`PodInfo.cls`).
 """
 
 from dataclasses import dataclass
@@ -66,7 +67,7 @@ def diagnose(cluster: "Cluster", state: "State", i: int) -> Diagnosis:
         return Diagnosis(f"no scheduler profile matches the pod's schedulerName {info.scheduler!r}")
     group = group_in_cycle(cluster, i)
     if group is not None:
-        reason = _reasons(cluster, state, group).get(i)
+        reason = _group_reasons(cluster, state, group).get(i)
         if reason is not None:
             return Diagnosis(*reason)
     if not cluster.n_nodes:
@@ -78,7 +79,7 @@ def diagnose(cluster: "Cluster", state: "State", i: int) -> Diagnosis:
         version, diagnosis = latest.get((kind, nominated), (None, None))
         if diagnosis is not None and version == _version_of(state):
             return diagnosis
-    kind, diagnosis = _diagnose(cluster, state, i)
+    kind, diagnosis = _diagnose_with_cache_key(cluster, state, i)
     latest[kind, nominated] = _version_of(state), diagnosis
     return diagnosis
 
@@ -90,7 +91,7 @@ def _version_of(state: "State") -> _StateVersion:
     return state.version, state.nominations_version
 
 
-def _reasons(cluster: "Cluster", state: "State", group: Group) -> dict[int, Reason]:
+def _group_reasons(cluster: "Cluster", state: "State", group: Group) -> dict[int, Reason]:
     """Return why a group's members are not placed, computed once per state."""
     latest = _latest_group_reasons(cluster)
     version, reasons = latest.get(group.index, (None, {}))
@@ -113,17 +114,18 @@ def _pdbs_after_evictions(cluster: "Cluster", state: "State") -> PdbTracker:
     return latest[state.version]
 
 
-def _diagnose(cluster: "Cluster", state: "State", i: int) -> "tuple[Hashable, Diagnosis]":
+def _diagnose_with_cache_key(cluster: "Cluster", state: "State", i: int) -> "tuple[Hashable, Diagnosis]":
     """Diagnose pod i; also return the key shared by all pods with the same diagnosis."""
     framework = framework_for(cluster, i)
     result = framework.filter_all(state, i, nominated=True)
     # Errors and PreFilter rejections name the pod's claims, so only pods of its class can share them.
-    named = result.pre_filter is not None or bool(result.error())
-    kind = cluster.pods[i].cls if named else kind_of(cluster, state, i)
+    mentions_claims = result.pre_filter is not None or bool(result.error())
+    kind = cluster.pods[i].cls if mentions_claims else kind_of(cluster, state, i)
     return kind, _diagnosis_of(framework, state, i, result)
 
 
 def _diagnosis_of(framework: "Framework", state: "State", i: int, result: "FilterResult") -> Diagnosis:
+    """Turn pod i's filter results into its diagnosis, running preemption if no node passes."""
     cluster = framework.cluster
     rejection = result.pre_filter
     rejectors = {rejection.plugin} if rejection is not None else set(result.plugins)
@@ -134,7 +136,7 @@ def _diagnosis_of(framework: "Framework", state: "State", i: int, result: "Filte
     if len(result.feasible) and not result.error():
         # The pod fits on some node in the final state, so the message starts with their number instead of 0.
         text = fit_error(cluster.n_nodes, result.status_counts())
-        return Diagnosis(f"{len(result.feasible)}{text[1:]}", blocked_by)
+        return Diagnosis(f"{len(result.feasible)}{text.removeprefix('0')}", blocked_by)
     if result.error() or i in state.nominated:
         cycle = schedule_one(framework, state, i, _pdbs_after_evictions(cluster, state))
     else:
@@ -143,6 +145,7 @@ def _diagnosis_of(framework: "Framework", state: "State", i: int, result: "Filte
     return Diagnosis(cycle.message(cluster.n_nodes), blocked_by)
 
 
+# Each `_latest_…` function returns one dictionary per cluster, which its callers fill.
 @cached(Dependency.STRUCTURE)
 def _latest_diagnoses(cluster: "Cluster") -> "dict[Hashable, tuple[_StateVersion, Diagnosis]]":
     return {}

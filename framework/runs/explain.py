@@ -2,6 +2,9 @@
 
 kube-scheduler reports only the first filter that rejects a node. Here every filter runs on every node, so
 that near misses can be listed first.
+
+`explain` replays the queue up to the pod's *turn* (`_turn`), and then builds one JSON row for each node
+(`_nodes`). Pods (`i`, `j`) and nodes (`n`) are indices into the `Cluster`.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -39,9 +42,9 @@ if TYPE_CHECKING:
     from ...models.kubernetes.pod import Pod
     from ..cycle.candidate_cost import Candidate
 
+# The number of names suggested for an unknown pod, and their minimum similarity.
 _MAX_SUGGESTIONS: Final = 3
 _MIN_SIMILARITY: Final = 0.75
-"""The number of names suggested for an unknown pod, and their minimum similarity."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -69,7 +72,7 @@ class Rejection:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _Turn:
-    """A pod's turn: the state in which it is tried, its cycle, the budgets, and its message."""
+    """A pod's cycle with the state and PDBs before it. A group member also has its group and placement."""
 
     state: State
     cycle: Cycle
@@ -176,10 +179,10 @@ def find_pod(cluster: Cluster, name: str) -> int:
     if len(matches) > 1:
         candidates = ", ".join(pod.key for pod in matches)
         raise KubestowError(f"{instance}: '{name}' matches {len(matches)} pods: {candidates}")
-    return _placeable(cluster, matches[0])
+    return _pending_pod_index(cluster, matches[0])
 
 
-def _placeable(cluster: Cluster, pod: "Pod") -> int:
+def _pending_pod_index(cluster: Cluster, pod: "Pod") -> int:
     """Return the number of a pod that is still to be placed."""
     i = cluster.pod_index.get(pod.key, -1)
     problem = ""
@@ -198,6 +201,7 @@ def _placeable(cluster: Cluster, pod: "Pod") -> int:
 
 
 def _untried(cluster: Cluster, i: int) -> dict[str, Any]:
+    """Return the result fields of a pod that is not in the active queue."""
     info = cluster.pods[i]
     if i in cluster.gated:
         return {"result": "gated", "node": None, "message": gates_message(info.pod)}
@@ -223,22 +227,21 @@ def _turn(cluster: Cluster, i: int, *, alone: bool) -> _Turn:
                 if i in unit.pending:
                     for member in group.members(state, pdb_tracker):
                         if member.cycle.pod == i:
-                            return _of_member(state, member, pdb_tracker)
+                            return _turn_of_member(state, member, pdb_tracker)
                 group.apply_to(state, pdb_tracker)
             elif unit == i:
                 break
             else:
-                apply(
-                    state, schedule_one(framework_for(cluster, unit), state, unit, pdb_tracker), pdb_tracker
-                )
+                earlier_cycle = schedule_one(framework_for(cluster, unit), state, unit, pdb_tracker)
+                apply(state, earlier_cycle, pdb_tracker)
     framework = framework_for(cluster, i)
     cycle = schedule_one(framework, state, i, pdb_tracker)
     complete(framework, state, cycle)
     return _Turn(state, cycle, pdb_tracker, cycle.message(cluster.n_nodes))
 
 
-def _of_member(state: State, member: Member, pdb_tracker: PdbTracker) -> _Turn:
-    """Evaluate a group's pod together with the members that were placed before it."""
+def _turn_of_member(state: State, member: Member, pdb_tracker: PdbTracker) -> _Turn:
+    """Return a group member's turn, in the state that includes the members placed before it."""
     cycle = member.cycle
     if cycle.result is not None:
         state = cycle.result.state
@@ -283,7 +286,7 @@ def _nodes(cluster: Cluster, turn: _Turn) -> list[dict[str, Any]]:
                 cluster, state, result, n, state.nominations.beside(cycle.pod, n)
             )
             document["terminating"] = [cluster.pods[j].key for j in terminating]
-            rows.append(((1.0, *_distance(rejections), rank), document))
+            rows.append(((1.0, *_near_miss_key(rejections), rank), document))
         else:
             document |= _scores(cycle, n)
             document["chosen"] = n == cycle.node
@@ -291,7 +294,7 @@ def _nodes(cluster: Cluster, turn: _Turn) -> list[dict[str, Any]]:
     return [document for _, document in sorted(rows, key=lambda row: row[0])]
 
 
-def _distance(rejections: Sequence[Rejection]) -> tuple[float, float, float]:
+def _near_miss_key(rejections: Sequence[Rejection]) -> tuple[float, float, float]:
     """Return a sort key for near misses: failed filters, whether any is unresolvable, the largest gap."""
     is_unresolvable = any(rejection.status.code is Code.UNRESOLVABLE for rejection in rejections)
     gaps = [item.gap for rejection in rejections for item in rejection.missing]

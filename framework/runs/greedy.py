@@ -8,6 +8,10 @@ nomination and waits (default_preemption.go, PodEligibleToPreemptOthers).
 
 The loop terminates: a pod binds or leaves at most once, each nomination removes a pod, and a pass that
 repeats an earlier result with no binding or removal in between is the last.
+
+A *unit* is what one cycle schedules: a pod, a pod group or a tree of groups. A *budget* is a
+PodDisruptionBudget, and the *variant* is the version of the algorithm for groups. Pods (`i`, `j`) and nodes
+are indices into the `Cluster`.
 """
 
 from collections.abc import Hashable, Sequence
@@ -86,18 +90,18 @@ class _GreedyRun:
         # A nomination of the input has no victims of its own.
         self._victims_of: dict[int, tuple[int, ...]] = {}
         # The attempts that failed: (kind of pod, or group; version of the state; version of its nominations).
-        self._failed: set[tuple[Hashable, int, int]] = set()
+        self._failed_attempts: set[tuple[Hashable, int, int]] = set()
         # The pods that, in the current pass, wait for a terminating pod on their nominated node.
         self._awaiting_victims: set[int] = set()
-        # The nominations that passes have ended with since a pod was last bound or left.
-        self._seen: set[frozenset[tuple[int, int]]] = set()
+        # The nominations at the end of each pass since a pod was last bound or left.
+        self._earlier_nominations: set[frozenset[tuple[int, int]]] = set()
         self._evicted: set[int] = set()
         self.outcome = GreedyOutcome(self._state)
 
     def one_pass(self) -> bool:
         """Try each pending pod, remove victims and bind nominated pods; return whether anything changed."""
         self.outcome.passes += 1
-        before = len(self.outcome.steps)
+        n_earlier_steps = len(self.outcome.steps)
         victims: dict[int, int] = {}  # victim -> preemptor
         self._awaiting_victims.clear()
         n_tried = 0
@@ -110,86 +114,83 @@ class _GreedyRun:
                 self._try_group(unit, victims)
                 n_tried += len(unit.pending)
             else:
-                self._try(unit, victims)
+                self._try_pod(unit, victims)
                 n_tried += 1
         self._remove_victims(victims)
-        lost = self._settle_nominations()
+        lost_nomination = self._settle_nominations()
         done = {*self.outcome.node_of_new, *self._evicted}
         self._pending = [i for i in self._pending if i not in done]
-        if len(self.outcome.steps) > before:
-            self._seen.clear()
+        if len(self.outcome.steps) > n_earlier_steps:
+            self._earlier_nominations.clear()
             return True
-        # A group that is nominated without victims, and not bound, loses its nominations again in every pass.
-        ended = frozenset(self._state.nominated.items())
-        is_repeated = ended in self._seen
-        self._seen.add(ended)
-        return lost and not is_repeated
+        # A lost nomination frees capacity for another pass. Stop if the result repeats, though: a group that
+        # is nominated without victims, and not bound, loses its nominations again in every pass.
+        nominations = frozenset(self._state.nominated.items())
+        is_repeated = nominations in self._earlier_nominations
+        self._earlier_nominations.add(nominations)
+        return lost_nomination and not is_repeated
 
-    def _try(self, i: int, victims: dict[int, int]) -> None:
+    def _try_pod(self, i: int, victims: dict[int, int]) -> None:
         """Run a pod's cycle, unless an equivalent pod has just failed and nothing has changed."""
         state = self._state
         key = (kind_of(self._cluster, state, i), state.version, state.nominations_version)
-        if i not in state.nominated and key in self._failed:
+        if i not in state.nominated and key in self._failed_attempts:
             return
         cycle = schedule_one(framework_for(self._cluster, i), state, i, self._pdb_tracker)
         if cycle.outcome == "unschedulable" and i not in state.nominated:
-            self._failed.add(key)
+            self._failed_attempts.add(key)
         if cycle.outcome == "nominated":
             self._victims_of[i] = cycle.victims
         elif cycle.preemption is not None and cycle.preemption.ineligible == WAITING:
             self._awaiting_victims.add(i)
         self._record_victims([(j, i) for j in cycle.victims], victims)
         apply(state, cycle, self._pdb_tracker)
-        self._record(cycle)
+        self._record_cycle(cycle)
 
     def _try_group(self, group: Group, victims: dict[int, int]) -> None:
         """Run a group's cycle, unless it has just failed and nothing has changed since."""
         state = self._state
         key = (~group.index, state.version, state.nominations_version)  # negative, unlike a pod's kind
-        if key in self._failed:
+        if key in self._failed_attempts:
             return
         cycle = schedule_group(self._cluster, state, group, self._pdb_tracker, self._evicted)
         if cycle is None:
             return
         evictions = list(cycle.evictions())
         if not (cycle.placed or evictions):
-            self._failed.add(key)
+            self._failed_attempts.add(key)
         outcomes = cycle.outcomes()
         for member_cycle in outcomes:
+            i, node = member_cycle.pod, member_cycle.node
             if member_cycle.outcome == "nominated":
-                self._victims_of[member_cycle.pod] = tuple(j for j, i in evictions if i == member_cycle.pod)
-            elif (
-                member_cycle.outcome == "bound" and state.nominated.get(member_cycle.pod) == member_cycle.node
-            ):
-                self.outcome.nominations[member_cycle.pod] = (
-                    member_cycle.node,
-                    self._victims_of.get(member_cycle.pod, ()),
-                )
+                self._victims_of[i] = tuple(victim for victim, preemptor in evictions if preemptor == i)
+            elif member_cycle.outcome == "bound" and state.nominated.get(i) == node:
+                self.outcome.nominations[i] = (node, self._victims_of.get(i, ()))
         self._record_victims(evictions, victims)
         cycle.apply_to(state, self._pdb_tracker)
         freed: set[str] = set()  # members with the same failure free the same claim, once
         for member_cycle in outcomes:
-            self._record(
+            self._record_cycle(
                 replace(member_cycle, deallocated="") if member_cycle.deallocated in freed else member_cycle
             )
             freed.add(member_cycle.deallocated)
 
     def _record_victims(self, evictions: Sequence[tuple[int, int]], victims: dict[int, int]) -> None:
-        """Record the victims and their preemptor; terminating pods are not marked again."""
+        """Add (victim, preemptor) pairs to the pass's `victims`, with a step for each new eviction."""
         self._pdb_tracker.count(j for j, _ in evictions)
         for j, i in evictions:
             if not self._state.terminating[j] and j not in victims:
                 self.outcome.steps.append(Mark(j))
             victims.setdefault(j, i)
 
-    def _record(self, cycle: Cycle) -> None:
+    def _record_cycle(self, cycle: Cycle) -> None:
         """Record the changes of a cycle."""
         if cycle.deallocated:
             self.outcome.steps.append(Deallocate(claim_keys(self._cluster).index(cycle.deallocated)))
         if cycle.outcome == "bound":
-            self._bound(cycle.pod, cycle.node)
+            self._record_binding(cycle.pod, cycle.node)
 
-    def _bound(self, i: int, node: int) -> None:
+    def _record_binding(self, i: int, node: int) -> None:
         self.outcome.steps.append(Bind(i, node))
         self.outcome.node_of_new[i] = node
 
@@ -213,10 +214,10 @@ class _GreedyRun:
             if isinstance(unit, Group) and unit.cycle.binds_in_cycle:
                 continue
             together = [i for i in unit.pending if i in nominated] if isinstance(unit, Group) else [unit]
-            lost |= self._settle(together, unit if isinstance(unit, Group) else None)
+            lost |= self._settle_unit(together, unit if isinstance(unit, Group) else None)
         return lost
 
-    def _enough(self, bound: Sequence[int], group: Group | None) -> bool:
+    def _has_quorum(self, bound: Sequence[int], group: Group | None) -> bool:
         """Whether the pods bound by nomination suffice: a single pod, a group, or every group of a tree."""
         if group is None:
             return bool(bound)
@@ -234,13 +235,13 @@ class _GreedyRun:
             later.remove(j)
         return framework_for(self._cluster, i).filter_nominated(later, i, node).ok
 
-    def _settle(self, pods: Sequence[int], group: Group | None) -> bool:
+    def _settle_unit(self, pods: Sequence[int], group: Group | None) -> bool:
         """Bind a unit's nominated pods that pass, if enough do; return whether any lost its nomination."""
         state = self._state
         waiting = 0  # the pods that keep their nomination until their victims are gone
         bound: list[tuple[int, int]] = []
         nodes = {i: state.nominated[i] for i in pods}
-        if group is not None:  # members are in flight together, so they ignore each other's nominations
+        if group is not None:  # members are scheduled together, so they ignore each other's nominations
             for i in pods:
                 state.withdraw(i)
         for i, node in nodes.items():
@@ -254,11 +255,11 @@ class _GreedyRun:
             if passes:
                 state.place(i, node, framework.reserve(state, i, node))
                 bound.append((i, node))
-        if not self._enough([i for i, _ in bound], group):
+        if not self._has_quorum([i for i, _ in bound], group):
             for i, _ in reversed(bound):
                 state.take_back(i)
             return waiting < len(pods)
         for i, node in bound:
-            self._bound(i, node)
+            self._record_binding(i, node)
             self.outcome.nominations[i] = (node, self._victims_of.get(i, ()))
         return len(bound) + waiting < len(pods)

@@ -37,10 +37,15 @@ def starting_with(cluster: Cluster, i: int) -> list[int]:
 def _gang_minima(cluster: Cluster) -> dict[int, list[int]]:
     """Return, by gang, the first pending pods of each of its groups that are needed to reach the quorum."""
     minima: dict[int, list[int]] = {}
-    members = {g.index: (g, j) for j in cluster.pending if (g := group_of(cluster, j))}  # one pod per group
-    for group, j in members.values():
+    seen_groups: set[int] = set()
+    for j in cluster.pending:
+        group = group_of(cluster, j)
+        if group is None or group.index in seen_groups:
+            continue
+        seen_groups.add(group.index)
         if (gang := gang_of(cluster, j)) is not None:
-            minima.setdefault(gang, []).extend(group.pending[: max(group.quorum - len(group.running), 0)])
+            n_missing = max(group.quorum - len(group.running), 0)
+            minima.setdefault(gang, []).extend(group.pending[:n_missing])
     return minima
 
 
@@ -56,9 +61,10 @@ def over_quota(cluster: Cluster, state: State, pods: Iterable[int]) -> set[int]:
         if i in admitted or i in rejected or not is_charged(cluster, i):
             continue
         minimum = starting_with(cluster, i)
-        if minimum[0] in rejected:
+        if minimum[0] in rejected:  # the minimum is admitted or rejected together, so one pod tells
             rejected.add(i)
             continue
+        # Once its gang is admitted, a further member needs quota only for itself.
         together = [i] if minimum[0] in admitted else list(dict.fromkeys([*minimum, i]))
         classes = tuple(cluster.pods[j].cls for j in together)
         if classes not in totals:
@@ -76,8 +82,8 @@ def demands(cluster: Cluster, pods: Iterable[int]) -> list[Counter[str]]:
     """Return the total charges of some pods in each combination of flavors that a node has."""
     pods = [i for i in pods if is_charged(cluster, i)]
     class_sizes = Counter(cluster.pods[i].cls for i in pods)
-    samples = {cluster.pods[i].cls: i for i in pods}
-    masks = [nodes for i in samples.values() for nodes, _ in charges_by_nodes(cluster, i)]
+    pod_of_class = {cluster.pods[i].cls: i for i in pods}
+    masks = [nodes for i in pod_of_class.values() for nodes, _ in charges_by_nodes(cluster, i)]
     if not masks or not cluster.n_nodes:
         return []
     totals = []
@@ -85,7 +91,7 @@ def demands(cluster: Cluster, pods: Iterable[int]) -> list[Counter[str]]:
     _, representatives = np.unique(np.array(masks), axis=1, return_index=True)
     for n in representatives.tolist():
         total: Counter[str] = Counter()
-        for cls, i in samples.items():
+        for cls, i in pod_of_class.items():
             total.update({name: class_sizes[cls] * amount for name, amount in charges_on(cluster, i, n)})
         totals.append(total)
     return list(filter(None, totals))
@@ -94,16 +100,19 @@ def demands(cluster: Cluster, pods: Iterable[int]) -> list[Counter[str]]:
 def quotas_after(
     cluster: Cluster, placed: Mapping[str, str], evicted: Iterable[str], key: str
 ) -> list[Missing]:
-    """Return the `quota_causes` of an unscheduled pod after a plan's placements and evictions."""
+    """Return the `quota_causes` of the pod `key` after a plan's changes.
+
+    `placed` maps pod keys to node names, and `evicted` lists pod keys.
+    """
     quotas = State.initial(cluster).quotas
     if quotas is None:
         return []
     usage, index = quotas.usage.copy(), cluster.pod_index
     changes = [(index[pod], cluster.node_index[node], 1) for pod, node in placed.items()]
     changes += [(index[pod], cluster.pods[index[pod]].initial_node, -1) for pod in evicted]
-    for j, n, times in changes:
+    for j, n, sign in changes:
         if is_charged(cluster, j):
-            usage.charge(charges_on(cluster, j, n), times)
+            usage.charge(charges_on(cluster, j, n), sign)
     return _shortfalls(cluster, usage, starting_with(cluster, index[key]))
 
 
@@ -120,6 +129,7 @@ def quota_causes(cluster: Cluster, state: State, i: int) -> list[Missing]:
 
 
 def _shortfalls(cluster: Cluster, usage: QuotaUsage, waiting: list[int]) -> list[Missing]:
+    """Return the quota that the pods exceed in each flavor; nothing if they fit in any flavor."""
     subject = f"its gang of {len(waiting)} pods" if len(waiting) > 1 else "it"
     causes = [shortfall(usage, total.items(), f"{subject} ") for total in demands(cluster, waiting)]
     return list(filter(None, causes)) if all(causes) else []

@@ -1,7 +1,10 @@
-"""The greedy baseline, cycle by cycle: one pass over the pending pods, each tried once.
+"""Record one pass of kube-scheduler's algorithm as JSON: each pending pod is tried once, in queue order.
 
 A victim stays on its node for the rest of the pass, as a terminating pod does; a nominated pod holds its node
 against later pods of the same or lower priority.
+
+The document has an entry for each pod's scheduling cycle, and one for each pod group. A group's *placement*
+is the set of nodes in which its members were tried.
 """
 
 from collections.abc import Sequence
@@ -45,7 +48,7 @@ def trace_cluster(cluster: Cluster, watch: ProgressListener = ignore_progress) -
     """Return the trace document for one pass over a cluster."""
     state, pdb_tracker = initial_state(cluster), PdbTracker(cluster)
     cycles: list[dict[str, Any]] = []
-    of_groups: list[dict[str, Any]] = []
+    group_entries: list[dict[str, Any]] = []
     for unit in units(cluster, cluster.pending):
         watch("tracing: cycles", len(cycles), len(cluster.pending))
         if isinstance(unit, Group):
@@ -53,17 +56,17 @@ def trace_cluster(cluster: Cluster, watch: ProgressListener = ignore_progress) -
             if group is not None:
                 entry = group.document(state, pdb_tracker)
                 if entry is not None:
-                    of_groups.append(entry)
-                cycles += _members(cluster, state, group, pdb_tracker)
+                    group_entries.append(entry)
+                cycles += _describe_and_apply_group(cluster, state, group, pdb_tracker)
             continue
         cycle = schedule_one(framework_for(cluster, unit), state, unit, pdb_tracker)
-        document = _document(cluster, state, cycle)
+        document = _describe_cycle(cluster, state, cycle)
         _add_cleared_nominations(cluster, document, apply(state, cycle, pdb_tracker))
         cycles.append(document)
     if not (groups(cluster) or cluster.snapshot.pod_groups):
         return {"version": 1, "cycles": cycles}
     gated = [cluster.pods[i].key for i in _kept_out(cluster)]
-    return {"version": 1, "cycles": cycles, "groups": of_groups, "gated": gated}
+    return {"version": 1, "cycles": cycles, "groups": group_entries, "gated": gated}
 
 
 def _kept_out(cluster: Cluster) -> list[int]:
@@ -78,14 +81,14 @@ def _add_cleared_nominations(cluster: Cluster, document: dict[str, Any], cleared
         document["clearedNominations"] = [cluster.pods[j].key for j in cleared]
 
 
-def _members(
+def _describe_and_apply_group(
     cluster: Cluster, state: State, cycle: "GroupCycle", pdb_tracker: PdbTracker
 ) -> list[dict[str, Any]]:
     """Describe and apply the cycles of a group's members, each with its group and placement."""
     documents: dict[int, dict[str, Any]] = {}
     for member in cycle.members(state, pdb_tracker):
         member_cycle = member.cycle
-        document = {**_document(cluster, state, member_cycle), "podGroup": member.group}
+        document = {**_describe_cycle(cluster, state, member_cycle), "podGroup": member.group}
         if member_cycle.outcome != "bound":
             document["message"] = member.message
         if member.placement:
@@ -96,7 +99,7 @@ def _members(
     return list(documents.values())
 
 
-def _document(cluster: Cluster, state: State, cycle: Cycle) -> dict[str, Any]:
+def _describe_cycle(cluster: Cluster, state: State, cycle: Cycle) -> dict[str, Any]:
     """Describe one cycle; the state must be unchanged."""
     complete(framework_for(cluster, cycle.pod), state, cycle)
     names = cluster.node_names

@@ -308,6 +308,6 @@ def test_member_nominations_do_not_block_own_group():
 
 
 def test_repeatedly_lost_nominations_end_run(monkeypatch):
-    monkeypatch.setattr("kubestow.framework.runs.greedy._GreedyRun._enough", lambda *_: False)
+    monkeypatch.setattr("kubestow.framework.runs.greedy._GreedyRun._has_quorum", lambda *_: False)
     run = Run(*GANG_WITHOUT_VICTIMS, release="1.37")
     assert (run.placed, run.outcome.steps) == ({}, [])
