@@ -5,9 +5,11 @@ independent of the number of pods. Memory is bounded: a counter that was dropped
 its matcher selects.
 
 A *count class* (`unit` in the code) is a set of pods that every matcher treats alike (`index.matchers`).
+
+A `Matcher` gives each count class a weight, and `Bins` maps nodes to topology domains.
 """
 
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
@@ -27,6 +29,14 @@ _MAX_CELLS: Final = 2**21
 """The total length of the counters of one state; beyond it, all are dropped."""
 
 
+class _Update(NamedTuple):
+    """How a pod of one count class changes one counter; `bin_of_node` is None for a counter by node."""
+
+    counts: Ints
+    bin_of_node: "Sequence[int] | None"
+    weight: int
+
+
 class Counters:
     """The counters of one state, each created on first use.
 
@@ -37,16 +47,18 @@ class Counters:
     n_nodes : int
     """
 
-    __slots__ = ("_cells", "_concerned", "_counters", "_keys", "_members", "_n_nodes")
+    __slots__ = ("_cells", "_counters", "_keys_of_unit", "_members", "_n_nodes", "_updates")
 
     def __init__(self, unit_of: Ints, n_nodes: int) -> None:
         self._members = UnitMembers(unit_of)
         self._n_nodes = n_nodes
         self._cells = 0
         self._counters: dict[_Key, tuple[Matcher, Ints]] = {}
-        self._keys: dict[int, tuple[_Key, ...]] = {}  # by count class, the counters that it matters to
-        # A cache for `change`: (count class, alive) -> (counts, bin of each node, weight) of each counter.
-        self._concerned: dict[tuple[int, bool], tuple[tuple[Ints, Sequence[int] | None, int], ...]] = {}
+        self._keys_of_unit: dict[
+            int, tuple[_Key, ...]
+        ] = {}  # by count class, the counters that it matters to
+        # A cache for `change`, by count class and by whether the counters exclude terminating pods.
+        self._updates: dict[tuple[int, bool], tuple[_Update, ...]] = {}
 
     def get(
         self,
@@ -72,19 +84,20 @@ class Counters:
         int64[N], or int64[bins.size + 1] with the count of excluded nodes at the end
             Read-only, and valid until the state changes.
         """
-        key = (matcher.number, terminating is not None, bins)
+        excludes_terminating = terminating is not None
+        key = (matcher.number, excludes_terminating, bins)
         entry = self._counters.get(key)
         if entry is None:
             if self._cells > _MAX_CELLS:
                 self._cells = 0
                 self._counters = {}
-                self._keys = {}
-                self._concerned = {}
+                self._keys_of_unit = {}
+                self._updates = {}
             entry = self._counters[key] = (matcher, self._count(matcher, bins, node_of, terminating))
             self._cells += len(entry[1])
             for unit in matcher.by_unit:
-                self._keys[unit] = (*self._keys.get(unit, ()), key)
-                self._concerned.pop((unit, key[1]), None)
+                self._keys_of_unit[unit] = (*self._keys_of_unit.get(unit, ()), key)
+                self._updates.pop((unit, excludes_terminating), None)
         return entry[1]
 
     def _count(
@@ -109,17 +122,17 @@ class Counters:
         alive : bool
             Whether to update the counters that exclude terminating pods, or those that include them.
         """
-        concerned = self._concerned.get((unit, alive))
-        if concerned is None:
+        updates = self._updates.get((unit, alive))
+        if updates is None:
             entries = []
-            for key in self._keys.get(unit, ()):
+            for key in self._keys_of_unit.get(unit, ()):
                 _, excludes_terminating, bins = key
                 if excludes_terminating == alive:
                     matcher, counts = self._counters[key]
-                    entries.append((counts, None if bins is None else bins.of, matcher.by_unit[unit]))
-            concerned = self._concerned[unit, alive] = tuple(entries)
-        for counts, place, weight in concerned:
-            counts[n if place is None else place[n]] += by * weight
+                    entries.append(_Update(counts, None if bins is None else bins.of, matcher.by_unit[unit]))
+            updates = self._updates[unit, alive] = tuple(entries)
+        for counts, bin_of_node, weight in updates:
+            counts[n if bin_of_node is None else bin_of_node[n]] += by * weight
 
     def follow(self, unit_of: Ints) -> None:
         """Register additional pods, which are not on any node yet."""
@@ -128,7 +141,8 @@ class Counters:
     def copy(self) -> "Counters":
         """Return independent counters."""
         other = type(self)(self._members.unit_of, self._n_nodes)
-        other._members, other._cells = self._members, self._cells  # noqa: SLF001
+        other._members = self._members  # noqa: SLF001
+        other._cells = self._cells  # noqa: SLF001
         other._counters = {key: (matcher, counts.copy()) for key, (matcher, counts) in self._counters.items()}  # noqa: SLF001
-        other._keys = dict(self._keys)  # noqa: SLF001
+        other._keys_of_unit = dict(self._keys_of_unit)  # noqa: SLF001
         return other

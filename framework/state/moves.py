@@ -1,4 +1,8 @@
-"""The steps of a round, as changes to a state, in indices of pods, nodes and claims."""
+"""The steps of a round, as changes to a state, in indices of pods, nodes and claims.
+
+A `Move` is a step of a scheduling round, which binds pending pods and evicts victims. A `Change` is a step of
+a plan that relocates running pods, such as a drain. An eviction takes two steps: `Mark`, then `Leave`.
+"""
 
 from __future__ import annotations
 

@@ -71,13 +71,13 @@ class Nominations:
     """
 
     __slots__ = (
-        "_expected",
         "_n_nodes",
         "_node_array",
-        "_on",
         "_pods",
+        "_pods_on",
         "_priorities",
         "_usage",
+        "_usage_by_min_priority",
         "dirty_nodes",
         "in_flight",
         "node_of",
@@ -88,17 +88,17 @@ class Nominations:
         self._usage = cluster.usage
         self._n_nodes = cluster.n_nodes
         self.node_of: dict[int, int] = {}
-        self._on: dict[int, tuple[int, ...]] = {}
+        self._pods_on: dict[int, tuple[int, ...]] = {}
         self._node_array: NDArray[np.int32] = np.full(len(cluster.pods), -1, dtype=np.int32)
         self._priorities = _pod_priorities(cluster)
-        self._expected: dict[int, NominatedUsage] = {}
+        self._usage_by_min_priority: dict[int, NominatedUsage] = {}
         self.in_flight: frozenset[int] = frozenset()
         self.dirty_nodes = DirtyNodes()
 
     def fly(self, pods: Iterable[int]) -> None:
         """Set the pods that are in flight."""
         self.in_flight = frozenset(pods)
-        self._expected.clear()
+        self._usage_by_min_priority.clear()
         self.dirty_nodes = DirtyNodes()
 
     def nominate(self, i: int, n: int) -> None:
@@ -106,7 +106,7 @@ class Nominations:
         self.withdraw(i)
         self.node_of[i] = n
         self._node_array[i] = n
-        self._on[n] = (*self._on.get(n, ()), i)
+        self._pods_on[n] = (*self._pods_on.get(n, ()), i)
         self._change(i, n, 1)
 
     def withdraw(self, i: int) -> bool:
@@ -115,26 +115,26 @@ class Nominations:
         if n is None:
             return False
         self._node_array[i] = -1
-        remaining = tuple(j for j in self._on[n] if j != i)
+        remaining = tuple(j for j in self._pods_on[n] if j != i)
         if remaining:
-            self._on[n] = remaining
+            self._pods_on[n] = remaining
         else:
-            del self._on[n]
+            del self._pods_on[n]
         self._change(i, n, -1)
         return True
 
     def on(self, n: int) -> tuple[int, ...]:
         """Return the pods nominated to node n that are not in flight, in order of arrival."""
-        nominees = self._on.get(n, ())
+        nominees = self._pods_on.get(n, ())
         return tuple(j for j in nominees if j not in self.in_flight) if self.in_flight else nominees
 
     def beside(self, i: int, n: int) -> Nominees:
         """Return the nominated pods on node n that pod i must respect: others of equal or higher priority."""
-        return self._beside(i, self._on.get(n, ()), self.in_flight)
+        return self._beside(i, self._pods_on.get(n, ()), self.in_flight)
 
     def beside_now(self, i: int, nodes: Iterable[int]) -> Callable[[int], Nominees]:
         """Return `beside` as a function of the node, frozen at the current nominations of `nodes`."""
-        on, in_flight = {n: self._on[n] for n in nodes}, self.in_flight
+        on, in_flight = {n: self._pods_on[n] for n in nodes}, self.in_flight
         return lambda n: self._beside(i, on.get(n, ()), in_flight)
 
     def _beside(self, i: int, nominees: Sequence[int], in_flight: frozenset[int]) -> Nominees:
@@ -143,12 +143,14 @@ class Nominations:
             j for j in nominees if j != i and pods[j].priority >= min_priority and j not in in_flight
         ]
         # Pods in flight count as priority 0, so only a pod of priority 0 or less has to respect them.
-        empty = sum(j != i and j in in_flight for j in nominees) if in_flight and min_priority <= 0 else 0
+        empty = 0
+        if in_flight and min_priority <= 0:
+            empty = len([j for j in nominees if j != i and j in in_flight])
         return Nominees(respected, empty)
 
     def all_beside(self, i: int) -> dict[int, list[int]]:
         """Return the pods of `beside` for every node that has any, in input order."""
-        return {n: pods for n in sorted(self._on) if (pods := self.beside(i, n).pods)}
+        return {n: pods for n in sorted(self._pods_on) if (pods := self.beside(i, n).pods)}
 
     def among(self, i: int, pods: Ints) -> tuple[Ints, Ints]:
         """Return those of `pods` whose nominations pod i must respect, and their nodes; int64[K] both."""
@@ -161,13 +163,14 @@ class Nominations:
     def expected(self, i: int) -> NominatedUsage:
         """Return the total usage, by node, of the nominated pods that pod i must respect; read-only."""
         min_priority = self._pods[i].priority
-        total = self._expected.pop(min_priority, None)
+        # Removing and reinserting the entry keeps the dictionary in order of last use.
+        total = self._usage_by_min_priority.pop(min_priority, None)
         if total is None:
-            total = self._count(min_priority)
-            if len(self._expected) >= _MAX_PRIORITIES:
-                del self._expected[next(iter(self._expected))]
-        self._expected[min_priority] = total
-        if i in self.node_of and self._priority(i) >= min_priority:
+            total = self._total_usage(min_priority)
+            if len(self._usage_by_min_priority) >= _MAX_PRIORITIES:
+                del self._usage_by_min_priority[next(iter(self._usage_by_min_priority))]
+        self._usage_by_min_priority[min_priority] = total
+        if i in self.node_of and self._priority(i) >= min_priority:  # pod i ignores its own nomination
             total = NominatedUsage(total.usage.copy(), total.count.copy())
             total.change(self.node_of[i], self._usage_of(i), -1)
         return total
@@ -179,7 +182,7 @@ class Nominations:
         usage: NDArray[Any] = self._usage[j]
         return np.zeros_like(usage) if j in self.in_flight else usage
 
-    def _count(self, min_priority: int) -> NominatedUsage:
+    def _total_usage(self, min_priority: int) -> NominatedUsage:
         usage = np.zeros((self._usage.shape[1], self._n_nodes), dtype=self._usage.dtype)
         expected = NominatedUsage(usage, np.zeros(self._n_nodes, dtype=np.int64))
         for j, n in self.node_of.items():
@@ -189,19 +192,21 @@ class Nominations:
 
     def _change(self, i: int, n: int, by: int) -> None:
         self.dirty_nodes.note(n)
-        for min_priority, expected in self._expected.items():
+        for min_priority, expected in self._usage_by_min_priority.items():
             if self._priority(i) >= min_priority:
                 expected.change(n, self._usage_of(i), by)
 
     def copy(self) -> "Nominations":
         """Return an independent copy."""
         other = object.__new__(type(self))
-        other._pods, other._usage, other._n_nodes = self._pods, self._usage, self._n_nodes
+        other._pods = self._pods
+        other._usage = self._usage
+        other._n_nodes = self._n_nodes
         other._priorities = self._priorities
         other.node_of = dict(self.node_of)
-        other._on = dict(self._on)
+        other._pods_on = dict(self._pods_on)
         other._node_array = self._node_array.copy()
-        other._expected = {}  # most copies never need it
+        other._usage_by_min_priority = {}  # most copies never need it
         other.in_flight = self.in_flight
         other.dirty_nodes = DirtyNodes()
         return other

@@ -4,6 +4,9 @@ Totals are updated incrementally, so a plugin evaluates all nodes in O(N) withou
 
 Pods (`i`) and nodes (`n`) are indices into the `Cluster`. In array shapes, N counts the nodes, P the pods and
 R the resources. `nonzero` is CPU and memory with the scorer's defaults for missing requests.
+
+A *round* schedules all pending pods of one snapshot. A `Matcher` selects the pods that an affinity, spread or
+port rule counts, and looks them up by `unit`, their class of pods that count alike (`index.matchers`).
 """
 
 from __future__ import annotations
@@ -66,7 +69,8 @@ class QuotaState:
     def copy(self) -> QuotaState:
         """Return an independent copy."""
         other = copy(self)
-        other.usage, other._charged = self.usage.copy(), dict(self._charged)  # noqa: SLF001
+        other.usage = self.usage.copy()
+        other._charged = dict(self._charged)  # noqa: SLF001
         return other
 
 
@@ -124,7 +128,7 @@ class State:
         self.nonzero: NDArray[Any] = np.zeros((2, n), dtype=cluster.dtype)
         self.pod_count: Ints = np.zeros(n, dtype=np.int64)
         self.nominations = Nominations(cluster)
-        self._pods_on: list[dict[int, None]] = [{} for _ in range(n)]
+        self._pods_on: list[dict[int, None]] = [{} for _ in range(n)]  # sets in order of arrival
         self._counters = Counters(cluster.unit_of, n)
         self.dirty_nodes = DirtyNodes()
         self.volumes = VolumeState.of(cluster)
@@ -181,11 +185,12 @@ class State:
         cluster = self.cluster
         self.node_of[i] = n
         self._pods_on[n][i] = None
-        requested, nonzero = self.requested[:, n], self.nonzero[:, n]  # views: nothing is written back
+        requested, nonzero = self.requested[:, n], self.nonzero[:, n]  # views, so += updates the totals
         requested += cluster.usage[i]
         nonzero += cluster.nonzero[i]
         self.pod_count[n] += 1
         unit = cluster.pods[i].unit
+        # `alive` selects the counters that exclude terminating pods; the others count every pod.
         self._counters.change(unit, n, 1, alive=False)
         if not self.terminating[i]:
             self._counters.change(unit, n, 1, alive=True)
@@ -257,7 +262,7 @@ class State:
         return n
 
     def bindings(self) -> Hashable:
-        """Return the bindings made by placing pods; equal values have the same effect on later pods."""
+        """Return a key for the volumes and devices bound so far; equal keys affect later pods equally."""
         return (
             () if self.volumes is None else self.volumes.bindings(),
             () if self.claims is None else self.claims.bindings(),
@@ -297,7 +302,7 @@ class State:
             self.nominations_version = next(_versions)
 
     def fly(self, pods: Iterable[int]) -> None:
-        """Set the pods in flight; other pods see each of their nominations as only a pod slot."""
+        """Set the pods that are being scheduled; their nominations then reserve only a pod slot each."""
         self.nominations.fly(pods)
         self.nominations_version = next(_versions)
 
