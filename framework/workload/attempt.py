@@ -1,5 +1,8 @@
 """Try a group in one placement (a candidate set of nodes), pod by pod and without backtracking.
 
+`walk` runs the cycles of the group's pods (its *members*), and `attempt` runs it on a copy of the state and
+judges the result. The *variant* is the version of the group algorithm (`variants`).
+
 Source: KEP-5732, "Pod-Level Filtering and Feasibility Check"; kube-scheduler schedule_one_podgroup.go
 (podGroupSchedulingDefaultAlgorithm).
 """
@@ -58,7 +61,8 @@ def walk(
     ends early once the remaining members cannot reach the required number.
     """
     cluster = variant.cluster
-    scheduled, remaining = len(info.scheduled), len(info.pods)
+    scheduled = len(info.scheduled)
+    remaining = len(info.pods)
     failures: dict[int, tuple[int, Cycle]] = {}  # pod class -> (version of the state, its failed cycle)
     for i in info.pods:
         if scheduled + remaining < variant.needed(info):

@@ -5,6 +5,9 @@
 Both amounts are sums over the nodes of the placement, and `requested` includes the group. The KEP specifies
 neither a scale nor weights.
 
+A group's pods are its *members*. A *placement* is a candidate set of nodes for the group, such as one rack,
+and an *assignment* maps members to nodes in it.
+
 Source: KEP-5732, "Scheduler Plugins".
 """
 

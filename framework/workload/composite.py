@@ -112,6 +112,7 @@ class TreeWalk:
     def _pod_group(
         self, state: "State", info: PodGroupInfo, placements: Sequence[Placement]
     ) -> SubtreeOutcome:
+        """Return a PodGroup's outcome in its best placement, or in the first one if none is feasible."""
         attempts = feasible_attempts(self._variant, state, info, placements, self._pdb_tracker)
         failed = next((each_attempt for each_attempt in attempts if each_attempt.error), None)
         if failed is not None:
@@ -127,7 +128,7 @@ class TreeWalk:
                 info, first.placement, first.cycles, rejection_reason=first.rejection_reason, error=True
             )
         needed = self._variant.needed(info)
-        if len(info.scheduled) >= needed:
+        if len(info.scheduled) >= needed:  # the running members alone make the group feasible
             return SubtreeOutcome(info, first.placement, first.cycles)
         return SubtreeOutcome(
             info,
@@ -140,13 +141,16 @@ class TreeWalk:
     def _best(
         self, state: "State", info: PodGroupInfo, attempts: Sequence[PlacementAttempt]
     ) -> PlacementAttempt:
-        best = self._variant.choose(state, info, [Candidate(t.placement, t.assignment) for t in attempts])
+        best = self._variant.choose(
+            state, info, [Candidate(each.placement, each.assignment) for each in attempts]
+        )
         return next(each_attempt for each_attempt in attempts if each_attempt.placement is best.placement)
 
     def _composite(
         self, state: "State", item: Composite, info: PodGroupInfo, placements: Sequence[Placement]
     ) -> SubtreeOutcome:
-        enough = self._variant.placements_to_score(placements)
+        """Return a CompositePodGroup's outcome in its best placement, or in the first if none is feasible."""
+        max_feasible = self._variant.placements_to_score(placements)
         candidates: list[Candidate] = []
         outcomes: list[SubtreeOutcome] = []
         for placement in placements:
@@ -156,7 +160,7 @@ class TreeWalk:
                 return outcome
             if not outcome.rejection_reason:
                 candidates.append(Candidate(placement, outcome.assignment))
-                if len(candidates) >= enough:
+                if len(candidates) >= max_feasible:
                     break
         if not candidates:
             return replace(
@@ -175,7 +179,7 @@ class TreeWalk:
         scratch = state.copy()
         children: list[SubtreeOutcome] = []
         scheduled = 0
-        hopeless = 0
+        n_hopeless = 0
         for child in item.children:
             n_untried = len(item.children) - len(children)
             if scheduled + n_untried < item.needed_groups:
@@ -189,7 +193,7 @@ class TreeWalk:
                 )
             if outcome.rejection_reason:
                 if outcome.hopeless:
-                    hopeless += 1
+                    n_hopeless += 1
                 continue
             scheduled += 1
             for cycle in outcome.accepted_cycles():
@@ -200,7 +204,7 @@ class TreeWalk:
             placement,
             children=tuple(children),
             rejection_reason=infeasible(item.needed_groups, scheduled, len(item.children) - len(children)),
-            hopeless=len(item.children) - hopeless < item.needed_groups,
+            hopeless=len(item.children) - n_hopeless < item.needed_groups,
         )
 
     def _with_placement_count(self, info: PodGroupInfo, rejection_reason: str, placements: int) -> str:

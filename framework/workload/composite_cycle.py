@@ -4,7 +4,8 @@ Sources: KEP-6012, "Recursive Scheduling Cycle Execution" and "Preemption trigge
 schedule_one_podgroup.go (1.37).
 
 `composite.TreeWalk` finds the assignment. This module adds preemption, and reports the outcome of each pod
-(*member*) of the tree. A `node` here is a group in the tree, not a cluster node.
+(*member*) of the tree. A `node` here is a group in the tree, not a cluster node. A *placement* is a candidate
+set of cluster nodes for a group, such as one rack.
 """
 
 from collections.abc import Collection, Iterator
@@ -39,7 +40,7 @@ class TreeCycle(PlacedCycle):
     Attributes
     ----------
     trial : SubtreeOutcome or None
-        The root's trial; None if nothing was tried.
+        The result of trying the root, with its subtree; None if nothing was tried.
     """
 
     trial: SubtreeOutcome | None = None
@@ -65,12 +66,12 @@ class TreeCycle(PlacedCycle):
 
     def document(self, state: "State", pdb_tracker: "PdbTracker") -> dict[str, Any] | None:
         """Return the tree's trace entry, with the groups that were tried, parents first."""
-        written = PlacedCycle.document(self, state, pdb_tracker)
-        if written is None:
+        group_entry = PlacedCycle.document(self, state, pdb_tracker)
+        if group_entry is None:
             return None
-        del written["podGroup"]
+        del group_entry["podGroup"]
         entries = [_entry(node) for node in _tree_nodes(self.trial)]
-        return {"compositePodGroup": self.info.group.key, **written, "groups": entries}
+        return {"compositePodGroup": self.info.group.key, **group_entry, "groups": entries}
 
 
 def schedule_tree(
@@ -146,6 +147,7 @@ class _MemberOutcomes:
                 apply(state, member_cycle, self._pdb_tracker)
 
     def _children(self, state: "State", node: SubtreeOutcome, rejection_reason: str) -> Iterator[Member]:
+        """Yield the members of the children that were tried, then those of the remaining children."""
         assert isinstance(node.info.group, Composite)
         for child in node.children:
             yield from self.below(state, child, rejection_reason)
@@ -155,6 +157,7 @@ class _MemberOutcomes:
                     yield _member_outcome(self._cycle, Cycle(i), "", rejection_reason, group.key)
 
     def _pod_group(self, state: "State", node: SubtreeOutcome, rejection_reason: str) -> Iterator[Member]:
+        """Yield the members of a PodGroup by repeating their cycles, then those that were not tried."""
         cycle, key = self._cycle, node.info.group.key
         reported = 0
         if node.placement is not None:
@@ -174,7 +177,11 @@ class _MemberOutcomes:
 def _member_outcome(
     tree: TreeCycle, member_cycle: Cycle, message: str, rejection_reason: str, group: str, placement: str = ""
 ) -> Member:
-    """Adjust a member's own cycle to the tree's outcome."""
+    """Adjust a member's own cycle to the tree's outcome.
+
+    `message` is from the member's own cycle, and `rejection_reason` says why its group or an ancestor failed;
+    either may be empty. `group` and `placement` are the names to report.
+    """
     if tree.error:
         text = member_cycle.error or tree.rejection_reason
         failed = replace(member_cycle, outcome="unschedulable", node=-1, error=text)

@@ -4,6 +4,9 @@ If a CompositePodGroup gains a member, enough of its children must be scheduled,
 including running ones, must be in one domain of each required key. A PodGroup is scheduled with `minCount`
 members, and a CompositePodGroup with `minGroupCount` scheduled children; without a gang policy, one suffices.
 
+A group has its *quorum* if it is scheduled in this sense. `node_of` maps the members that are on nodes to
+their nodes, and `OFF_KEY` is the domain of a node that lacks a topology label.
+
 Sources: KEP-6012; docs/reference/groups.md.
 """
 
@@ -57,7 +60,7 @@ def children_with_quorum(composite: Composite, node_of: Mapping[int, int]) -> in
 
 
 def gaining_groups_have_quorum(group: Group, node_of: Mapping[int, int], new: Collection[int]) -> bool:
-    """Whether a group that gains members has its quorum, as must every gaining group below it."""
+    """Whether a group has its quorum, and so has each group below it that contains one of the `new` pods."""
     if not any(i in group.members for i in new):
         return has_quorum(group, node_of)
     below = group.children if isinstance(group, Composite) else ()
@@ -82,12 +85,11 @@ def faults_of_domains(cluster: "Cluster", group: Group, node_of: Mapping[int, in
     """Report each required key for which a group's members are not in one domain."""
     for key in group.topology_keys:
         ids = cluster.domains(key).ids
-        stray = next((i for i, n in node_of.items() if ids[n] == OFF_KEY), None)
-        if stray is not None:
-            yield (
-                f"{title(group)}: {cluster.pods[stray].key} is on {cluster.node_names[node_of[stray]]}, "
-                f"which lacks the label {key}"
-            )
+        on_unlabelled_node = next((i for i, n in node_of.items() if ids[n] == OFF_KEY), None)
+        if on_unlabelled_node is not None:
+            pod = cluster.pods[on_unlabelled_node].key
+            node = cluster.node_names[node_of[on_unlabelled_node]]
+            yield f"{title(group)}: {pod} is on {node}, which lacks the label {key}"
         values = cluster.domains(key).values
         occupied = sorted({values[ids[n]] for n in node_of.values() if ids[n] != OFF_KEY})
         if len(occupied) > 1:
@@ -96,15 +98,17 @@ def faults_of_domains(cluster: "Cluster", group: Group, node_of: Mapping[int, in
 
 def joint_domains(cluster: "Cluster", *groups: Group) -> Ints:
     """Number the domains of all the groups' topology keys together; `OFF_KEY` for a node that lacks one."""
-    labels = np.zeros(cluster.n_nodes, dtype=np.int64)
+    joint_ids = np.zeros(cluster.n_nodes, dtype=np.int64)
     keys = [key for group in groups for key in group.topology_keys]
     for key in keys:
         ids = cluster.domains(key).ids
-        keyed = (labels != OFF_KEY) & (ids != OFF_KEY)
+        has_all_keys = (joint_ids != OFF_KEY) & (ids != OFF_KEY)
         # Combine each node's number so far with its domain of this key, and renumber the pairs from 0.
-        labels[keyed] = np.unique((labels * cluster.n_nodes + ids)[keyed], return_inverse=True)[1]
-        labels[~keyed] = OFF_KEY
-    return labels
+        joint_ids[has_all_keys] = np.unique(
+            (joint_ids * cluster.n_nodes + ids)[has_all_keys], return_inverse=True
+        )[1]
+        joint_ids[~has_all_keys] = OFF_KEY
+    return joint_ids
 
 
 def nodes_in_domains(cluster: "Cluster", state: "State", group: Group) -> Bools:

@@ -5,6 +5,8 @@ Each distinct result becomes a placement, whose nodes are those that can access 
 placement allocates the claims, so that the pods find them allocated. The KEP intends this plugin only for
 tests, so it is off unless a profile names it.
 
+A group's pods are its *members*. A *placement* is a candidate set of nodes for the group, such as one rack.
+
 Source: KEP-5732, "Scheduler Plugins" (DRATestPlugin).
 """
 

@@ -1,5 +1,7 @@
 """Whether a placement has, or can still reach, the required number of pods or child groups.
 
+A *placement* is a candidate set of nodes for the group, such as one rack.
+
 Source: kube-scheduler plugins/gangscheduling (PlacementFeasible).
 """
 

@@ -2,6 +2,11 @@
 
 Either enough members fit in one placement, or none is placed.
 
+A group's pods are its *members*. A *placement* is a candidate set of nodes for the group, such as one rack,
+and the *variant* is the version of the group algorithm (`variants`). `place_group` generates the placements,
+collects the `feasible_attempts` and lets the variant choose one; if there is none, it tries preemption.
+`PlacedCycle` holds and reports the outcome.
+
 Sources: KEP-5732, "Scheduling Algorithm Phases"; kube-scheduler schedule_one_podgroup.go (1.37).
 """
 
@@ -58,12 +63,16 @@ class PlacedCycle(GroupCycle):
                 yield from ((j, i) for j in victims)
 
     def members(self, state: "State", pdb_tracker: "PdbTracker") -> Iterator[Member]:
-        """Yield the outcome for each pod, in the order in which they were tried."""
+        """Yield the outcome for each pod, in the order in which they were tried.
+
+        The attempt is replayed, because a pod's reasons can only be read from the state at its turn.
+        """
         n_tried = 0
         if self.attempt is not None:
             trial = state.copy()
             placement = self.attempt.placement
-            if not assume(self.variant, trial, self.info, placement):
+            assume_failure = assume(self.variant, trial, self.info, placement)
+            if not assume_failure:
                 for member_cycle in walk(self.variant, trial, self.info, placement, pdb_tracker):
                     n_tried += 1
                     complete(framework_for(self.variant.cluster, member_cycle.pod), trial, member_cycle)
@@ -71,9 +80,9 @@ class PlacedCycle(GroupCycle):
                     with_devices = replace(
                         member_cycle, allocations=self.attempt.cycles[n_tried - 1].allocations
                     )
-                    yield self._of_group(with_devices, message)
+                    yield self._adjust_to_group_outcome(with_devices, message)
         for i in self.info.pods[n_tried:]:
-            yield self._of_group(Cycle(i), "")
+            yield self._adjust_to_group_outcome(Cycle(i), "")
 
     def outcomes(self) -> Sequence[Cycle]:
         """Return the members' cycles; members placed by preemption are nominated."""
@@ -90,35 +99,36 @@ class PlacedCycle(GroupCycle):
         cluster, chosen = self.variant.cluster, self.attempt
         if self.error and chosen is None and self.info.group.waits is not None:
             return None
-        placements = []
-        if chosen is not None:
-            nodes = [
-                name
-                for name, inside in zip(cluster.node_names, chosen.placement.nodes, strict=True)
-                if inside
-            ]
-            status = "Unschedulable" if chosen.rejection_reason else "Success"
-            if chosen.error:
-                status = "Error"
-            members = [
-                {
-                    "pod": cluster.pods[member_cycle.pod].key,
-                    "node": cluster.node_names[member_cycle.node] if member_cycle.node >= 0 else None,
-                }
-                for member_cycle in chosen.cycles
-            ]
-            placements.append(
-                {"name": chosen.placement.name, "nodes": nodes, "status": status, "members": members}
-            )
-        return {
+        document: dict[str, Any] = {
             "podGroup": self.info.group.key,
             "pods": [cluster.pods[i].key for i in self.info.pods],
-            "placements": placements,
+            "placements": [] if chosen is None else [self._describe_attempt(chosen)],
             "placement": self.placement if self.placed else None,
             "result": self._result,
-            **({} if self.placed else {"reason": "SchedulerError" if self.error else "Unschedulable"}),
-            **({} if self.placed else {"message": self.rejection_reason}),
-            "victims": [cluster.pods[j].key for j in self.preemption.victims] if self.preemption else [],
+        }
+        if not self.placed:
+            document["reason"] = "SchedulerError" if self.error else "Unschedulable"
+            document["message"] = self.rejection_reason
+        document["victims"] = (
+            [cluster.pods[j].key for j in self.preemption.victims] if self.preemption else []
+        )
+        return document
+
+    def _describe_attempt(self, chosen: PlacementAttempt) -> dict[str, Any]:
+        cluster = self.variant.cluster
+        status = "Unschedulable" if chosen.rejection_reason else "Success"
+        members = [
+            {
+                "pod": cluster.pods[member_cycle.pod].key,
+                "node": cluster.node_names[member_cycle.node] if member_cycle.node >= 0 else None,
+            }
+            for member_cycle in chosen.cycles
+        ]
+        return {
+            "name": chosen.placement.name,
+            "nodes": [cluster.node_names[n] for n in np.flatnonzero(chosen.placement.nodes).tolist()],
+            "status": "Error" if chosen.error else status,
+            "members": members,
         }
 
     @property
@@ -129,7 +139,7 @@ class PlacedCycle(GroupCycle):
             return "waitingOnPreemption"
         return "scheduled" if self.placed else "unschedulable"
 
-    def _of_group(self, member_cycle: Cycle, message: str) -> Member:
+    def _adjust_to_group_outcome(self, member_cycle: Cycle, message: str) -> Member:
         """Adjust a member's own cycle to the group's outcome."""
         if self.error:
             text = member_cycle.error or self.rejection_reason
@@ -203,9 +213,10 @@ def feasible_attempts(
 ) -> list[PlacementAttempt]:
     """Return the feasible attempts that can win, by placement name; after an error, only that attempt.
 
-    A placement that cannot beat the best so far is skipped.
+    Placements are tried in descending order of an upper bound on their rank (higher is better). One whose
+    bound cannot beat the best rank so far is skipped, as is one with too little free capacity.
     """
-    enough = variant.placements_to_score(placements)
+    max_feasible = variant.placements_to_score(placements)
     capacity = GroupCapacity(variant.cluster, state, info)
     needed = variant.needed(info) - len(info.scheduled)
     promising = [
@@ -224,7 +235,7 @@ def feasible_attempts(
             return [outcome]
         if not outcome.rejection_reason:
             attempts.append((k, outcome))
-            if len(attempts) >= enough:
+            if len(attempts) >= max_feasible:
                 break
             rank = variant.rank(state, info, Candidate(placement, outcome.assignment))
             best = max(best, (rank, -k)) if best is not None else (rank, -k)

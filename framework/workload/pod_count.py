@@ -46,46 +46,45 @@ def pods_fitting(
 
     Nodes are judged by the filters that do not depend on where pods are, and by resources.
     """
-    template = max(info.pod_sets, key=len)[0]
-    nodes = np.flatnonzero(placement.nodes & framework_for(cluster, template).static_mask(template))
+    sample_pod = max(info.pod_sets, key=len)[0]
+    nodes = np.flatnonzero(placement.nodes & framework_for(cluster, sample_pod).static_mask(sample_pod))
     position_of = {int(n): k for k, n in enumerate(nodes)}
-    new: NDArray[Any] = np.zeros((len(cluster.resources), len(nodes)), dtype=cluster.dtype)
-    count = np.zeros(len(nodes), dtype=np.int64)
+    assigned_usage: NDArray[Any] = np.zeros((len(cluster.resources), len(nodes)), dtype=cluster.dtype)
+    n_assigned = np.zeros(len(nodes), dtype=np.int64)
     for i, n in assignment.items():
         k = position_of.get(n)
         if k is not None:
-            new[:, k] += cluster.usage[i]
-            count[k] += 1
-    demand = resource_demand(cluster, template)
-    places = cluster.allowed_pods[nodes] - state.pod_count[nodes] - count
-    if demand is None:  # only the group's size is a limit
-        places = np.full(len(nodes), len(info.pods) - len(assignment), dtype=np.int64)
+            assigned_usage[:, k] += cluster.usage[i]
+            n_assigned[k] += 1
+    demand = resource_demand(cluster, sample_pod)
+    n_fitting = cluster.allowed_pods[nodes] - state.pod_count[nodes] - n_assigned
+    if demand is None:  # the profile does not filter by resources, so only the group's size is a limit
+        n_fitting = np.full(len(nodes), len(info.pods) - len(assignment), dtype=np.int64)
     for r, amount in enumerate(demand or ()):
         if amount > 0:
-            free = cluster.allocatable[r, nodes] - state.requested[r, nodes] - new[r]
-            places = np.minimum(places, free // amount)
-    return len(assignment) + int(np.maximum(places, 0).sum())
+            free = cluster.allocatable[r, nodes] - state.requested[r, nodes] - assigned_usage[r]
+            n_fitting = np.minimum(n_fitting, free // amount)
+    return len(assignment) + int(np.maximum(n_fitting, 0).sum())
 
 
 def max_fitting(cluster: "Cluster", state: "State", info: PodGroupInfo, placement: Placement) -> int:
     """Return an upper bound on `pods_fitting` for any assignment.
 
     Free capacity is counted in pods of the group's largest pod set. A member that requests at least as much
-    as those, and can use no other nodes, uses up at least one of these places. Any other member may fit in
-    addition.
+    as those, and can use no other nodes, displaces at least one of them. Any other may fit as well.
     """
-    template = max(info.pod_sets, key=len)[0]
-    eligible = framework_for(cluster, template).static_mask(template)
-    template_demand = resource_demand(cluster, template)
+    sample_pod = max(info.pod_sets, key=len)[0]
+    eligible = framework_for(cluster, sample_pod).static_mask(sample_pod)
+    sample_demand = resource_demand(cluster, sample_pod)
     n_additional = 0
     for pod_set in info.pod_sets:
         demand = resource_demand(cluster, pod_set[0])
-        elsewhere = framework_for(cluster, pod_set[0]).static_mask(pod_set[0]) & ~eligible & placement.nodes
+        extra_nodes = framework_for(cluster, pod_set[0]).static_mask(pod_set[0]) & ~eligible & placement.nodes
         if (
-            elsewhere.any()
+            extra_nodes.any()
             or demand is None
-            or template_demand is None
-            or any(amount < other for amount, other in zip(demand, template_demand, strict=True))
+            or sample_demand is None
+            or any(amount < other for amount, other in zip(demand, sample_demand, strict=True))
         ):
             n_additional += len(pod_set)
     return pods_fitting(cluster, state, info, placement, {}) + n_additional

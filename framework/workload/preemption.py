@@ -5,6 +5,10 @@ reprieved: first those whose eviction would violate a budget, then the others, e
 The rest are victims. A group that is evicted as a whole is one unit. As upstream, violations are not
 minimised.
 
+To *reprieve* a pod is to put it back, so that it is not evicted. A *budget* is a PodDisruptionBudget, and a
+*protected* pod may not be evicted at all (`reprieve_order`). The *assignment* maps the group's pods (its
+*members*) to nodes.
+
 Source: KEP-5710; kube-scheduler plugins/defaultpreemption (PodGroupPostFilter).
 """
 
@@ -35,6 +39,7 @@ from .variants import WorkloadCycleVariant
 
 if TYPE_CHECKING:
     from ..cycle.pdb_tracker import PdbTracker
+    from ..index.cluster import Cluster
     from ..state.state import State
 
 NO_PLUGIN: Final = "default preemption plugin is not registered, workload aware preemption is disabled"
@@ -94,29 +99,26 @@ def find_victims(
     cluster, pods = variant.cluster, variant.cluster.pods
     if not has_plugin(variant, info):
         return NO_PLUGIN
-    if not all(pods[i].preempts for i in info.pods):
-        return f"pod group preemption: {NEVER}"
-    if not all(preempts_by_priority(cluster, i) for i in info.pods):
-        return f"pod group preemption: {QUEUED}"
-    if cluster.snapshot.limits.evictions == 0 and not state.terminating.any():
-        return f"pod group preemption: {NO_EVICTIONS}"
+    if ineligible := _why_ineligible(cluster, state, info):
+        return f"pod group preemption: {ineligible}"
+
     priority = min(pods[i].priority for i in info.pods)
     running = np.flatnonzero(state.node_of >= 0).tolist()
-    all_units = [unit for unit in units_of(cluster, state, running) if unit.priority < priority]
-    if not all_units:
+    lower_priority_units = [unit for unit in units_of(cluster, state, running) if unit.priority < priority]
+    if not lower_priority_units:
         return f"pod group preemption: {NO_VICTIMS.message}"
     protected_pods = protected(
-        cluster, state, [j for unit in all_units for j in unit.pods], priority, pdb_tracker
+        cluster, state, [j for unit in lower_priority_units for j in unit.pods], priority, pdb_tracker
     )
-    lower = [unit for unit in all_units if protected_pods.isdisjoint(unit.pods)]
+    evictable = [unit for unit in lower_priority_units if protected_pods.isdisjoint(unit.pods)]
     trial = state.copy()
-    removed = [j for unit in lower for j in unit.pods]
+    removed = [j for unit in evictable for j in unit.pods]
     for j in removed:
         trial.remove(j, devices=False)
     assignment = place(trial)
     if not assignment:
         # To choose the message, test whether the group would fit without the protected pods, too.
-        for unit in all_units:
+        for unit in lower_priority_units:
             if not protected_pods.isdisjoint(unit.pods):
                 for j in unit.pods:
                     trial.remove(j, devices=False)
@@ -126,7 +128,7 @@ def find_victims(
     violating_pods = violating(cluster, state, removed, priority, pdb_tracker)
     reprieve = _Reprieve(variant, state, trial, assignment, pdb_tracker)
     evicted: set[int] = set()
-    for unit in sorted(lower, key=lambda unit: violating_pods.isdisjoint(unit.pods)):
+    for unit in sorted(evictable, key=lambda unit: violating_pods.isdisjoint(unit.pods)):
         if any(in_other_domain(j, assignment) for j in unit.pods) or not reprieve.try_reprieve(unit.pods):
             evicted.update(unit.pods)
     victims = tuple(j for j in removed if j in evicted)
@@ -134,6 +136,17 @@ def find_victims(
         return f"pod group preemption: {LIMITED}"
     victims_of = _victims_by_member(state, assignment, victims)
     return GroupPreemption(assignment, victims, violating_pods & evicted, victims_of)
+
+
+def _why_ineligible(cluster: "Cluster", state: "State", info: PodGroupInfo) -> str:
+    """Return why a group may not preempt; empty if it may."""
+    if not all(cluster.pods[i].preempts for i in info.pods):
+        return NEVER
+    if not all(preempts_by_priority(cluster, i) for i in info.pods):
+        return QUEUED
+    if cluster.snapshot.limits.evictions == 0 and not state.terminating.any():
+        return NO_EVICTIONS
+    return ""
 
 
 class _Reprieve:
@@ -152,20 +165,23 @@ class _Reprieve:
         self._state = state
         self._trial = trial
         self._members = assignment
-        self._local = all(self._is_local(i) for i in assignment)
+        self._all_members_are_local = all(self._is_local(i) for i in assignment)
 
     def _is_local(self, i: int) -> bool:
         """Whether the filters for pod i depend only on the pods of its own node."""
         spec = self._cluster.pods[i].pod.spec
-        return not (hard_constraints(self._cluster, i) or spec.volumes or spec.resource_claims) and (
-            self._cluster.pods[i].terms == PodTerms()
+        has_affinity = self._cluster.pods[i].terms != PodTerms()
+        return not (
+            hard_constraints(self._cluster, i) or spec.volumes or spec.resource_claims or has_affinity
         )
 
     def try_reprieve(self, pods: Sequence[int]) -> bool:
         """Reprieve pods that stay or leave together, if all members still fit."""
         nodes = {int(self._state.node_of[j]) for j in pods}
         # If all filters are node-local, only the members on the reprieved pods' nodes need another check.
-        only_same_node = self._local and all(self._cluster.pods[j].terms == PodTerms() for j in pods)
+        only_same_node = self._all_members_are_local and all(
+            self._cluster.pods[j].terms == PodTerms() for j in pods
+        )
         concerned = [i for i, n in self._members.items() if n in nodes or not only_same_node]
         for j in pods:
             self._trial.place(j, int(self._state.node_of[j]))
@@ -178,7 +194,7 @@ class _Reprieve:
         return False
 
     def _all_pass(self, members: list[int]) -> bool:
-        """Whether members pass on their nodes, each with the earlier ones there, not the later ones."""
+        """Whether the members pass on their assigned nodes if placed in order; the trial is restored."""
         trial = self._trial
         placed: list[int] = []
         for i in members:

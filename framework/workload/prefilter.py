@@ -1,7 +1,9 @@
 """Skip placements whose free capacity is below a lower bound on the group's demand.
 
-Two bounds use the members' minimum requests: total free capacity, and the number of such pods that each node
-fits by resources, slots and devices.
+A *placement* is a candidate set of nodes for a pod group, whose pods are its *members*. `GroupCapacity` rules
+one out in two cases: its nodes together fit too few pods, even if each pod had the smallest request of any
+member; or its total free capacity is below the sum of the smallest requests.
+
 
 Only exclusive devices are counted, so devices give no bound if any of them may be shared.
 
@@ -114,18 +116,18 @@ class GroupCapacity:
         possible = np.zeros(cluster.n_nodes, dtype=np.bool_)
         for pod_set in self._info.pod_sets:
             possible |= framework_for(cluster, pod_set[0]).static_mask(pod_set[0])
-        places = np.where(possible, cluster.allowed_pods - state.pod_count, 0)
+        n_fitting = np.where(possible, cluster.allowed_pods - state.pod_count, 0)
         if not self._needs_pod_slots:
-            places = np.where(possible, len(self._info.pods), 0)
+            n_fitting = np.where(possible, len(self._info.pods), 0)
         for r in self._node_resources:
             minimum = min(demand[r] for demand in self._demands)
             if minimum > 0:
-                places = np.minimum(places, (cluster.allocatable[r] - state.requested[r]) // minimum)
+                n_fitting = np.minimum(n_fitting, (cluster.allocatable[r] - state.requested[r]) // minimum)
         if self._devices_per_member:
             free = free_devices(cluster, state)
             if free is not None:
-                places = np.minimum(places, free // self._devices_per_member)
-        return np.maximum(places, 0).astype(np.int64)
+                n_fitting = np.minimum(n_fitting, free // self._devices_per_member)
+        return np.maximum(n_fitting, 0).astype(np.int64)
 
     @cached_property
     def _node_resources(self) -> list[int]:

@@ -1,4 +1,8 @@
-"""The workload cycle variant `Proposal`, which follows KEP-5732 as it was first proposed."""
+"""The workload cycle variant `Proposal`, which follows KEP-5732 as it was first proposed.
+
+A group's pods are its *members*. A *placement* is a candidate set of nodes for the group, such as one rack,
+and an *assignment* maps members to nodes in it.
+"""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, ClassVar
@@ -41,7 +45,7 @@ class Proposal(WorkloadCycleVariant):
         return super().progress(info, scheduled, remaining)
 
     def choose(self, state: "State", info: PodGroupInfo, candidates: Sequence[Candidate]) -> Candidate:
-        """Choose by most members, then most desired members, then highest score, then smallest name."""
+        """Return the candidate with the highest `rank`; the first, which has the smallest name, on ties."""
         ranks = [self.rank(state, info, candidate) for candidate in candidates]
         return candidates[ranks.index(max(ranks))]
 

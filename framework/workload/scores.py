@@ -1,5 +1,8 @@
 """The placement scorers of kube-scheduler: NodeResourcesFit and PodGroupPodsCount.
 
+A group's pods are its *members*. A *placement* is a candidate set of nodes for the group, such as one rack,
+and an *assignment* maps members to nodes in it.
+
 Source: kube-scheduler plugins/noderesources and plugins/podgrouppodscount (1.36 and later).
 """
 
@@ -32,14 +35,17 @@ class NodeResourcesFitOfPlacement(PlacementScorer):
     ) -> int:
         """Score 0 to 100, ignoring scalar resources that no placed member requests."""
         cluster, nodes = self.cluster, placement.nodes
-        points = weights = 0
+        points = 0
+        weights = 0
         for item in self._resources:
             r = cluster.resource_index[item.name]
-            if r > EPHEMERAL_STORAGE and not any(cluster.pods[i].score_request[r] for i in assignment):
+            is_scalar = r > EPHEMERAL_STORAGE  # any resource but cpu, memory and ephemeral-storage
+            if is_scalar and not any(cluster.pods[i].score_request[r] for i in assignment):
                 continue
             allocatable = int(cluster.allocatable[r, nodes].sum())
             if allocatable <= 0:
                 continue
+            # `nonzero` and `score_request` include the defaults for missing cpu and memory requests.
             usage = state.nonzero[r] if r in (CPU, MEMORY) else state.requested[r]
             requested = int(usage[nodes].sum()) + sum(cluster.pods[i].score_request[r] for i in assignment)
             points += item.weight * (min(requested, allocatable) * MAX_NODE_SCORE // allocatable)

@@ -3,6 +3,8 @@
 With several keys, each non-empty intersection of their domains is a placement. As in kube-scheduler, members
 that are already on nodes restrict the group to their domain. The KEP does not specify that case.
 
+A group's pods are its *members*. A *placement* is a candidate set of nodes for the group, such as one rack.
+
 Sources: KEP-5732, "Candidate Placement Generation"; kube-scheduler plugins/topologyaware.
 """
 

@@ -21,6 +21,7 @@ def initial_state(cluster: "Cluster") -> State:
     """Return the state at the start of a pass, in which queued pods keep their input nominations."""
     state = State.initial(cluster, nominations=True)
     for group in groups(cluster):
+        # In some releases, members that PreEnqueue keeps out of the queue do not hold their nominated nodes.
         if not (group.enqueued or group.cycle.gated_nominate):
             for i in group.pending:
                 state.withdraw(i)
@@ -28,10 +29,7 @@ def initial_state(cluster: "Cluster") -> State:
 
 
 def group_in_cycle(cluster: "Cluster", i: int) -> Group | None:
-    """Return the group as part of which pending pod i is scheduled, None if it is scheduled alone.
-
-    In a tree that is the root's CompositePodGroup.
-    """
+    """Return the group or the tree's root with which pending pod i is scheduled; None if it goes alone."""
     group = group_of(cluster, i)
     tree = tree_of(cluster, group) if group is not None else None
     if tree is not None:
@@ -51,7 +49,8 @@ def units(cluster: "Cluster", pods: Iterable[int], *, first: bool = True) -> Ite
     cluster : Cluster
     pods : iterable of int
     first : bool
-        Whether no pod was tried before: members that are being deleted stay in the queue until popped.
+        Whether this is the first pass over the queue. Members that are being deleted are then still in it,
+        and can determine their group's position.
     """
     all_groups = groups(cluster)
     if not all_groups:

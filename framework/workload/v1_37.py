@@ -1,4 +1,7 @@
-"""The workload cycle variant of kube-scheduler 1.37. Its algorithm is in `placement_cycle`."""
+"""The workload cycle variant of kube-scheduler 1.37. Its algorithm is in `placement_cycle`.
+
+A group's pods are its *members*. A *placement* is a candidate set of nodes for the group, such as one rack.
+"""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, ClassVar

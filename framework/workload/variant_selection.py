@@ -1,4 +1,8 @@
-"""The workload cycle variant and plugins that a profile selects."""
+"""The workload cycle variant and plugins that a profile selects.
+
+The *workload cycle* schedules all pods of a group together. Its *variants* are KEP-5732 as first proposed,
+kube-scheduler 1.36 and kube-scheduler 1.37. One variant object is cached for each profile.
+"""
 
 from typing import TYPE_CHECKING, cast
 
@@ -70,6 +74,7 @@ def _scorers(cluster: "Cluster", scheduler: str) -> tuple[PlacementScorer, ...]:
 
 
 def _percentage(cluster: "Cluster", scheduler: str) -> int:
+    """Return percentageOfPlacementsToScore: the profile's, or else the configuration's."""
     of_profile = cluster.profiles[scheduler].configured.percentage_of_placements_to_score
     configuration = cluster.snapshot.configuration or KubeSchedulerConfiguration()
     return configuration.percentage_of_placements_to_score if of_profile is None else of_profile

@@ -3,6 +3,9 @@
 A variant says which groups have a cycle of their own, which plugins run, how many members a placement must
 take to be feasible, how many feasible placements are looked for, and which of them wins.
 
+A group's pods are its *members*. A *placement* is a candidate set of nodes for the group, such as one rack,
+and an *assignment* maps members to nodes in it.
+
 Sources: KEP-5732; kube-scheduler schedule_one_podgroup.go (1.36 and later).
 """
 
@@ -96,7 +99,8 @@ class WorkloadCycleVariant(ABC):
         rejection_reason = infeasible(self.needed(info), scheduled, remaining)
         if rejection_reason:
             return rejection_reason
-        return NONE_SCHEDULABLE if not remaining and scheduled == len(info.scheduled) else ""
+        placed_none = scheduled == len(info.scheduled)  # `info.scheduled` were on nodes before this cycle
+        return NONE_SCHEDULABLE if placed_none and not remaining else ""
 
     def scores(
         self, state: "State", info: PodGroupInfo, candidates: Sequence[Candidate]

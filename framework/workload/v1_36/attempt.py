@@ -3,6 +3,14 @@
 A member that fits a node, possibly by preemption, is assumed there and goes to Permit; others are skipped.
 There is no backtracking, and no early exit when too few members remain.
 
+A group's pods are its *members*. A *placement* is a candidate set of nodes for the group, such as one rack.
+To *assume* a member is to place it in the trial state. Permit succeeds once the group has its *quorum* of
+`minCount` members. During the run the members are *in flight*: their nominations reserve only a pod slot
+(`state.nominations`).
+
+`walk` yields the members' attempts, `attempt` turns them into an outcome, and `group_fits` only answers yes
+or no.
+
 Source: kube-scheduler 1.36.2 schedule_one_podgroup.go (podGroupSchedulingDefaultAlgorithm).
 """
 
@@ -92,7 +100,7 @@ class SimulatedOutcome(PlacementOutcome):
     @property
     def assignment(self) -> dict[int, int]:
         """The members that were assumed, with their nodes."""
-        return {t.cycle.pod: t.cycle.node for t in self.attempts if t.permit is not None}
+        return {member.cycle.pod: member.cycle.node for member in self.attempts if member.permit is not None}
 
     @property
     def error(self) -> str:
@@ -148,14 +156,14 @@ def walk(
     cluster = variant.cluster
     n_scheduled = len(info.scheduled)
     pdb_tracker = pdb_tracker.trial()
-    # By pod class: the versions of the state and of its nominations at the last failure, and that cycle.
-    failed: dict[int, tuple[int, int, Cycle]] = {}
+    # An equivalent pod fails in the same way as long as the state and its nominations are unchanged.
+    last_failure: dict[int, tuple[tuple[int, int], Cycle]] = {}  # pod class -> (versions, cycle)
     for i in info.pods:
         cls = cluster.pods[i].cls
         version = (trial.version, trial.nominations_version)
-        failure = failed.get(cls)
-        if failure is not None and failure[:2] == version and i not in trial.nominated:
-            cycle = replace(failure[2], pod=i)
+        failed_version, failed_cycle = last_failure.get(cls, (None, None))
+        if failed_cycle is not None and failed_version == version and i not in trial.nominated:
+            cycle = replace(failed_cycle, pod=i)
         else:
             cycle = _find(variant, trial, info, placement, pdb_tracker, i, post_filter=post_filter)
         if cycle.error or cycle.node < 0:
@@ -163,7 +171,7 @@ def walk(
             if cycle.error:
                 return
             if i not in trial.nominated:
-                failed[cls] = (*version, cycle)
+                last_failure[cls] = (version, cycle)
             continue
         n_scheduled += 1
         pdb_tracker.count(cycle.victims)
@@ -200,9 +208,9 @@ def cleared_by(state: "State", cycle: Cycle, in_flight: Collection[int] = ()) ->
     ----------
     state : State
     cycle : Cycle
-        The member's.
+        The cycle of the preempting member.
     in_flight : collection of int
-        The group's members: in flight they are empty pods of priority 0.
+        The group's members, whose nominations count as priority 0.
     """
     if all(state.terminating[j] for j in cycle.victims):
         return []
@@ -220,7 +228,7 @@ def attempt(
     *,
     post_filter: bool,
 ) -> SimulatedOutcome:
-    """Run the algorithm in a placement, then restore the pods' placements."""
+    """Run the algorithm in a placement, and return its outcome; assumed members are taken back."""
     attempts = tuple(walk(variant, trial, info, placement, pdb_tracker, post_filter=post_filter))
     for member in reversed(attempts):
         if member.permit is not None:
@@ -245,7 +253,7 @@ def group_fits(
     *,
     error_free: bool,
 ) -> bool:
-    """Whether a run without PostFilter succeeds; the pods' placements are restored afterwards.
+    """Whether a run without PostFilter succeeds; assumed members are taken back afterwards.
 
     The run ends as soon as the answer is known: once too few members are left, or once Permit succeeds if no
     member's cycle can end in an error (`error_free`).
@@ -274,7 +282,7 @@ def group_fits(
 
 def is_error_free(variant: "V1_36", trial: "State", info: PodGroupInfo) -> bool:
     """Whether no member's cycle can end in an error, wherever pods are."""
-    return trial.claims is None and all(cannot_fail(variant, trial, i) for i, *_ in info.pod_sets)
+    return trial.claims is None and all(cannot_fail(variant, trial, pods[0]) for pods in info.pod_sets)
 
 
 def cannot_fail(variant: "V1_36", trial: "State", i: int) -> bool:

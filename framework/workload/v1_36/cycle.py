@@ -3,6 +3,9 @@
 Equivalent members are counted (`equivalent_members`), and only the placement whose per-member outcomes matter
 is simulated in full.
 
+A group's pods are its *members*. A *placement* is a candidate set of nodes for the group, such as one rack.
+`variant` holds 1.36's plugins and feature gates.
+
 Source: kube-scheduler 1.36.2 schedule_one_podgroup.go (podGroupSchedulingPlacementAlgorithm, podGroupCycle).
 """
 
@@ -47,12 +50,12 @@ def try_group(
                 error=True,
                 result=GroupResult.ERROR,
             )
-        return _preempt(variant, state, info, pdb_tracker, placements.message, (), None)
+        return _preempt(variant, state, info, pdb_tracker, placements.message, outcomes=(), chosen=None)
     trial = with_members_in_flight(state, info)
-    # A member that may preempt depends on more than capacity, and a single placement is tried member by
-    # member anyway.
-    counted = len(placements) > 1 and variant.ineligible(info)
-    equivalent = EquivalentMembers.of(variant, trial, info) if counted else None
+    # Counting ignores preemption. It also saves nothing for one placement, which is simulated in any case.
+    members_may_preempt = not variant.ineligible(info)
+    may_count = len(placements) > 1 and not members_may_preempt
+    equivalent = EquivalentMembers.of(variant, trial, info) if may_count else None
     outcomes: list[PlacementOutcome] = []
     for placement in placements:
         outcome = _count(equivalent, trial, info, placement) or attempt(
@@ -78,16 +81,15 @@ def try_group(
     if not isinstance(chosen, SimulatedOutcome):
         chosen = attempt(variant, trial, info, best.placement, pdb_tracker, post_filter=True)
     if not feasible:
-        text = unavailable(variant, len(placements))
-        return _preempt(variant, state, info, pdb_tracker, text, tuple(outcomes), chosen)
+        rejection_reason = unavailable(variant, len(placements))
+        return _preempt(variant, state, info, pdb_tracker, rejection_reason, tuple(outcomes), chosen)
     waits = chosen.verdict is Verdict.WAITING
-    result, text = (GroupResult.WAITING, WAITING) if waits else (GroupResult.SCHEDULED, "")
     return ExhaustiveCycle(
         variant=variant,
         info=info,
-        rejection_reason=text,
+        rejection_reason=WAITING if waits else "",
         error=False,
-        result=result,
+        result=GroupResult.WAITING if waits else GroupResult.SCHEDULED,
         placement_outcomes=tuple(outcomes),
         chosen=chosen,
     )
@@ -121,23 +123,24 @@ def _preempt(
     state: "State",
     info: PodGroupInfo,
     pdb_tracker: "PdbTracker",
-    text: str,
+    rejection_reason: str,
     outcomes: tuple[PlacementOutcome, ...],
     chosen: SimulatedOutcome | None,
 ) -> ExhaustiveCycle:
-    """Search for victims for the group as a whole, if that is enabled."""
+    """Return the outcome of a group that fits no placement, after group preemption if that is enabled."""
     preemption = find_victims(variant, state, info, pdb_tracker) if variant.preempts_as_one else None
     result = GroupResult.UNSCHEDULABLE
     if preemption is not None and preemption.code is Code.SUCCESS:
         result = GroupResult.WAITING
     elif preemption is not None and preemption.code is Code.ERROR:
-        result, text = GroupResult.ERROR, preemption.message
+        result = GroupResult.ERROR
+        rejection_reason = preemption.message
     elif preemption is not None:
-        text = f"{text}, {preemption.message}"
+        rejection_reason = f"{rejection_reason}, {preemption.message}"
     return ExhaustiveCycle(
         variant=variant,
         info=info,
-        rejection_reason=text,
+        rejection_reason=rejection_reason,
         error=result is GroupResult.ERROR,
         result=result,
         placement_outcomes=outcomes,

@@ -1,6 +1,9 @@
 """Count how many identical members of a pod group fit, without placing them one by one.
 
 If members interact only through node capacity, the filling order is irrelevant and per-node counts add up.
+
+`EquivalentMembers.of` checks that this holds. The count then replaces the *group algorithm* (`attempt`),
+which runs a scheduling cycle for each member. N is the number of nodes.
 """
 
 from collections.abc import Hashable
@@ -69,10 +72,10 @@ class EquivalentMembers:
         info : PodGroupInfo
         """
         cluster, first = variant.cluster, info.pods[0]
-        kind = _kind(cluster, first)
-        if kind is None or any(i in trial.nominated for i in info.pods):
+        key = _equivalence_key(cluster, first)
+        if key is None or any(i in trial.nominated for i in info.pods):
             return None
-        if any(_kind(cluster, pods[0]) != kind for pods in info.pod_sets[1:]):
+        if any(_equivalence_key(cluster, pods[0]) != key for pods in info.pod_sets[1:]):
             return None
         if hard_constraints(cluster, first) or not _claims_are_free(cluster, trial, info):
             return None
@@ -115,10 +118,10 @@ class EquivalentMembers:
         """Evaluate every node; None if the filters cannot be evaluated independently."""
         i, framework = self._info.pods[0], self._framework
         members = np.zeros(framework.cluster.n_nodes, dtype=np.int64)
-        view = framework.view(state, i)
+        view = framework.view(state, i)  # cached filter results; None if the pod is rejected or needs devices
         if view is not None:
             nodes = framework.passing(view, state, i, None)
-            members[nodes] = self._places(state, nodes)
+            members[nodes] = self._n_fitting_by_node(state, nodes)
             return _NodeCapacities(members)
         cycle = framework.pre_filter(state, i)
         if cycle.rejected is not None:
@@ -128,7 +131,7 @@ class EquivalentMembers:
         if cycle.outside is not None:
             passed &= ~cycle.outside
         for plugin, data in cycle.entries:
-            if not plugin.in_turn:
+            if not plugin.in_turn:  # of the expensive (`in_turn`) filters, only devices can be counted
                 passed &= plugin.filter_all(data, state, i) == 0
                 continue
             devices = plugin.repeats(data) if isinstance(plugin, DynamicResources) else None
@@ -137,32 +140,32 @@ class EquivalentMembers:
         unsure = np.zeros(len(members), dtype=np.bool_)
         unsure[list(state.nominated.values())] = True
         nodes = np.flatnonzero(passed)
-        members[nodes] = self._places(state, nodes)
+        members[nodes] = self._n_fitting_by_node(state, nodes)
         return _NodeCapacities(members, devices, unsure)
 
-    def _places(self, state: "State", nodes: Ints) -> Ints:
+    def _n_fitting_by_node(self, state: "State", nodes: Ints) -> Ints:
         """Return how many members, up to all, fit on each of some nodes with its nominated pods."""
         cluster, i = self._framework.cluster, self._info.pods[0]
-        places: Ints = np.full(len(nodes), len(self._info.pods), dtype=np.int64)
+        n_fitting: Ints = np.full(len(nodes), len(self._info.pods), dtype=np.int64)
         demand = resource_demand(cluster, i)
         if demand is None:
-            return places
+            return n_fitting
         expected = state.nominations.expected(i) if state.nominated else None
         slots = cluster.allowed_pods[nodes] - state.pod_count[nodes]
         if expected is not None:
             slots = slots - expected.count[nodes]
-        places = np.minimum(places, slots)
+        n_fitting = np.minimum(n_fitting, slots)
         for r, amount in enumerate(demand):
             if amount > 0:
                 free = cluster.allocatable[r, nodes] - state.requested[r, nodes]
                 if expected is not None:
                     free = free - expected.usage[r, nodes]
-                places = np.minimum(places, free // amount)
-        return np.asarray(places)
+                n_fitting = np.minimum(n_fitting, free // amount)
+        return np.asarray(n_fitting)
 
 
 @cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].cls)
-def _kind(cluster: "Cluster", i: int) -> Hashable | None:
+def _equivalence_key(cluster: "Cluster", i: int) -> Hashable | None:
     """Return a key that is equal for equivalent members; None if members interact in other ways."""
     info, index = cluster.pods[i], device_index(cluster)
     if info.ports or info.terms != PodTerms() or info.usage != info.request:
@@ -180,7 +183,8 @@ def _kind(cluster: "Cluster", i: int) -> Hashable | None:
         specs = tuple(index.spec(claim.key).number for claim in claims)
     # Labels matter only if another pod's anti-affinity can match them.
     is_repelled = bool(matching_term_groups(cluster, "required_anti_affinity", i))
-    return signature(info, (), ()), info.unit if is_repelled else -1, specs
+    labels_class = info.unit if is_repelled else None
+    return signature(info, volumes=(), claims=()), labels_class, specs
 
 
 def _claims_are_free(cluster: "Cluster", state: "State", info: PodGroupInfo) -> bool:

@@ -1,5 +1,9 @@
 """The outcome of a 1.36 group cycle: for the group, for each member, and as a trace.
 
+A group's pods are its *members*. A *placement* is a candidate set of nodes for the group, such as one rack. A
+member's *attempt* is its own scheduling cycle in one placement. The group's result can override it: a member
+that found a node is still unscheduled if the group fails.
+
 Source: kube-scheduler 1.36.2 schedule_one_podgroup.go (submitPodGroupAlgorithmResult).
 """
 
@@ -70,17 +74,17 @@ class ExhaustiveCycle(GroupCycle):
         return None if self.chosen is None else self.chosen.placement.name
 
     def evictions(self) -> Iterator[tuple[int, int]]:
-        """Return each member's victims with it, those of the group with its first member."""
+        """Yield (victim, preemptor) pairs. The group's own victims are attributed to its first member."""
         for attempt in self._attempts:
             yield from ((j, attempt.cycle.pod) for j in attempt.cycle.victims)
-        yield from ((j, self.info.pods[0]) for j in self._victims)
+        yield from ((j, self.info.pods[0]) for j in self._group_victims)
 
     @property
     def _attempts(self) -> tuple[MemberAttempt, ...]:
         return () if self.chosen is None else self.chosen.attempts
 
     @property
-    def _victims(self) -> tuple[int, ...]:
+    def _group_victims(self) -> tuple[int, ...]:
         return () if self.preemption is None else self.preemption.victims
 
     # -- the members --
@@ -90,15 +94,15 @@ class ExhaustiveCycle(GroupCycle):
         n_tried = 0
         for attempt, message in self._replay(self.chosen, state, pdb_tracker):
             n_tried += 1
-            final, of_group = self._final(attempt)
-            yield self.member_outcome(final, of_group or message, of_group=bool(of_group))
+            final, group_message = self._final_outcome(attempt)
+            yield self.member_outcome(final, group_message or message, of_group=bool(group_message))
         for i in self.info.pods[n_tried:]:
             final = self._untried(i)
             yield self.member_outcome(final, self.rejection_reason, of_group=True)
 
     def outcomes(self) -> Sequence[Cycle]:
         """Return each member's outcome, in the order in which they were tried."""
-        cycles = [self._final(member)[0] for member in self._attempts]
+        cycles = [self._final_outcome(member)[0] for member in self._attempts]
         return [*cycles, *(self._untried(i) for i in self.info.pods[len(cycles) :])]
 
     def _replay(
@@ -114,7 +118,8 @@ class ExhaustiveCycle(GroupCycle):
         cluster, trial = self.variant.cluster, with_members_in_flight(state, self.info)
         for attempt in walk(self.variant, trial, self.info, outcome.placement, pdb_tracker, post_filter=True):
             complete(framework_for(cluster, attempt.cycle.pod), trial, attempt.cycle)
-            result, rejected = attempt.cycle.result, attempt.cycle.node < 0
+            result = attempt.cycle.result
+            rejected = attempt.cycle.node < 0
             if result is None or not rejected:
                 yield attempt, attempt.cycle.message(cluster.n_nodes)
                 continue
@@ -122,7 +127,7 @@ class ExhaustiveCycle(GroupCycle):
                 messages[result] = attempt.cycle.message(cluster.n_nodes)
             yield attempt, messages[result]
 
-    def _final(self, attempt: MemberAttempt) -> tuple[Cycle, str]:
+    def _final_outcome(self, attempt: MemberAttempt) -> tuple[Cycle, str]:
         """Return a member's final outcome, and the group's message if that replaces the member's."""
         member_cycle = attempt.cycle
         if self.result is GroupResult.ERROR:
@@ -151,7 +156,8 @@ class ExhaustiveCycle(GroupCycle):
     def apply_to(self, state: "State", pdb_tracker: "PdbTracker") -> Mapping[int, Sequence[int]]:
         """Apply the outcome; victims terminate even if the group is not placed after all.
 
-        A member that loses its nomination to another one ends without any: the loss is written last.
+        Return the pods that lost a nomination, by the member that displaced them. A displaced member ends
+        without a nomination even if its own cycle gave it one, because upstream writes the loss last.
         """
         cleared: dict[int, Sequence[int]] = {}
         for attempt in self._attempts:
@@ -204,9 +210,10 @@ class ExhaustiveCycle(GroupCycle):
                 **({"message": self.preemption.message} if self.preemption.message else {}),
                 "tries": self.preemption.tries,
             }
-        return {**document, "victims": [cluster.pods[j].key for j in self._victims]}
+        return {**document, "victims": [cluster.pods[j].key for j in self._group_victims]}
 
     def _placements(self, state: "State", pdb_tracker: "PdbTracker") -> list[dict[str, Any]]:
+        """Return each placement's trace entry, with scores if several were feasible."""
         cluster, names = self.variant.cluster, self.variant.cluster.node_names
         documents: list[dict[str, Any]] = []
         for outcome in self.placement_outcomes:

@@ -4,6 +4,9 @@ If the group fits without all lower-priority units, they are reprieved one at a 
 algorithm for each: first those that would violate a budget, then the others, each by descending importance.
 The rest are victims. The trial's assignment is discarded.
 
+The *group algorithm* tries the group's pods one by one (`attempt`). A *budget* is a PodDisruptionBudget, and
+a *protected* pod may not be evicted at all (`reprieve_order`).
+
 Source: kube-scheduler 1.36.2 framework/preemption, schedule_one_podgroup.go; KEP-5710.
 
 A *unit* is a running pod, or a group that can only be evicted as a whole. To *reprieve* it is to put it back.
@@ -109,38 +112,31 @@ def find_victims(
     variant: "V1_36", state: "State", info: PodGroupInfo, pdb_tracker: "PdbTracker"
 ) -> PreemptionResult:
     """Search for victims whose eviction lets the group fit, without changing the state."""
-    cluster, pods = variant.cluster, variant.cluster.pods
-    if names.DEFAULT_PREEMPTION not in cluster.profile(info.pods[0]).points[POST_FILTER]:
-        return PreemptionResult(Code.UNSCHEDULABLE, NOT_REGISTERED)
-    if info.group.topology_keys:
-        return PreemptionResult(Code.UNSCHEDULABLE, NOT_WITH_CONSTRAINTS)
-    if any(pods[i].pod.spec.preemption_policy == "Never" for i in info.pods):
-        return PreemptionResult(Code.UNSCHEDULABLE, NEVER)
-    if not all(preempts_by_priority(cluster, i) for i in info.pods):
-        return PreemptionResult(Code.UNSCHEDULABLE, QUEUED)
-    if cluster.snapshot.limits.evictions == 0 and not state.terminating.any():
-        return PreemptionResult(Code.UNSCHEDULABLE, NO_EVICTIONS)
+    cluster = variant.cluster
+    if ineligible := _why_ineligible(cluster, state, info):
+        return PreemptionResult(Code.UNSCHEDULABLE, ineligible)
+
     priority = info.group.priority or 0
-    all_units = sorted(
+    lower_priority_units = sorted(
         (u for u in units_of(cluster, state) if u.priority < priority), key=lambda unit: unit.rank
     )
-    if not all_units:
+    if not lower_priority_units:
         return PreemptionResult(Code.UNRESOLVABLE, NO_VICTIMS)
     protected_pods = protected(
-        cluster, state, [j for unit in all_units for j in unit.pods], priority, pdb_tracker
+        cluster, state, [j for unit in lower_priority_units for j in unit.pods], priority, pdb_tracker
     )
-    lower = [unit for unit in all_units if protected_pods.isdisjoint(unit.pods)]
+    evictable = [unit for unit in lower_priority_units if protected_pods.isdisjoint(unit.pods)]
     trial = with_members_in_flight(state, info)
     everywhere = Placement("", np.ones(cluster.n_nodes, dtype=np.bool_))
-    for unit in lower:
+    for unit in evictable:
         for j in unit.pods:
             trial.remove(j, devices=False)
     first = attempt(variant, trial, info, everywhere, pdb_tracker, post_filter=False)
     if not first.feasible:
         if first.error:
-            return PreemptionResult(Code.ERROR, first.error, 1)
+            return PreemptionResult(Code.ERROR, first.error, tries=1)
         # To choose the message, test whether the group would fit without the protected pods, too.
-        for unit in all_units:
+        for unit in lower_priority_units:
             if not protected_pods.isdisjoint(unit.pods):
                 for j in unit.pods:
                     trial.remove(j, devices=False)
@@ -148,25 +144,55 @@ def find_victims(
             protected_pods
             and attempt(variant, trial, info, everywhere, pdb_tracker, post_filter=False).feasible
         ):
-            return PreemptionResult(Code.UNSCHEDULABLE, guarded_by(cluster, protected_pods).message, 2)
-        return PreemptionResult(Code.UNSCHEDULABLE, unavailable(variant, 1), 1)
-    violating_positions = breaking(lower, pdb_tracker)
+            return PreemptionResult(Code.UNSCHEDULABLE, guarded_by(cluster, protected_pods).message, tries=2)
+        return PreemptionResult(Code.UNSCHEDULABLE, unavailable(variant, n_placements=1), tries=1)
+
+    victims = _reprieve_in_order(variant, state, trial, info, evictable, pdb_tracker)
+    tries = 1 + len(evictable)  # once without all units, then once for each
+    if not pdb_tracker.within_limits(victims):
+        return PreemptionResult(Code.UNSCHEDULABLE, LIMITED, tries)
+    return PreemptionResult(Code.SUCCESS, "", tries, victims)
+
+
+def _why_ineligible(cluster: "Cluster", state: "State", info: PodGroupInfo) -> str:
+    """Return why a group may not preempt; empty if it may."""
+    if names.DEFAULT_PREEMPTION not in cluster.profile(info.pods[0]).points[POST_FILTER]:
+        return NOT_REGISTERED
+    if info.group.topology_keys:
+        return NOT_WITH_CONSTRAINTS
+    if any(cluster.pods[i].pod.spec.preemption_policy == "Never" for i in info.pods):
+        return NEVER
+    if not all(preempts_by_priority(cluster, i) for i in info.pods):
+        return QUEUED
+    if cluster.snapshot.limits.evictions == 0 and not state.terminating.any():
+        return NO_EVICTIONS
+    return ""
+
+
+def _reprieve_in_order(
+    variant: "V1_36",
+    state: "State",
+    trial: "State",
+    info: PodGroupInfo,
+    units: Sequence[VictimUnit],
+    pdb_tracker: "PdbTracker",
+) -> tuple[int, ...]:
+    """Put each unit back into `trial` if the group still fits, and return the pods of the other units."""
+    everywhere = Placement("", np.ones(variant.cluster.n_nodes, dtype=np.bool_))
+    violating_positions = breaking(units, pdb_tracker)
     error_free = is_error_free(variant, trial, info)
-    equivalent = EquivalentMembers.of(variant, trial, info)
+    equivalent = EquivalentMembers.of(variant, trial, info)  # if not None, counting can replace the algorithm
     evicted: set[int] = set()
-    for position in sorted(range(len(lower)), key=lambda k: (k not in violating_positions, k)):
-        _reprieve(state, trial, lower[position])
+    for position in sorted(range(len(units)), key=lambda k: (k not in violating_positions, k)):
+        _reprieve(state, trial, units[position])
         fits = None if equivalent is None else equivalent.fit(trial)
         if fits is None:
             fits = group_fits(variant, trial, info, everywhere, pdb_tracker, error_free=error_free)
         if not fits:
-            for j in lower[position].pods:
+            for j in units[position].pods:
                 trial.remove(j, devices=False)
             evicted.add(position)
-    victims = tuple(j for position in sorted(evicted) for j in lower[position].pods)
-    if not pdb_tracker.within_limits(victims):
-        return PreemptionResult(Code.UNSCHEDULABLE, LIMITED, 1 + len(lower))
-    return PreemptionResult(Code.SUCCESS, "", 1 + len(lower), victims)
+    return tuple(j for position in sorted(evicted) for j in units[position].pods)
 
 
 def _reprieve(state: "State", trial: "State", unit: VictimUnit) -> None:

@@ -1,4 +1,7 @@
-"""The variant of kube-scheduler 1.36.2: its plugins and preemption eligibility."""
+"""The settings with which kube-scheduler 1.36.2 schedules pod groups. The algorithm is in `cycle`.
+
+A group's pods are its *members*. A *placement* is a candidate set of nodes for the group, such as one rack.
+"""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, ClassVar, Final
