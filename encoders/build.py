@@ -3,12 +3,17 @@
 Equivalent pods form a class, so that the model counts them instead of having variables for each pod. Pods
 are equivalent if they have the same *class key*. A pod's *static mask* holds the nodes that pass those
 filters that do not depend on other pods. In array shapes, N is the number of nodes and P of pods.
+
+A *victim class* holds the running pods of one node whose eviction costs and frees the same. Job queues have a
+separate notion of that name (`queue_preemption.victim_class`), here called a pod's *queue class*: only the
+queues that list it may preempt the pod. `PodInfo.cls` is equal for pods that no filter or score can
+distinguish, and `PodInfo.unit` for pods with equivalent labels, affinity terms and host ports.
 """
 
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
@@ -46,6 +51,23 @@ if TYPE_CHECKING:
 _PODS_PER_REPORT: Final = 1024
 
 
+class _VictimKey(NamedTuple):
+    """The values that the pods of one victim class share."""
+
+    node: int
+    atomic_group: int | None  # the index of the pod group that is evicted as a whole
+    charged_pdbs: tuple[int, ...]
+    other_traits: Hashable  # only compared, to keep different pods apart
+
+
+class _PreemptorReach(NamedTuple):
+    """The running pods that the pending pods could preempt, in terms of priorities and queue classes."""
+
+    max_priority: Ints  # int64[N]: each node's preemptors may evict pods below this priority
+    queue_limited: Bools  # bool[N]: the nodes with a preemptor whose queue lowers that priority
+    queue_classes: set[str]  # the queue classes that some pending pod may preempt
+
+
 def build_problem(
     cluster: Cluster, listener: ProgressListener = ignore_progress, mobility: Mobility | None = None
 ) -> Problem:
@@ -61,14 +83,16 @@ def build_problem(
     all_budgets = tuple(budgets(cluster))
     devices = device_problem(cluster, state, None if mobility is None else mobility.successors)
     class_key = _refined_class_key(cluster, _class_key(cluster, devices), mobility)
-    groups: dict[Hashable, list[int]] = {}
+    pods_by_key: dict[Hashable, list[int]] = {}
     for i in checked(cluster.pending, 1):
-        groups.setdefault(class_key(i), []).append(i)
-    static = {
-        cls: framework_for(cluster, pods[0]).static_mask(pods[0]) for cls, pods in checked(groups.items())
+        pods_by_key.setdefault(class_key(i), []).append(i)
+    static_masks = {
+        key: framework_for(cluster, pods[0]).static_mask(pods[0])
+        for key, pods in checked(pods_by_key.items())
     }
     if mobility is None:
-        victims = _victim_classes(cluster, state, groups, static, listener)
+        reach = _preemptor_reach(cluster, pods_by_key, static_masks)
+        victims = _preemptible_classes(cluster, state, reach, listener)
     else:
         victims = _moving_classes(cluster, state, mobility, class_key)
 
@@ -83,10 +107,11 @@ def build_problem(
         levels=cluster.levels,
         victims_on=by_node(victims),
     )
-    classes, pool = [], ArrayPool()
-    for index, (cls, pods) in enumerate(groups.items()):
-        listener("finding classes: classes", index, len(groups))
-        classes.append(_pod_class(problem, index, tuple(pods), static[cls], pool))
+    classes = []
+    pool = ArrayPool()  # lets the classes share equal arrays
+    for index, (key, pods) in enumerate(pods_by_key.items()):
+        listener("finding classes: classes", index, len(pods_by_key))
+        classes.append(_pod_class(problem, index, tuple(pods), static_masks[key], pool))
     return replace(problem, classes=tuple(classes))
 
 
@@ -153,40 +178,41 @@ def _pod_class(
     return replace(pod_class, limit=pool.shared(pod_class.limit), mask=pool.shared(pod_class.mask))
 
 
-def _victim_classes(
-    cluster: Cluster,
-    state: State,
-    groups: dict[Hashable, list[int]],
-    static_masks: dict[Hashable, Bools],
-    listener: ProgressListener,
+def _preemptor_reach(
+    cluster: Cluster, pods_by_key: dict[Hashable, list[int]], static_masks: dict[Hashable, Bools]
+) -> _PreemptorReach:
+    """Return the reach of the pending pods, given the pods and the static mask of each class key."""
+    nodes_by_priority: dict[int, Bools] = {}
+    queue_classes: set[str] = set()
+    queue_limited = np.zeros(cluster.n_nodes, dtype=np.bool_)
+    for key, pods in pods_by_key.items():
+        info, mask = cluster.pods[pods[0]], static_masks[key]
+        queueing = info.pod.spec.queueing or UNQUEUED
+        if mask.any():
+            queue_classes.update(queueing.preempts)
+        if info.preempts:
+            priority = min(info.priority, queueing.evicts_below)
+            nodes_by_priority[priority] = nodes_by_priority.get(priority, mask) | mask
+            if priority < info.priority:
+                queue_limited |= mask
+    max_priority = np.full(cluster.n_nodes, np.iinfo(np.int64).min, dtype=np.int64)
+    for priority, nodes in nodes_by_priority.items():
+        max_priority[nodes] = np.maximum(max_priority[nodes], priority)
+    return _PreemptorReach(max_priority, queue_limited, queue_classes)
+
+
+def _preemptible_classes(
+    cluster: Cluster, state: State, reach: _PreemptorReach, listener: ProgressListener
 ) -> tuple[VictimClass, ...]:
     """Return the running pods that a preemptor could evict, grouped by cost and freed resources.
 
     Pods that an eviction limit protects are excluded. A group that is evicted as a whole is included only
     if every member has a possible preemptor.
     """
-    nodes_by_priority: dict[int, Bools] = {}
-    preemptible: set[str] = set()
-    # Nodes with a preemptor that only its queue restricts. It may still replace terminating pods.
-    any_priority = np.zeros(cluster.n_nodes, dtype=np.bool_)
-    for cls, pods in groups.items():
-        info = cluster.pods[pods[0]]
-        queueing = info.pod.spec.queueing or UNQUEUED
-        preemptible.update(queueing.preempts if static_masks[cls].any() else ())
-        if info.preempts:
-            priority = min(info.priority, queueing.evicts_below)
-            nodes_by_priority[priority] = (
-                nodes_by_priority.get(priority, static_masks[cls]) | static_masks[cls]
-            )
-            any_priority |= static_masks[cls] & (priority < info.priority)
-    max_preemptor_priority = np.full(cluster.n_nodes, np.iinfo(np.int64).min, dtype=np.int64)
-    for priority, nodes in nodes_by_priority.items():
-        max_preemptor_priority[nodes] = np.maximum(max_preemptor_priority[nodes], priority)
-
     protected = never_evict_mask(cluster)
-    unevictable = _unevictable_groups(cluster, max_preemptor_priority, protected, preemptible)
+    unevictable_groups = _unevictable_groups(cluster, reach, protected)
     claims = _reserved_claims(state)
-    grouped: dict[tuple[object, ...], list[int]] = {}
+    pods_by_key: dict[_VictimKey, list[int]] = {}
     for number, i in enumerate(cluster.bound):
         if number % _PODS_PER_REPORT == 0:
             listener("finding victims: pods", number, len(cluster.bound))
@@ -195,35 +221,21 @@ def _victim_classes(
         group = unit_group(cluster, i)
         min_priority = min_preemptor_priority(cluster, i)
         if group is not None:
-            is_unevictable = group.index in unevictable
+            is_evictable = group.index not in unevictable_groups
         elif queue_class := victim_class(cluster, i):
-            is_unevictable = queue_class not in preemptible
+            is_evictable = queue_class in reach.queue_classes
         else:
-            is_unevictable = min_priority > max_preemptor_priority[node] and not (
-                info.terminating and any_priority[node]
+            # A queue's limit on priorities does not apply to terminating pods.
+            is_evictable = min_priority <= reach.max_priority[node] or (
+                info.terminating and reach.queue_limited[node]
             )
-        if is_unevictable:
-            continue
-        if protected is not None and protected[i]:
+        if not is_evictable or (protected is not None and protected[i]):
             continue
         charged_pdbs = () if info.terminating else tuple(charged_budgets(cluster, i))
-        pod_claims = claims.get(i, ())
-        unit = None if group is None else group.index
-        key = (
-            node,
-            unit,
-            info.cls,
-            info.usage,
-            info.guard,
-            info.terminating,
-            min_priority,
-            pod_claims,
-            charged_pdbs,
-        )
-        grouped.setdefault(key, []).append(i)
-    return tuple(
-        _victim_class(cluster, index, key, pods) for index, (key, pods) in enumerate(checked(grouped.items()))
-    )
+        atomic_group = None if group is None else group.index
+        traits = (info.cls, info.usage, info.guard, info.terminating, min_priority, claims.get(i, ()))
+        pods_by_key.setdefault(_VictimKey(node, atomic_group, charged_pdbs, traits), []).append(i)
+    return _victim_classes(cluster, pods_by_key)
 
 
 def _moving_classes(
@@ -231,63 +243,54 @@ def _moving_classes(
 ) -> tuple[VictimClass, ...]:
     """Return the movable pods, grouped by the resources they free and their replacement's class."""
     claims = _reserved_claims(state)
-    grouped: dict[tuple[object, ...], list[int]] = {}
+    pods_by_key: dict[_VictimKey, list[int]] = {}
     for i, successor in mobility.successors.items():
         info = cluster.pods[i]
-        node, charged_pdbs = int(state.node_of[i]), mobility.charges[i]
-        key = (node, None, class_key(successor), info.unit, info.usage, claims.get(i, ()), charged_pdbs)
-        grouped.setdefault(key, []).append(i)
-    return tuple(
-        _victim_class(cluster, index, key, pods) for index, (key, pods) in enumerate(checked(grouped.items()))
-    )
+        traits = (class_key(successor), info.unit, info.usage, claims.get(i, ()))
+        key = _VictimKey(int(state.node_of[i]), None, mobility.charges[i], traits)
+        pods_by_key.setdefault(key, []).append(i)
+    return _victim_classes(cluster, pods_by_key)
 
 
-def _unevictable_groups(
-    cluster: Cluster, max_preemptor_priority: Ints, protected: Bools | None, preemptible: set[str]
-) -> frozenset[int]:
+def _unevictable_groups(cluster: Cluster, reach: _PreemptorReach, protected: Bools | None) -> frozenset[int]:
     """Return the groups that are only evicted as a whole and have a member no pending pod can preempt.
 
-    Parameters
-    ----------
-    max_preemptor_priority : int64[N]
-        The highest priority of a possible preemptor on each node.
-    protected : bool[P] or None
-        The pods that an eviction limit protects.
-    preemptible : set of str
-        The victim classes that a pending pod's queue may preempt.
+    `protected` (bool[P]) marks the pods that an eviction limit protects.
     """
 
     def is_unevictable(i: int) -> bool:
         if protected is not None and protected[i]:
             return True
         if queue_class := victim_class(cluster, i):
-            return queue_class not in preemptible
-        return bool(
-            cluster.pods[i].priority >= max_preemptor_priority[list(preemptor_nodes(cluster, i))].max()
-        )
+            return queue_class not in reach.queue_classes
+        return bool(cluster.pods[i].priority >= reach.max_priority[list(preemptor_nodes(cluster, i))].max())
 
+    # `Group.unit` lists the running pods that are evicted together.
     return frozenset(group.index for group in units(cluster) if any(map(is_unevictable, group.unit)))
 
 
-def _victim_class(cluster: Cluster, index: int, key: tuple[object, ...], pods: Iterable[int]) -> VictimClass:
+def _victim_classes(cluster: Cluster, pods_by_key: dict[_VictimKey, list[int]]) -> tuple[VictimClass, ...]:
+    return tuple(
+        _victim_class(cluster, index, key, pods)
+        for index, (key, pods) in enumerate(checked(pods_by_key.items()))
+    )
+
+
+def _victim_class(cluster: Cluster, index: int, key: _VictimKey, pods: Iterable[int]) -> VictimClass:
     """Build the class of the running pods that share `key`, listing the most recently started pod first."""
     infos = [cluster.pods[i] for i in pods]
     infos.sort(key=lambda p: (p.start, p.index), reverse=True)
-    node, unit, *_, charged_pdbs = key  # `unit` is the pod group that is evicted as a whole, or None
-    assert isinstance(node, int)
-    assert unit is None or isinstance(unit, int)
-    assert isinstance(charged_pdbs, tuple)
     return VictimClass(
         index=index,
-        node=node,
+        node=key.node,
         pods=tuple(p.index for p in infos),
         priority=infos[0].priority,
         min_preemptor_priority=min_preemptor_priority(cluster, infos[0].index),
         usage=cluster.usage[infos[0].index],
         free=infos[0].terminating,
         guard=infos[0].guard,
-        charges=charged_pdbs,
-        unit=unit,
+        charges=key.charged_pdbs,
+        unit=key.atomic_group,
     )
 
 

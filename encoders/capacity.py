@@ -8,6 +8,8 @@ For the pod limit (*slots*), request and usage are 1. An overcommitted node reje
 resource, so its row is enforced only if such a pod is placed there. Checking the final state is enough,
 because the last pod to be bound sees all others, and no victim leaves after its preemptor.
 
+A class is `bounded` if its scheduler profile checks resources and slots at all.
+
 Units: milli-CPU, bytes, integer counts. Source: kube-scheduler 1.34.1 noderesources/fit.go.
 """
 
@@ -42,7 +44,7 @@ def encode(ctx: Context) -> None:
     problem = ctx.problem
     resources = problem.cluster.resources
     for node, node_name in enumerate(problem.cluster.node_names):
-        classes = problem.asking(name, ctx.classes_on(node))
+        classes = problem.asking(name, ctx.classes_on(node))  # those whose profile has this filter
         if not classes:
             continue
         victims = problem.victims_on.get(node, ())

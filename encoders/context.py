@@ -6,6 +6,7 @@ and `evicted`. A class has no variable for a node that it cannot use, and helper
 are created on first use. Variables are named so that exported models are readable.
 
 `checked` and `checkpoint` report the work done, so that a time limit or Ctrl-C can interrupt a long build.
+Handling eight existing variables counts as one unit of work, like creating one.
 """
 
 from __future__ import annotations
@@ -46,18 +47,7 @@ class Context:
         self._limits = [cls.limit.tolist() for cls in checked(problem.classes)]
         self._counts_by_class: list[dict[int, cp_model.IntVar]] = []
         self._classes_on: dict[int, list[PodClass]] = {}
-        new_int_var = self.model.new_int_var
-        for cls, limits in zip(problem.classes, self._limits, strict=True):
-            label = pods[cls.pod].key
-            row = {
-                node: new_int_var(0, limits[node], f"y[{label},{names[node]}]")
-                for node in np.flatnonzero(cls.mask).tolist()
-            }
-            self._counts_by_class.append(row)
-            checkpoint(len(row))
-            for node, variable in row.items():
-                self.counts[cls.index, node] = variable
-                self._classes_on.setdefault(node, []).append(cls)
+        self._add_placement_variables()
         self.evictions: dict[int, cp_model.IntVar] = {
             v.index: self.model.new_int_var(0, v.size, f"evicted[{pods[v.pod].key}]")
             for v in checked(problem.victims)
@@ -67,11 +57,7 @@ class Context:
             n: self.model.new_bool_var(f"bought[{names[n]}]") for n in sorted(problem.optional)
         }
         """For each node that the solution may buy, whether it is bought."""
-        for (index, node), variable in self.counts.items():
-            if node in self.bought:
-                limit = self._limits[index][node]
-                # y[c,n] <= limit·bought[n]
-                add_row(self.model, (1, -limit), (variable, self.bought[node]), LOWEST, 0)
+        self._require_purchases()
         self._placed_literals: dict[tuple[int, tuple[int, ...]], cp_model.IntVar] = {}
         self._evicted_literals: dict[int, cp_model.IntVar] = {}
         self._memo: dict[Hashable, Any] = {}
@@ -79,6 +65,29 @@ class Context:
         """Variables that a family needs to read back from a solution, by family name."""
         for cls in problem.classes:
             self.at_most(self.placed([cls]), cls.size, name=f"size[{pods[cls.pod].key}]")
+
+    def _add_placement_variables(self) -> None:
+        """Create y[c,n] for each node in a class's mask, and index the variables by class and by node."""
+        cluster = self.problem.cluster
+        new_int_var = self.model.new_int_var
+        for cls, limits in zip(self.problem.classes, self._limits, strict=True):
+            label = cluster.pods[cls.pod].key
+            count_on = {
+                node: new_int_var(0, limits[node], f"y[{label},{cluster.node_names[node]}]")
+                for node in np.flatnonzero(cls.mask).tolist()
+            }
+            self._counts_by_class.append(count_on)
+            checkpoint(len(count_on))
+            for node, variable in count_on.items():
+                self.counts[cls.index, node] = variable
+                self._classes_on.setdefault(node, []).append(cls)
+
+    def _require_purchases(self) -> None:
+        """Add y[c,n] <= limit·bought[n] for the nodes that exist only if they are bought."""
+        for (class_index, node), variable in self.counts.items():
+            if node in self.bought:
+                limit = self._limits[class_index][node]
+                add_row(self.model, (1, -limit), (variable, self.bought[node]), LOWEST, 0)
 
     def classes_on(self, node: int) -> Sequence[PodClass]:
         """Return the classes that may be placed on a node."""
@@ -94,15 +103,17 @@ class Context:
         uppers: list[int] = []
         node_list = None if nodes is None else list(nodes)
         for cls in classes:
-            row, limits = self._counts_by_class[cls.index], self._limits[cls.index]
+            count_on, limits = self._counts_by_class[cls.index], self._limits[cls.index]
             if node_list is not None and len(node_list) == 1:  # by far the most calls
                 node = node_list[0]
-                if node in row:
-                    variables.append(row[node])
+                if node in count_on:
+                    variables.append(count_on[node])
                     uppers.append(limits[node])
                 continue
-            feasible_nodes = row if node_list is None else [node for node in node_list if node in row]
-            variables += [row[node] for node in feasible_nodes]
+            feasible_nodes = (
+                count_on if node_list is None else [node for node in node_list if node in count_on]
+            )
+            variables += [count_on[node] for node in feasible_nodes]
             uppers += [limits[node] for node in feasible_nodes]
         checkpoint(1 + len(variables) // 8)
         return Terms(variables, [1] * len(variables), uppers)
@@ -137,21 +148,21 @@ class Context:
 
         It may also be true without a placement. None if no pod of the class can be placed there.
         """
-        row, limits = self._counts_by_class[cls.index], self._limits[cls.index]
+        count_on, limits = self._counts_by_class[cls.index], self._limits[cls.index]
         node_list = np.flatnonzero(nodes).tolist() if isinstance(nodes, np.ndarray) else sorted(nodes)
-        feasible_nodes = tuple(n for n in node_list if n in row)
+        feasible_nodes = tuple(n for n in node_list if n in count_on)
         checkpoint(1 + len(node_list) // 8)
         if not feasible_nodes:
             return None
         key = (cls.index, feasible_nodes)
         if key not in self._placed_literals:
             if len(feasible_nodes) == 1 and limits[feasible_nodes[0]] == 1:
-                self._placed_literals[key] = row[feasible_nodes[0]]  # the count is already a Boolean
+                self._placed_literals[key] = count_on[feasible_nodes[0]]  # the count is already a Boolean
             else:
                 label = self.problem.cluster.pods[cls.pod].key
                 literal = self.model.new_bool_var(f"lands[{label},{len(self._placed_literals)}]")
                 for n in feasible_nodes:  # y[c,n] <= limit·literal
-                    add_row(self.model, (1, -limits[n]), (row[n], literal), LOWEST, 0)
+                    add_row(self.model, (1, -limits[n]), (count_on[n], literal), LOWEST, 0)
                 self._placed_literals[key] = literal
         return self._placed_literals[key]
 

@@ -7,7 +7,9 @@ several pods, owned by a pod group, or already allocated. An *alternative* is a 
 entry of its `firstAvailable` list.
 
 A *shared* device may be allocated to several claims at once. A `View` holds the devices that one node can
-access. Pods and nodes are indices into the `Cluster`, and N is the number of nodes.
+access. Pods and nodes are indices into the `Cluster`, and N is the number of nodes. `Device` (in
+`framework.dra.devices`) explains `content`, `identity` and `barred`. Equal claims have an equal
+`spec.number`.
 """
 
 from __future__ import annotations
@@ -220,6 +222,7 @@ class DeviceProblem:
         """Bound how many claims with equal requests can have devices on a node at once."""
         key = (spec.number, node)
         if key not in self._max_claims_cache:
+            # A request with several alternatives gives no bound.
             alternatives = [
                 request.alternatives[0] for request in spec.requests if len(request.alternatives) == 1
             ]
@@ -233,6 +236,7 @@ class DeviceProblem:
     def _max_requests(self, alternative: Alternative, node: int) -> int:
         """Bound how many copies of an alternative the devices of a node can serve at once."""
         options = self.options(alternative, node)
+        # Neither `adminAccess` nor a share uses up a device.
         if alternative.admin or any(kind.shared and self.may_be_free(kind) for kind, _ in options):
             return UNBOUNDED if options else 0
         if alternative.all_devices and not all(
@@ -286,11 +290,7 @@ class DeviceProblem:
             Whether it matters which of several equivalent devices a claim gets. If so, each device gets its
             own kind, unless there are too many.
         """
-        holders: dict[int, str] = {}
-        for key, allocation in self.claims.allocations.items():
-            for result in allocation.results:
-                if not result.admin and not (result.share and self.index.shares):
-                    holders[self.index.inventory.identify(result.id)] = key
+        holders = self._exclusive_holders()
         kinds: dict[Hashable, DeviceKind] = {}
         visible = self._visible_devices()
         self.distinct_devices = identity_matters and len(visible) <= MAX_DISTINCT_DEVICES
@@ -298,24 +298,28 @@ class DeviceProblem:
         for device, nodes in visible.values():
             accessible_nodes = self._accessible_nodes(device)
             holder = holders.get(device.identity)
-            kind_key: Hashable = (
-                device.number
-                if device.shared or self.distinct_devices
-                else (
-                    device.content,
-                    tuple((t.key, t.value, t.effect) for t in device.taints),
-                    device.counters,
-                    device.barred,
-                    holder,
-                    nodes,
-                    None if accessible_nodes is None else accessible_nodes.tobytes(),
-                )
-            )
+            kind_key: Hashable
+            if device.shared or self.distinct_devices:
+                kind_key = device.number
+            else:
+                taints = tuple((taint.key, taint.value, taint.effect) for taint in device.taints)
+                access = None if accessible_nodes is None else accessible_nodes.tobytes()
+                kind_key = (device.content, taints, device.counters, device.barred, holder, nodes, access)
             if kind_key not in kinds:
                 kinds[kind_key] = DeviceKind(len(kinds), [], holder, accessible_nodes)
             kinds[kind_key].devices.append(device)
             self._kind_of[device.number] = kinds[kind_key]
         self.kinds = list(kinds.values())
+
+    def _exclusive_holders(self) -> dict[int, str]:
+        """Return the key of the claim that holds each exclusively allocated device, by `Device.identity`."""
+        holders: dict[int, str] = {}
+        for key, allocation in self.claims.allocations.items():
+            for result in allocation.results:
+                is_share = result.share and self.index.shares
+                if not result.admin and not is_share:
+                    holders[self.index.inventory.identify(result.id)] = key
+        return holders
 
     def _accessible_nodes(self, device: Device) -> Bools | None:
         masks = [mask for mask in (device.slice.nodes, device.nodes) if mask is not None]

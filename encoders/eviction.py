@@ -20,6 +20,9 @@ Terminating pods cost nothing, and need a preemptor of higher priority only if t
 
     Σ evicted[v] <= evictions,    Σ violating[v] <= violations
 
+In a `VictimClass`, `free` means terminating, and `charges` lists the PDBs. A job queue may reserve the right
+to evict its pods for certain queues; `victim_class` then names the pod's *queue class*.
+
 Source: docs/model.md, "The objective"; KEP-4664; kube-scheduler 1.34.1 defaultpreemption;
 `framework.rules.budgets`.
 """
@@ -58,7 +61,7 @@ def encode(ctx: Context) -> None:
     if not ctx.problem.partial:  # in a subproblem, the preemptor may be one of the omitted pods
         for v in ctx.problem.victims:
             variable = ctx.evictions[v.index]
-            ctx.model.add(variable <= v.size * preemptors.of(v))
+            ctx.model.add(variable <= v.size * preemptors.of_victim(v))
     violating = _budget_rows(ctx, preemptors)
     _limit_rows(ctx, violating)
     _add_tiers(ctx, violating)
@@ -73,15 +76,16 @@ class _Preemptors:
         self._queues_limit_preemption = not all(
             preempts_by_priority(cluster, c.pod) for c in ctx.problem.classes
         )
-        # Both caches are keyed by (nodes, priority): the lowest priority found, and the one requested.
+        # By (nodes, the lowest priority among the possible preemptors), which identifies these preemptors.
         self._literals: dict[tuple[tuple[int, ...], int], cp_model.IntVar] = {}
+        # The same literals by (nodes, the requested minimum priority).
         self._by_priority: dict[tuple[tuple[int, ...], int], cp_model.IntVar] = {}
 
-    def of(self, v: VictimClass) -> cp_model.IntVar:
+    def of_victim(self, v: VictimClass) -> cp_model.IntVar:
         """Return a literal that implies that a pod which may evict the victim is placed, given job queues."""
         ctx, cluster = self._ctx, self._ctx.problem.cluster
         if not (self._queues_limit_preemption or victim_class(cluster, v.pod)):
-            return self.above(v, v.min_preemptor_priority)
+            return self.of_priority(v, v.min_preemptor_priority)
         nodes = preemptor_nodes(cluster, v.pod)
         everywhere = len(nodes) == cluster.n_nodes
 
@@ -94,10 +98,10 @@ class _Preemptors:
             ctx.at_most(Terms().add(literal, 1).extend(placed, -1), 0)
             return literal
 
-        queue_class = (victim_class(cluster, v.pod), v.free, v.min_preemptor_priority)
-        return ctx.memo(("queued preemptor", None if everywhere else nodes, queue_class), new_literal)
+        victim_traits = (victim_class(cluster, v.pod), v.free, v.min_preemptor_priority)
+        return ctx.memo(("queued preemptor", None if everywhere else nodes, victim_traits), new_literal)
 
-    def above(self, v: VictimClass, priority: int) -> cp_model.IntVar:
+    def of_priority(self, v: VictimClass, priority: int) -> cp_model.IntVar:
         """Return a literal that implies that a preemptor of at least this priority is placed.
 
         It must be on the victim's node, or on a node of the group that is evicted with the victim.
@@ -110,11 +114,11 @@ class _Preemptors:
         classes = {
             c.index: c for n in nodes for c in ctx.classes_on(n) if c.preempts and c.priority >= priority
         }
-        # Equal sets of classes share a literal. Their lowest priority identifies the set.
-        key = (nodes, min((c.priority for c in classes.values()), default=priority))
+        lowest_priority = min((c.priority for c in classes.values()), default=priority)
+        key = (nodes, lowest_priority)
         if key not in self._literals:
             node_names = ",".join(ctx.problem.cluster.node_names[n] for n in nodes)
-            literal = ctx.model.new_bool_var(f"preemptor[{node_names},{key[1]}]")
+            literal = ctx.model.new_bool_var(f"preemptor[{node_names},{lowest_priority}]")
             ctx.at_most(Terms().add(literal, 1).extend(ctx.placed(classes.values(), nodes), -1), 0)
             self._literals[key] = literal
         self._by_priority[nodes, priority] = self._literals[key]
@@ -122,6 +126,7 @@ class _Preemptors:
 
 
 def _preemptors_of(problem: Problem, v: VictimClass, classes: Iterable[PodClass]) -> list[PodClass]:
+    """Return those of the classes whose priority and queue let them evict the victim."""
     outranking = (c for c in classes if c.preempts and c.priority >= v.min_preemptor_priority)
     return [c for c in outranking if may_evict(problem.cluster, c.pod, v.pod)]
 
@@ -163,7 +168,7 @@ def _violating(ctx: Context, preemptors: _Preemptors, v: VictimClass) -> cp_mode
     variable = ctx.model.new_int_var(0, v.size, f"violating[{key}]")
     ctx.model.add(variable <= ctx.evictions[v.index])
     if v.guard is not None and not ctx.problem.partial:
-        ctx.model.add(variable <= v.size * preemptors.above(v, max(v.guard, v.min_preemptor_priority)))
+        ctx.model.add(variable <= v.size * preemptors.of_priority(v, max(v.guard, v.min_preemptor_priority)))
     return variable
 
 
@@ -197,13 +202,13 @@ def eviction_tiers(problem: Problem, evictions: Iterable[EvictionCount]) -> dict
         level = problem.belongs_to(v.priority)
         if level is None:
             continue
-        counted = evicted.setdefault((level, v.priority), Terms()).add(v.evicted, v.size)
+        level_evictions = evicted.setdefault((level, v.priority), Terms()).add(v.evicted, v.size)
         violation_level = problem.belongs_to(v.priority, v.guard)
         if v.violating is None or violation_level is None:
             continue
         violations[violation_level].add(v.violating, v.size)
-        if violation_level != level:
-            counted.add(v.violating, v.size, -1)
+        if violation_level != level:  # the guard moves the violating victims to a higher level
+            level_evictions.add(v.violating, v.size, -1)
             evicted.setdefault((violation_level, v.priority), Terms()).add(v.violating, v.size)
     terms_by_tier: dict[str, Terms] = {}
     for level in problem.levels:
@@ -228,22 +233,22 @@ def couplings(problem: Problem) -> Iterator[Tie]:
     """Couple the victims that share a binding PDB or limit, and a queue's victims to their preemptors."""
     if problem.mobility is not None:
         return
-    queued: dict[tuple[str, int], list[VictimClass]] = {}
+    by_queue_class: dict[tuple[str, int], list[VictimClass]] = {}
     for v in problem.victims:
         if queue_class := victim_class(problem.cluster, v.pod):
-            queued.setdefault((queue_class, v.priority), []).append(v)
-    for victims in queued.values():
+            by_queue_class.setdefault((queue_class, v.priority), []).append(v)
+    for victims in by_queue_class.values():
         yield Tie(_preemptors_of(problem, victims[0], problem.classes), victims)
-    exceeded = list(violable_budgets(problem))
-    for _, victims in exceeded:
+    violable = list(violable_budgets(problem))
+    for _, victims in violable:
         yield Tie((), victims)
     limits = problem.cluster.snapshot.limits
     counted = _counted_victims(problem)
     if limits.evictions is not None and sum(v.size for v in counted) > limits.evictions:
         yield Tie((), counted)
-    violations = {v.index: v for _, victims in exceeded for v in victims}
-    if limits.violations is not None and sum(v.size for v in violations.values()) > limits.violations:
-        yield Tie((), list(violations.values()))
+    may_violate = {v.index: v for _, victims in violable for v in victims}
+    if limits.violations is not None and sum(v.size for v in may_violate.values()) > limits.violations:
+        yield Tie((), list(may_violate.values()))
 
 
 FAMILY = Family(name, applies, encode, ties=couplings)

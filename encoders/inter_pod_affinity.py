@@ -17,6 +17,8 @@ Source: kube-scheduler 1.34.1 interpodaffinity/filtering.go.
 
 *Fixed* pods are the running pods that no plan evicts. `ids` gives each node's domain, or -1 if the node lacks
 the topology label. `Problem.asking` selects the classes whose scheduler profile has this filter.
+`ctx.lands` gives the literal that a pod of a class is placed on some nodes, and `ctx.all_gone` that a whole
+victim class is evicted.
 """
 
 from __future__ import annotations
@@ -168,11 +170,11 @@ def _anti_affinity_of_running(ctx: Context) -> None:
         if not repelled:
             continue
         ids = cluster.domains(group.term.topology_key).ids
-        fixed = problem.state.counts(group.carriers).copy()
+        n_fixed_carriers = problem.state.counts(group.carriers).copy()
         for v in victims.get(group.term, ()):
-            fixed[v.node] -= v.size
+            n_fixed_carriers[v.node] -= v.size
         for cls in repelled:
-            _forbid(ctx, cls, np.isin(ids, ids[fixed > 0]) & (ids >= 0))
+            _forbid(ctx, cls, np.isin(ids, ids[n_fixed_carriers > 0]) & (ids >= 0))
             for v in victims.get(group.term, ()):
                 if ids[v.node] >= 0:
                     _require_eviction(ctx, cls, np.asarray(ids == ids[v.node]), [v])
@@ -193,6 +195,7 @@ def _require_eviction(ctx: Context, cls: PodClass, nodes: Bools, victims: Iterab
 
 
 def _classes_by_terms(problem: Problem) -> dict[tuple[AffinityTerm, ...], list[PodClass]]:
+    """Group the classes that have this filter by their required affinity terms, omitting those without."""
     groups: dict[tuple[AffinityTerm, ...], list[PodClass]] = {}
     for cls in problem.asking(name, problem.classes):
         if terms := tuple(required_affinity(problem.cluster, cls.pod)):
@@ -205,7 +208,7 @@ def deadlocked_classes(problem: Problem) -> set[int]:
 
     The rows on the final placement would accept such a cycle, although none of its pods can be the first.
     """
-    awaited: dict[int, set[int]] = {}
+    awaited: dict[int, set[int]] = {}  # class -> the classes of which one must be bound before it
     for terms, classes in _classes_by_terms(problem).items():
         matching = _matching(problem, *terms)
         if not (matching.victims or len(matching.fixed_nodes)):
@@ -230,37 +233,41 @@ def _add_affinity_terms(ctx: Context, terms: tuple[AffinityTerm, ...], classes: 
     """Require a match or the starter in each domain that receives a pod with these affinity terms."""
     problem = ctx.problem
     cluster = problem.cluster
-    matches = problem.by_labels(lambda j: all(matches_incoming(cluster, t, j) for t in terms))
+    matches_terms = problem.by_labels(lambda j: all(matches_incoming(cluster, t, j) for t in terms))
     matching = _matching(problem, *terms)
-    starters = [c for c in classes if matches(c.pod)]
+    starters = [c for c in classes if matches_terms(c.pod)]
     has_topology_key = np.zeros(cluster.n_nodes, bool)
     for term in terms:
         has_topology_key |= cluster.domains(term.topology_key).ids >= 0
-    running = [v for v in matching.victims if has_topology_key[v.node]]
-    start: dict[int, Terms] = {}
+    matching_victims = [v for v in matching.victims if has_topology_key[v.node]]
+    # The first-pod rule can apply only if every running match can be evicted.
+    starter_on: dict[int, Terms] = {}
     if starters and not matching.fixed[has_topology_key].any():
-        start = _starters(ctx, starters, running)
+        starter_on = _add_starter_literals(ctx, starters, matching_victims)
     for cls in classes:
-        support = (
-            [c for c in matching.classes if c not in starters] if cls in starters else list(matching.classes)
-        )
+        # Possible starters cannot be each other's first match.
+        supporting_classes = list(matching.classes)
+        if cls in starters:
+            supporting_classes = [c for c in supporting_classes if c not in starters]
         for term in terms:
             ids = cluster.domains(term.topology_key).ids
             _forbid(ctx, cls, ids < 0)
             for nodes in _domains(ctx, term.topology_key, [cls]):
-                if matching.fixed[nodes].any() or any(nodes[v.node] for v in running):
-                    continue
+                if matching.fixed[nodes].any() or any(nodes[v.node] for v in matching_victims):
+                    continue  # the domain has a running match
                 node_list = np.flatnonzero(nodes).tolist()
-                reasons = ctx.placed(support, node_list)
+                n_supporters = ctx.placed(supporting_classes, node_list)
                 if cls in starters:
                     for node in node_list:
-                        reasons.extend(start.get(node, Terms()))
+                        n_supporters.extend(starter_on.get(node, Terms()))
                 is_placed = ctx.lands(cls, nodes)
                 if is_placed is not None:
-                    ctx.at_most(Terms().add(is_placed, 1).extend(reasons, -1), 0)
+                    ctx.at_most(Terms().add(is_placed, 1).extend(n_supporters, -1), 0)
 
 
-def _starters(ctx: Context, starters: list[PodClass], running: list[VictimClass]) -> dict[int, Terms]:
+def _add_starter_literals(
+    ctx: Context, starters: list[PodClass], matching_victims: list[VictimClass]
+) -> dict[int, Terms]:
     """Return, by node, a literal that the starter is placed there; at most one of them is true."""
     literals: dict[int, Terms] = {}
     total = Terms()
@@ -272,7 +279,7 @@ def _starters(ctx: Context, starters: list[PodClass], running: list[VictimClass]
             f"starts[{ctx.problem.cluster.node_names[node]},{len(ctx.model.proto.variables)}]"
         )
         ctx.at_most(Terms().add(literal, 1).extend(placed, -1), 0)
-        for v in running:
+        for v in matching_victims:
             ctx.model.add_implication(literal, ctx.all_gone(v))
         literals[node] = Terms().add(literal, 1)
         total.add(literal, 1)
@@ -351,13 +358,16 @@ def _one_way_pairs(problem: Problem) -> dict[PodClass, dict[PodClass, None]]:
         if _is_symmetric(term) and not unfiltered:
             continue
         matching = _matching(problem, term).classes
+        # These classes also reject a domain that already contains the carrier.
         mutual = frozenset(_repelled(problem, term).classes) - unfiltered
         one_sided = [c for c in matching if c not in mutual]
-        for a in carriers:
-            for b in matching if a in unfiltered else one_sided:
-                if _one_way(cluster, a.pod, b.pod):
-                    pairs.setdefault(a, {})[b] = None
-                    pairs.setdefault(b, {})[a] = None
+        for carrier in carriers:
+            # A carrier without the filter ignores its own term, so any match may be one-sided.
+            candidates = matching if carrier in unfiltered else one_sided
+            for other in candidates:
+                if _one_way(cluster, carrier.pod, other.pod):
+                    pairs.setdefault(carrier, {})[other] = None
+                    pairs.setdefault(other, {})[carrier] = None
     return pairs
 
 

@@ -67,15 +67,19 @@ class Mobility:
         Pods with different keys must be in different classes, so that the model can count them separately.
         """
         rules = self.rules
-        jobs = {i: limit.job for limit in self.retry_limits for i in limit.pods}
+        keys: dict[int, Hashable] = {}
+        for limit in self.retry_limits:
+            for i in limit.pods:
+                keys[self.successors[i]] = limit.job
         # Unhealthy pods, and pods that must move to the same node (`sharers`), each form their own class.
-        unique = {i for pods in rules.sharers for i in pods} | rules.allowances.unhealthy
-        keys: dict[int, Hashable] = {
-            self.successors[i]: i if i in unique else jobs[i] for i in {*jobs, *unique}
-        }
-        for k, quota in enumerate(rules.allowances.quotas):
+        for i in {i for pods in rules.sharers for i in pods} | rules.allowances.unhealthy:
+            keys[self.successors[i]] = i
+        # Pods stay together only if their replacements need the same additional amount of each quota.
+        for quota_index, quota in enumerate(rules.allowances.quotas):
             for i, amount in quota.growth.items():
-                keys[self.successors[i]] = keys.get(self.successors[i]), k, amount
+                replacement = self.successors[i]
+                keys[replacement] = (keys.get(replacement), quota_index, amount)
+        # Each nominated pod also forms its own class.
         return keys | {i: i for i in rules.nominees}
 
     @property

@@ -18,6 +18,10 @@ A node n is *free* if no movable pod stays or is placed on it:
 The second row is implied by the first and the capacity constraint, but makes the linear relaxation as tight
 as the aggregate bound. It is scaled, with requests rounded down.
 
+`Mobility` holds the movable pods, the limits and the goal. Capacity rows cover only classes that are
+`bounded` (their profile checks resources) and not `served` (they request no resource that DRA devices may
+provide).
+
 Source: docs/rebalance.md; docs/model.md, "Moves".
 """
 
@@ -64,13 +68,15 @@ def encode_move_rules(ctx: Context, mobility: Mobility) -> None:
         ctx.at_most(ctx.evicted(victims.values()), limit.retries, name=f"retries[{limit.job}]")
     for quota, growth, free in rules.allowances.quotas:
         # `growth` is the additional quota that each pod's replacement uses. One pod represents its class.
-        one_each = {victim_of[i].index: i for i in growth}.values()
-        added = ctx.evicted([victim_of[i] for i in one_each]).weighted([growth[i] for i in one_each])
+        representatives = {victim_of[i].index: i for i in growth}.values()
+        added = ctx.evicted([victim_of[i] for i in representatives]).weighted(
+            [growth[i] for i in representatives]
+        )
         ctx.at_most(added, free, name=f"quota[{quota}]")
     for pods in rules.wholes:  # all of these pods move, or none
-        moves = ctx.model.new_bool_var(f"whole[{pods[0]}]")
+        all_move = ctx.model.new_bool_var(f"whole[{pods[0]}]")
         for i in pods:
-            ctx.model.add(ctx.evictions[victim_of[i].index] == victim_of[i].size * moves)
+            ctx.model.add(ctx.evictions[victim_of[i].index] == victim_of[i].size * all_move)
     for pods in rules.sharers:  # these pods move to the same node
         for one, other in pairwise(class_of[mobility.successors[i]] for i in pods):
             for node in np.flatnonzero(one.mask | other.mask).tolist():
@@ -102,8 +108,8 @@ def _reserve(ctx: Context, mobility: Mobility, node: int, priority: int) -> None
 
 def add_floors(model: cp_model.CpModel, mobility: Mobility, free: Mapping[int, cp_model.IntVar]) -> None:
     """Keep node groups at their minimum size, given a literal for each node that may become free."""
-    for nodes, upper in mobility.floors:
-        model.add(sum(free[n] for n in nodes if n in free) <= upper)
+    for nodes, max_emptied in mobility.floors:
+        model.add(sum(free[n] for n in nodes if n in free) <= max_emptied)
 
 
 def applies(problem: Problem) -> bool:
@@ -180,32 +186,34 @@ def _add_goal_tiers(ctx: Context, mobility: Mobility, movable: dict[int, list[Vi
 def _free_nodes(ctx: Context, mobility: Mobility) -> None:
     """Add free[n] for each node that may be emptied, and the tiers for the price and the free nodes."""
     cluster = ctx.problem.cluster
-    free, price = Terms(), Terms()
-    emptiable_nodes = np.flatnonzero(~mobility.kept).tolist()
+    n_free, price = Terms(), Terms()
+    emptiable_nodes = np.flatnonzero(~mobility.kept).tolist()  # `kept` nodes have an unmovable pod
     for node in emptiable_nodes:
-        literal = ctx.model.new_bool_var(f"free[{cluster.node_names[node]}]")
+        is_free = ctx.model.new_bool_var(f"free[{cluster.node_names[node]}]")
         if node in ctx.bought:  # every purchase is paid for
-            ctx.model.add(literal + ctx.bought[node] == 1)
+            ctx.model.add(is_free + ctx.bought[node] == 1)
         victims = ctx.problem.victims_on.get(node, ())
-        for v in victims:
-            row = (ctx.evictions[v.index], literal)
-            add_row(ctx.model, (-1, v.size), row, LOWEST, 0)
-        for cls in ctx.classes_on(node):
+        for v in victims:  # size(v)·free[n] <= moved[v]
+            add_row(ctx.model, (-1, v.size), (ctx.evictions[v.index], is_free), LOWEST, 0)
+        for cls in ctx.classes_on(node):  # y[c,n] <= upper·(1 − free[n])
             upper = int(cls.limit[node])
-            add_row(ctx.model, (1, upper), (ctx.counts[cls.index, node], literal), LOWEST, upper)
-        _add_load_rows(ctx, node, victims, literal)
-        free.add(literal, 1)
+            add_row(ctx.model, (1, upper), (ctx.counts[cls.index, node], is_free), LOWEST, upper)
+        _add_load_rows(ctx, node, victims, is_free)
+        n_free.add(is_free, 1)
         if mobility.prices is not None:
-            price.add(literal, 1, -int(mobility.prices[node]))
-    add_floors(ctx.model, mobility, dict(zip(emptiable_nodes, free.variables, strict=True)))
+            price.add(is_free, 1, -int(mobility.prices[node]))
+    add_floors(ctx.model, mobility, dict(zip(emptiable_nodes, n_free.variables, strict=True)))
     if mobility.prices is not None:
         price.constant = int(mobility.prices.sum())
         ctx.goal(tiers.PRICE, "min", price)
-    ctx.goal(tiers.FREE_NODES, "max", free)
+    ctx.goal(tiers.FREE_NODES, "max", n_free)
 
 
-def _add_load_rows(ctx: Context, node: int, victims: Sequence[VictimClass], literal: object) -> None:
-    """Add the scaled rows that link a node's load to whether it is empty."""
+def _add_load_rows(ctx: Context, node: int, victims: Sequence[VictimClass], is_free: cp_model.IntVar) -> None:
+    """Add the scaled rows: load + capacity·free[n] <= capacity, for the pod slots and each resource.
+
+    `capacity` is the amount that the node's unmovable pods leave for the movable and the new ones.
+    """
     problem = ctx.problem
     classes = [
         c
@@ -231,11 +239,11 @@ def _add_load_rows(ctx: Context, node: int, victims: Sequence[VictimClass], lite
             continue
         scale = -(-capacity // _MAX_SCALED_CAPACITY)  # rounded up
         scaled_usages = [u // scale for u in usages]
-        row = placed.weighted([a // scale for a in requests]).extend(
-            moved.weighted([-h for h in scaled_usages])
+        row = placed.weighted([request // scale for request in requests]).extend(
+            moved.weighted([-usage for usage in scaled_usages])
         )
-        row.constant = sum(h * v.size for h, v in zip(scaled_usages, victims, strict=True))
-        row.add(literal, 1, capacity // scale)  # type: ignore[arg-type]
+        row.constant = sum(usage * v.size for usage, v in zip(scaled_usages, victims, strict=True))
+        row.add(is_free, 1, capacity // scale)
         ctx.at_most(row, capacity // scale, name=f"free.room[{problem.cluster.node_names[node]}]")
 
 

@@ -16,6 +16,9 @@ first, and so attach shared volumes in advance:
 A node already over its limit rejects only pods that need a new attachment, so its row is enforced only if
 such a pod is placed there.
 
+A volume's *identity* is its driver and handle. An *unfiltered* class is one whose profile lacks this filter;
+`Problem.asking` selects the others.
+
 Source: kube-scheduler 1.34.1 plugins/nodevolumelimits/csi.go.
 """
 
@@ -75,39 +78,35 @@ class _DriverLimit:
         problem = self.ctx.problem
         assert problem.state.volumes is not None
         n_attached = int(problem.state.volumes.counts[self.driver][self.node])
+        over_limit = n_attached > limit
         terms = Terms()
-        users: dict[tuple[str, str], list[PodClass]] = {}
-        attaching: list[PodClass] = []
+        pending_users: dict[tuple[str, str], list[PodClass]] = {}
+        attaching: list[PodClass] = []  # the classes whose placement needs a new attachment
         for cls in classes:
             n_exclusive, shared = self._volumes_of(cls.pod)
             if n_exclusive:
                 terms.extend(self.ctx.placed([cls], [self.node]), n_exclusive)
                 attaching.append(cls)
             for volume in shared:
-                users.setdefault(volume.identity, []).append(cls)
-        victims: dict[tuple[str, str], list[VictimClass]] = {}
+                pending_users.setdefault(volume.identity, []).append(cls)
+        evictable_users: dict[tuple[str, str], list[VictimClass]] = {}
         for victim in problem.victims_on.get(self.node, ()):
             n_exclusive, shared = self._volumes_of(victim.pod)
             if n_exclusive:
                 terms.extend(self.ctx.evicted([victim]), -n_exclusive)
             for volume in shared:
-                victims.setdefault(volume.identity, []).append(victim)
+                evictable_users.setdefault(volume.identity, []).append(victim)
         always_attached = self._always_attached()
-        for identity in dict.fromkeys((*users, *victims)):
+        for identity in dict.fromkeys((*pending_users, *evictable_users)):
             if identity in always_attached:
                 continue
-            holders = victims.get(identity, [])
-            terms.add(self._attached(identity, users.get(identity, []), holders), 1)
+            holders = evictable_users.get(identity, [])
+            terms.add(self._attached(identity, pending_users.get(identity, []), holders), 1)
             if holders:
                 n_attached -= 1  # the literal now counts this volume
             elif not self._unfiltered_users(identity):
-                attaching += users[identity]
-        self._add(
-            terms,
-            limit - n_attached,
-            over_limit=int(problem.state.volumes.counts[self.driver][self.node]) > limit,
-            attaching=attaching,
-        )
+                attaching += pending_users[identity]
+        self._add_row(terms, limit - n_attached, over_limit=over_limit, attaching=attaching)
 
     def _volumes_of(self, pod: int) -> tuple[int, list[Attached]]:
         """Return the number of a pod's unshared volumes, and its shared volumes."""
@@ -147,11 +146,11 @@ class _DriverLimit:
         literal = model.new_bool_var(
             f"attached[{identity[1]},{self.ctx.problem.cluster.node_names[self.node]}]"
         )
-        before = self._unfiltered_users(identity) if users else []
+        attached_by_unfiltered = self._unfiltered_users(identity) if users else []
         for cls in users:
             is_placed = self.ctx.lands(cls, [self.node])
             if is_placed is not None:
-                model.add_bool_or([is_placed.negated(), literal, *before])
+                model.add_bool_or([is_placed.negated(), literal, *attached_by_unfiltered])
         for victim in victims:
             model.add_bool_or([literal, self.ctx.all_gone(victim)])
         return literal
@@ -168,7 +167,7 @@ class _DriverLimit:
             and (is_placed := self.ctx.lands(cls, [self.node])) is not None
         ]
 
-    def _add(self, terms: Terms, free: int, *, over_limit: bool, attaching: list[PodClass]) -> None:
+    def _add_row(self, terms: Terms, free: int, *, over_limit: bool, attaching: list[PodClass]) -> None:
         """Add `terms <= free`; on a node over its limit, only if a class of `attaching` is placed."""
         label = f"{self.driver}[{self.ctx.problem.cluster.node_names[self.node]}]"
         args = (self.ctx.model, terms.coefficients, terms.variables, terms.uppers, free)
@@ -182,39 +181,60 @@ class _DriverLimit:
 def order_sensitive(problem: Problem) -> Iterator[Relation]:
     """Relate a class to the other users of its driver, if one of them may attach its volume first."""
     attachments = attachments_of(problem.cluster)
-    filtered_classes = problem.asking(name, problem.classes)
-    pod_volumes = [(c, attachments.of(c.pod)) for c in filtered_classes if attachments.of(c.pod)]
-    if not pod_volumes:
-        return
+    with_volumes = [c for c in problem.asking(name, problem.classes) if attachments.of(c.pod)]
+    if with_volumes:
+        yield from _relations_to_unfiltered(problem, with_volumes)
+        yield from _relations_by_driver(problem, with_volumes)
+
+
+def _relations_to_unfiltered(problem: Problem, filtered_classes: list[PodClass]) -> Iterator[Relation]:
+    """Relate each class to the unfiltered classes that may attach one of its volumes without a check."""
+    attachments = attachments_of(problem.cluster)
     filtered = frozenset(filtered_classes)
     unfiltered_classes = [c for c in problem.classes if c not in filtered and attachments.of(c.pod)]
-    if unfiltered_classes:
-        for cls, volumes in pod_volumes:
-            shared = {v.identity for v in volumes}
-            before = [
-                c for c in unfiltered_classes if any(v.identity in shared for v in attachments.of(c.pod))
-            ]
-            if before:  # an earlier pod may attach its volume without being counted
-                yield Relation(cls, before)
-    victim_volumes = [(v, attachments.of(v.pod)) for v in problem.victims if attachments.of(v.pod)]
-    over_limit = {
+    for cls in filtered_classes:
+        identities = {volume.identity for volume in attachments.of(cls.pod)}
+        sharing = [
+            other
+            for other in unfiltered_classes
+            if any(volume.identity in identities for volume in attachments.of(other.pod))
+        ]
+        if sharing:
+            yield Relation(cls, sharing)
+
+
+def _relations_by_driver(problem: Problem, filtered_classes: list[PodClass]) -> Iterator[Relation]:
+    """Relate a class to all users of a driver, if one of its volumes of that driver is already attached.
+
+    This covers volumes that a VolumeAttachment names, and those that a victim uses on a node over its limit.
+    """
+    attachments = attachments_of(problem.cluster)
+    victims = [v for v in problem.victims if attachments.of(v.pod)]
+    on_nodes_over_limit = {
         volume.identity
-        for v, volumes in victim_volumes
-        for volume in volumes
+        for v in victims
+        for volume in attachments.of(v.pod)
         if _is_over_limit(problem, v.node, volume.driver)
     }
-    # The classes and victims that use any of a set of drivers, cached by that set.
-    users: dict[frozenset[str], tuple[list[PodClass], list[VictimClass]]] = {}
-    for cls, volumes in pod_volumes:
-        drivers = frozenset(v.driver for v in volumes if attachments.is_known(v) or v.identity in over_limit)
+
+    def uses_any(drivers: frozenset[str], pod: int) -> bool:
+        return any(volume.driver in drivers for volume in attachments.of(pod))
+
+    users_by_drivers: dict[frozenset[str], tuple[list[PodClass], list[VictimClass]]] = {}
+    for cls in filtered_classes:
+        drivers = frozenset(
+            volume.driver
+            for volume in attachments.of(cls.pod)
+            if attachments.is_known(volume) or volume.identity in on_nodes_over_limit
+        )
         if not drivers:
             continue
-        if drivers not in users:
-            users[drivers] = (
-                [c for c, other_volumes in pod_volumes if any(v.driver in drivers for v in other_volumes)],
-                [v for v, other_volumes in victim_volumes if any(t.driver in drivers for t in other_volumes)],
+        if drivers not in users_by_drivers:
+            users_by_drivers[drivers] = (
+                [c for c in filtered_classes if uses_any(drivers, c.pod)],
+                [v for v in victims if uses_any(drivers, v.pod)],
             )
-        yield Relation(cls, *users[drivers], supporting=True)
+        yield Relation(cls, *users_by_drivers[drivers], supporting=True)
 
 
 def _is_over_limit(problem: Problem, node: int, driver: str) -> bool:

@@ -13,7 +13,7 @@ and nodes without the key are excluded:
 A blocked group (missing object, too few or inconsistent members) places no member.
 
 A group or subtree with disruptionMode `all` is evicted as a whole. It has one literal whole[g] for all its
-victim classes v, on any node:
+victim classes v, on any node (the code calls it a *unit*, and `Group.unit` lists its running pods):
 
     evicted[v] = size(v)·whole[g]
     whole[g]  ->  not starts[h]         for h = g, or every PodGroup h below it
@@ -88,7 +88,7 @@ def encode(ctx: Context) -> None:
                 atomic_gangs.append((group, classes[0]))
         for key in group.topology_keys:
             _keep_in_one_domain(ctx, group, key, classes)
-    _all_or_none(ctx, atomic_gangs)
+    _add_gang_cuts(ctx, atomic_gangs)
 
 
 def classes_of(problem: Problem, group: Group) -> list[PodClass]:
@@ -98,15 +98,15 @@ def classes_of(problem: Problem, group: Group) -> list[PodClass]:
 
 def starts(ctx: Context, group: Group) -> cp_model.IntVar:
     """Return the literal that is true whenever a member is newly placed."""
-    return ctx.memo(("starts", group.index), partial(_starts, ctx, group))
+    return ctx.memo(("starts", group.index), partial(_new_starts_literal, ctx, group))
 
 
 def chosen_domain(ctx: Context, group: Group, key: str) -> dict[int, cp_model.IntVar]:
     """Return a literal for each required-key domain that pending members can use; at most one is true."""
-    return ctx.memo(("in", group.index, key), partial(_chosen_domain, ctx, group, key))
+    return ctx.memo(("in", group.index, key), partial(_new_domain_literals, ctx, group, key))
 
 
-def _chosen_domain(ctx: Context, group: Group, key: str) -> dict[int, cp_model.IntVar]:
+def _new_domain_literals(ctx: Context, group: Group, key: str) -> dict[int, cp_model.IntVar]:
     ids = ctx.problem.cluster.domains(key).ids
     classes = classes_of(ctx.problem, group)
     reachable = sorted({int(d) for c in classes for d in np.unique(ids[c.mask]) if d >= 0})
@@ -127,7 +127,7 @@ def _forbid_placement(ctx: Context, classes: Sequence[PodClass]) -> None:
             ctx.model.add(variable == 0)
 
 
-def _starts(ctx: Context, group: Group) -> cp_model.IntVar:
+def _new_starts_literal(ctx: Context, group: Group) -> cp_model.IntVar:
     literal = ctx.model.new_bool_var(f"starts[{group.key}]")
     placed = ctx.placed(classes_of(ctx.problem, group))
     for variable, upper in zip(placed.variables, placed.uppers, strict=True):
@@ -151,11 +151,12 @@ def _require_quorum(ctx: Context, group: Group, classes: Sequence[PodClass]) -> 
     row.with_name(f"gang[{group.key}]")
 
 
-def _all_or_none(ctx: Context, atomic_gangs: Sequence[tuple[Group, PodClass]]) -> None:
+def _add_gang_cuts(ctx: Context, atomic_gangs: Sequence[tuple[Group, PodClass]]) -> None:
     """Add implied rows for gangs that have one class each and are placed completely or not at all."""
     equivalent: dict[tuple[object, ...], list[tuple[Group, PodClass]]] = {}
     for group, cls in atomic_gangs:
         ctx.model.add(ctx.placed([cls]).expression() <= cls.size * starts(ctx, group))
+        # `_count_gangs` uses only the first topology key.
         key = (cls.priority, cls.size, cls.request.tobytes(), cls.mask.tobytes(), group.topology_keys[:1])
         equivalent.setdefault(key, []).append((group, cls))
     classes_per_level = Counter(c.priority for c in ctx.problem.classes)
@@ -176,15 +177,19 @@ def _all_or_none(ctx: Context, atomic_gangs: Sequence[tuple[Group, PodClass]]) -
 def _count_gangs(ctx: Context, gangs: Sequence[Group], cls: PodClass) -> None:
     """Bound how many equivalent gangs start by their domains' capacity; `cls` is one gang's members."""
     problem, keys = ctx.problem, gangs[0].topology_keys
-    max_pods = problem.most_slots
+    max_pods_by_node = problem.most_slots
     for r, amount in enumerate(cls.request.tolist()):
         if amount > 0:
-            max_pods = np.minimum(max_pods, problem.most_free[r] // amount)
-    ids = problem.cluster.domains(keys[0]).ids if keys else np.zeros(len(max_pods), dtype=np.int32)
-    eligible = cls.mask & (ids >= 0)
-    capacity = np.zeros(int(ids.max(initial=-1)) + 1, dtype=np.int64)
-    np.add.at(capacity, ids[eligible], np.maximum(max_pods, 0)[eligible])
-    ctx.at_most(_started(ctx, gangs), int((capacity // cls.size).sum()), name=f"gangs[{gangs[0].key}]")
+            max_pods_by_node = np.minimum(max_pods_by_node, problem.most_free[r] // amount)
+    domain_of = (
+        problem.cluster.domains(keys[0]).ids if keys else np.zeros(len(max_pods_by_node), dtype=np.int32)
+    )
+    eligible = cls.mask & (domain_of >= 0)
+    max_pods_by_domain = np.zeros(int(domain_of.max(initial=-1)) + 1, dtype=np.int64)
+    np.add.at(max_pods_by_domain, domain_of[eligible], np.maximum(max_pods_by_node, 0)[eligible])
+    ctx.at_most(
+        _n_started(ctx, gangs), int((max_pods_by_domain // cls.size).sum()), name=f"gangs[{gangs[0].key}]"
+    )
 
 
 def _count_with_other_pods(ctx: Context, gangs: Sequence[Group], members: Sequence[PodClass]) -> None:
@@ -198,7 +203,7 @@ def _count_with_other_pods(ctx: Context, gangs: Sequence[Group], members: Sequen
     for r, amount in enumerate(cls.request.tolist()):
         if amount <= 0:
             continue
-        usage = Terms().extend(_started(ctx, gangs), cls.size)
+        usage = Terms().extend(_n_started(ctx, gangs), cls.size)
         for c in others:
             if r not in c.served and c.request[r] >= amount:
                 usage.extend(ctx.placed([c], nodes), int(c.request[r]) // amount)
@@ -206,7 +211,7 @@ def _count_with_other_pods(ctx: Context, gangs: Sequence[Group], members: Sequen
         ctx.at_most(usage, int(capacity.sum()), name=f"beside[{gangs[0].key},{problem.cluster.resources[r]}]")
 
 
-def _started(ctx: Context, gangs: Sequence[Group]) -> Terms:
+def _n_started(ctx: Context, gangs: Sequence[Group]) -> Terms:
     return Terms([starts(ctx, group) for group in gangs], [1] * len(gangs), [1] * len(gangs))
 
 

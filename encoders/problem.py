@@ -170,10 +170,10 @@ class Problem:
         """Return the subproblem of the given classes, in which only the given victims may be evicted."""
         new_classes = tuple(replace(cls, index=k) for k, cls in enumerate(classes))
         new_victims = tuple(replace(v, index=k) for k, v in enumerate(victims))
-        needed = self.devices is not None and any(
+        needs_devices = self.devices is not None and any(
             self.devices.index.needs_devices(c.pod) for c in new_classes
         )
-        devices = self.devices if needed else None
+        devices = self.devices if needs_devices else None
         victims_on = by_node(new_victims)
         return replace(
             self,
@@ -289,15 +289,16 @@ class Problem:
         every such pod matches, in `namespaces` if given; the label index then avoids scanning the other pods.
         """
         groups = self._by_label_class
-        labels = groups if among is None else self.cluster.units.select(namespaces, among)
-        selected = [groups[k] for k in labels if k in groups and ask(groups[k].pod)]
+        # A label class (`PodInfo.label_cls`) holds the pods whose labels no selector can distinguish.
+        label_classes = groups if among is None else self.cluster.units.select(namespaces, among)
+        selected = [groups[k] for k in label_classes if k in groups and ask(groups[k].pod)]
         fixed: list[int] = []  # the node of each matching pod that cannot be evicted
         for group in selected:
             fixed += group.running_nodes
             if terminating:
                 fixed += group.terminating_nodes
         victims = sorted((v for group in selected for v in group.victims), key=lambda v: v.index)
-        checkpoint(4 + len(labels) // 8)
+        checkpoint(4 + len(label_classes) // 8)
         return Matching(
             fixed_nodes=np.array(fixed, dtype=np.int64),
             n_nodes=self.cluster.n_nodes,

@@ -13,7 +13,9 @@ first.
 
 Source: docs/quotas.md; kueue pkg/cache/scheduler/resource_node.go.
 
-A `QuotaNode` is a node of the quota tree, not of the cluster. Its `lent` is the initial value of E.
+A `QuotaNode` is a node of the quota tree, not of the cluster. Its `lent` is the initial value of E. Its
+`placed` and `released` list the pod classes and victim classes that are charged to it directly, with the
+amount for each pod.
 """
 
 from __future__ import annotations
@@ -59,7 +61,7 @@ def encode(ctx: Context) -> None:
         if node.usage <= limit:
             _at_most(ctx, node, _usage(ctx, node), limit)
         else:
-            _within_limit_or_not_raised(ctx, node, limit, None)
+            _within_limit_or_not_raised(ctx, node, limit, when=None)
 
 
 def _at_most(
@@ -71,8 +73,7 @@ def _at_most(
 
 def _usage(ctx: Context, node: QuotaNode) -> Terms:
     """Return U for a quota: an expression that is at least its final usage, and may equal it."""
-    terms = Terms()
-    terms.constant = node.usage - sum(child.lent for child in node.children)
+    terms = Terms(constant=node.usage - sum(child.lent for child in node.children))
     for cls, nodes, amount in node.placed:
         terms.extend(ctx.placed([cls], np.flatnonzero(nodes & cls.mask).tolist()), amount)
     for victim, amount in node.released:
@@ -86,10 +87,10 @@ def _parent_usage(ctx: Context, node: QuotaNode) -> Terms:
     """Return E, the part of a quota's usage that counts for its parent."""
 
     def build() -> Terms:
-        usage, parent_usage = _usage(ctx, node), Terms()
+        usage = _usage(ctx, node)
         if not usage.variables:
-            parent_usage.constant = node.lent
-            return parent_usage
+            return Terms(constant=node.lent)
+        parent_usage = Terms()
         # E is a multiple of the gcd. It gets one variable per digit, and `unit` is that digit's place value.
         unit = gcd(usage.constant - node.quota.retained, *usage.coefficients)
         highest = usage.high - node.quota.retained
@@ -108,21 +109,24 @@ def _parent_usage(ctx: Context, node: QuotaNode) -> Terms:
 def _within_limit_or_not_raised(
     ctx: Context, node: QuotaNode, limit: int, when: cp_model.IntVar | None
 ) -> None:
-    """If `when` holds, keep the usage within a limit, or let no placement raise it."""
-    within, not_raised = (
-        ctx.model.new_bool_var(f"{case}[{node.quota.name}]") for case in ("within", "unreached")
-    )
+    """If `when` holds (always if None), keep the usage within a limit, or let no placement raise it.
+
+    The usage is not raised if no pod is charged to the quota or to the descendants that pass all their usage
+    on, and each descendant with a retained amount stays within that amount or is itself not raised.
+    """
+    within = ctx.model.new_bool_var(f"within[{node.quota.name}]")
+    not_raised = ctx.model.new_bool_var(f"unreached[{node.quota.name}]")
     ctx.model.add_bool_or([within, not_raised, *([] if when is None else [~when])])
     _at_most(ctx, node, _usage(ctx, node), limit, within)
-    below = [node]
-    for item in below:  # the list grows while it is traversed
-        for cls, nodes, _ in item.placed:
+    passing_on = [node]
+    for quota_node in passing_on:  # the list grows while it is traversed
+        for cls, nodes, _ in quota_node.placed:
             ctx.at_most(ctx.placed([cls], np.flatnonzero(nodes & cls.mask).tolist()), 0, when=not_raised)
-        for child in item.children:
+        for child in quota_node.children:
             if child.quota.retained:
                 _within_limit_or_not_raised(ctx, child, child.quota.retained, not_raised)
             else:
-                below.append(child)
+                passing_on.append(child)
 
 
 def limit(problem: Problem, cls: PodClass) -> Ints | None:

@@ -101,12 +101,13 @@ def quota_rows(problem: Problem) -> list[QuotaRow]:
     or more than five descendants of one quota have a retained amount. Each of those doubles the rows, because
     `max(0, usage − retained)` has two cases.
     """
-    return [
-        QuotaRow(node.quota.name, placed, released, max((node.quota.limit or 0) - node.usage, 0) - offset)
-        for node in binding_quotas(problem)
-        for placed, released, offset in _lower_bounds(node)
-        if placed
-    ]
+    rows = []
+    for node in binding_quotas(problem):
+        max_increase = max((node.quota.limit or 0) - node.usage, 0)
+        for placed, released, offset in _lower_bounds(node):
+            if placed:
+                rows.append(QuotaRow(node.quota.name, placed, released, max_increase - offset))
+    return rows
 
 
 def _lower_bounds(node: QuotaNode) -> list[tuple[Placed, Released, int]]:
@@ -117,11 +118,16 @@ def _lower_bounds(node: QuotaNode) -> list[tuple[Placed, Released, int]]:
     """
     cases = []  # for each child, the lower bounds of the change in what it adds
     for child in node.children:
+        if not any(descendant.placed or descendant.released for descendant in child.subtree()):
+            continue  # its usage cannot change
+        # Subtracting `lent`, which the child adds initially, turns each argument into a change.
         shift = child.usage - child.quota.retained - child.lent
-        borrowing = [(placed, released, offset + shift) for placed, released, offset in _lower_bounds(child)]
-        is_constant = not any(item.placed or item.released for item in child.subtree())
-        if not is_constant:
-            cases.append([*borrowing, ([], [], -child.lent)] if child.quota.retained else borrowing)
+        child_bounds = [
+            (placed, released, offset + shift) for placed, released, offset in _lower_bounds(child)
+        ]
+        if child.quota.retained:
+            child_bounds.append(([], [], -child.lent))  # the argument 0
+        cases.append(child_bounds)
     bounds = []
     for chosen in islice(product(*cases), _MAX_ROWS_PER_QUOTA):
         all_placed, all_released, constant = list(node.placed), list(node.released), 0

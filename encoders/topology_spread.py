@@ -21,13 +21,14 @@ Special cases:
 - If the running pods in d are within maxSkew by themselves, the row needs no enforcement literal.
 - A carrier on a node that the inclusion policies exclude is checked against its domain's count alone.
 - A domain whose nodes all have to be bought counts towards the minimum and minDomains only if one is.
+  (When planning purchases, the solver decides which of the nodes in `Problem.optional` exist.)
 
 Source: KEP-895, KEP-3022, KEP-3094; kube-scheduler 1.34.1 podtopologyspread/filtering.go.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
@@ -93,17 +94,20 @@ class SpreadGroup:
         return self.n_existing < self.constraint.min_domains
 
     def covers(self, other: SpreadGroup) -> bool:
-        """Whether carriers of the other constraint are also subject to this one's limit."""
-        constraint, other_constraint = self.constraint, other.constraint
+        """Whether the other constraint counts the same pods and is at least as strict as this one.
+
+        Its carriers then satisfy this constraint too, and belong to this group's `stricter`.
+        """
+        own, stricter = self.constraint, other.constraint
+        minimum_is_no_higher = (
+            other.counts_from_zero or not self.may_count_from_zero or stricter.min_domains >= own.min_domains
+        )
         return (
-            (other_constraint.namespace, other_constraint.topology_key, other_constraint.selector)
-            == (constraint.namespace, constraint.topology_key, constraint.selector)
-            and other_constraint.max_skew <= constraint.max_skew
-            and (
-                other.counts_from_zero
-                or not self.may_count_from_zero
-                or other_constraint.min_domains >= constraint.min_domains
-            )
+            stricter.namespace == own.namespace
+            and stricter.topology_key == own.topology_key
+            and stricter.selector == own.selector
+            and stricter.max_skew <= own.max_skew
+            and minimum_is_no_higher
             and np.array_equal(other.eligible, self.eligible)
         )
 
@@ -143,7 +147,8 @@ class SpreadGroup:
         """
         n_existing = len(totals) if n_existing is None else n_existing
         n_pods = sum(t.constant for t in totals) + sum(c.size for c in self.matching.classes)
-        return max(0, min((n_pods // max(1, n_existing), *(t.high for t in totals[:n_existing]))))
+        average = n_pods // max(1, n_existing)
+        return max(0, min([average, *(total.high for total in totals[:n_existing])]))
 
     @cached_property
     def counted_carriers(self) -> list[PodClass]:
@@ -189,46 +194,74 @@ def spread_groups(
     return problem.memo(("spread groups", constraints_of), lambda: _build_groups(problem, constraints_of))
 
 
+@dataclass
+class _Carriers:
+    """The carriers of one constraint, while they are collected; the fields are those of `SpreadGroup`."""
+
+    constraint: SpreadConstraint
+    eligible: Bools
+    classes: list[PodClass] = field(default_factory=list)
+    counting: set[int] = field(default_factory=set)
+
+
+def _collect_carriers(
+    problem: Problem, constraints_of: Callable[[Cluster, int], Sequence[SpreadConstraint]]
+) -> list[_Carriers]:
+    """Return the carriers of each distinct constraint."""
+    cluster = problem.cluster
+    by_key: dict[tuple[object, ...], _Carriers] = {}
+    for cls in problem.classes:
+        for constraint in constraints_of(cluster, cls.pod):
+            key = group_key(cluster, cls.pod, constraint)
+            if key not in by_key:
+                by_key[key] = _Carriers(constraint, eligible_nodes(cluster, cls.pod, constraint))
+            carriers = by_key[key]
+            if not carriers.classes or carriers.classes[-1] is not cls:  # a pod may repeat a constraint
+                carriers.classes.append(cls)
+            # An empty selector matches the pod only at its own step, so such a carrier is not counted.
+            if spread_matches(cluster, constraint, cls.pod, cls.pod):
+                carriers.counting.add(cls.index)
+    return list(by_key.values())
+
+
 def _build_groups(
     problem: Problem, constraints_of: Callable[[Cluster, int], Sequence[SpreadConstraint]]
 ) -> tuple[SpreadGroup, ...]:
     cluster = problem.cluster
-    by_key: dict[tuple[object, ...], tuple[SpreadConstraint, Bools, list[PodClass], set[int]]] = {}
-    for cls in problem.classes:
-        for constraint in constraints_of(cluster, cls.pod):
-            eligible = eligible_nodes(cluster, cls.pod, constraint)
-            key = group_key(cluster, cls.pod, constraint)
-            _, _, carriers, counting = by_key.setdefault(key, (constraint, eligible, [], set()))
-            if not carriers or carriers[-1] is not cls:
-                carriers.append(cls)
-            # an empty selector matches the pod at its own step and is never counted afterwards
-            if spread_matches(cluster, constraint, cls.pod, cls.pod):
-                counting.add(cls.index)
-    groups = []
     exists = np.ones(cluster.n_nodes, dtype=np.bool_)
     exists[list(problem.optional)] = False
-    domains: dict[tuple[object, ...], tuple[tuple[int, ...], int]] = {}
-    for constraint, eligible, carriers, counting in by_key.values():
+    domains_by_scope: dict[tuple[str, int], tuple[tuple[int, ...], int]] = {}
+    groups = []
+    for carriers in _collect_carriers(problem, constraints_of):
+        constraint, eligible = carriers.constraint, carriers.eligible
         domain_of = cluster.domains(constraint.topology_key).ids
-        # `domains` caches (all domains, the number that exist without a purchase) for each scope.
         scope = constraint.topology_key, id(eligible)  # equal masks are one object
-        if scope not in domains:
-            existing = np.unique(domain_of[eligible & (domain_of >= 0) & exists])
-            purchasable = np.setdiff1d(domain_of[eligible & (domain_of >= 0)], existing)
-            domains[scope] = (*existing.tolist(), *purchasable.tolist()), len(existing)
+        if scope not in domains_by_scope:
+            domains_by_scope[scope] = _eligible_domains(domain_of, eligible, exists)
+        domains, n_existing = domains_by_scope[scope]
         groups.append(
             SpreadGroup(
                 constraint=constraint,
-                carriers=tuple(carriers),
-                counting=frozenset(counting),
+                carriers=tuple(carriers.classes),
+                counting=frozenset(carriers.counting),
                 domain_of=domain_of,
                 eligible=eligible,
-                domains=domains[scope][0],
-                n_existing=domains[scope][1],
-                matching=_counted(problem, constraint, carriers[0].pod, terminating=False),
+                domains=domains,
+                n_existing=n_existing,
+                matching=_counted(problem, constraint, carriers.classes[0].pod, terminating=False),
             )
         )
     return tuple(groups)
+
+
+def _eligible_domains(
+    domain_of: npt.NDArray[np.int32], eligible: Bools, exists: Bools
+) -> tuple[tuple[int, ...], int]:
+    """Return the domains with eligible nodes, first those that need no purchase, and the number of those."""
+    counted = eligible & (domain_of >= 0)
+    existing = np.unique(domain_of[counted & exists])
+    purchasable = np.setdiff1d(domain_of[counted], existing)
+    return (*existing.tolist(), *purchasable.tolist()), len(existing)
 
 
 def _counted(problem: Problem, constraint: SpreadConstraint, pod: int, *, terminating: bool) -> Matching:
@@ -276,7 +309,7 @@ def add_skews(ctx: Context, constraints_of: Callable[[Cluster, int], Sequence[Sp
 
 
 def _add_min_count(ctx: Context, group: SpreadGroup, label: str) -> Terms:
-    """Add the minimum over the existing domains."""
+    """Add and return `lowest`, which is at most the count of every domain that exists; empty if always 0."""
     totals = [
         group.running_in(ctx, d, after_evictions=False).extend(group.matches_in(ctx, d))
         for d in group.domains
@@ -291,7 +324,7 @@ def _add_min_count(ctx: Context, group: SpreadGroup, label: str) -> Terms:
     for total, is_bought in zip(totals, conditions, strict=True):
         if total.low < upper:
             ctx.at_most(Terms().extend(min_count).extend(total, -1), 0, when=is_bought)
-    if group.may_count_from_zero:
+    if group.may_count_from_zero:  # `lowest` is 0 unless enough domains are bought to reach minDomains
         enough = ctx.model.new_bool_var(f"enough[{label}]")
         ctx.at_most(Terms().extend(min_count).add(enough, 1, -upper), 0)
         missing = Terms(constant=group.constraint.min_domains - group.n_existing)
@@ -308,24 +341,24 @@ def _skew_rows(
     """Keep one domain within maxSkew of `min_count` whenever it receives a carrier."""
     limit = group.constraint.max_skew
     running = group.running_in(ctx, domain, after_evictions=True)
-    skew = Terms().extend(running).extend(min_count, -1)
-    counted = Terms().extend(skew).extend(carriers)
-    inside = group.members(domain)
-    outside = group.excluded_nodes(domain)
+    running_skew = Terms().extend(running).extend(min_count, -1)
+    final_skew = Terms().extend(running_skew).extend(carriers)
+    eligible = group.members(domain)
+    excluded = group.excluded_nodes(domain)
     # If the running pods are within the limit, the row holds automatically while no carrier is placed.
     needs_no_literal = running.high <= limit
     if needs_no_literal:
-        ctx.at_most(counted, limit, name=label)
+        ctx.at_most(final_skew, limit, name=label)
     for cls in group.carriers:
-        if not needs_no_literal and counted.high > limit:
-            is_placed = ctx.lands(cls, inside)
+        if not needs_no_literal and final_skew.high > limit:
+            is_placed = ctx.lands(cls, eligible)
             if is_placed is not None:
-                ctx.at_most(counted, limit, when=is_placed, name=label)
+                ctx.at_most(final_skew, limit, when=is_placed, name=label)
         self_match = int(cls.index in group.counting)
-        if outside and skew.high + self_match > limit:
-            is_placed = ctx.lands(cls, outside)
+        if excluded and running_skew.high + self_match > limit:
+            is_placed = ctx.lands(cls, excluded)
             if is_placed is not None:
-                ctx.at_most(skew, limit - self_match, when=is_placed)
+                ctx.at_most(running_skew, limit - self_match, when=is_placed)
 
 
 def couplings_of(

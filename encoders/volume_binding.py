@@ -65,13 +65,14 @@ def unbound_claims(problem: Problem, cls: PodClass) -> list[Unbound]:
     claims = claims_of(problem.cluster).of(cls.pod)
     if claims is None or claims.rejection_reason or not problem.cluster.profile(cls.pod).filters(name):
         return []
+    # Claims that already have a selected node or a reserved volume do not compete for volumes.
     return [claim for claim in claims.unbound if claim.selected == ANY_NODE and claim.reserved is None]
 
 
 def encode(ctx: Context) -> None:
     """Add the flow of volumes to claims."""
     problem = ctx.problem
-    private: dict[int, Counter[VolumeRequirements]] = {}
+    private: dict[int, Counter[VolumeRequirements]] = {}  # class index -> one pod's unshared claims
     shared: dict[str, _SharedClaim] = {}
     for cls in problem.classes:
         for claim in open_claims(problem, cls):
@@ -84,16 +85,14 @@ def encode(ctx: Context) -> None:
         ctx, dict.fromkeys([*all_requirements, *(item.claim.requirements for item in shared.values())])
     )
     for requirements in dict.fromkeys(all_requirements):
-        cells.serve(
-            requirements,
-            [
-                (problem.classes[c], counter[requirements])
-                for c, counter in private.items()
-                if requirements in counter
-            ],
-        )
+        users = [
+            (problem.classes[c], counts[requirements])
+            for c, counts in private.items()
+            if requirements in counts
+        ]
+        cells.supply_private_claims(requirements, users)
     for item in shared.values():
-        cells.share(item)
+        cells.supply_shared_claim(item)
     cells.limit_usage()
 
 
@@ -116,14 +115,20 @@ class _VolumeCells:
     def __init__(self, ctx: Context, all_requirements: dict[VolumeRequirements, None]) -> None:
         self._ctx = ctx
         self._volumes = unbound_volumes_of(ctx.problem.cluster)
-        # volume -> (its group of volumes with equal accessible nodes, the requirements that it satisfies)
-        compatible: dict[int, tuple[int, list[VolumeRequirements]]] = {}
+        # An *access group* holds the volumes that are accessible from the same nodes.
+        access_group_of_volume: dict[int, int] = {}
+        satisfied_by_volume: dict[int, list[VolumeRequirements]] = {}
         for requirements in all_requirements:
-            for g, volumes in self._volumes.groups(requirements).items():
-                for v in volumes:
-                    compatible.setdefault(v, (g, []))[1].append(requirements)
-        sizes = Counter((g, tuple(matched)) for g, matched in compatible.values())  # one entry per cell
-        self._groups = [g for g, _ in sizes]
+            for access_group, volumes in self._volumes.groups(requirements).items():
+                for volume in volumes:
+                    access_group_of_volume[volume] = access_group
+                    satisfied_by_volume.setdefault(volume, []).append(requirements)
+        # Each distinct key is a cell, numbered q in this order.
+        sizes = Counter(
+            (access_group_of_volume[volume], tuple(satisfied))
+            for volume, satisfied in satisfied_by_volume.items()
+        )
+        self._nodes_of_cell = [self._volumes.masks[access_group] for access_group, _ in sizes]
         self._sizes = list(sizes.values())
         self._compatible_cells: dict[VolumeRequirements, list[int]] = {
             requirements: [] for requirements in all_requirements
@@ -133,8 +138,13 @@ class _VolumeCells:
                 self._compatible_cells[requirements].append(q)
         self._usage = [Terms() for _ in sizes]
 
-    def serve(self, requirements: VolumeRequirements, classes: list[tuple[PodClass, int]]) -> None:
-        """Require existing volumes for the pods' claims on nodes where none can be provisioned."""
+    def supply_private_claims(
+        self, requirements: VolumeRequirements, classes: list[tuple[PodClass, int]]
+    ) -> None:
+        """Require existing volumes for unshared claims on the nodes where none can be provisioned.
+
+        `classes` pairs each class with the number of claims with these requirements that one of its pods has.
+        """
         ctx = self._ctx
         provisionable = _provisionable_nodes(ctx.problem, requirements)
         needing = [
@@ -144,9 +154,7 @@ class _VolumeCells:
         ]
         regions: dict[tuple[int, ...], Terms] = {}
         for cls, node, n_claims in needing:
-            cells = tuple(
-                q for q in self._compatible_cells[requirements] if self._volumes.masks[self._groups[q]][node]
-            )
+            cells = tuple(q for q in self._compatible_cells[requirements] if self._nodes_of_cell[q][node])
             regions.setdefault(cells, Terms()).extend(ctx.placed([cls], [node]), n_claims)
         for number, (cells, demand) in enumerate(regions.items()):
             supply = Terms()
@@ -157,7 +165,7 @@ class _VolumeCells:
                 self._usage[q].add(flow, upper)
             ctx.model.add(demand.expression() <= supply.expression())
 
-    def share(self, item: _SharedClaim) -> None:
+    def supply_shared_claim(self, item: _SharedClaim) -> None:
         """Require one volume for each claim of several pods."""
         ctx, claim = self._ctx, item.claim
         provisionable = _provisionable_nodes(ctx.problem, claim.requirements)
@@ -180,8 +188,9 @@ class _VolumeCells:
     def _accessible(
         self, chosen: dict[int, cp_model.IntVar], provisioned_on: dict[int, cp_model.IntVar], node: int
     ) -> Iterator[cp_model.IntVar]:
+        """Yield the literals u[x,q] and s[x,n] that give a shared claim a volume the node can access."""
         for q, literal in chosen.items():
-            if self._volumes.masks[self._groups[q]][node]:
+            if self._nodes_of_cell[q][node]:
                 yield literal
         if node in provisioned_on:
             yield provisioned_on[node]
@@ -247,16 +256,16 @@ def _is_order_independent(problem: Problem, classes: list[PodClass]) -> bool:
         return False
     compatible: dict[int, list[tuple[int, ...]]] = {}
     for requirements in {claim.requirements for claim in claims}:
-        for g, volumes in unbound.groups(requirements).items():
-            compatible.setdefault(g, []).append(volumes)
-    reached = np.zeros(problem.cluster.n_nodes, dtype=np.int64)
-    for g, lists in compatible.items():
-        reached += unbound.masks[g]
-        longest = max(lists, key=len)
+        for access_group, volumes in unbound.groups(requirements).items():
+            compatible.setdefault(access_group, []).append(volumes)
+    n_accessible_groups = np.zeros(problem.cluster.n_nodes, dtype=np.int64)
+    for access_group, volume_lists in compatible.items():
+        n_accessible_groups += unbound.masks[access_group]
+        longest = max(volume_lists, key=len)
         # Volumes are sorted by size, so claims that differ only in size match suffixes of one list.
-        if any(volumes != longest[len(longest) - len(volumes) :] for volumes in lists):
+        if any(volumes != longest[len(longest) - len(volumes) :] for volumes in volume_lists):
             return False
-    return bool((reached <= 1).all())
+    return bool((n_accessible_groups <= 1).all())
 
 
 FAMILY = Family(name, applies, encode, ties=couplings, order_sensitive=order_sensitive)

@@ -53,7 +53,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, eq=False)
 class DeviceCount:
-    """How many devices of a kind serve an alternative of a request, for one value of the common attribute."""
+    """How many devices of a kind serve an alternative of a request, for one value of the common attribute.
+
+    This is devices[v,r,a,κ]. `request` is the index r, and `rank` the alternative's position in that request.
+    """
 
     value: Attribute | None
     request: int
@@ -125,52 +128,57 @@ class _AssignmentBuilder:
         self._spec = spec
         self._node = node
         self._active = active
-        self._upper = active.high
+        self._max_pods = active.high
         self._label = label
         self._allows_repeated_shares = devices.cluster.release.repeated_shares
+        # The constraint by whose values the pods are split. A claim that is counted for several pods
+        # (`may_merge`) has at most one; the constraints of other claims get rows in `_add_constraints`.
         self._match_constraint = next(iter(spec.constraints), None) if may_merge(spec) else None
         self._assignment = ClaimAssignment(spec, node, {}, [], [])
 
     def build(self) -> ClaimAssignment:
-        values = self._values(self._match_constraint) if self._match_constraint is not None else [None]
-        parts = [(value, self._pods_with_value(value, alone=len(values) == 1)) for value in values]
-        if len(values) != 1:
-            total = Terms()
-            for _, part in parts:
-                total.extend(part, -1)
-            self._ctx.model.add(total.extend(self._active).expression() == 0)
-        for value, part in parts:
+        """Split the pods by attribute value, give each part its devices, and return all variables."""
+        values: list[Attribute | None] = [None]
+        if self._match_constraint is not None:
+            values = self._candidate_values(self._match_constraint)
+        for value, pods_with_value in self._split_by_value(values).items():
             for r, request in enumerate(self._spec.requests):
-                self._add_request(value, r, request, part)
-        if not may_merge(self._spec):
+                self._add_request(value, r, request, pods_with_value)
+        if not may_merge(self._spec):  # the claim belongs to a single pod
             self._add_constraints()
             self._limit_devices()
         return self._assignment
 
-    def _pods_with_value(self, value: Attribute | None, *, alone: bool) -> Terms:
-        """Return the pods whose devices share a value."""
-        if alone:
-            return self._active
-        variable = self._ctx.model.new_int_var(0, self._upper, f"sharing[{self._label},{value}]")
-        return Terms().add(variable, self._upper)
+    def _split_by_value(self, values: list[Attribute | None]) -> dict[Attribute | None, Terms]:
+        """Return active[v] for each value v, and add the row Σ_v active[v] = active."""
+        if len(values) == 1:
+            return {values[0]: self._active}
+        pods_by_value: dict[Attribute | None, Terms] = {}
+        balance = Terms()
+        for value in values:
+            variable = self._ctx.model.new_int_var(0, self._max_pods, f"sharing[{self._label},{value}]")
+            pods_by_value[value] = Terms().add(variable, self._max_pods)
+            balance.extend(pods_by_value[value], -1)
+        self._ctx.model.add(balance.extend(self._active).expression() == 0)
+        return pods_by_value
 
-    def _add_request(self, value: Attribute | None, r: int, request: Request, part: Terms) -> None:
-        """Divide `part`, the pods with this attribute value, among the alternatives of request r."""
-        alternatives: list[Terms] = []
+    def _add_request(self, value: Attribute | None, r: int, request: Request, pods_with_value: Terms) -> None:
+        """Divide the pods with this attribute value among the alternatives of request r."""
+        pods_by_rank: list[Terms] = []
         for rank, alternative in checked(enumerate(request.alternatives)):
             if len(request.alternatives) == 1:
-                pods = part
+                pods = pods_with_value
             else:
                 name = f"alternative[{self._label},{r},{rank},{value}]"
-                pods = Terms().add(self._ctx.model.new_int_var(0, self._upper, name), self._upper)
-            alternatives.append(pods)
+                pods = Terms().add(self._ctx.model.new_int_var(0, self._max_pods, name), self._max_pods)
+            pods_by_rank.append(pods)
             self._assignment.alternatives[value, r, rank] = pods
             self._add_alternative(value, r, rank, alternative, pods)
-        if len(alternatives) > 1:
-            total = Terms().extend(part, -1)
-            for pods in alternatives:
-                total.extend(pods)
-            self._ctx.model.add(total.expression() == 0)
+        if len(pods_by_rank) > 1:
+            balance = Terms().extend(pods_with_value, -1)
+            for pods in pods_by_rank:
+                balance.extend(pods)
+            self._ctx.model.add(balance.expression() == 0)
 
     def _add_alternative(
         self, value: Attribute | None, r: int, rank: int, alternative: Alternative, pods: Terms
@@ -181,17 +189,17 @@ class _AssignmentBuilder:
             for kind, devices in self._devices.options(alternative, self._node)
             if self._match_constraint is None
             or not self._match_constraint.covers(alternative)
-            or value in _values(kind, self._match_constraint)
+            or value in _attribute_values(kind, self._match_constraint)
         ]
         if alternative.all_devices:
             self._add_all_devices(value, r, rank, alternative, pods)
             return
-        if len(options) == 1 and not options[0][0].shared:
+        if len(options) == 1 and not options[0][0].shared:  # no choice, so no variable is needed
             [(kind, _)] = options
             count = Terms().extend(pods, alternative.count)
             self._assignment.device_counts.append(DeviceCount(value, r, alternative, rank, kind, count))
             return
-        total = Terms().extend(pods, -alternative.count)
+        balance = Terms().extend(pods, -alternative.count)
         for kind, devices in checked(options):
             one_share_per_pod = kind.shared and not self._allows_repeated_shares
             if one_share_per_pod:
@@ -200,16 +208,16 @@ class _AssignmentBuilder:
                 per_pod = alternative.count
             else:
                 per_pod = min(alternative.count, len(devices))
-            upper = self._upper * per_pod
+            upper = self._max_pods * per_pod
             variable = self._ctx.model.new_int_var(
                 0, upper, f"devices[{self._label},{r},{rank},{kind.index}]"
             )
             count = Terms().add(variable, upper)
             if one_share_per_pod:
                 self._ctx.model.add(variable <= pods.expression())
-            total.extend(count)
+            balance.extend(count)
             self._assignment.device_counts.append(DeviceCount(value, r, alternative, rank, kind, count))
-        self._ctx.model.add(total.expression() == 0)
+        self._ctx.model.add(balance.expression() == 0)
 
     def _add_all_devices(
         self, value: Attribute | None, r: int, rank: int, alternative: Alternative, pods: Terms
@@ -260,7 +268,7 @@ class _AssignmentBuilder:
     def _add_distinct_attribute(self, constraint: Constraint, covered: list[DeviceCount]) -> None:
         by_value: dict[Attribute, list[DeviceCount]] = {}
         for device_count in covered:
-            values = _values(device_count.kind, constraint)
+            values = _attribute_values(device_count.kind, constraint)
             if not values:
                 self._ctx.model.add(device_count.count.expression() == 0)
             for value in values:
@@ -271,21 +279,21 @@ class _AssignmentBuilder:
     def _add_match_attribute(self, j: int, constraint: Constraint, covered: list[DeviceCount]) -> None:
         literals: dict[Attribute, cp_model.IntVar] = {}
         for device_count in covered:
-            for value in _values(device_count.kind, constraint):
+            for value in _attribute_values(device_count.kind, constraint):
                 if value not in literals:
                     literals[value] = self._ctx.model.new_bool_var(f"has[{self._label},{j},{value}]")
-            has_value = sum(literals[value] for value in _values(device_count.kind, constraint))
+            has_value = sum(literals[value] for value in _attribute_values(device_count.kind, constraint))
             self._ctx.model.add(device_count.count.expression() <= device_count.count.high * has_value)
         self._ctx.model.add_at_most_one(literals.values())
 
-    def _values(self, constraint: Constraint) -> list[Attribute | None]:
+    def _candidate_values(self, constraint: Constraint) -> list[Attribute | None]:
         """Return the values of an attribute among the devices that match any covered alternative."""
         values: dict[Attribute | None, None] = {}
         for request in self._spec.requests:
             for alternative in request.alternatives:
                 if constraint.covers(alternative):
                     for kind, _ in self._devices.options(alternative, self._node):
-                        values.update(dict.fromkeys(_values(kind, constraint)))
+                        values.update(dict.fromkeys(_attribute_values(kind, constraint)))
         # Without any value the claim cannot be allocated here, so return a value that no device has.
         return list(values) or [("", None)]
 
@@ -300,22 +308,20 @@ def forbid_admin_reuse(ctx: Context, assignments: list[ClaimAssignment]) -> None
         by_kind: dict[int, list[DeviceCount]] = {}
         for device_count in assignment.device_counts:
             by_kind.setdefault(device_count.kind.index, []).append(device_count)
-        for index, counts in by_kind.items():
+        for counts in by_kind.values():
             kind = counts[0].kind
-            if kind.shared or not any(t.alternative.admin for t in counts):
+            if kind.shared or not any(count.alternative.admin for count in counts):
                 continue
             total = _total_count(counts)
             for later in assignments[k + 1 :]:
-                total.extend(
-                    _total_count(
-                        [t for t in later.device_counts if t.kind.index == index and not t.alternative.admin]
-                    )
-                )
+                for count in later.device_counts:
+                    if count.kind.index == kind.index and not count.alternative.admin:
+                        total.extend(count.count)
             if total.high > len(kind.devices):
                 ctx.model.add(total.expression() <= len(kind.devices))
 
 
-def _values(kind: DeviceKind, constraint: Constraint) -> list[Attribute]:
+def _attribute_values(kind: DeviceKind, constraint: Constraint) -> list[Attribute]:
     """Return the values of a kind's attribute, in order."""
     return sorted(elements(kind.device.attributes.get(constraint.attribute)), key=repr)
 

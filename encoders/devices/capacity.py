@@ -19,7 +19,8 @@ rejects only claims that request it.
 Source: KEP-4815, KEP-5075; k8s.io/dynamic-resource-allocation/structured.
 
 A *kind* is a set of equivalent devices (`DeviceKind`). An allocation is *retained* if the plan does not
-deallocate its claim.
+deallocate its claim. A device's `identity` is the number that the inventory gives its ID. `key` is a claim's
+key, and `name` the name of a capacity.
 """
 
 from __future__ import annotations
@@ -53,9 +54,9 @@ ScaledTerms = tuple[Terms, Fraction]
 def add_device_capacities(ctx: Context, devices: DeviceProblem, variables: DeviceVariables) -> None:
     """Add the constraints on device counts, shared capacities and counters."""
     rows = _CapacityRows(ctx, devices, variables)
-    rows.kinds()
-    rows.capacities()
-    rows.counters()
+    rows.limit_device_counts()
+    rows.limit_shared_capacities()
+    rows.limit_counters()
 
 
 class _CapacityRows:
@@ -65,10 +66,10 @@ class _CapacityRows:
         self._ctx = ctx
         self._devices = devices
         self._released = variables.released
-        self._claims = devices.claims.allocations
+        self._allocations = devices.claims.allocations
         # The claims that consume each device in the input, with their allocation results.
         self._allocations_of: dict[DeviceId, list[tuple[str, DeviceResult]]] = {}
-        for key, allocation in self._claims.items():
+        for key, allocation in self._allocations.items():
             for result in allocation.results:
                 if not result.admin:
                     self._allocations_of.setdefault(result.id, []).append((key, result))
@@ -87,7 +88,7 @@ class _CapacityRows:
             device_count for device_count in device_counts if not device_count.alternative.admin
         ]
 
-    def kinds(self) -> None:
+    def limit_device_counts(self) -> None:
         """Allocate each exclusive device at most once, and no share of a device that is held exclusively.
 
         A claim may hold a shared device exclusively if it was allocated before the device became shared.
@@ -96,8 +97,8 @@ class _CapacityRows:
         for device_count in checked(self._device_counts):
             if not device_count.kind.shared or device_count.kind.holder is not None:
                 used.setdefault(device_count.kind.index, Terms()).extend(device_count.count)
-        for index, terms in checked(used.items()):
-            kind = self._devices.kinds[index]
+        for kind_index, terms in checked(used.items()):
+            kind = self._devices.kinds[kind_index]
             # The shares of a device are limited elsewhere, so here they need only a bound that never binds.
             max_uses = max(terms.high, 1) if kind.shared else len(kind.devices)
             if kind.holder is None:  # no claim of the input holds these devices
@@ -110,16 +111,18 @@ class _CapacityRows:
 
     # -- capacities --
 
-    def capacities(self) -> None:
+    def limit_shared_capacities(self) -> None:
         """Keep the consumption of a shared device within each of its capacities."""
         consumers: dict[int, list[DeviceCount]] = {}
         for device_count in checked(self._device_counts):
             if device_count.kind.shared:
                 consumers.setdefault(device_count.kind.index, []).append(device_count)
-        for index, counts in checked(consumers.items()):
-            for name, value in self._capacities(index).items():
-                label = f"capacity[{index},{name}]"
-                self._add_limit(_amounts(counts, name), self._allocated_capacity(index, name), value, label)
+        for kind_index, counts in checked(consumers.items()):
+            for name, value in self._capacities(kind_index).items():
+                label = f"capacity[{kind_index},{name}]"
+                self._add_limit(
+                    _amounts(counts, name), self._allocated_capacity(kind_index, name), value, label
+                )
         for assignments in self._assignments_by_pod:
             pod_counts = {
                 id(device_count) for assignment in assignments for device_count in assignment.device_counts
@@ -131,13 +134,13 @@ class _CapacityRows:
                     self._skip_only_if_full(optional, of_other_pods)
             self._capacity_for_admin(assignments)
 
-    def _capacities(self, index: int) -> dict[str, Fraction]:
-        device = self._devices.kinds[index].device
+    def _capacities(self, kind_index: int) -> dict[str, Fraction]:
+        device = self._devices.kinds[kind_index].device
         return {name: item.value for name, item in capacities(device.spec, device.id.driver).items()}
 
-    def _allocated_capacity(self, index: int, name: str) -> list[ScaledTerms]:
+    def _allocated_capacity(self, kind_index: int, name: str) -> list[ScaledTerms]:
         """Return the amount of a capacity that earlier allocations still consume."""
-        device = self._devices.kinds[index].device
+        device = self._devices.kinds[kind_index].device
         return [
             (self._is_retained(key), dict(result.consumed).get(name, Fraction(0)))
             for key, result in self._allocations_of.get(device.id, ())
@@ -153,13 +156,14 @@ class _CapacityRows:
                 (amount for _, amount in self._allocated_capacity(optional.kind.index, name)), Fraction(0)
             )
             new = _amounts(others, name)
+            # The most that new allocations of other pods may consume for the request to still fit.
             max_usage = value - _amount(optional.alternative, optional.kind, name) - before
             full = self._ctx.model.new_bool_var(f"full[{optional.kind.device.id},{name}]")
             scale = lcm(max_usage.denominator, *(amount.denominator for _, amount in new))
             terms = Terms()
             for count, amount in new:
                 terms.extend(count, -int(amount * scale))
-            # The other claims must exceed the remaining capacity by at least one unit.
+            # The other claims must exceed that by at least one unit: −usage <= −(max_usage + 1).
             bound = -(int(max_usage * scale) + 1) - terms.constant
             add_at_most(self._ctx.model, terms.coefficients, terms.variables, terms.uppers, bound, when=full)
             reasons.add(full, 1)
@@ -173,7 +177,9 @@ class _CapacityRows:
             for device_count in assignment.device_counts
             if device_count.kind.shared
         ]
-        for kind in {t.kind.index: t.kind for t in device_counts if t.alternative.admin}.values():
+        for kind in {
+            chosen.kind.index: chosen.kind for chosen in device_counts if chosen.alternative.admin
+        }.values():
             pod_counts = [device_count for device_count in device_counts if device_count.kind is kind]
             for name, value in self._capacities(kind.index).items():
                 label = f"admin[{kind.index},{name}]"
@@ -183,35 +189,42 @@ class _CapacityRows:
 
     # -- counters --
 
-    def counters(self) -> None:
-        """Keep the consumption of partitions within their shared counters."""
-        rows: dict[int, list[ScaledTerms]] = {}
-        used: dict[int, list[Terms]] = {}
+    def limit_counters(self) -> None:
+        """Keep the consumption of partitions within their shared counters.
+
+        An exclusive device consumes its counters when it is allocated. A shared device consumes them once,
+        however many claims use it, so a single literal stands for its new and its earlier allocations.
+        """
+        new_usage: dict[int, list[ScaledTerms]] = {}
+        shares_by_kind: dict[int, list[Terms]] = {}
         for device_count in checked(self._device_counts):
             if device_count.kind.shared:
                 if device_count.kind.device.counters:
-                    used.setdefault(device_count.kind.index, []).append(device_count.count)
+                    shares_by_kind.setdefault(device_count.kind.index, []).append(device_count.count)
             else:
-                for number, amount in device_count.kind.device.counters:
-                    rows.setdefault(number, []).append((device_count.count, amount))
-        shared: set[int] = set()
-        for index, counts in checked(used.items()):
-            device = self._devices.kinds[index].device
-            shared.add(device.identity)
-            literal = self._is_used(index, counts)
-            for number, amount in device.counters:
-                rows.setdefault(number, []).append((literal, amount))
+                for counter, amount in device_count.kind.device.counters:
+                    new_usage.setdefault(counter, []).append((device_count.count, amount))
+        shared_identities: set[int] = set()
+        for kind_index, counts in checked(shares_by_kind.items()):
+            device = self._devices.kinds[kind_index].device
+            shared_identities.add(device.identity)
+            literal = self._is_used(kind_index, counts)
+            for counter, amount in device.counters:
+                new_usage.setdefault(counter, []).append((literal, amount))
         values = self._devices.index.inventory.counters.values
-        for number, new in checked(rows.items()):
+        for counter, new in checked(new_usage.items()):
             self._add_limit(
-                new, self._allocated_counter(number, shared), values[number], f"counter[{number}]"
+                new,
+                self._allocated_counter(counter, shared_identities),
+                values[counter],
+                f"counter[{counter}]",
             )
         for assignments in self._assignments_by_pod:
             self._counters_for_admin(assignments)
 
-    def _is_used(self, index: int, counts: Iterable[Terms]) -> Terms:
+    def _is_used(self, kind_index: int, counts: Iterable[Terms]) -> Terms:
         """Return a literal that is true if any claim holds a shared device in the final state."""
-        device = self._devices.kinds[index].device
+        device = self._devices.kinds[kind_index].device
         literal = self._ctx.model.new_bool_var(f"used[{device.id}]")
         for count in counts:
             self._ctx.model.add(count.expression() <= count.high * literal)
@@ -219,12 +232,12 @@ class _CapacityRows:
             self._ctx.model.add(literal >= self._is_retained(key).expression())
         return Terms().add(literal, 1)
 
-    def _allocated_counter(self, number: int, without: Iterable[int] = ()) -> list[ScaledTerms]:
+    def _allocated_counter(self, counter: int, without: Iterable[int] = ()) -> list[ScaledTerms]:
         """Return what earlier allocations still consume of a counter, except on the devices `without`."""
         inventory = self._devices.index.inventory
-        consumers = inventory.counters.consumers[number]
+        consumers = inventory.counters.consumers[counter]
         holders: dict[int, list[str]] = {}
-        for key, allocation in self._claims.items():
+        for key, allocation in self._allocations.items():
             for identity in {inventory.identify(r.id) for r in allocation.results if not r.admin}:
                 if identity in consumers and identity not in without:
                     holders.setdefault(identity, []).append(key)
@@ -247,20 +260,30 @@ class _CapacityRows:
     def _counters_for_admin(self, assignments: Sequence[ClaimAssignment]) -> None:
         """Allow `adminAccess` partitions only if the retained allocations leave enough of the counters."""
         device_counts = [
-            t for assignment in assignments for t in assignment.device_counts if not t.kind.shared
+            chosen
+            for assignment in assignments
+            for chosen in assignment.device_counts
+            if not chosen.kind.shared
         ]
-        counters = {n for t in device_counts if t.alternative.admin for n, _ in t.kind.device.counters}
-        for number in sorted(counters):
-            new = [(t.count, dict(t.kind.device.counters).get(number, Fraction(0))) for t in device_counts]
-            value = self._devices.index.inventory.counters.values[number]
-            self._add_limit(new, self._allocated_counter(number), value, f"admin[{number}]")
+        counters = {
+            n for chosen in device_counts if chosen.alternative.admin for n, _ in chosen.kind.device.counters
+        }
+        for counter in sorted(counters):
+            new = [
+                (chosen.count, dict(chosen.kind.device.counters).get(counter, Fraction(0)))
+                for chosen in device_counts
+            ]
+            value = self._devices.index.inventory.counters.values[counter]
+            self._add_limit(new, self._allocated_counter(counter), value, f"admin[{counter}]")
 
     # -- rows --
 
     def _is_retained(self, key: str) -> Terms:
         """Return an expression that is 1 if a claim keeps its initial allocation."""
         literal = self._released.get(key)
-        return Terms(constant=1) if literal is None else Terms(constant=1).add(literal, 1, -1)
+        return (
+            Terms(constant=1) if literal is None else Terms(constant=1).add(literal, upper=1, coefficient=-1)
+        )
 
     def _add_limit(
         self, new: Sequence[ScaledTerms], old: Sequence[ScaledTerms], value: Fraction, label: str

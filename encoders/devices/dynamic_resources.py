@@ -9,7 +9,8 @@ pods of a class on a node together. Any other claim C is *common*, and has these
 - It may be deallocated at no cost (released[C]), but only if every running consumer is evicted and it has at
   most one pending consumer.
 
-`devices.capacity` limits the total consumption of devices, capacities and counters.
+`devices.capacity` limits the total consumption of devices, capacities and counters. `ctx.lands` gives the
+literal that a pod of a class is placed on a node, and `ctx.all_gone` that a whole victim class is evicted.
 
 Source: docs/reference/dra.md; KEP-4381, KEP-4815, KEP-5075, KEP-5729.
 """
@@ -78,20 +79,20 @@ class _ClaimEncoder:
     def add_release_literals(self) -> None:
         """Add a literal for each allocated claim that may be deallocated."""
         ctx, claims = self._ctx, self._devices.claims
-        victims = {p: v for v in ctx.problem.victims for p in v.pods}
-        queued = self._devices.index.queued
+        victim_of = {p: v for v in ctx.problem.victims for p in v.pods}
+        pending_pods = self._devices.index.queued
         for key in checked(claims.allocations):
             consumers = claims.reserved.get(key, frozenset())
-            others = [i for i in consumers if i not in queued]
-            n_pending_consumers = len(consumers) - len(others)
-            if n_pending_consumers > 1 or any(i not in victims for i in others):
+            must_be_evicted = [i for i in consumers if i not in pending_pods]
+            n_pending_consumers = len(consumers) - len(must_be_evicted)
+            if n_pending_consumers > 1 or any(i not in victim_of for i in must_be_evicted):
                 continue
             if key in self._devices.index.never_deallocated and not self._devices.is_released_with(consumers):
                 continue
             literal = ctx.model.new_bool_var(f"released[{key}]")
-            for i in others:
+            for i in must_be_evicted:
                 assert isinstance(i, int)
-                ctx.model.add_implication(literal, ctx.all_gone(victims[i]))
+                ctx.model.add_implication(literal, ctx.all_gone(victim_of[i]))
             self._variables.released[key] = literal
 
     def add_private_claims(self) -> None:
@@ -153,40 +154,47 @@ class _ClaimEncoder:
     def _restrict_user_nodes(
         self, key: str, classes: list[PodClass], chosen: dict[int, cp_model.IntVar]
     ) -> None:
-        """Restrict a claim's users to the nodes from which its devices are accessible."""
+        """Restrict a claim's users to the nodes from which its devices are accessible.
+
+        `chosen` holds the literal allocated[C,n] of each node n for which the claim may be newly allocated.
+        """
         ctx, devices = self._ctx, self._devices
         old = devices.claims.allocations.get(key)
         old_nodes = None if old is None else devices.index.accessible_nodes(old)
         released = self._variables.released.get(key)
-        multi_node = {
-            allocated_for
-            for allocated_for in chosen
-            if any(t.kind.is_multi_node for t in self._variables.common[key, allocated_for][0].device_counts)
-        }
+        multi_node = {node for node in chosen if self._may_use_multi_node_devices(key, node)}
         for cls in classes:
             for node in np.flatnonzero(cls.mask).tolist():
                 is_placed = ctx.lands(cls, [node])
                 if is_placed is None:
                     continue
-                # A user needs one of these: a new allocation that the node can access, or the old one.
-                reasons = Terms()
+                # A user needs a new allocation that the node can access, or the old one.
+                n_usable = Terms()
                 for allocated_for in {node, *multi_node} & chosen.keys():
                     if allocated_for == node or self._may_be_accessible(key, allocated_for, node):
-                        reasons.add(chosen[allocated_for], 1)
+                        n_usable.add(chosen[allocated_for], 1)
                 if old is not None and (old_nodes is None or old_nodes[node]):
-                    if released is None:
+                    if released is None:  # the claim keeps its old allocation in every plan
                         continue
-                    reasons.add(released, 1, -1)
-                    reasons.constant += 1
-                ctx.model.add(is_placed <= reasons.expression())
+                    n_usable.extend(Terms(constant=1).add(released, upper=1, coefficient=-1))
+                ctx.model.add(is_placed <= n_usable.expression())
                 for allocated_for in multi_node:
                     if allocated_for != node:
                         self._exclude_inaccessible(key, allocated_for, node, is_placed)
 
+    def _may_use_multi_node_devices(self, key: str, allocated_for: int) -> bool:
+        """Whether a claim's allocation for one node may include devices that other nodes can access too."""
+        assignment, _ = self._variables.common[key, allocated_for]
+        return any(device_count.kind.is_multi_node for device_count in assignment.device_counts)
+
     def _may_be_accessible(self, key: str, allocated_for: int, node: int) -> bool:
         """Whether an allocation for one node can consist of devices that another node can access."""
         assignment, _ = self._variables.common[key, allocated_for]
-        servable = {(t.request, t.rank) for t in assignment.device_counts if t.kind.is_accessible_from(node)}
+        servable = {
+            (device_count.request, device_count.rank)
+            for device_count in assignment.device_counts
+            if device_count.kind.is_accessible_from(node)
+        }
         return all(
             any((r, rank) in servable for rank in range(len(request.alternatives)))
             for r, request in enumerate(assignment.spec.requests)
@@ -226,7 +234,7 @@ class _ClaimEncoder:
         for group, members in classes_by_group.items():
             placed = ctx.placed(members)
             reserves = ctx.model.new_bool_var(f"reserves[{key},{group}]")
-            ctx.at_most(placed.add(reserves, 1, -placed.high), 0)
+            ctx.at_most(placed.add(reserves, 1, -placed.high), 0)  # a placed member implies `reserves`
             consumers.add(reserves, 1)
         ctx.at_most(consumers, MAX_CONSUMERS)
 

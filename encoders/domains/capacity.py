@@ -99,30 +99,41 @@ class DomainCapacity:
     def _limit_devices(
         self, devices: DeviceProblem, nodes: Bools, placed: Sequence[PlacedPods], label: str
     ) -> None:
-        """For each request's set of candidate devices, bound the demand of all requests within that set."""
-        requests: dict[frozenset[int], list[tuple[PlacedPods, int]]] = defaultdict(list)
-        on_node: dict[int, set[int]] = defaultdict(set)
+        """For each request's set of candidate devices, bound the demand of all requests within that set.
+
+        Devices are given by number, and a *demand* is a pair of pods and the devices that each requests.
+        """
+        demands_by_candidates: dict[frozenset[int], list[tuple[PlacedPods, int]]] = defaultdict(list)
+        devices_on: dict[int, set[int]] = defaultdict(set)
         for pods in placed:
-            for candidates, count in _exact_requests(devices, pods.cls, nodes):
-                requests[frozenset().union(*candidates.values())].append((pods, count))
-                for node, node_devices in candidates.items():
-                    on_node[node].update(node_devices)
-        for ids in requests:
-            within = [request for other, each in requests.items() if other <= ids for request in each]
-            # Rounding cuts, as for resources: all devices of a request are accessible from one node.
-            sizes = sorted({count for _, count in within if count > 1}, reverse=True)[:_MAX_SIZES]
-            limits = {size: sum(len(each & ids) // size for each in on_node.values()) for size in sizes}
-            for size, limit in {1: len(ids), **limits}.items():
+            for candidates_by_node, count in _exact_requests(devices, pods.cls, nodes):
+                demands_by_candidates[frozenset().union(*candidates_by_node.values())].append((pods, count))
+                for node, node_devices in candidates_by_node.items():
+                    devices_on[node].update(node_devices)
+        for candidates in demands_by_candidates:
+            demands = []
+            for other_candidates, other_demands in demands_by_candidates.items():
+                if other_candidates <= candidates:
+                    demands += other_demands
+            # `supply[size]` is the number of bundles of that many devices. Sizes above 1 give rounding cuts,
+            # as for resources, because all devices of a request must be accessible from one node.
+            supply = {1: len(candidates)}
+            for size in sorted({count for _, count in demands if count > 1}, reverse=True)[:_MAX_SIZES]:
+                supply[size] = sum(len(on_node & candidates) // size for on_node in devices_on.values())
+            for size, n_bundles in supply.items():
                 usage = Terms()
-                for pods, count in within:
+                for pods, count in demands:
                     usage.add(pods.variable, pods.upper, count // size * pods.unit)
-                self._at_most(usage, limit, f"devices[{label}]")
+                self._at_most(usage, n_bundles, f"devices[{label}]")
 
 
 def _exact_requests(
     devices: DeviceProblem, cls: PodClass, nodes: Bools
 ) -> Iterator[tuple[dict[int, list[int]], int]]:
-    """Yield for each exact request of a class its matching devices by node of the domain, and its count."""
+    """Yield (the candidate devices by node, the number requested) for each exact request of a class.
+
+    Only requests for a fixed number of exclusive devices count: others may need no free device of their own.
+    """
     node_list = np.flatnonzero(nodes & cls.mask).tolist()
     for key in devices.private.get(cls.pod, ()):
         for request in devices.spec(key).requests:
@@ -130,10 +141,12 @@ def _exact_requests(
             if len(request.alternatives) > 1 or alternative.admin or alternative.all_devices:
                 continue
             options = {node: devices.options(alternative, node) for node in node_list}
-            if any(kind.shared for each in options.values() for kind, _ in each):
+            if any(kind.shared for node_options in options.values() for kind, _ in node_options):
                 continue
             candidates = {
-                node: [d.number for kind, of_kind in each if devices.may_be_free(kind) for d in of_kind]
-                for node, each in options.items()
+                node: [
+                    d.number for kind, of_kind in node_options if devices.may_be_free(kind) for d in of_kind
+                ]
+                for node, node_options in options.items()
             }
             yield candidates, alternative.count

@@ -18,10 +18,12 @@ and for each domain D, over the domains d within it:
     Σ count·members[k,d] <= devices in D that match a request, summed over it and all narrower requests,
                             and the same rounding for each requested count
 
-`domains.tree` adds the constraints of trees. The node-level model (`pod_groups`, `composite_pod_groups`,
-`capacity`, `dynamic_resources`) implies all of these, so the optimum is an upper bound on placed members,
-with only one variable per type and domain. Counting loses nothing: a type's members in a domain can be
-divided among its groups so that each is between its quorum and its size.
+`domains.tree` adds the rows of CompositePodGroups. The node-level model (`pod_groups`,
+`composite_pod_groups`, `capacity`, `dynamic_resources`) implies all of these, so the optimum is an upper
+bound on placed members, with only one variable per type and domain. Counting loses nothing: a type's members
+in a domain can be divided among its groups so that each is between its quorum and its size.
+
+`above` lists a group's ancestors, nearest first. In `PlacedPods`, the number of pods is `unit * variable`.
 
 Source: docs/reference/groups.md.
 """
@@ -135,27 +137,34 @@ class DomainMaster:
             return
         # A *cell* is a set of nodes that lie in exactly the same domains.
         cell_of = np.unique([nodes for nodes, _ in arrivals], axis=1, return_inverse=True)[1].reshape(-1)
-        inside: dict[int, list[PlacedPods]] = {}
+        placed_in_cell: dict[int, list[PlacedPods]] = {}
         for nodes, placed in arrivals:
             cells = np.unique(cell_of[nodes]).tolist()
-            shapes: dict[object, list[PlacedPods]] = {}
-            for pods in placed:
-                cls = pods.cls
-                # Classes with equal requests share variables, unless they need devices.
-                needs_devices = cls.served or self.problem.cluster.pods[cls.pod].pod.spec.resource_claims
-                shape = cls.index if needs_devices else (cls.bounded, *cls.request)
-                shapes.setdefault(shape, []).append(pods)
-            for equivalent in shapes.values():
+            for equivalent in self._by_equal_requests(placed):
                 max_pods = sum(pods.upper * pods.unit for pods in equivalent)
-                parts = [self.model.new_int_var(0, max_pods, "") for _ in cells]
-                self.model.add(sum(parts) == sum(pods.variable * pods.unit for pods in equivalent))
-                for cell, part in zip(cells, parts, strict=True):
-                    inside.setdefault(cell, []).append(PlacedPods(equivalent[0].cls, part, max_pods, 1))
-        for cell, placed in inside.items():
+                cell_counts = [self.model.new_int_var(0, max_pods, "") for _ in cells]
+                self.model.add(sum(cell_counts) == sum(pods.variable * pods.unit for pods in equivalent))
+                for cell, count in zip(cells, cell_counts, strict=True):
+                    in_cell = PlacedPods(equivalent[0].cls, count, upper=max_pods, unit=1)
+                    placed_in_cell.setdefault(cell, []).append(in_cell)
+        for cell, placed in placed_in_cell.items():
             DomainCapacity(self.problem, self.model).add(cell_of == cell, placed, f"cell-{cell}", ())
 
+    def _by_equal_requests(self, placed: list[PlacedPods]) -> list[list[PlacedPods]]:
+        """Group the pods that can share variables: their requests are equal, and they need no devices."""
+        by_requests: dict[object, list[PlacedPods]] = {}
+        for pods in placed:
+            cls = pods.cls
+            needs_devices = cls.served or self.problem.cluster.pods[cls.pod].pod.spec.resource_claims
+            key = cls.index if needs_devices else (cls.bounded, *cls.request)
+            by_requests.setdefault(key, []).append(pods)
+        return list(by_requests.values())
+
     def exclude(self, model: cp_model.CpModel, together: Sequence[tuple[int, int]]) -> None:
-        """In a copy of the model, forbid this combination of group types and domains."""
+        """In a copy of the model, forbid a combination of (group, domain) pairs.
+
+        The model only counts groups, so at least one type must have fewer groups in one of these domains.
+        """
         literals = []
         for (t, domain), n_groups in Counter((self._type_of[g], domain) for g, domain in together).items():
             count = self.counts[t, domain]
@@ -175,19 +184,23 @@ def domain_masters(problem: Problem) -> list[Callable[[], DomainMaster]]:
     if not pending_group_classes(problem):
         return []
     free = np.maximum(problem.free_now, 0)[CPU]
-    regions = sorted(_alternatives(problem), key=lambda nodes: -int(free[nodes].sum()))
+    regions = sorted(_alternative_regions(problem), key=lambda nodes: -int(free[nodes].sum()))
     return [partial(domain_master, problem, nodes) for nodes in regions]
 
 
-def _alternatives(problem: Problem) -> list[Bools]:
+def _alternative_regions(problem: Problem) -> list[Bools]:
     """Return the alternative domains for all groups if an ancestor requires one; else the cluster.
 
     If all groups have several common ancestors, the topmost one with a topology key decides.
     """
     cluster, classes_by_group = problem.cluster, pending_group_classes(problem)
-    chains = [above(cluster, groups(cluster)[index]) for index in classes_by_group]
-    common = set.intersection(*({item.index for item in chain} for chain in chains))
-    keys = [item.topology_keys[0] for item in chains[0] if item.index in common and item.topology_keys]
+    ancestries = [above(cluster, groups(cluster)[index]) for index in classes_by_group]
+    common = set.intersection(*({ancestor.index for ancestor in ancestors} for ancestors in ancestries))
+    keys = [
+        ancestor.topology_keys[0]
+        for ancestor in ancestries[0]
+        if ancestor.index in common and ancestor.topology_keys
+    ]
     everywhere = np.ones(cluster.n_nodes, dtype=np.bool_)
     if not keys:
         return [everywhere]
@@ -206,12 +219,12 @@ def domain_master(problem: Problem, within: Bools) -> DomainMaster:
     arrivals: dict[bytes, list[PlacedPods]] = {}
     regions: dict[bytes, Bools] = {}
     for t in range(len(master.types)):
-        for nodes, placed_pods in _place(master, t):
+        for nodes, placed_pods in _add_group_type(master, t):
             arrivals.setdefault(nodes.tobytes(), []).extend(placed_pods)
             regions.setdefault(nodes.tobytes(), nodes)
     master.arrivals = [(regions[region_key], placed_pods) for region_key, placed_pods in arrivals.items()]
     options: dict[bytes, list[DomainOption]] = {}
-    for option in _trees(master, choices):
+    for option in _add_trees(master, choices):
         regions.setdefault(option.nodes.tobytes(), option.nodes)
         options.setdefault(option.nodes.tobytes(), []).append(option)
     capacity = DomainCapacity(problem, master.model)
@@ -219,12 +232,18 @@ def domain_master(problem: Problem, within: Bools) -> DomainMaster:
         subregions = [key for key in arrivals if not (regions[key] & ~region).any()]
         placed = [pods for key in subregions for pods in arrivals[key]]
         capacity.add(region, placed, f"region-{number}", options.get(region_key, ()))
+    master.single = _max_ungrouped_pods(problem)
+    return master
+
+
+def _max_ungrouped_pods(problem: Problem) -> dict[int, int]:
+    """Return, by priority, an upper bound on the placed pods of the classes that the model omits."""
     grouped = {cls.index for classes in pending_group_classes(problem).values() for cls in classes}
+    max_pods: dict[int, int] = {}
     for cls in problem.classes:
         if cls.index not in grouped:
-            max_pods = cls.placeable
-            master.single[cls.priority] = master.single.get(cls.priority, 0) + max_pods
-    return master
+            max_pods[cls.priority] = max_pods.get(cls.priority, 0) + cls.placeable
+    return max_pods
 
 
 def _by_parent(problem: Problem, group_type: GroupType) -> dict[int | None, list[int]]:
@@ -236,20 +255,21 @@ def _by_parent(problem: Problem, group_type: GroupType) -> dict[int | None, list
     return children
 
 
-def _place(master: DomainMaster, t: int) -> Iterator[tuple[Bools, list[PlacedPods]]]:
+def _add_group_type(master: DomainMaster, t: int) -> Iterator[tuple[Bools, list[PlacedPods]]]:
     """Add a type's variables and their linking rows; yield its newly scheduled pods by domain.
 
     Groups that are placed completely or not at all need no member counts.
     """
     problem, model, group_type = master.problem, master.model, master.types[t]
     key = group_type.first.key
-    scheduled, counts = Terms(), Terms()
+    n_scheduled = Terms()  # Σ_c stand[t,c]
+    n_in_domains = Terms()  # Σ_d count[t,d]
     for parent, siblings in _by_parent(problem, group_type).items():
         variable = model.new_int_var(0, len(siblings), f"stand[{key},{parent}]")
         has_quorum = len(group_type.first.running) >= group_type.first.quorum
         master.scheduled[t, parent] = ScheduledChildren(variable, len(siblings), has_quorum)
-        scheduled.add(variable, len(siblings))
-    placed = [Terms() for _ in group_type.classes]
+        n_scheduled.add(variable, len(siblings))
+    placed_by_class = [Terms() for _ in group_type.classes]
     for domain, nodes in _domains(problem, group_type, master.within):
         max_pods = [min(cls.size, int(cls.limit[nodes].sum())) for cls in group_type.classes]
         if sum(max_pods) < group_type.missing or not may_use_domain(problem, group_type.first, nodes):
@@ -258,22 +278,22 @@ def _place(master: DomainMaster, t: int) -> Iterator[tuple[Bools, list[PlacedPod
             model.new_int_var(0, group_type.size, f"count[{key},{domain}]"), group_type.size, nodes
         )
         master.counts[t, domain] = count
-        counts.add(count.variable, group_type.size)
+        n_in_domains.add(count.variable, group_type.size)
         if group_type.is_atomic:
             members = [PlacedPods(group_type.classes[0], count.variable, group_type.size, group_type.missing)]
         else:
-            members = list(_members(master, group_type, count, max_pods, f"{key},{domain}"))
-        for terms, pods in zip(placed, members, strict=True):
+            members = list(_add_member_counts(master, group_type, count, max_pods, f"{key},{domain}"))
+        for terms, pods in zip(placed_by_class, members, strict=True):
             terms.add(pods.variable, pods.upper, pods.unit)
         yield nodes, members
-    model.add(counts.expression() == scheduled.expression())
-    for terms, cls in zip(placed, group_type.classes, strict=True):
+    model.add(n_in_domains.expression() == n_scheduled.expression())
+    for terms, cls in zip(placed_by_class, group_type.classes, strict=True):
         # Redundant, but CP-SAT does not derive this bound on the total from the rows of single domains.
         model.add(terms.expression() <= cls.size * group_type.size)
         master.grouped.setdefault(cls.priority, Terms()).extend(terms)
 
 
-def _members(
+def _add_member_counts(
     master: DomainMaster, group_type: GroupType, count: DomainCount, max_pods: Sequence[int], label: str
 ) -> Iterator[PlacedPods]:
     """Count the members placed in a domain; `max_pods` limits each class of one group there."""
@@ -296,8 +316,8 @@ def _domains(problem: Problem, group_type: GroupType, within: Bools) -> Iterator
         yield domain, np.asarray((ids == domain) & within)
 
 
-def _trees(master: DomainMaster, choices: dict[int, list[Bools]]) -> list[DomainOption]:
-    """Add the rows of all trees."""
+def _add_trees(master: DomainMaster, choices: dict[int, list[Bools]]) -> list[DomainOption]:
+    """Add the rows of all trees of groups; return the domains that their CompositePodGroups may choose."""
     counts: dict[int, list[DomainCount]] = {}
     scheduled: dict[int, list[ScheduledChildren]] = {}
     for (t, _), count in master.counts.items():

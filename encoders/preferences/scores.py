@@ -59,9 +59,8 @@ def encode(ctx: Context) -> None:
                 total.extend(_pods_meeting_term(ctx, cls, term, sign), weight * sign * term.weight)
     weights = {plugin_weight(cluster, c.pod, names.POD_TOPOLOGY_SPREAD) for c in problem.classes} - {0}
     for weight in sorted(weights):
-        total.extend(
-            excess(ctx, partial(_constraints_with_weight, weight), f"anyway[{weight}]"), -100 * weight
-        )
+        skew_excess = excess(ctx, partial(_constraints_with_weight, weight), f"anyway[{weight}]")
+        total.extend(skew_excess, -100 * weight)
     ctx.goal("scores", "max", total)
 
 
@@ -88,18 +87,18 @@ def _pods_meeting_term(ctx: Context, cls: PodClass, term: AffinityTerm, sign: in
         matches = _matches(ctx, matching, nodes)
         in_domain = ctx.placed([cls], np.flatnonzero(nodes).tolist())
         upper = min(in_domain.high, cls.size)
-        pods = ctx.model.new_int_var(0, upper, f"met[{cluster.pods[cls.pod].key},{len(met.uppers)}]")
-        literal = ctx.model.new_bool_var(f"another[{cluster.pods[cls.pod].key},{len(met.uppers)}]")
+        n_meeting = ctx.model.new_int_var(0, upper, f"met[{cluster.pods[cls.pod].key},{len(met.uppers)}]")
+        has_other_match = ctx.model.new_bool_var(f"another[{cluster.pods[cls.pod].key},{len(met.uppers)}]")
         if sign > 0:
-            # a bonus: only with another match, and at most the pods that are here
-            ctx.model.add(pods <= in_domain.expression())
-            ctx.model.add(pods <= upper * literal)
-            ctx.model.add(matches.expression() >= 1 + self_match).only_enforce_if(literal)
+            # a bonus: only with another match, and at most the pods in the domain
+            ctx.model.add(n_meeting <= in_domain.expression())
+            ctx.model.add(n_meeting <= upper * has_other_match)
+            ctx.model.add(matches.expression() >= 1 + self_match).only_enforce_if(has_other_match)
         else:
-            # a penalty: without the literal no other pod matches, with it every pod that is here counts
-            ctx.model.add(matches.expression() <= self_match).only_enforce_if(literal.negated())
-            ctx.model.add(pods >= in_domain.expression()).only_enforce_if(literal)
-        met.add(pods, upper)
+            # a penalty: without the literal no other pod matches, with it every pod in the domain counts
+            ctx.model.add(matches.expression() <= self_match).only_enforce_if(has_other_match.negated())
+            ctx.model.add(n_meeting >= in_domain.expression()).only_enforce_if(has_other_match)
+        met.add(n_meeting, upper)
     return met
 
 
