@@ -9,7 +9,7 @@ checks devices, capacities and counters across all allocations.
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...models.kubernetes import resource_api as api
 from . import checker_capacity
@@ -41,6 +41,21 @@ class NewAllocation:
     claim: api.DeviceClaim
     allocation: Allocation
     node: str
+
+
+class _Alternative(NamedTuple):
+    """An exact request, or one entry of a request's `firstAvailable` list."""
+
+    request_name: str
+    spec: AnyRequest
+
+
+class _AllocatedDevice(NamedTuple):
+    """A device of an allocation; `result_name` is `request` or `request/alternative`."""
+
+    request_name: str
+    result_name: str
+    published: PublishedDevice
 
 
 def faults(
@@ -95,51 +110,53 @@ class _ClaimCheck:
         self._devices = devices
         self._nodes = nodes
         self._access = access
-        self._item = item
+        self._new = item
         self._where = f"claim {item.key}"
         self._accessible = devices.accessible(nodes[item.node])
 
     def faults(self) -> Iterator[str]:
         """Yield a message for each violation in this allocation."""
-        results = self._item.allocation.results
+        results = self._new.allocation.results
         if len(results) > _MAX_RESULTS:
             yield f"{self._where}: has {len(results)} devices, more than {_MAX_RESULTS}"
-        served: dict[str, list[DeviceResult]] = {}
+        results_by_name: dict[str, list[DeviceResult]] = {}
         for result in results:
-            served.setdefault(result.request, []).append(result)
-        alternatives = dict(self._alternatives())
-        for name in served.keys() - alternatives.keys():
+            results_by_name.setdefault(result.request, []).append(result)
+        alternatives = self._alternatives()
+        for name in results_by_name.keys() - alternatives.keys():
             yield f"{self._where}: has a result for the unknown request {name}"
-        for request in self._item.claim.requests:
-            times = sum(
-                parent == request.name and name in served for name, (parent, _) in alternatives.items()
-            )
+        chosen = {name: alternative for name, alternative in alternatives.items() if name in results_by_name}
+        for request in self._new.claim.requests:
+            times = sum(alternative.request_name == request.name for alternative in chosen.values())
             if times != 1:
                 yield f"{self._where}: request {request.name} is allocated {times} times, not once"
-        for name, (_, device_request) in alternatives.items():
-            if name in served:
-                yield from self._check_alternative(f"{self._where}: {name}", device_request, served[name])
-        # For each device: (the request's name, the name of its chosen alternative, the device).
+        for name, alternative in chosen.items():
+            yield from self._check_alternative(
+                f"{self._where}: {name}", alternative.spec, results_by_name[name]
+            )
         allocated = [
-            (alternatives[result.request][0], result.request, self._accessible[result.id])
+            _AllocatedDevice(chosen[result.request].request_name, result.request, self._accessible[result.id])
             for result in results
-            if result.request in alternatives and result.id in self._accessible
+            if result.request in chosen and result.id in self._accessible
         ]
-        for constraint in self._item.claim.constraints:
+        for constraint in self._new.claim.constraints:
             yield from self._check_constraint(constraint, allocated)
-        yield from self._check_nodes([device for _, _, device in allocated])
+        yield from self._check_nodes([device.published for device in allocated])
 
-    def _alternatives(self) -> Iterator[tuple[str, tuple[str, AnyRequest]]]:
-        """Iterate over the requests and subrequests that results may refer to, with their names."""
-        for request in self._item.claim.requests:
+    def _alternatives(self) -> dict[str, _Alternative]:
+        """Return the claim's alternatives, by the name with which a result refers to them."""
+        alternatives: dict[str, _Alternative] = {}
+        for request in self._new.claim.requests:
             if request.exactly is not None:
-                yield request.name, (request.name, request.exactly)
-            for alternative in request.first_available:
-                yield f"{request.name}/{alternative.name}", (request.name, alternative)
+                alternatives[request.name] = _Alternative(request.name, request.exactly)
+            for subrequest in request.first_available:
+                alternatives[f"{request.name}/{subrequest.name}"] = _Alternative(request.name, subrequest)
+        return alternatives
 
     def _check_alternative(
         self, where: str, device_request: AnyRequest, results: Sequence[DeviceResult]
     ) -> Iterator[str]:
+        """Check the number of an alternative's devices, and each device; messages start with `where`."""
         if device_request.allocation_mode == "ExactCount" and len(results) != device_request.count:
             yield f"{where} has {len(results)} devices, not {device_request.count}"
         if not self._devices.release.repeated_shares:
@@ -150,7 +167,7 @@ class _ClaimCheck:
         for result in results:
             published = self._accessible.get(result.id)
             if published is None:
-                yield f"{where} has {result.id}, which node {self._item.node} cannot access"
+                yield f"{where} has {result.id}, which node {self._new.node} cannot access"
                 continue
             if result.admin != admin:
                 yield f"{where} has {result.id} with adminAccess {result.admin}, not {admin}"
@@ -177,22 +194,27 @@ class _ClaimCheck:
             )
             if matching and id_ not in chosen and not self._devices.shared(published.device):
                 yield f"{where} lacks {'/'.join(id_)}, although it requests all devices"
-        for pool in self._devices.pools(self._nodes[self._item.node]):
+        for pool in self._devices.pools(self._nodes[self._new.node]):
             if not pool.complete:
                 yield f"{where} requests all devices, but pool {'/'.join(pool.name)} is incomplete"
 
     def _check_constraint(
-        self, constraint: api.DeviceConstraint, allocated: Sequence[tuple[str, str, PublishedDevice]]
+        self, constraint: api.DeviceConstraint, allocated: Sequence[_AllocatedDevice]
     ) -> Iterator[str]:
+        """Check that the covered devices share a value of the attribute, or have pairwise distinct ones."""
         name = constraint.match_attribute or constraint.distinct_attribute or ""
-        domain, _, short = name.partition("/")
+        domain, _, short_name = name.partition("/")
         values: list[set[tuple[str, Any]]] = []
-        for parent, full, published in allocated:
-            if constraint.requests and parent not in constraint.requests and full not in constraint.requests:
+        for request_name, result_name, published in allocated:
+            if (
+                constraint.requests
+                and request_name not in constraint.requests
+                and result_name not in constraint.requests
+            ):
                 continue
             value = published.device.attributes.get(name)
             if value is None and published.driver == domain:
-                value = published.device.attributes.get(short)
+                value = published.device.attributes.get(short_name)
             if value is None:
                 yield f"{self._where}: {'/'.join(published.id)} lacks {name}, which a constraint compares"
             else:
@@ -209,8 +231,8 @@ class _ClaimCheck:
 
     def _check_nodes(self, allocated: Sequence[PublishedDevice]) -> Iterator[str]:
         """Check that every node that the allocation's selector matches can access all its devices."""
-        node_name = self._item.node
-        selected_nodes = self._access.selected(self._item.allocation.selector)
+        node_name = self._new.node
+        selected_nodes = self._access.selected(self._new.allocation.selector)
         if node_name not in selected_nodes:
             yield f"{self._where}: was allocated for node {node_name}, which its node selector excludes"
         inaccessible = {
@@ -224,4 +246,4 @@ class _ClaimCheck:
     def _accessible_from(self, published: PublishedDevice) -> frozenset[str]:
         """Return the nodes that can access a device once it is allocated for this node."""
         nodes = self._access.with_access(published)
-        return nodes & {self._item.node} if published.device.binds_to_node else nodes
+        return nodes & {self._new.node} if published.device.binds_to_node else nodes

@@ -88,29 +88,33 @@ def faults(
         for item in devices.slices
         for device in item.spec.devices
     }
-    exclusive: Counter[Id] = Counter()
+    exclusive: Counter[Id] = Counter()  # the number of exclusive allocations of each device
     shares: dict[Id, list[DeviceResult]] = {}
     for key, allocation in allocations.items():
-        in_claim: Counter[Id] = Counter()
+        exclusive_in_claim: Counter[Id] = Counter()
         for result in allocation.results:
-            share = bool(result.share) and devices.sharing
-            in_claim[result.id] += 0 if share else 1
-            if share and not result.admin:
+            is_share = bool(result.share) and devices.sharing
+            exclusive_in_claim[result.id] += 0 if is_share else 1
+            if is_share and not result.admin:
                 shares.setdefault(result.id, []).append(result)
             elif not result.admin:
                 exclusive[result.id] += 1
         if key in blamed:
-            yield from (f"claim {key}: has {'/'.join(id_)} twice" for id_, n in in_claim.items() if n > 1)
-    shared = {id_ for id_ in newly_allocated if id_ not in published or devices.shared(published[id_].device)}
+            yield from (
+                f"claim {key}: has {'/'.join(id_)} twice" for id_, n in exclusive_in_claim.items() if n > 1
+            )
+    shareable = {
+        id_ for id_ in newly_allocated if id_ not in published or devices.shared(published[id_].device)
+    }
     for id_ in newly_allocated:
         # Shares allocated before a device stopped being shared do not block an exclusive claim: upstream only
         # looks for shares on shareable devices.
         holders = exclusive[id_]
-        if id_ in shared and id_ in shares:
+        if id_ in shareable and id_ in shares:
             holders += 1
         if holders > 1:
             yield f"device {'/'.join(id_)}: belongs to {holders} claims"
-    for id_ in shared & shares.keys() & published.keys():
+    for id_ in shareable & shares.keys() & published.keys():
         yield from _capacity_faults(published[id_], shares[id_])
     if devices.partitions:
         yield from _counter_faults(devices.slices, {*exclusive, *shares}, newly_allocated)
@@ -134,30 +138,34 @@ def _counter_faults(
 
     A slice with both devices and counters keeps its counters to itself. Other counters belong to the pool.
     """
-    total: dict[tuple[str, ...], Fraction] = {}
-    value: dict[tuple[str, ...], Fraction] = {}
-    touched: set[tuple[str, ...]] = set()
-    for item in slices:
-        spec = item.spec
+    # A counter's key is its scope (the pool, or the pool and a slice), its set's name, and its own name.
+    consumption_of: dict[tuple[str, ...], Fraction] = {}
+    value_of: dict[tuple[str, ...], Fraction] = {}
+    newly_consumed: set[tuple[str, ...]] = set()
+    for slice_ in slices:
+        spec = slice_.spec
         pool = (spec.driver, spec.pool.name, str(spec.pool.generation))
-        scope = (*pool, item.name) if spec.devices else pool
+        declared_scope = (*pool, slice_.name) if spec.devices else pool
         for counter_set in spec.shared_counters:
             for name, counter in counter_set.counters.items():
-                value[*scope, counter_set.name, name] = counter.value
-        scope = (*pool, item.name) if spec.shared_counters else pool
+                value_of[*declared_scope, counter_set.name, name] = counter.value
+        consumed_scope = (*pool, slice_.name) if spec.shared_counters else pool
         for device in spec.devices:
             id_ = (spec.driver, spec.pool.name, device.name)
             if id_ not in allocated:
                 continue
             for consumption in device.consumes_counters:
                 for name, counter in consumption.counters.items():
-                    key = (*scope, consumption.counter_set, name)
-                    total[key] = total.get(key, Fraction(0)) + counter.value
+                    key = (*consumed_scope, consumption.counter_set, name)
+                    consumption_of[key] = consumption_of.get(key, Fraction(0)) + counter.value
                     if id_ in newly_allocated:
-                        touched.add(key)
-    for key in touched:
-        if total[key] > value.get(key, Fraction(0)):
-            available, consumed = format_quantity(value.get(key, Fraction(0))), format_quantity(total[key])
+                        newly_consumed.add(key)
+    for key in newly_consumed:
+        if consumption_of[key] > value_of.get(key, Fraction(0)):
+            available, consumed = (
+                format_quantity(value_of.get(key, Fraction(0))),
+                format_quantity(consumption_of[key]),
+            )
             yield f"counter {'/'.join(key)}: {consumed} consumed, but the capacity is {available}"
 
 

@@ -1,9 +1,12 @@
 """The checker's view of pools: the slices visible to a node, their completeness and consistency.
 
 Written from the API documentation, independently of the allocator's `pools`.
+
+A pool is published as one or more ResourceSlices. Each states the pool's generation and how many slices that
+generation has, and the pool is *complete* if all of them exist. Depending on the release, a node validates a
+pool using the slices of all nodes (`_pool_from_all`), or only those that it sees (`_pool_from_visible`).
 """
 
-from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -82,55 +85,60 @@ class PublishedPools:
         self, name: tuple[str, str], slices: list[api.ResourceSlice], node: "Node", sees: Sees
     ) -> PublishedPool | None:
         """Validate a pool using all its slices; an incomplete or inconsistent pool offers no device."""
-        visible = [
-            item
-            for item in slices
-            if (item.spec.node_name in (None, "", node.name) if _is_counter_slice(item) else sees(node, item))
-        ]
+
+        def is_visible(item: api.ResourceSlice) -> bool:
+            if _is_counter_slice(item):  # visible unless it names another node
+                return item.spec.node_name in (None, "", node.name)
+            return sees(node, item)
+
+        visible = [item for item in slices if is_visible(item)]
         if not visible:
             return None
         newest = max(item.spec.pool.generation for item in visible)
         visible = [item for item in visible if item.spec.pool.generation == newest]
-        members = [item for item in self._all_pools[name] if item.spec.pool.generation == newest]
+        pool_slices = [item for item in self._all_pools[name] if item.spec.pool.generation == newest]
         expected = visible[0].spec.pool.resource_slice_count
         if len(visible) == expected:
-            members = visible
+            pool_slices = visible
         elif any(item.spec.pool.generation > newest for item in self._all_pools[name]):
-            return None
-        complete = len(members) == expected
-        usable = complete and self._is_consistent(visible, members)
+            return None  # the pool is being replaced, and the node does not see the new generation
+        complete = len(pool_slices) == expected
+        usable = complete and self._is_consistent(visible, pool_slices)
         return PublishedPool(name, [item for item in visible if usable and item.spec.devices], complete)
 
-    def _is_consistent(self, visible: list[api.ResourceSlice], members: list[api.ResourceSlice]) -> bool:
-        """Whether device and counter set names are unique, and every consumed counter is declared."""
-        names = Counter(device.name for item in visible for device in item.spec.devices)
-        if any(number > 1 for number in names.values()):
+    def _is_consistent(self, visible: list[api.ResourceSlice], pool_slices: list[api.ResourceSlice]) -> bool:
+        """Whether visible devices and counter sets have unique names, and all consumed counters exist."""
+        if _has_duplicates([device.name for item in visible for device in item.spec.devices]):
             return False
         if not self._partitions:
             return True
-        sets = Counter(
-            counter_set.name
-            for item in visible
-            if _is_counter_slice(item)
-            for counter_set in item.spec.shared_counters
-        )
-        declared = {
-            (counter_set.name, counter)
-            for item in visible
-            if _is_counter_slice(item)
-            for counter_set in item.spec.shared_counters
-            for counter in counter_set.counters
-        }
-        return all(number == 1 for number in sets.values()) and all(
-            (consumption.counter_set, counter) in (_declared(item) or declared)
-            for item in members
-            for device in item.spec.devices
-            for consumption in device.consumes_counters
-            for counter in consumption.counters
+        counter_slices = [item for item in visible if _is_counter_slice(item)]
+        set_names = [counter_set.name for item in counter_slices for counter_set in item.spec.shared_counters]
+        if _has_duplicates(set_names):
+            return False
+        pool_counters = {counter for item in counter_slices for counter in _declared_counters(item)}
+        # A slice that declares counters of its own may consume only those.
+        return all(
+            _consumed_counters(item) <= (_declared_counters(item) or pool_counters) for item in pool_slices
         )
 
 
-def _declared(item: api.ResourceSlice) -> set[tuple[str, str]]:
+def _has_duplicates(names: list[str]) -> bool:
+    return len(set(names)) < len(names)
+
+
+def _consumed_counters(item: api.ResourceSlice) -> set[tuple[str, str]]:
+    """Return the (counter set, counter) names that the devices of a slice consume."""
+    return {
+        (consumption.counter_set, counter)
+        for device in item.spec.devices
+        for consumption in device.consumes_counters
+        for counter in consumption.counters
+    }
+
+
+def _declared_counters(item: api.ResourceSlice) -> set[tuple[str, str]]:
+    """Return the (counter set, counter) names that a slice declares."""
     return {
         (counter_set.name, counter)
         for counter_set in item.spec.shared_counters
@@ -164,7 +172,9 @@ def _pool_from_visible(
     if not visible:
         return None
     newest = max(item.spec.pool.generation for item in (*visible, *counter_slices))
-    everywhere = any(item.spec.pool.generation == newest for item in counter_slices)
-    counted = [item for item in (slices if everywhere else visible) if item.spec.pool.generation == newest]
+    has_counter_slice = any(item.spec.pool.generation == newest for item in counter_slices)
+    counted = [
+        item for item in (slices if has_counter_slice else visible) if item.spec.pool.generation == newest
+    ]
     complete = bool(counted) and len(counted) == counted[0].spec.pool.resource_slice_count
     return PublishedPool(name, counted, complete)

@@ -60,15 +60,16 @@ class PublishedDevices:
     ----------
     slices : list of ResourceSlice
         The slices that need no disabled feature gate.
+    sharing, lists, partitions : bool
+        Whether the feature gates allow shared devices, list attributes, and counters.
     release : Release
     """
 
     def __init__(self, snapshot: "Snapshot") -> None:
         gates = snapshot.feature_gates.known_to(snapshot.kube_version)
-        # Each flag says whether a DRA feature gate is on.
-        self._tainting = gates.enabled("DRADeviceTaints")
+        self._taints_enabled = gates.enabled("DRADeviceTaints")
         self.sharing = gates.enabled("DRAConsumableCapacity")
-        self._binding = gates.enabled("DRADeviceBindingConditions")
+        self._binding_conditions_enabled = gates.enabled("DRADeviceBindingConditions")
         self.lists = gates.enabled("DRAListTypeAttributes")
         self.partitions = gates.enabled("DRAPartitionableDevices")
         self._classes = {item.name: item for item in snapshot.device_classes}
@@ -109,18 +110,20 @@ class PublishedDevices:
 
     def matches(self, request: AnyRequest, published: PublishedDevice) -> bool:
         """Whether a device matches the selectors of a request and of its class."""
-        if published.device.binding_conditions and not self._binding:
+        if published.device.binding_conditions and not self._binding_conditions_enabled:
             return False
         class_ = self._classes.get(request.device_class_name)
-        return class_ is not None and self._selects((*class_.spec.selectors, *request.selectors), published)
+        return class_ is not None and self._matches_selectors(
+            (*class_.spec.selectors, *request.selectors), published
+        )
 
     def tolerated(self, request: AnyRequest, published: PublishedDevice) -> bool:
         """Whether a request tolerates all taints of a device."""
-        if not self._tainting:
+        if not self._taints_enabled:
             return True
         taints = [
             *published.device.taints,
-            *(r.spec.taint for r in self._rules if self._tainted(r, published)),
+            *(r.spec.taint for r in self._rules if self._rule_selects(r, published)),
         ]
         return all(
             taint.effect == "None"
@@ -133,7 +136,7 @@ class PublishedDevices:
             for taint in taints
         )
 
-    def _tainted(self, rule: api.DeviceTaintRule, published: PublishedDevice) -> bool:
+    def _rule_selects(self, rule: api.DeviceTaintRule, published: PublishedDevice) -> bool:
         device_selector = rule.spec.device_selector
         if device_selector is None:
             return False
@@ -145,12 +148,13 @@ class PublishedDevices:
             device_selector.driver in (None, driver)
             and device_selector.pool in (None, pool)
             and device_selector.device in (None, device)
-            and self._selects(
+            and self._matches_selectors(
                 (*(class_.spec.selectors if class_ else ()), *device_selector.selectors), published
             )
         )
 
-    def _selects(self, selectors: Sequence[api.DeviceSelector], published: PublishedDevice) -> bool:
+    def _matches_selectors(self, selectors: Sequence[api.DeviceSelector], published: PublishedDevice) -> bool:
+        """Whether a device matches all CEL selectors; one that fails on it counts as no match."""
         device, driver = published.device, published.driver
         values = device_values(
             driver,
@@ -219,12 +223,17 @@ class NodeAccess:
     def with_access(self, published: PublishedDevice) -> frozenset[str]:
         """Return the names of the nodes that can access a device."""
         spec = published.slice_.spec
-        place: _NodeSelection = published.device if spec.per_device_node_selection else spec
-        entry = self._with_access.get(id(place))  # the entry keeps `place` alive, so its id is not reused
+        selection: _NodeSelection = published.device if spec.per_device_node_selection else spec
+        entry = self._with_access.get(
+            id(selection)
+        )  # the entry keeps the object alive, so its id is not reused
         if entry is None:
-            candidates = {place.node_name} & self._all_nodes if place.node_name else self._all_nodes
-            entry = place, frozenset(name for name in candidates if _includes_node(place, self._nodes[name]))
-            self._with_access[id(place)] = entry
+            candidates = {selection.node_name} & self._all_nodes if selection.node_name else self._all_nodes
+            entry = (
+                selection,
+                frozenset(name for name in candidates if _includes_node(selection, self._nodes[name])),
+            )
+            self._with_access[id(selection)] = entry
         return entry[1]
 
     def in_order(self, names: Collection[str]) -> list[str]:

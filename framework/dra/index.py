@@ -78,10 +78,10 @@ class DeviceIndex:
 
     @cached_property
     def queued(self) -> frozenset[int]:
-        """The pods of the active queue, including those that other parts of the round schedule."""
-        elsewhere = frozenset((*self.cluster.gated, *self.cluster.untried, *self.cluster.bound))
+        """The pending pods of the whole round, even if this cluster's queue holds only a part of them."""
+        not_queued = frozenset((*self.cluster.gated, *self.cluster.untried, *self.cluster.bound))
         pods = self.cluster.pods
-        return frozenset(i.index for i in pods if i.index not in elsewhere and not i.terminating)
+        return frozenset(info.index for info in pods if info.index not in not_queued and not info.terminating)
 
     @cached_property
     def inventory(self) -> Inventory:
@@ -254,9 +254,10 @@ class DeviceIndex:
         )
 
     def consumers_of(self, i: int, allocated: Iterable[str]) -> list[tuple[str, Consumer]]:
-        """Return the claims that placing pod i reserves: its own, and those allocated with it.
+        """Return the (claim key, consumer) reservations that placing pod i makes.
 
-        A pod group's claim is reserved for the group.  A profile without PreBind reserves nothing.
+        They cover the pod's own claims, and the keys in `allocated`, the claims that are allocated with it. A
+        pod group's claim is reserved for the group. A profile without PreBind reserves only `allocated`.
         """
         profile = self._profile(i)
         pod_claims: tuple[PodClaim, ...] = ()
@@ -290,6 +291,7 @@ def _consumer_name(namespace: str, reference: api.ResourceClaimConsumerReference
 def _in_requests(
     requests: Sequence[api.DeviceRequest], path: str
 ) -> Iterator[tuple[str, Sequence[api.DeviceSelector]]]:
+    """Yield the field path and the selectors of each exact request and each alternative."""
     for r, request in enumerate(requests):
         field_path = f"{path}.requests[{r}]"
         if request.exactly is not None:

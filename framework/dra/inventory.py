@@ -2,7 +2,8 @@
 
 Upstream tries devices in a random order. Here pools are sorted by driver and name, slices by object name, and
 devices stay as listed, so the allocator is deterministic. `pools` decides which slices of a pool a node sees
-and whether the pool is valid.
+and whether the pool is valid. `devices` describes the classes built here: `Device`, `Slice`, and `View`,
+which holds the pools of one node. A *counter slice* has counters but no devices.
 
 Source: k8s.io/dynamic-resource-allocation/structured (pools_experimental.go).
 """
@@ -47,11 +48,10 @@ class Inventory:
 
     def __init__(self, cluster: "Cluster") -> None:
         self._cluster = cluster
-        # Each flag says whether a DRA feature gate is on.
-        self._partitions = cluster.gates.enabled("DRAPartitionableDevices")
-        self._binding = cluster.gates.enabled("DRADeviceBindingConditions")
-        self._lists = cluster.gates.enabled("DRAListTypeAttributes")
-        self._shares = cluster.gates.enabled("DRAConsumableCapacity")
+        self._partitions_enabled = cluster.gates.enabled("DRAPartitionableDevices")
+        self._binding_conditions_enabled = cluster.gates.enabled("DRADeviceBindingConditions")
+        self._list_attributes_enabled = cluster.gates.enabled("DRAListTypeAttributes")
+        self._sharing_enabled = cluster.gates.enabled("DRAConsumableCapacity")
         self.counters = Counters()
         self.ids: dict[DeviceId, int] = {}
         self.pool_of: list[int] = []
@@ -61,7 +61,7 @@ class Inventory:
         self._content_numbers: dict[Any, int] = {}
         self._capacity_classes: dict[Any, int] = {}
         self._views: dict[tuple[int, ...], View] = {}
-        self._of_node: dict[int, View] = {}
+        self._view_of_node: dict[int, View] = {}
 
         enabled = self._enabled_slices()
         counter_slices = [
@@ -73,33 +73,37 @@ class Inventory:
         self.n_pools = len(self._pool_numbers)
         with_devices = [item for item in enabled if item.spec.devices or not item.spec.shared_counters]
         self._slices = [self._slice(number, item) for number, item in enumerate(with_devices)]
-        numbers, partitions = self._pool_numbers, self._partitions
-        all_slices = [item.spec for item in cluster.snapshot.resource_slices]
-        self._pools: VisiblePools | WholePools = (
-            WholePools(numbers, counter_slices, all_slices, partitions=partitions)
-            if cluster.release.whole_pools
-            else VisiblePools(numbers, self._slices, counter_slices, partitions=partitions)
-        )
+        self._pools = self._pool_validator(counter_slices)
         self.devices: tuple[Device, ...] = tuple(self._make_devices())
-        self._local: dict[int, list[Slice]] = {}
-        self._multi_node: list[Slice] = []
+        self._local_slices: dict[int, list[Slice]] = {}  # by node
+        self._multi_node_slices: list[Slice] = []
         for slice_ in self._slices:
             node_name = slice_.spec.node_name
             if not node_name:
-                self._multi_node.append(slice_)
+                self._multi_node_slices.append(slice_)
             elif node_name in cluster.node_index:
-                self._local.setdefault(cluster.node_index[node_name], []).append(slice_)
+                self._local_slices.setdefault(cluster.node_index[node_name], []).append(slice_)
+
+    def _pool_validator(self, counter_slices: list[api.ResourceSliceSpec]) -> VisiblePools | WholePools:
+        """Return the object that turns a node's slices into pools, by the rules of the cluster's release."""
+        partitions = self._partitions_enabled
+        if self._cluster.release.whole_pools:
+            all_slices = [item.spec for item in self._cluster.snapshot.resource_slices]
+            return WholePools(self._pool_numbers, counter_slices, all_slices, partitions=partitions)
+        return VisiblePools(self._pool_numbers, self._slices, counter_slices, partitions=partitions)
 
     def _enabled_slices(self) -> list[api.ResourceSlice]:
+        """Return the slices that need no disabled feature gate, in the allocator's order."""
         slices = [
             item
             for item in self._cluster.snapshot.resource_slices
-            if self._partitions
+            if self._partitions_enabled
             or (item.spec.per_device_node_selection is None and not item.spec.shared_counters)
         ]
         return sorted(slices, key=lambda item: (item.spec.driver, item.spec.pool.name, item.name))
 
     def _slice(self, number: int, item: api.ResourceSlice) -> Slice:
+        """Build a slice. Its devices consume its own counters if it has any, and otherwise the pool's."""
         spec = item.spec
         pool = (spec.driver, spec.pool.name)
         nodes = self._node_mask(spec, f"slice {item.name}")
@@ -111,15 +115,18 @@ class Inventory:
             scope = CounterScope(self.counters, number, spec.shared_counters)
         else:
             generation = spec.pool.generation
-            same = [
+            same_generation = [
                 other for other in self._counter_slices.get(pool, ()) if other.pool.generation == generation
             ]
-            sets = [counter_set for other in same for counter_set in other.shared_counters]
+            sets = [counter_set for other in same_generation for counter_set in other.shared_counters]
             scope = CounterScope(self.counters, (pool, generation), sets)
         return Slice(number, item.name, spec, nodes, scope)
 
     def _node_mask(self, item: api.ResourceSliceSpec | api.Device, where: str) -> Bools | None:
-        """Return which nodes a slice or a device names; bool[N], None for all."""
+        """Return which nodes a slice or a device names; bool[N], None for all.
+
+        The first selector that cannot be parsed sets `error`, whose message names the object as `where`.
+        """
         if not item.node_name and item.all_nodes:
             return None
         if not item.node_name and item.node_selector is not None:
@@ -142,9 +149,10 @@ class Inventory:
             yield from devices
 
     def _device(self, number: int, slice_: Slice, spec: api.Device) -> Device:
+        """Build a device, and register its identity, content, capacity class and counter consumption."""
         driver, pool = slice_.pool
-        shared = self._shares and spec.allow_multiple_allocations
-        attributes = _attributes(spec, driver, lists=self._lists)
+        shared = self._sharing_enabled and spec.allow_multiple_allocations
+        attributes = _attributes(spec, driver, lists=self._list_attributes_enabled)
         capacity = tuple(sorted((name, amount.value) for name, amount in spec.capacity.items()))
         content = (driver, tuple(sorted(attributes.items())), capacity, shared)
         id_ = DeviceId(driver, pool, spec.name)
@@ -163,8 +171,8 @@ class Inventory:
             nodes=self._node_mask(spec, where) if slice_.per_device else None,
             shared=shared,
             counters=slice_.scope.record_consumption(spec, identity),
-            barred=bool(spec.consumes_counters) and not self._partitions,
-            hidden=bool(spec.binding_conditions) and not self._binding,
+            barred=bool(spec.consumes_counters) and not self._partitions_enabled,
+            hidden=bool(spec.binding_conditions) and not self._binding_conditions_enabled,
         )
         if device.content == len(self.contents):
             self.contents.append(device)
@@ -190,10 +198,10 @@ class Inventory:
 
     def view(self, n: int) -> View:
         """Return the devices that node n can reach."""
-        view = self._of_node.get(n)
+        view = self._view_of_node.get(n)
         if view is None:
-            multi_node = [s for s in self._multi_node if s.nodes is None or s.nodes[n]]
-            slices = sorted((*self._local.get(n, ()), *multi_node), key=lambda s: s.number)
+            multi_node = [s for s in self._multi_node_slices if s.nodes is None or s.nodes[n]]
+            slices = sorted((*self._local_slices.get(n, ()), *multi_node), key=lambda s: s.number)
             name = self._cluster.node_names[n]
             # Nodes that see the same slices share a view (-1), unless access differs within those slices.
             private_node = (
@@ -206,7 +214,7 @@ class Inventory:
                 # Pools whose devices bind under conditions come last.
                 ordered = sorted(pools, key=lambda p: any(d.spec.binding_conditions for d in p.devices))
                 view = self._views[key] = View(tuple(ordered), n, self._pools.tolerant)
-            self._of_node[n] = view
+            self._view_of_node[n] = view
         return view
 
 

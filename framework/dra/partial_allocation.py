@@ -12,6 +12,9 @@
 Some releases leak counters: a device that passes the counter check but fails a taint or a constraint keeps
 its counters consumed for the rest of the search. `PartialAllocation` reproduces this if `leaks_counters`.
 
+An `Alternative` is an exact request, or one entry of a `firstAvailable` list. A device's `identity` is the
+number of its ID, and it is `barred` if it needs a disabled feature gate.
+
 Source: k8s.io/dynamic-resource-allocation/structured at 1.34.1 (allocateDevice, checkAvailableCounters,
 matchAttributeConstraint).
 """
@@ -29,7 +32,11 @@ from .taints import tolerated
 
 
 class ConstraintTracker:
-    """The chosen devices' values for one constraint: each device's, or their intersection so far."""
+    """Checks one constraint as devices are added and removed.
+
+    `_values` is a stack with an entry for each device: its own values for `distinctAttribute`, and for
+    `matchAttribute` the values that it shares with all earlier devices.
+    """
 
     __slots__ = ("_constraint", "_values")
 
@@ -47,7 +54,8 @@ class ConstraintTracker:
         if self._constraint.distinct:
             allowed = bool(device_values) and all(device_values.isdisjoint(values) for values in self._values)
         else:
-            device_values = device_values.intersection(*self._values[-1:])
+            if self._values:
+                device_values &= self._values[-1]
             allowed = bool(device_values)
         if allowed:
             self._values.append(device_values)
@@ -104,10 +112,10 @@ class ConstraintError(Exception):
 
 
 class _Chosen(NamedTuple):
-    """A chosen device; `counted` is true if choosing it consumed its counters."""
+    """A chosen device; `consumes_counters` is false if it has none, or is shared and was already held."""
 
     pick: Pick
-    counted: bool
+    consumes_counters: bool
 
 
 class PartialAllocation:
@@ -131,14 +139,15 @@ class PartialAllocation:
         self._constraints = [ClaimConstraints(spec) for spec in specs]
         self._chosen: list[list[_Chosen]] = [[] for _ in specs]
         # By device identity: the claims that hold an exclusive device, and the consumption of a shared one.
-        self._claims: dict[int, list[int]] = {}
+        self._holders: dict[int, list[int]] = {}
         self._consumed: dict[int, list[Amounts]] = {}
         # By counter: the amount this search consumes, and the amount other claims leave free.
-        self._counted: dict[int, Fraction] = {}
+        self._counter_usage: dict[int, Fraction] = {}
         self._free: dict[int, Fraction] = {}
         alternatives = [
             alternative for spec in specs for request in spec.requests for alternative in request.alternatives
         ]
+        # `kind` compares devices by these selections, capacity requests and attributes.
         self._selections = list(
             {item.selection.number: item.selection for item in alternatives if item.selection}.values()
         )
@@ -159,7 +168,7 @@ class PartialAllocation:
 
     def available(self, c: int, alternative: Alternative, device: Device) -> bool:
         """Whether no other claim holds the device exclusively."""
-        claims = self._claims.get(device.identity, ())
+        claims = self._holders.get(device.identity, ())
         if alternative.admin:
             return c not in claims
         return not claims and not self._usage.in_use(device.identity)
@@ -193,37 +202,37 @@ class PartialAllocation:
             or not self.has_capacity(alternative, device)
         ):
             return False
-        counted = bool(device.counters) and not (device.shared and self._is_held(device.identity))
-        if counted and not self._counters_suffice(device):
+        consumes_counters = bool(device.counters) and not (device.shared and self._is_held(device.identity))
+        if consumes_counters and not self._counters_suffice(device):
             return False
         if device.taints and not tolerated(device.taints, alternative.tolerations):
-            self._leak_counters(device, counted=counted)
+            self._leak_counters(device, consumes_counters=consumes_counters)
             return False
         if not self._constraints[c].add(alternative, device):
             if must:
                 raise ConstraintError
-            self._leak_counters(device, counted=counted)
+            self._leak_counters(device, consumes_counters=consumes_counters)
             return False
         consumed = alternative.consumption(device) if device.shared else None
         if consumed is None:
-            self._claims.setdefault(device.identity, []).append(c)
+            self._holders.setdefault(device.identity, []).append(c)
         else:
             self._consumed.setdefault(device.identity, []).append(consumed)
-        if counted:
-            self._count(device, 1)
-        self._chosen[c].append(_Chosen(Pick(alternative, device, consumed), counted))
+        if consumes_counters:
+            self._add_counter_usage(device, 1)
+        self._chosen[c].append(_Chosen(Pick(alternative, device, consumed), consumes_counters))
         return True
 
     def undo(self, c: int) -> None:
         """Undo the last choice, which was for claim c."""
-        (alternative, device, consumed), counted = self._chosen[c].pop()
+        (alternative, device, consumed), consumes_counters = self._chosen[c].pop()
         self._constraints[c].pop(alternative)
         if consumed is None:
-            self._claims[device.identity].pop()
+            self._holders[device.identity].pop()
         else:
             self._consumed[device.identity].pop()
-        if counted:
-            self._count(device, -1)
+        if consumes_counters:
+            self._add_counter_usage(device, -1)
 
     def kind(self, device: Device) -> Hashable:
         """Return a key that is equal for exclusive devices that are interchangeable in this search."""
@@ -242,12 +251,12 @@ class PartialAllocation:
                 tuple((taint.key, taint.value, taint.effect) for taint in device.taints),
                 self._usage.in_use(device.identity),
             )
-        return constant_part, tuple(self._claims.get(device.identity, ()))
+        return constant_part, tuple(self._holders.get(device.identity, ()))
 
-    def _leak_counters(self, device: Device, *, counted: bool) -> None:
+    def _leak_counters(self, device: Device, *, consumes_counters: bool) -> None:
         """Keep the counters of a rejected device consumed, in releases that do so."""
-        if counted and self._leaks_counters:
-            self._count(device, 1)
+        if consumes_counters and self._leaks_counters:
+            self._add_counter_usage(device, 1)
             self.n_leaks += 1
 
     def _is_held(self, identity: int) -> bool:
@@ -255,7 +264,7 @@ class PartialAllocation:
 
     def _counters_suffice(self, device: Device) -> bool:
         return all(
-            amount <= self._remaining(number) - self._counted.get(number, Fraction(0))
+            amount <= self._remaining(number) - self._counter_usage.get(number, Fraction(0))
             for number, amount in device.counters
         )
 
@@ -270,6 +279,7 @@ class PartialAllocation:
             self._free[number] = left
         return left
 
-    def _count(self, device: Device, sign: int) -> None:
+    def _add_counter_usage(self, device: Device, sign: int) -> None:
+        """Consume a device's counters (`sign` 1), or give them back (-1)."""
         for number, amount in device.counters:
-            self._counted[number] = self._counted.get(number, Fraction(0)) + sign * amount
+            self._counter_usage[number] = self._counter_usage.get(number, Fraction(0)) + sign * amount

@@ -57,13 +57,13 @@ class Shares(NamedTuple):
     devices: "tuple[Share, ...]"
 
     def first(self, view: "View", usage: "Usage") -> list[list[Pick]] | None:
-        """Return the first devices with enough free capacity, as `search.allocate` does."""
+        """Return the first devices with enough free capacity, as `search.allocate` does; None if too few."""
         devices = _Devices.of(view).devices
         picks: list[Pick] = []
-        for place, capacity, consumed, others in self.devices:
-            device = devices[place]
+        for position, capacity, consumed, max_used in self.devices:
+            device = devices[position]
             used = usage.consumed(device.identity).get(capacity)
-            if (used is None or used <= others) and not usage.in_use(device.identity):
+            if (used is None or used <= max_used) and not usage.in_use(device.identity):
                 picks.append(Pick(self.want, device, consumed))
                 if len(picks) == self.want.count:
                     return [picks]
@@ -120,6 +120,7 @@ def _is_plain(device: "Device") -> bool:
 
 
 def _compute_shares(view: "View", spec: ClaimSpec, *, repeated: bool) -> Shares | None:
+    """Return the shares that the view's devices offer a claim; None if the claim needs the search."""
     if spec.constraints or spec.constraint_error is not None or len(spec.requests) != 1:
         return None
     [request] = spec.requests
@@ -151,5 +152,5 @@ def _share(alternative: Alternative, place: int, device: "Device") -> Share | No
         return None
     [(name, amount)] = consumed.items()
     [capacity] = device.spec.capacity.values()
-    others = capacity.value - amount
-    return Share(place, name, consumed, others) if others >= 0 else None
+    max_used = capacity.value - amount
+    return Share(place, name, consumed, max_used) if max_used >= 0 else None

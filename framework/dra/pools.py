@@ -84,18 +84,19 @@ class VisiblePools:
         return tuple(self._pool(pool, list(group)) for pool, group in groupby(slices, key=lambda s: s.pool))
 
     def _pool(self, pool: PoolId, slices: list[Slice]) -> Pool:
+        """Build a pool from the slices of it that a node sees, and check its completeness and validity."""
         counter_slices = self._counter_slices.get(pool, [])
         generation = max(
             *(s.generation for s in slices), *(spec.pool.generation for spec in counter_slices), -1
         )
         current = [s for s in slices if s.generation == generation]
-        specs = [s.spec for s in current]
+        counted_slices = [s.spec for s in current]
         current_counter_slices = [spec for spec in counter_slices if spec.pool.generation == generation]
         if current_counter_slices:
-            specs = [
+            counted_slices = [
                 s for s in self._of_pool[pool] if s.pool.generation == generation
             ] + current_counter_slices
-        invalid = _duplicate(current)
+        invalid = _duplicate_name_error(current)
         if self._partitions and not invalid:
             errors = (counter_error(s.scope.sets, s.spec.devices) for s in current)
             invalid = next(filter(None, errors), "")
@@ -104,13 +105,13 @@ class VisiblePools:
             driver=pool[0],
             name=pool[1],
             devices=tuple(device for s in current for device in s.devices),
-            incomplete=len(specs) != specs[0].pool.resource_slice_count,
+            incomplete=len(counted_slices) != counted_slices[0].pool.resource_slice_count,
             invalid=invalid,
         )
 
 
 class WholePools:
-    """Judges pools by the slices of all nodes.
+    """Validates pools using the slices of all nodes.
 
     Parameters
     ----------
@@ -193,17 +194,19 @@ class WholePools:
         elsewhere: list[api.ResourceSliceSpec],
     ) -> str:
         """Return why a complete pool is invalid, or an empty string. `elsewhere` are other nodes' slices."""
-        duplicate = _duplicate(current)
+        duplicate = _duplicate_name_error(current)
         if duplicate or not self._partitions:
             return duplicate
         sets = [item for spec in current_counter_slices for item in spec.shared_counters]
-        devices = [spec for spec in (*(s.spec for s in current), *elsewhere) if spec.devices]
-        device_errors = (counter_error(spec.shared_counters or sets, spec.devices) for spec in devices)
-        return counter_error(sets, ()) or next(filter(None, device_errors), "")
+        device_slices = [spec for spec in (*(s.spec for s in current), *elsewhere) if spec.devices]
+        # A slice that declares counters of its own may consume only those.
+        device_errors = (counter_error(spec.shared_counters or sets, spec.devices) for spec in device_slices)
+        duplicate_set = counter_error(sets, ())
+        return duplicate_set or next(filter(None, device_errors), "")
 
 
-def _duplicate(slices: Iterable[Slice]) -> str:
-    """Return the duplicate device name; empty if there is none."""
+def _duplicate_name_error(slices: Iterable[Slice]) -> str:
+    """Return the error message for the first duplicate device name; empty if there is none."""
     names: set[str] = set()
     for device in (device for s in slices for device in s.devices):
         if device.id.device in names:

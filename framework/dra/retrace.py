@@ -51,13 +51,19 @@ class _Retracer:
         self._node_name = index.cluster.node_names[n]
         self._specs = specs
         self._partial = PartialAllocation(specs, claims, inventory.counters)
-        alternatives = [w for spec in specs for r in spec.requests for w in r.alternatives if w.all_devices]
+        requests = [request for spec in specs for request in spec.requests]
+        # The devices that each request for all devices must have, by the `id` of its alternative.
         self._required_devices = {
-            id(alternative): self._all_matching(alternative) for alternative in alternatives
+            id(alternative): self._all_matching(alternative)
+            for request in requests
+            for alternative in request.alternatives
+            if alternative.all_devices
         }
 
     def _all_matching(self, alternative: Alternative) -> frozenset[DeviceId]:
-        devices = [c.device for c in candidates(self._view, alternative.selection) if c.device is not None]
+        devices = [
+            device for device, _ in candidates(self._view, alternative.selection) if device is not None
+        ]
         return frozenset(device.id for device in devices if self._partial.has_capacity(alternative, device))
 
     def walk(self, allocations: Sequence[Allocation]) -> str:
@@ -94,6 +100,7 @@ class _Retracer:
     def _check_alternative(
         self, c: int, alternative: Alternative, given: Sequence[tuple[DeviceResult, Device]]
     ) -> str:
+        """Choose the given devices for an alternative of claim c; return the first violation, if any."""
         if (
             alternative.all_devices
             and {result.id for result, _ in given} != self._required_devices[id(alternative)]
@@ -106,7 +113,9 @@ class _Retracer:
         if repeated is not None and not self._allows_repeated_shares:
             return f"device {repeated} twice for {alternative.result}"
         matching = {
-            c.device.id for c in candidates(self._view, alternative.selection) if c.device and not c.error
+            device.id
+            for device, error in candidates(self._view, alternative.selection)
+            if device and not error
         }
         for result, device in given:
             if device.id not in matching:

@@ -135,7 +135,7 @@ class _DeviceSearch:
         self._partial = PartialAllocation(specs, usage, counters, leaks_counters=options.lost_counters)
         self._allows_repeated_shares = options.repeated_shares
         # By `id` of the alternative: how many devices it needs, and which ones if it requests all.
-        self._counts: dict[int, int] = {}
+        self._n_devices: dict[int, int] = {}
         self._required_devices: dict[int, list[Device]] = {}
         # By claim and request: the minimum number of devices that the claim's later requests need.
         self._needed_later: list[list[int]] = []
@@ -145,34 +145,37 @@ class _DeviceSearch:
         """Return the first complete allocation, or None if there is none."""
         if not self._specs:
             return []
-        self._look_ahead()
+        self._prepare()
         stack = [self._branches(_Position(0))]
         while stack:
-            following = next(stack[-1], None)
-            if following is None:
+            next_position = next(stack[-1], None)
+            if next_position is None:
                 stack.pop()
-            elif following.claim == len(self._specs):
+            elif next_position.claim == len(self._specs):
                 return self._partial.picks
             else:
-                stack.append(self._branches(following))
+                stack.append(self._branches(next_position))
         return None
 
-    def _look_ahead(self) -> None:
+    def _prepare(self) -> None:
         """Find how many devices each alternative needs, and the errors that need no search."""
         for c, spec in enumerate(self._specs):
-            needs: list[int] = []
+            minimums: list[int] = []
             for request in spec.requests:
                 for alternative in request.alternatives:
-                    self._counts[id(alternative)] = self._count(c, alternative)
-                needs.append(min(self._counts[id(alternative)] for alternative in request.alternatives))
-            if sum(needs) > MAX_RESULTS:
-                text = f": number of requested devices {sum(needs)} exceeds the claim limit of {MAX_RESULTS}"
+                    self._n_devices[id(alternative)] = self._count_devices(c, alternative)
+                minimums.append(min(self._n_devices[id(alternative)] for alternative in request.alternatives))
+            if sum(minimums) > MAX_RESULTS:
+                text = (
+                    f": number of requested devices {sum(minimums)} exceeds the claim limit of {MAX_RESULTS}"
+                )
                 raise SearchError(c, AllocatorError(text, of_claim=True))
             if spec.constraint_error is not None:
                 raise SearchError(c, spec.constraint_error)
-            self._needed_later.append([sum(needs[r + 1 :]) for r in range(len(needs))])
+            self._needed_later.append([sum(minimums[r + 1 :]) for r in range(len(minimums))])
 
-    def _count(self, c: int, alternative: Alternative) -> int:
+    def _count_devices(self, c: int, alternative: Alternative) -> int:
+        """Return how many devices an alternative of claim c needs; if it requests all, record which."""
         if alternative.error is not None:
             raise SearchError(c, alternative.error)
         if not alternative.all_devices:
@@ -212,13 +215,13 @@ class _DeviceSearch:
                 - self._partial.size(position.claim)
                 - self._needed_later[position.claim][position.request]
             )
-            for w, alternative in enumerate(alternatives):
-                # At least one device is needed, also if all are wanted.
-                if 0 < self._counts[id(alternative)] <= max_devices:
-                    yield position._replace(alternative=w)
+            for rank, alternative in enumerate(alternatives):
+                # A request for all devices fails if no device matches.
+                if 0 < self._n_devices[id(alternative)] <= max_devices:
+                    yield position._replace(alternative=rank)
             return
         alternative = alternatives[position.alternative]
-        if position.device == self._counts[id(alternative)]:
+        if position.device == self._n_devices[id(alternative)]:
             yield _Position(position.claim, position.request + 1)
         elif alternative.all_devices:
             yield from self._next_of_all(position, alternative)
@@ -226,6 +229,7 @@ class _DeviceSearch:
             yield from self._next_candidate(position, alternative)
 
     def _next_of_all(self, position: _Position, alternative: Alternative) -> Iterator[_Position]:
+        """Yield the only branch of a request for all devices, if its next device is available."""
         device = self._required_devices[id(alternative)][position.device]
         try:
             chosen = self._partial.choose(position.claim, alternative, device, must=True)
@@ -237,9 +241,10 @@ class _DeviceSearch:
             self._partial.undo(position.claim)
 
     def _next_candidate(self, position: _Position, alternative: Alternative) -> Iterator[_Position]:
+        """Yield a branch for each device that can be chosen next, except those equivalent to a failed one."""
         partial = self._partial
         matches = candidates(self._view, alternative.selection)
-        failed: set[Hashable] = set()
+        failed_kinds: set[Hashable] = set()
         for k in range(position.start, len(matches)):
             device, error = matches[k]
             self._steps += 1
@@ -250,7 +255,7 @@ class _DeviceSearch:
             if error is not None:
                 raise SearchError(position.claim, error)
             assert device is not None
-            if failed and partial.kind(device) in failed:
+            if failed_kinds and partial.kind(device) in failed_kinds:
                 continue
             n_leaks = partial.n_leaks
             if partial.choose(position.claim, alternative, device, must=False):
@@ -259,4 +264,4 @@ class _DeviceSearch:
                 partial.undo(position.claim)
                 # Counters leaked in the meantime make the next device no longer equivalent.
                 if not device.shared and partial.n_leaks == n_leaks:
-                    failed.add(partial.kind(device))
+                    failed_kinds.add(partial.kind(device))

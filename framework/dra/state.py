@@ -3,6 +3,9 @@
 It starts from the input's allocations and reservations. Placing a pod reserves its claims, and removing it
 releases them. As in the claim controller, a claim without consumers is deallocated.
 
+A pod `i` is an index into `Cluster.pods`, a claim's `key` is `namespace/name`, and a device's `identity` is
+the number of its ID (`Inventory.identify`).
+
 Source: KEP-4381; pkg/scheduler/framework/plugins/dynamicresources (allocateddevices.go),
 pkg/controller/resourceclaim.
 """
@@ -25,6 +28,7 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 _NOTHING: Final[Amounts] = {}
+# The dictionaries of a `ClaimState`. Their values are never changed in place, so shallow copies suffice.
 _DICT_ATTRIBUTES: Final = (
     "_added_by_pod",
     "allocations",
@@ -34,7 +38,7 @@ _DICT_ATTRIBUTES: Final = (
     "_shares",
     "_consumed",
 )
-_stamps = count(1)
+_stamps = count(1)  # shared by all states, so that diverging copies never reuse a version
 
 
 class ClaimState:
@@ -49,7 +53,8 @@ class ClaimState:
     left_over : frozenset of str
         Claims that were made for extended resources before the round.
     stamps : int64[pools + 1]
-        A version for each pool that increases when its usage changes; the last entry is 0.
+        A version for each pool that increases when its usage changes. The last entry stays 0: it is the
+        version of the padding index -1 in `Inventory.pools_of_nodes`.
     """
 
     __slots__ = (
@@ -203,6 +208,7 @@ class ClaimState:
                 self._update_usage(result, -1)
 
     def _update_usage(self, result: DeviceResult, sign: int) -> None:
+        """Count a device as allocated (`sign` 1) or freed (-1), and give its pool a new version."""
         if result.admin:
             return
         inventory = self._index.inventory

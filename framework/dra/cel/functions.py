@@ -35,7 +35,8 @@ _REGEX_OPTIONS.log_errors = False  # an invalid pattern raises an exception
 class Function(NamedTuple):
     """One overload of a CEL function. Types are given by short names, such as `quantity`.
 
-    A `member` function is called as a method of its first parameter.
+    `program` maps these names to CEL types. A `member` function is called as a method of its first
+    parameter. `run` is the implementation.
     """
 
     name: str
@@ -43,6 +44,16 @@ class Function(NamedTuple):
     parameters: tuple[str, ...]
     member: bool
     run: Callable[..., Any]
+
+
+def _function(name: str, returns: str, parameters: tuple[str, ...], run: Callable[..., Any]) -> Function:
+    """Declare a global function: `name(parameters)`."""
+    return Function(name, returns, parameters, member=False, run=run)
+
+
+def _method(name: str, returns: str, parameters: tuple[str, ...], run: Callable[..., Any]) -> Function:
+    """Declare a method of the first parameter: `first.name(others)`."""
+    return Function(name, returns, parameters, member=True, run=run)
 
 
 def _compare(left: Any, right: Any) -> int:
@@ -69,11 +80,11 @@ def _quantities() -> list[Function]:
     q = unpack_quantity
 
     def member(name: str, returns: str, arguments: tuple[str, ...], run: Callable[..., Any]) -> Function:
-        return Function(name, returns, ("quantity", *arguments), True, run)
+        return _method(name, returns, ("quantity", *arguments), run)
 
     return [
-        Function("quantity", "quantity", ("string",), False, read_quantity),
-        Function("isQuantity", "bool", ("string",), False, is_quantity),
+        _function("quantity", "quantity", ("string",), read_quantity),
+        _function("isQuantity", "bool", ("string",), is_quantity),
         member("compareTo", "int", ("quantity",), lambda a, b: _compare(q(a), q(b))),
         member("isGreaterThan", "bool", ("quantity",), lambda a, b: q(a) > q(b)),
         member("isLessThan", "bool", ("quantity",), lambda a, b: q(a) < q(b)),
@@ -93,16 +104,16 @@ def _versions() -> list[Function]:
     v = unpack_version
 
     def member(name: str, returns: str, arguments: tuple[str, ...], run: Callable[..., Any]) -> Function:
-        return Function(name, returns, ("semver", *arguments), True, run)
+        return _method(name, returns, ("semver", *arguments), run)
 
     def part(name: str) -> Function:
         return member(name, "int", (), lambda value: getattr(v(value), name))
 
     return [
-        Function("semver", "semver", ("string",), False, read_version),
-        Function("semver", "semver", ("string", "bool"), False, read_version),
-        Function("isSemver", "bool", ("string",), False, is_version),
-        Function("isSemver", "bool", ("string", "bool"), False, is_version),
+        _function("semver", "semver", ("string",), read_version),
+        _function("semver", "semver", ("string", "bool"), read_version),
+        _function("isSemver", "bool", ("string",), is_version),
+        _function("isSemver", "bool", ("string", "bool"), is_version),
         member("compareTo", "int", ("semver",), lambda a, b: _compare(v(a), v(b))),
         member("isGreaterThan", "bool", ("semver",), lambda a, b: v(a) > v(b)),
         member("isLessThan", "bool", ("semver",), lambda a, b: v(a) < v(b)),
@@ -113,6 +124,8 @@ def _versions() -> list[Function]:
 
 
 def _extreme(pick: Callable[[list[Any]], Any], name: str) -> Callable[[list[Any]], Any]:
+    """Return `pick` (min or max) as a function that fails on an empty list with upstream's message."""
+
     def run(values: list[Any]) -> Any:
         if not values:
             raise ValueError(f"{name} called on empty list")
@@ -127,10 +140,10 @@ def _is_sorted(values: list[Any]) -> bool:
 
 def _lists() -> list[Function]:
     def on_list(name: str, returns: str, run: Callable[..., Any]) -> Function:
-        return Function(name, returns, ("list",), True, run)
+        return _method(name, returns, ("list",), run)
 
     def on_two(name: str, run: Callable[..., Any]) -> Function:
-        return Function(name, "bool", ("list", "list"), False, run)
+        return _function(name, "bool", ("list", "list"), run)
 
     return [
         on_list("isSorted", "bool", _is_sorted),
@@ -158,56 +171,53 @@ def _find(text: str, pattern: str) -> str:
 def _find_all(text: str, pattern: str, max_matches: int = -1) -> list[str]:
     """Return the matches, except an empty one directly after another (Go's Regexp.FindAllString)."""
     matches: list[str] = []
-    last = -1
+    previous_end = -1
     for match in _pattern(pattern).finditer(text):
         if len(matches) == max_matches:
             break
         start, end = match.span()
-        if start < end or start != last:
+        if start < end or start != previous_end:
             matches.append(match.group())
-        last = end
+        previous_end = end
     return matches
 
 
 def _regex() -> list[Function]:
     return [
-        Function("find", "string", ("string", "string"), True, _find),
-        Function("findAll", "strings", ("string", "string"), True, _find_all),
-        Function("findAll", "strings", ("string", "string", "int"), True, _find_all),
+        _method("find", "string", ("string", "string"), _find),
+        _method("findAll", "strings", ("string", "string"), _find_all),
+        _method("findAll", "strings", ("string", "string", "int"), _find_all),
     ]
 
 
 def _network() -> list[Function]:
-    def on(kind: str, name: str, returns: str, run: Callable[..., Any], *arguments: str) -> Function:
-        return Function(name, returns, (kind, *arguments), True, run)
-
     return [
-        Function("ip", "ip", ("string",), False, network.read_ip),
-        Function("isIP", "bool", ("string",), False, network.is_ip),
-        Function("ip.isCanonical", "bool", ("string",), False, network.is_canonical_ip),
-        on("ip", "family", "int", network.family),
-        on("ip", "isUnspecified", "bool", network.is_unspecified),
-        on("ip", "isLoopback", "bool", network.is_loopback),
-        on("ip", "isLinkLocalMulticast", "bool", network.is_link_local_multicast),
-        on("ip", "isLinkLocalUnicast", "bool", network.is_link_local_unicast),
-        on("ip", "isGlobalUnicast", "bool", network.is_global_unicast),
-        Function("cidr", "cidr", ("string",), False, network.read_cidr),
-        Function("isCIDR", "bool", ("string",), False, network.is_cidr),
-        on("cidr", "containsIP", "bool", network.contains_ip, "ip"),
-        on("cidr", "containsIP", "bool", network.contains_ip, "string"),
-        on("cidr", "containsCIDR", "bool", network.contains_cidr, "cidr"),
-        on("cidr", "containsCIDR", "bool", network.contains_cidr, "string"),
-        on("cidr", "ip", "ip", network.ip_of),
-        on("cidr", "masked", "cidr", network.masked),
-        on("cidr", "prefixLength", "int", network.prefix_length),
-        Function("url", "url", ("string",), False, network.read_url),
-        Function("isURL", "bool", ("string",), False, network.is_url),
-        on("url", "getScheme", "string", network.get_scheme),
-        on("url", "getHost", "string", network.get_host),
-        on("url", "getHostname", "string", network.get_hostname),
-        on("url", "getPort", "string", network.get_port),
-        on("url", "getEscapedPath", "string", network.get_escaped_path),
-        on("url", "getQuery", "query", network.get_query),
+        _function("ip", "ip", ("string",), network.read_ip),
+        _function("isIP", "bool", ("string",), network.is_ip),
+        _function("ip.isCanonical", "bool", ("string",), network.is_canonical_ip),
+        _method("family", "int", ("ip",), network.family),
+        _method("isUnspecified", "bool", ("ip",), network.is_unspecified),
+        _method("isLoopback", "bool", ("ip",), network.is_loopback),
+        _method("isLinkLocalMulticast", "bool", ("ip",), network.is_link_local_multicast),
+        _method("isLinkLocalUnicast", "bool", ("ip",), network.is_link_local_unicast),
+        _method("isGlobalUnicast", "bool", ("ip",), network.is_global_unicast),
+        _function("cidr", "cidr", ("string",), network.read_cidr),
+        _function("isCIDR", "bool", ("string",), network.is_cidr),
+        _method("containsIP", "bool", ("cidr", "ip"), network.contains_ip),
+        _method("containsIP", "bool", ("cidr", "string"), network.contains_ip),
+        _method("containsCIDR", "bool", ("cidr", "cidr"), network.contains_cidr),
+        _method("containsCIDR", "bool", ("cidr", "string"), network.contains_cidr),
+        _method("ip", "ip", ("cidr",), network.ip_of),
+        _method("masked", "cidr", ("cidr",), network.masked),
+        _method("prefixLength", "int", ("cidr",), network.prefix_length),
+        _function("url", "url", ("string",), network.read_url),
+        _function("isURL", "bool", ("string",), network.is_url),
+        _method("getScheme", "string", ("url",), network.get_scheme),
+        _method("getHost", "string", ("url",), network.get_host),
+        _method("getHostname", "string", ("url",), network.get_hostname),
+        _method("getPort", "string", ("url",), network.get_port),
+        _method("getEscapedPath", "string", ("url",), network.get_escaped_path),
+        _method("getQuery", "query", ("url",), network.get_query),
     ]
 
 
@@ -220,8 +230,8 @@ def _attributes() -> list[Function]:
     """Return the overloads of `includes`, for both single-valued and list attributes (KEP-5491)."""
     single = ("bool", "int", "string")
     return [
-        *(Function("includes", "bool", ("list", kind), True, _includes) for kind in (*single, "semver")),
-        *(Function("includes", "bool", (kind, kind), True, eq) for kind in single),
+        *(_method("includes", "bool", ("list", kind), _includes) for kind in (*single, "semver")),
+        *(_method("includes", "bool", (kind, kind), eq) for kind in single),
     ]
 
 

@@ -7,6 +7,7 @@ extracts its text. `functions` declares the CEL name of each function.
 """
 
 import ipaddress
+from collections.abc import Callable
 from typing import Final
 from urllib.parse import parse_qs, urlsplit
 
@@ -36,9 +37,9 @@ def _network(text: str) -> Network:
     return ipaddress.ip_interface(text)
 
 
-def _parses(read: object, text: str) -> bool:
+def _parses(read: Callable[[str], object], text: str) -> bool:
     try:
-        read(text)  # type: ignore[operator]
+        read(text)
     except ValueError:
         return False
     return True

@@ -1,4 +1,8 @@
-"""Compile a CEL device selector and evaluate it on a device, with upstream's error messages."""
+"""Compile a CEL device selector and evaluate it on a device, with upstream's error messages.
+
+The runtime is the package `cel_expr_python`. `functions` adds Kubernetes' libraries to it, and `rewriting`
+adapts each expression before it is compiled.
+"""
 
 import re
 from collections.abc import Mapping
@@ -62,7 +66,9 @@ def _environment() -> Any:
     from cel_expr_python.ext import ext_bindings, ext_optional, ext_strings
 
     kind = cel.Type
-    quantity, version = kind.Map(kind.STRING, kind.STRING), kind.List(kind.STRING)
+    # Kubernetes' own types are encoded as plain maps and lists (see `values`).
+    packed = kind.Map(kind.STRING, kind.STRING)
+    packed_version = kind.List(kind.STRING)
     types = {
         "bool": kind.BOOL,
         "int": kind.INT,
@@ -72,11 +78,11 @@ def _environment() -> Any:
         "list": kind.List(kind.DYN),
         "strings": kind.List(kind.STRING),
         "query": kind.Map(kind.STRING, kind.List(kind.STRING)),
-        "quantity": quantity,
-        "semver": version,
-        "ip": quantity,
-        "cidr": quantity,
-        "url": quantity,
+        "quantity": packed,
+        "semver": packed_version,
+        "ip": packed,
+        "cidr": packed,
+        "url": packed,
     }
     by_name: dict[str, list[Any]] = {}
     for number, item in enumerate(functions()):
@@ -92,7 +98,7 @@ def _environment() -> Any:
         variables={
             "device.driver": kind.STRING,
             "device.attributes": kind.Map(kind.STRING, kind.Map(kind.STRING, kind.DYN)),
-            "device.capacity": kind.Map(kind.STRING, kind.Map(kind.STRING, quantity)),
+            "device.capacity": kind.Map(kind.STRING, kind.Map(kind.STRING, packed)),
             "device.allowMultipleAllocations": kind.BOOL,
         },
         extensions=[ext_bindings.ExtBindings(), ext_optional.ExtOptional(), ext_strings.ExtStrings()],
@@ -101,33 +107,33 @@ def _environment() -> Any:
 
 
 _MISSING_KEY: Final = re.compile(r'NOT_FOUND: Key not found in map : "?(.*?)"?')
-_CODE: Final = re.compile(r"^[A-Z_]+: | \[[A-Z_]+\]$")
+_STATUS_CODE: Final = re.compile(r"^[A-Z_]+: | \[[A-Z_]+\]$")
 
 
-def _runtime_text(text: str) -> str:
+def _runtime_message(text: str) -> str:
     """Translate a runtime error into upstream's message."""
     missing = _MISSING_KEY.fullmatch(text)
     if missing is not None:
         return f"no such key: {missing[1]}"
     if "No matching overloads found" in text:
         return "no such overload"
-    return _CODE.sub("", text).replace("divide by zero", "division by zero")
+    return _STATUS_CODE.sub("", text).replace("divide by zero", "division by zero")
 
 
 _TOO_DEEP: Final = re.compile(r"recursion (?:depth of|limit exceeded\. limit:) (\d+)")
-_PLACE: Final = re.compile(r"^(?:[A-Z_]+: )?ERROR: <input>:\d+:(\d+):")
+_ERROR_POSITION: Final = re.compile(r"^(?:[A-Z_]+: )?ERROR: <input>:\d+:(\d+):")
 
 
-def _compile_text(error: Exception) -> str:
+def _compile_message(error: Exception) -> str:
     """Return the first error in the runtime's compile output, without its error code."""
     first = str(error).split("\n", 1)[0]
     deep = _TOO_DEEP.search(first)
     if deep is not None:
         return f"nested deeper than the CEL runtime's limit of {deep[1]} levels (docs/reference/dra.md)"
-    return _CODE.sub("", _CODE.sub("", _PLACE.sub(r"column \1:", first)))
+    return _STATUS_CODE.sub("", _STATUS_CODE.sub("", _ERROR_POSITION.sub(r"column \1:", first)))
 
 
-def _as_written(environment: Any, expression: str, otherwise: Exception) -> Exception:
+def _error_of_original(environment: Any, expression: str, otherwise: Exception) -> Exception:
     """Return the compile error of the original expression, whose column numbers match the user's text.
 
     If the original compiles, return `otherwise`, the error of the rewritten expression.
@@ -160,7 +166,7 @@ class Program:
         try:
             self._run: _Expression = environment.compile(rewrite(expression))
         except RuntimeError as error:
-            raise CompileError(_compile_text(_as_written(environment, expression, error))) from None
+            raise CompileError(_compile_message(_error_of_original(environment, expression, error))) from None
         result = self._run.return_type().name()
         if result not in ("BOOL", "DYN"):
             raise CompileError(f"must evaluate to bool or the unknown type, not {result.lower()}")
@@ -176,12 +182,12 @@ class Program:
         try:
             result = self._run.eval(data=device)
         except RuntimeError as error:  # fatal errors are raised; errors of an operation are returned
-            raise EvaluationError(_runtime_text(str(error))) from None
+            raise EvaluationError(_runtime_message(str(error))) from None
         kind = result.type().name()
         if kind == "BOOL":
             return bool(result.value())
         if kind == "ERROR":
-            raise EvaluationError(_runtime_text(str(result.value())))
+            raise EvaluationError(_runtime_message(str(result.value())))
         raise EvaluationError(f"CEL result of type {kind.lower()} could not be converted to bool")
 
 
