@@ -48,6 +48,9 @@ class Attached(NamedTuple):
         return self.driver, self.handle
 
 
+_NOT_ATTACHED: Final = Attached(driver="", handle="")
+
+
 class PodAttachments(NamedTuple):
     """The volumes that a pod needs attached; equal within its class.
 
@@ -83,41 +86,55 @@ class Attachments:
         self._storage = storage_of(cluster)
         by_name = {item.name: item for item in snapshot.csi_nodes}
         self._nodes: list[CSINode | None] = [by_name.get(name) for name in cluster.node_names]
-        self.limits: dict[str, Ints] = {}
-        for n, node in enumerate(self._nodes):
-            if node:
-                for driver in node.spec.drivers:
-                    if driver.allocatable is not None and driver.allocatable.count is not None:
-                        unlimited = np.full(cluster.n_nodes, UNLIMITED, dtype=np.int64)
-                        self.limits.setdefault(driver.name, unlimited)[n] = driver.allocatable.count
-        self.absent: dict[str, Bools] = {}
-        if cluster.gates.enabled("VolumeLimitScaling"):
-            for item in snapshot.csi_drivers:
-                if item.spec.prevent_pod_scheduling_if_missing or cluster.release.requires_csi_drivers:
-                    installed = [node is not None and _has(node, item.name) for node in self._nodes]
-                    self.absent[item.name] = ~np.array(installed, dtype=np.bool_)
-                    unlimited = np.full(cluster.n_nodes, UNLIMITED, dtype=np.int64)
-                    self.limits.setdefault(item.name, unlimited)
-        self.held: dict[str, dict[int, set[str]]] = {}
-        for attachment in snapshot.volume_attachments:
-            n = cluster.node_index.get(attachment.spec.node_name, -1)
-            v = self._storage.volume_number.get(attachment.spec.source.persistent_volume_name or "", -1)
-            source = self._storage.volumes[v].spec.csi if v >= 0 else None
-            attacher = attachment.spec.attacher
-            if n >= 0 and attacher and source is not None:
-                self.held.setdefault(attacher, {}).setdefault(n, set()).add(source.volume_handle)
+        self.limits = self._read_limits()
+        self.absent = self._nodes_without_required_drivers()
+        for driver in self.absent:
+            self.limits.setdefault(driver, np.full(cluster.n_nodes, UNLIMITED, dtype=np.int64))
+        self.held = self._read_volume_attachments()
         self._attached_identities = {
             (driver, handle)
             for driver, nodes in self.held.items()
             for handles in nodes.values()
             for handle in handles
         }
-        self._counts: dict[str, Bools] = {}
-        self._holders: Counter[tuple[str, str]] | None = None
+        self._counting_nodes: dict[str, Bools] = {}
+        self._n_users: Counter[tuple[str, str]] | None = None
         self._of_pod: dict[int, tuple[Attached, ...]] = {}
 
+    def _read_limits(self) -> dict[str, Ints]:
+        """Return the limits of each driver for which some CSINode states one."""
+        limits: dict[str, Ints] = {}
+        for n, node in enumerate(self._nodes):
+            for driver in node.spec.drivers if node else ():
+                if driver.allocatable is not None and driver.allocatable.count is not None:
+                    unlimited = np.full(self._cluster.n_nodes, UNLIMITED, dtype=np.int64)
+                    limits.setdefault(driver.name, unlimited)[n] = driver.allocatable.count
+        return limits
+
+    def _nodes_without_required_drivers(self) -> dict[str, Bools]:
+        cluster = self._cluster
+        absent: dict[str, Bools] = {}
+        if cluster.gates.enabled("VolumeLimitScaling"):
+            for driver in cluster.snapshot.csi_drivers:
+                if driver.spec.prevent_pod_scheduling_if_missing or cluster.release.requires_csi_drivers:
+                    installed = [node is not None and _has_driver(node, driver.name) for node in self._nodes]
+                    absent[driver.name] = ~np.array(installed, dtype=np.bool_)
+        return absent
+
+    def _read_volume_attachments(self) -> dict[str, dict[int, set[str]]]:
+        """Return the handles of the CSI volumes that VolumeAttachments name, by driver and node."""
+        held: dict[str, dict[int, set[str]]] = {}
+        for attachment in self._cluster.snapshot.volume_attachments:
+            n = self._cluster.node_index.get(attachment.spec.node_name, -1)
+            v = self._storage.volume_number.get(attachment.spec.source.persistent_volume_name or "", -1)
+            source = self._storage.volumes[v].spec.csi if v >= 0 else None
+            attacher = attachment.spec.attacher
+            if n >= 0 and attacher and source is not None:
+                held.setdefault(attacher, {}).setdefault(n, set()).add(source.volume_handle)
+        return held
+
     def of(self, i: int) -> tuple[Attached, ...]:
-        """Return the volumes of limited drivers that pod i brings, each once.
+        """Return the volumes of limited drivers that pod i uses, each once.
 
         Claims that do not exist, and those of ephemeral volumes that are another pod's, do not count.
         """
@@ -139,19 +156,22 @@ class Attachments:
 
     @cached_property
     def exclusive_volumes(self) -> tuple[dict[str, Ints], Ints]:
-        """Each pod's number of exclusive CSI volumes by driver, and its number of other volumes; int64[P].
+        """Each pod's number of exclusive CSI volumes by driver, and a number above 0 if it has others.
 
-        Only the former always add to a node's count when the pod arrives, and subtract from it when the pod
-        leaves.
+        The arrays are int64[P]. Only exclusive CSI volumes always add to a node's count when the pod arrives,
+        and subtract from it when the pod leaves.
         """
         size = len(self._cluster.pods)
         exclusive = {driver: np.zeros(size, dtype=np.int64) for driver in self.limits}
         others: Ints = np.zeros(size, dtype=np.int64)
         for i in uses_of(self._cluster).pods:
             pod_volumes = self.of_pod(i)
-            others[i] = len(pod_volumes.shared) + sum(bool(plugin) for _, plugin, _ in pod_volumes.exclusive)
+            others[i] = len(pod_volumes.shared)
             for driver, plugin, count in pod_volumes.exclusive:
-                exclusive[driver][i] += 0 if plugin else count
+                if plugin:
+                    others[i] += 1  # once per in-tree plugin, however many volumes it has
+                else:
+                    exclusive[driver][i] += count
         return exclusive, others
 
     def already_held(self, driver: str) -> Ints:
@@ -175,20 +195,20 @@ class Attachments:
 
     def counts(self, plugin: str) -> Bools:
         """Return on which nodes volumes of an in-tree plugin, or of none, count; bool[N], shared."""
-        mask = self._counts.get(plugin)
+        mask = self._counting_nodes.get(plugin)
         if mask is None:
             counted = [not plugin or counts_on(node, plugin) for node in self._nodes]
-            mask = self._counts[plugin] = np.array(counted, dtype=np.bool_)
+            mask = self._counting_nodes[plugin] = np.array(counted, dtype=np.bool_)
         return mask
 
     def is_exclusive(self, volume: Attached) -> bool:
         """Whether only one pod uses a volume."""
-        if self._holders is None:
-            self._holders = Counter(v.identity for i in uses_of(self._cluster).pods for v in self.of(i))
-        return self._holders[volume.identity] <= 1 and volume.identity not in self._attached_identities
+        if self._n_users is None:
+            self._n_users = Counter(v.identity for i in uses_of(self._cluster).pods for v in self.of(i))
+        return self._n_users[volume.identity] <= 1 and volume.identity not in self._attached_identities
 
     def of_pod(self, i: int) -> PodAttachments:
-        """Return the volumes that pod i attaches."""
+        """Return the volumes of `of`, split into the pod's exclusive volumes and its shared ones."""
         volumes = self.of(i)
         exclusive = Counter((volume.driver, volume.plugin) for volume in volumes if self.is_exclusive(volume))
         return PodAttachments(
@@ -221,13 +241,14 @@ class Attachments:
             return Attached(volume.spec.csi.driver, volume.spec.csi.volume_handle)
         plugin = plugin_of(volume.spec)
         if not plugin or not PLUGINS[plugin].counted:
-            return Attached("", "")
+            return _NOT_ATTACHED
         return Attached(PLUGINS[plugin].driver, handle_of(volume.spec, volume.metadata.labels), plugin)
 
     def _of_class(self, claim: PersistentVolumeClaim) -> Attached:
+        """Return the volume that a claim without an existing volume will get from its storage class."""
         storage_class = self._storage.classes.get(self._storage.class_of(claim))
         if storage_class is None:
-            return Attached("", "")
+            return _NOT_ATTACHED
         # A made-up handle that matches no real one. If the claim is bound later, it counts as another volume.
         handle = f"claim {claim.key}"
         if storage_class.provisioner in PLUGINS:
@@ -235,7 +256,7 @@ class Attachments:
         return Attached(storage_class.provisioner, handle)
 
 
-def _has(node: CSINode, driver: str) -> bool:
+def _has_driver(node: CSINode, driver: str) -> bool:
     return any(item.name == driver for item in node.spec.drivers)
 
 

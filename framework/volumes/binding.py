@@ -3,6 +3,9 @@
 The smallest claim is handled first. Each claim takes the volume reserved for it, or else the smallest
 matching free volume, or else needs provisioning. A node's verdict is the sum of the failure flags below.
 
+A binding is *assumed* once the round has decided on it. A claim is *pinned* if a node was already selected to
+provision its volume. `n` is a node's index, N the number of nodes, and `v` an index into `Storage.volumes`.
+
 Source: kube-scheduler 1.34.1 plugins/volumebinding/binder.go (FindPodVolumes).
 """
 
@@ -34,7 +37,7 @@ ALL: Final = INACCESSIBLE | NO_VOLUME | NO_SPACE | VOLUME_MISSING
 
 @dataclass(frozen=True, slots=True)
 class Bindings:
-    """The claims that placing a pod binds to existing volumes, and those that it provisions."""
+    """The claims that placing a pod binds, as (claim key, volume), and the keys of those it provisions."""
 
     bound: tuple[tuple[str, int], ...] = ()
     provisioned: tuple[str, ...] = ()
@@ -101,39 +104,39 @@ class Binder:
     def verdicts(self, request: BindingRequest) -> NDArray[np.uint8]:
         """Return the sum of each node's failure flags; uint8[N], 0 for a node that passes."""
         n_nodes = self._cluster.n_nodes
-        unbound: NDArray[np.uint8] = np.zeros(n_nodes, dtype=np.uint8)
+        failures: NDArray[np.uint8] = np.zeros(n_nodes, dtype=np.uint8)
         # Start from the verdicts if every claim had to be provisioned, where the first failure counts. Then
         # correct them on the nodes where an existing volume can be bound instead.
         for requirements in (
             *(claim.requirements for claim in request.pinned),
             *(claim.requirements for claim, _ in request.unmatched),
         ):
-            unbound = np.where(unbound == 0, provisioning(self._cluster, requirements), unbound).astype(
+            failures = np.where(failures == 0, provisioning(self._cluster, requirements), failures).astype(
                 np.uint8
             )
-        available = [
+        nodes_with_volume = [
             self._nodes_with_volume(claim, free_volumes) for claim, free_volumes in request.unmatched
         ]
         if request.node != ANY_NODE:
             selected = np.zeros(n_nodes, dtype=np.bool_)
-            if request.node >= 0 and not request.split:
+            if request.node >= 0 and not request.split:  # a negative node does not exist
                 selected[request.node] = True
-                unbound[request.node] = self._bind(request, request.node)[0]
-            unbound[~selected] = NO_VOLUME
-        elif len(available) == 1:
-            unbound[available[0]] = 0
-        elif available:
-            for n in np.flatnonzero((unbound != 0) & np.logical_or.reduce(available)).tolist():
-                unbound[n] = self._bind(request, n)[0]
-        return request.bound_verdicts | unbound
+                failures[request.node] = self._bind(request, request.node)[0]
+            failures[~selected] = NO_VOLUME
+        elif len(nodes_with_volume) == 1:  # a single claim has no competitor for its volume
+            failures[nodes_with_volume[0]] = 0
+        elif nodes_with_volume:
+            for n in np.flatnonzero((failures != 0) & np.logical_or.reduce(nodes_with_volume)).tolist():
+                failures[n] = self._bind(request, n)[0]
+        return request.bound_verdicts | failures
 
     def verdict(self, request: BindingRequest, n: int) -> int:
         """Return one node's verdict."""
-        return int(request.bound_verdicts[n]) | self._unbound(request, n)[0]
+        return int(request.bound_verdicts[n]) | self._bind_unless_pinned_elsewhere(request, n)[0]
 
     def bindings(self, request: BindingRequest, n: int) -> Bindings:
         """Return the bindings made by placing the pod on node n; none if the node is infeasible."""
-        verdict, bindings = self._unbound(request, n)
+        verdict, bindings = self._bind_unless_pinned_elsewhere(request, n)
         return Bindings() if verdict else bindings
 
     def possible(self, claims: PodClaims) -> NDArray[np.bool_]:
@@ -168,7 +171,8 @@ class Binder:
             verdicts = np.where(verdicts == 0, failure, verdicts).astype(np.uint8)
         return verdicts
 
-    def _unbound(self, request: BindingRequest, n: int) -> tuple[int, Bindings]:
+    def _bind_unless_pinned_elsewhere(self, request: BindingRequest, n: int) -> tuple[int, Bindings]:
+        """Return the verdict and the bindings of the unbound claims on any node n."""
         if request.node != ANY_NODE and (request.node != n or request.split):
             return NO_VOLUME, Bindings()
         return self._bind(request, n)

@@ -99,8 +99,10 @@ def handle_of(source: InTreeSources, labels: dict[str, str] | None) -> str:
     if source.aws_elastic_block_store is not None:
         return _ebs_id(source.aws_elastic_block_store.volume_id)
     if source.gce_persistent_disk is not None:
-        place = _gce_place(labels or {})
-        return f"projects/{_UNKNOWN}/{place}/disks/{source.gce_persistent_disk.pd_name}" if place else ""
+        location = _gce_location(labels or {})
+        return (
+            f"projects/{_UNKNOWN}/{location}/disks/{source.gce_persistent_disk.pd_name}" if location else ""
+        )
     if source.azure_disk is not None:
         return source.azure_disk.disk_uri
     if source.cinder is not None:
@@ -111,19 +113,23 @@ def handle_of(source: InTreeSources, labels: dict[str, str] | None) -> str:
 
 
 def _ebs_id(name: str) -> str:
+    """Return the volume ID of `aws://zone/vol-…`, or a plain ID unchanged; empty if the URL is malformed."""
     if not name.startswith("aws://"):
         return name
     last = name.removeprefix("aws://").partition("/")[2].strip("/")
     return last if _EBS_ID.fullmatch(last) else ""
 
 
-def _gce_place(labels: dict[str, str]) -> str:
+def _gce_location(labels: dict[str, str]) -> str:
     """Return the `zones/…` or `regions/…` part of a GCE disk's handle; empty if its zones have no region."""
     zones = (labels.get(OLD_ZONE) or labels.get(ZONE, "")).split(ZONE_SEPARATOR)
     if len(zones) == 1:
         return f"zones/{zones[0] or _UNKNOWN}"
-    regions = {zone.rpartition("-")[0] for zone in zones if zone.count("-") == 2}
-    return f"regions/{regions.pop()}" if len(regions) == 1 and all(z.count("-") == 2 for z in zones) else ""
+    # A zone has the form `us-central1-a`, where the part before the last dash is its region.
+    if any(zone.count("-") != 2 for zone in zones):
+        return ""
+    regions = {zone.rpartition("-")[0] for zone in zones}
+    return f"regions/{regions.pop()}" if len(regions) == 1 else ""
 
 
 def translated_affinity(volume: PersistentVolume) -> CompiledNodeSelector | None:
@@ -133,20 +139,20 @@ def translated_affinity(volume: PersistentVolume) -> CompiledNodeSelector | None
     """
     affinity = volume.spec.node_affinity
     required = affinity.required.compiled if affinity and affinity.required else None
-    key = PLUGINS[plugin_of(volume.spec)].zone_key
-    if not key:
+    driver_zone_key = PLUGINS[plugin_of(volume.spec)].zone_key
+    if not driver_zone_key:
         return required
     terms = required.terms if required else ()
-    zone = _zone_label(terms, volume.metadata.labels)
-    renamed = {OLD_REGION: REGION} if zone == OLD_ZONE else {}
+    zone_key = _zone_label(terms, volume.metadata.labels)
+    renamed = {OLD_REGION: REGION} if zone_key == OLD_ZONE else {}
     extra: tuple[Requirement, ...] = ()
-    if any(item.key == zone and item.values for term in terms for item in term.labels):
-        renamed[zone] = key
+    if any(item.key == zone_key and item.values for term in terms for item in term.labels):
+        renamed[zone_key] = driver_zone_key
     else:
-        places = (place.strip() for place in volume.metadata.labels.get(zone, "").split(ZONE_SEPARATOR))
-        zones = tuple(place for place in places if place)
+        listed = (name.strip() for name in volume.metadata.labels.get(zone_key, "").split(ZONE_SEPARATOR))
+        zones = tuple(name for name in listed if name)
         if zones:
-            extra = (requirement(key, "In", zones),)
+            extra = (requirement(driver_zone_key, "In", zones),)
             terms = terms or (CompiledTerm(),)
     if not terms:
         return required
@@ -161,6 +167,7 @@ def _zone_label(terms: tuple[CompiledTerm, ...], labels: dict[str, str]) -> str:
 
 
 def _translated(term: CompiledTerm, renamed: dict[str, str], extra: tuple[Requirement, ...]) -> CompiledTerm:
+    """Return a term with its label keys `renamed`, and with the `extra` requirements added."""
     renamed_labels = (
         requirement(renamed.get(item.key, item.key), item.operator, item.values) for item in term.labels
     )

@@ -1,6 +1,7 @@
 """The volume part of `State`: the volumes that placed pods use, and the round's bindings.
 
-Only pods with claims, disks or in-tree volumes are followed; a cluster without any has no such part.
+Only pods with claims, disks or in-tree volumes are followed; a cluster without any has no such part. `i` is a
+pod's index, `n` a node's and `v` a volume's. The *assumed* bindings are those that the round has decided on.
 """
 
 from collections.abc import Hashable
@@ -123,11 +124,13 @@ class VolumeState:
         return len(uses_of(self._cluster).users.get(key, ())) > 1
 
     def _binds(self, i: int) -> bool:
+        """Whether placing pod i binds its claims: it is pending, and its profile binds volumes."""
         info = self._cluster.pods[i]
         profile = self._cluster.profiles.get(info.scheduler)
         return info.initial_node < 0 and profile is not None and profile.binds_volumes
 
     def _reserve(self, i: int, n: int) -> None:
+        """Assume the bindings of pod i's claims on node n, and remember the new ones for `take_back`."""
         claims = claims_of(self._cluster).of(i)
         if claims is None or claims.rejection_reason or not claims.unbound:
             return

@@ -1,7 +1,8 @@
 """Unbound PersistentVolumes, and the claims that they match.
 
 A claim takes the smallest matching volume that the node can access, with ties broken by name. Volumes are
-grouped by accessible nodes, so filtering a node checks only a few groups.
+grouped by accessible nodes, so filtering a node checks only a few groups. A volume `v` is an index
+into `Storage.volumes`, and a group `g` an index into `UnboundVolumes.masks`.
 
 Source: component-helpers storage/volume/pv_helpers.go (FindMatchingVolume).
 """
@@ -93,13 +94,13 @@ class UnboundVolumes:
         self.reserved: dict[str, list[int]] = {}
         self._free: dict[str, list[tuple[int, int]]] = {}  # storage class -> (volume, its group)
         self._groups: dict[VolumeRequirements, Groups] = {}
-        self._on: list[list[int]] | None = None
-        numbers: dict[Hashable, int] = {}
-        order = sorted(
+        self._groups_by_node: list[list[int]] | None = None
+        group_by_affinity: dict[Hashable, int] = {}
+        by_size = sorted(
             range(len(self._storage.volumes)), key=lambda v: (capacity_of(self._storage.volumes[v]), v)
         )
-        self.rank = [0] * len(order)
-        for place, v in enumerate(order):
+        self.rank = [0] * len(by_size)
+        for place, v in enumerate(by_size):
             self.rank[v] = place
         for v, volume in enumerate(self._storage.volumes):
             claim = volume.spec.claim_ref
@@ -108,7 +109,7 @@ class UnboundVolumes:
             elif volume.status.phase in (None, "Available"):
                 affinity = volume.spec.node_affinity
                 key = affinity.required.compiled if affinity and affinity.required else None
-                group = numbers.setdefault(key, len(numbers))
+                group = group_by_affinity.setdefault(key, len(group_by_affinity))
                 if group == len(self.masks):
                     self.masks.append(self._storage.nodes_of(v))
                 self._free.setdefault(class_of_volume(volume), []).append((v, group))
@@ -132,12 +133,12 @@ class UnboundVolumes:
 
     def groups_on(self, n: int) -> list[int]:
         """Return the groups whose volumes node n can access."""
-        if self._on is None:
-            self._on = [[] for _ in range(self.n_nodes)]
+        if self._groups_by_node is None:
+            self._groups_by_node = [[] for _ in range(self.n_nodes)]
             for g, mask in enumerate(self.masks):
                 for node in np.flatnonzero(mask).tolist():
-                    self._on[node].append(g)
-        return self._on[n]
+                    self._groups_by_node[node].append(g)
+        return self._groups_by_node[n]
 
     def reserved_for(self, claim: PersistentVolumeClaim, requirements: VolumeRequirements) -> int | None:
         """Return the matching volume that is reserved for a claim; None if there is none."""

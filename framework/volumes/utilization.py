@@ -16,7 +16,11 @@ if TYPE_CHECKING:
 
 
 def utilizations(cluster: "Cluster", request: BindingRequest, n: int) -> list[int]:
-    """Return a percentage per storage class: of the volumes to bind if any, else of the reported capacity."""
+    """Return, for each storage class, the percentage of node n's storage that a pod's claims request.
+
+    If any claim binds an existing volume, only such claims count, against the size of their volumes.
+    Otherwise the claims to provision count, against the capacity that their driver reports for the node.
+    """
     bindings = binder_of(cluster).bindings(request, n)
     requirements_by_claim = {
         claim.key: claim.requirements
