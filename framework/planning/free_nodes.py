@@ -48,6 +48,7 @@ class FreeNodes(NamedTuple):
     Attributes
     ----------
     free : int
+        The nodes that are free now.
     emptied : int
         The additional nodes that first fit empties.
     at_most : int
@@ -75,19 +76,22 @@ def free_nodes(snapshot: Snapshot, max_pods: int = MAX_MOVES) -> FreeNodes:
     """
     movable_pods = _MovablePods(build_cluster(snapshot))
     candidates: list[int] = []
-    pods = 0
+    n_pods = 0
     for node in movable_pods.candidates():
-        pods += len(movable_pods.by_node[node])
-        if pods > max_pods:
+        n_pods += len(movable_pods.by_node[node])
+        if n_pods > max_pods:
             break
         candidates.append(node)
+    # Build a second cluster that also has a pending replacement for each pod of the candidate nodes.
     keys = [movable_pods.cluster.pods[i].key for node in candidates for i in movable_pods.by_node[node]]
     replacements = with_replacements(snapshot, keys)
     cluster = build_cluster(replacements.snapshot)
+    replacement_of = {
+        cluster.pod_index[old]: cluster.pod_index[new] for old, new in replacements.replacement.items()
+    }
     names = [movable_pods.cluster.node_names[node] for node in candidates]
-    index = {cluster.pod_index[old]: cluster.pod_index[new] for old, new in replacements.replacement.items()}
-    emptying = _NodeEmptier(_MovablePods(cluster), index)
-    emptied, moves = emptying.run([cluster.node_index[name] for name in names])
+    emptier = _NodeEmptier(_MovablePods(cluster), replacement_of)
+    emptied, moves = emptier.run([cluster.node_index[name] for name in names])
     return FreeNodes(int(movable_pods.free.sum()), emptied, movable_pods.upper_bound(), moves, cluster)
 
 
@@ -113,7 +117,7 @@ class _MovablePods:
         blocking = movability.blocking()
         for i in cluster.bound:
             info = cluster.pods[i]
-            if i in movability.reasons:
+            if i in movability.reasons:  # it has a reason not to move
                 self.pinned[info.initial_node] |= i in blocking
                 if not info.terminating:
                     self._immovable[:, info.initial_node] += _total_usage(cluster, [i])
@@ -143,20 +147,21 @@ class _MovablePods:
         its current load if that is larger.
         """
         cluster = self.cluster
-        moving, min_usage = np.zeros_like(self._immovable), np.zeros_like(self._immovable)
+        movable_usage, min_usage = np.zeros_like(self._immovable), np.zeros_like(self._immovable)
         for node, pods in self.by_node.items():
-            moving[:, node] = _total_usage(cluster, pods)
+            movable_usage[:, node] = _total_usage(cluster, pods)
             min_usage[:-1, node] = sum(_min_usage(cluster, i) for i in pods if _has_known_usage(cluster, i))
             min_usage[-1, node] = len(pods)
         capacity = np.maximum(
-            np.vstack([cluster.allocatable, cluster.allowed_pods]) - self._immovable, moving
+            np.vstack([cluster.allocatable, cluster.allowed_pods]) - self._immovable, movable_usage
         )
-        needed = max(
+        # The pinned nodes stay in any case, so only the demand beyond their capacity needs other nodes.
+        n_needed = max(
             _min_nodes(available[~self.pinned], int(demand.sum() - available[self.pinned].sum()))
             for available, demand in zip(capacity, min_usage, strict=True)
         )
-        others = cluster.n_nodes - int(self.pinned.sum())
-        return max(0, others - needed - int(self.free.sum()))
+        n_unpinned = cluster.n_nodes - int(self.pinned.sum())
+        return max(0, n_unpinned - n_needed - int(self.free.sum()))
 
 
 def _total_usage(cluster: Cluster, pods: Sequence[int]) -> Ints:
@@ -204,15 +209,16 @@ class _NodeEmptier:
     def __init__(self, movable: _MovablePods, replacements: Mapping[int, int]) -> None:
         cluster = movable.cluster
         self._replacements = replacements
-        self._cluster, self._movable = cluster, movable
+        self._cluster = cluster
+        self._movable = movable
         self._state = State.initial(cluster, nominations=True)
-        self._targets: Bools = ~movable.free
-        self._receivers: set[int] = set()
+        self._targets: Bools = ~movable.free  # the nodes that may receive pods
+        self._receivers: set[int] = set()  # the nodes that have received one
         self._job_of = Allowances(cluster, replacements).job_of
         self._evictions: Counter[int | str] = Counter()  # by the index of a budget, or the key of a Job
-        # Prefer target nodes that cannot be emptied, then those that would be emptied last.
-        last = {node: -k for k, node in enumerate(movable.candidates())}
-        self._rank = np.array([last.get(n, -cluster.n_nodes) for n in range(cluster.n_nodes)])
+        # Targets are tried by rank: first the nodes that cannot be emptied, then those to be emptied last.
+        rank_of_candidate = {node: -k for k, node in enumerate(movable.candidates())}
+        self._rank = np.array([rank_of_candidate.get(n, -cluster.n_nodes) for n in range(cluster.n_nodes)])
 
     def run(self, nodes: Sequence[int]) -> tuple[int, tuple[Move, ...]]:
         """Empty as many of the nodes as first fit does; return their number and the moves."""
@@ -248,7 +254,9 @@ class _NodeEmptier:
             if target < 0:
                 return None
             moves.append(Bind(replacement, target))
-        self._state, self._targets, self._evictions = state, targets, evictions
+        self._state = state
+        self._targets = targets
+        self._evictions = evictions
         self._receivers.update(move.node for move in moves if isinstance(move, Bind))
         return moves
 

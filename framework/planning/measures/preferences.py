@@ -58,7 +58,7 @@ def soft_points(cluster: Cluster, end: State, placed: Mapping[int, int]) -> int:
     The result does not depend on the order in which the pods were placed.
     """
     total = 0
-    presence: dict[tuple[AffinityTerm, int], int] = {}
+    n_matching: dict[tuple[AffinityTerm, int], int] = {}  # by (term, domain)
     for i, node in placed.items():
         total += int(static_points(cluster, i)[node])
         weight = plugin_weight(cluster, i, names.INTER_POD_AFFINITY)
@@ -66,16 +66,15 @@ def soft_points(cluster: Cluster, end: State, placed: Mapping[int, int]) -> int:
             domain = int(cluster.domains(term.topology_key).ids[node])
             if domain < 0 or not weight:
                 continue
-            if (term, domain) not in presence:
-                presence[term, domain] = _matching_in(cluster, end, term, domain)
-            others = presence[term, domain] - int(matches_incoming(cluster, term, i))
-            if others > 0:
+            if (term, domain) not in n_matching:
+                n_matching[term, domain] = _matching_in(cluster, end, term, domain)
+            n_other_matches = n_matching[term, domain] - int(matches_incoming(cluster, term, i))
+            if n_other_matches > 0:
                 total += weight * sign * term.weight
-    return total - sum(
-        100 * weight * excess(cluster, end, pods, schedule_anyway)
-        for weight, pods in _by_weight(cluster, placed, names.POD_TOPOLOGY_SPREAD).items()
-        if weight
-    )
+    for weight, pods in _by_weight(cluster, placed, names.POD_TOPOLOGY_SPREAD).items():
+        if weight:
+            total -= 100 * weight * excess(cluster, end, pods, schedule_anyway)
+    return total
 
 
 def max_points(cluster: Cluster) -> int:
@@ -120,6 +119,7 @@ def schedule_anyway(cluster: Cluster, i: int) -> tuple[SpreadConstraint, ...]:
 
 
 def _by_weight(cluster: Cluster, placed: Mapping[int, int], plugin: str) -> dict[int, dict[int, int]]:
+    """Split `placed` by the weight that each pod's profile gives a plugin."""
     grouped: dict[int, dict[int, int]] = {}
     for i, node in placed.items():
         grouped.setdefault(plugin_weight(cluster, i, plugin), {})[i] = node

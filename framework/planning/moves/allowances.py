@@ -39,8 +39,21 @@ class RetryLimit:
 class Allowances:
     """The budgets and Job retries of the pods in `replacement`. A bound replacement counts as healthy.
 
+    Parameters
+    ----------
+    quotas : sequence of QuotaLimit
+        The ResourceQuotas that larger replacements could exceed.
+    restarting : iterable of tuple of int
+        Groups of pods that all restart if one of them is evicted.
+    migrating : container of int
+        Pods that keep running until they are replaced, and so cause no outage.
+
     Attributes
     ----------
+    jobs, job_of : dict
+        The retry limits of Jobs, by the Job's key and by each of its movable pods and their replacements.
+    unhealthy : set of int
+        The movable pods that a budget covers but does not count as healthy.
     restarts : dict
         For a pod or replacement whose group restarts as a unit, all pods and replacements of that group.
     replicas : ReadyReplicas
@@ -65,20 +78,32 @@ class Allowances:
         self.jobs: dict[str, RetryLimit] = {}
         self.job_of: dict[int, RetryLimit] = {}
         self.unhealthy: set[int] = set()
+        # By budget index: the number of movable pods that are healthy in the input, and the pods and
+        # replacements that count as healthy while they are running.
         self._healthy_before: Counter[int] = Counter()
-        # For each budget, the pods and replacements that count as healthy while they are running.
-        counted: dict[int, list[int]] = defaultdict(list)
-        owners = Owners(cluster.snapshot)
+        self._healthy_if_running = self._classify_health(replacement)
+        self._find_retry_limits(replacement)
+
+    def _classify_health(self, replacement: Mapping[int, int]) -> list[Ints]:
+        """Fill `unhealthy` and `_healthy_before`; return each budget's pods that are healthy if running."""
+        cluster = self._cluster
+        healthy: dict[int, list[int]] = defaultdict(list)
         for old, new in replacement.items():
             for budget in covering(cluster, old):
                 if budget.is_healthy(cluster, old):
-                    counted[budget.index].append(old)
+                    healthy[budget.index].append(old)
                     self._healthy_before[budget.index] += 1
                 else:
                     self.unhealthy.add(old)
             for budget in covering(cluster, new):
-                counted[budget.index].append(new)
-            pod = cluster.pods[old].pod
+                healthy[budget.index].append(new)
+        return [np.array(healthy[budget.index], dtype=np.int64) for budget in eviction_budgets(cluster)]
+
+    def _find_retry_limits(self, replacement: Mapping[int, int]) -> None:
+        """Fill `jobs` and `job_of` for the Jobs that survive only a limited number of evictions."""
+        owners = Owners(self._cluster.snapshot)
+        for old, new in replacement.items():
+            pod = self._cluster.pods[old].pod
             job = owners.of(pod)
             if not isinstance(job, Job):
                 continue
@@ -87,12 +112,12 @@ class Allowances:
                 limit = self.jobs.setdefault(job.key, RetryLimit(job.key, [], retries))
                 limit.pods.append(old)
                 self.job_of[old] = self.job_of[new] = limit
-        self._counted = [np.array(counted[b.index], dtype=np.int64) for b in eviction_budgets(cluster)]
 
     def refusing_budget(self, state: State, pod: int) -> EvictionBudget | None:
         """Return the budget that refuses a pod's eviction now."""
         for budget in covering(self._cluster, pod):
-            gained = _count_running(state, self._counted[budget.index]) - self._healthy_before[budget.index]
+            healthy_now = _count_running(state, self._healthy_if_running[budget.index])
+            gained = healthy_now - self._healthy_before[budget.index]
             if budget.refuses(self._cluster, pod, gained):
                 return budget
         return None
@@ -107,14 +132,15 @@ class Allowances:
         return None
 
     def permit(self, state: State, pod: int) -> bool:
-        """Whether a pod may be evicted now. Only the replay counts repeated evictions against a Job."""
+        """Whether a pod may be evicted now.
+
+        A Job is charged only for its original pods here. The replay also counts evictions of replacements.
+        """
         limit = self.job_of.get(pod)
-        if (
-            limit
-            and pod in limit.pods
-            and len(limit.pods) - _count_running(state, limit.pods) >= limit.retries
-        ):
-            return False
+        if limit is not None and pod in limit.pods:
+            n_evicted = len(limit.pods) - _count_running(state, limit.pods)
+            if n_evicted >= limit.retries:
+                return False
         if self.replicas.refuses(state, pod):
             return False
         return self.refusing_budget(state, pod) is None and self.refusing_quota(state, pod) is None

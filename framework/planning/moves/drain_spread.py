@@ -45,6 +45,13 @@ class _Constraint(NamedTuple):
 class DrainSpread:
     """The hard spread constraints of those replacement pods for which a drain changes their meaning.
 
+    Parameters
+    ----------
+    pods : iterable of int
+        The replacements: the pending pods that take the place of evicted ones.
+    rolling : bool
+        Whether nodes are cordoned and uncordoned during the drain.
+
     Attributes
     ----------
     strict : dict
@@ -65,21 +72,22 @@ class DrainSpread:
             )
             constraints = [
                 _Constraint(
-                    c,
-                    eligible_nodes(cluster, i, c),
-                    blocked_by_cordon and c.taints_policy == "Honor",
-                    falls_back(c.criteria, criteria_met),
+                    parsed=c,
+                    eligible=eligible_nodes(cluster, i, c),
+                    honours_cordon=blocked_by_cordon and c.taints_policy == "Honor",
+                    can_relax=falls_back(c.criteria, criteria_met),
                 )
                 for c in hard_constraints(cluster, i)
             ]
             if any(c.honours_cordon or c.can_relax for c in constraints):
-                self.strict[i], self._constraints[i] = pod, constraints
+                self.strict[i] = pod
+                self._constraints[i] = constraints
 
     def softened(self, snapshot: Snapshot) -> Snapshot:
         """Return a snapshot in which the constraints that are checked here are soft."""
         changed = {}
         for i, pod in self.strict.items():
-            # An explicit constraint on the pod disables the profile's defaults.
+            # A pod without constraints has the profile's defaults. Giving it any soft one disables them.
             key = self._constraints[i][0].parsed.topology_key
             explicit = pod.spec.topology_spread_constraints or (
                 TopologySpreadConstraint(max_skew=1, topology_key=key, when_unsatisfiable=SOFT),

@@ -48,23 +48,24 @@ def place_replacements(
                 binds.append(Bind(pod, node))
         return binds
 
-    def together(pods: list[int]) -> list[Bind]:
+    def place_cohort(pods: list[int]) -> list[Bind]:
         """Try one domain after another; if none takes all pods, settle for the first with a quorum."""
-        untried = node_indices >= 0  # all nodes
-        partial = None  # the value of `untried` in the first attempt that reached only a quorum
+        untried: Bools = np.ones(rules.cluster.n_nodes, dtype=np.bool_)
+        fallback = None  # `untried` of the first attempt that placed a quorum, but not all pods
         while binds := attempt(pods, untried):
             if not rules.below_quorum(state, (bind.pod for bind in binds)):
                 if len(binds) == len(pods):
                     return binds
-                partial = untried if partial is None else partial
+                if fallback is None:
+                    fallback = untried
             for bind in reversed(binds):
                 state.take_back(bind.pod)
             domains = rules.domains_of(binds[0].pod)
             untried = untried & (domains != domains[binds[0].node])
-        return [] if partial is None else attempt(pods, partial)
+        return [] if fallback is None else attempt(pods, fallback)
 
     cohorts: dict[int, list[int]] = defaultdict(list)
     for pod in initial_nodes:
         cohorts[rules.cohort.get(pod, pod)].append(pod)
     with rules.reserving(state):
-        return [bind for pods in cohorts.values() for bind in together(pods)]
+        return [bind for pods in cohorts.values() for bind in place_cohort(pods)]

@@ -93,14 +93,15 @@ class ReadyReplicas:
             if workload and not info.terminating:
                 healthy = is_healthy(info.pod, {}, cluster.snapshot.now)
                 (ready if healthy else unready)[workload].append(info.index)
-        self.unready = [
-            i
-            for key, pods in unready.items()
-            if any(p in replacement for p in (*pods, *ready.get(key, ())))
-            for i in pods
-        ]
-        for workload in _protected_by_budget(cluster, {key: ready[key] for key in unready if key in ready}):
+        self.unready: list[int] = []
+        for workload, pods in unready.items():
+            if any(i in replacement for i in (*pods, *ready.get(workload, ()))):
+                self.unready += pods
+        partly_ready = {workload: ready[workload] for workload in unready if workload in ready}
+        for workload in _protected_by_budget(cluster, partly_ready):
             del ready[workload]
+        # Only a workload whose ready pods are all movable can have an outage. Its *members* are these pods
+        # and their replacements.
         self._ready = {key: pods for key, pods in ready.items() if all(i in replacement for i in pods)}
         self._members = {key: [*pods, *(replacement[i] for i in pods)] for key, pods in self._ready.items()}
         self._workload = {i: key for key, pods in self._members.items() for i in pods}
@@ -118,7 +119,7 @@ class ReadyReplicas:
         )
 
     def outages(self, changes: Iterable[object]) -> frozenset[str]:
-        """Return the workloads that have no ready replica at some step."""
+        """Return the workloads that have no ready replica at some step; a `Mark` step is an eviction."""
         counts = {key: len(pods) for key, pods in self._ready.items()}
         outages = set()
         for change in changes:
@@ -146,19 +147,22 @@ class ReadyReplicas:
                 self.kept = frozenset()
             return None if result is None or kept & self.outages(result) else result
 
-        down = self.outages(order) & replicated
-        if not down:
+        with_outage = self.outages(order) & replicated
+        if not with_outage:
             return order
         if (better := attempt(replicated)) is not None:
             return better
         # Exempting a single workload is the common case, however many others there are.
-        if len(down) > 1:
-            for workload in sorted(down)[:_MAX_RETRIES]:
+        if len(with_outage) > 1:  # with one outage, the given order already does that
+            for workload in sorted(with_outage)[:_MAX_RETRIES]:
                 if (better := attempt(replicated - {workload})) is not None:
                     return better
         # Otherwise keep the workloads that have no outage, and try to add one more at a time.
-        if len(down) > 2:
-            for workload in sorted(down)[:_MAX_RETRIES]:
-                if workload in down and (better := attempt(replicated - down | {workload})) is not None:
-                    order, down = better, self.outages(better) & replicated
+        if len(with_outage) > 2:  # with two, the loop above has tried both cases
+            for workload in sorted(with_outage)[:_MAX_RETRIES]:
+                if workload not in with_outage:
+                    continue
+                if (better := attempt((replicated - with_outage) | {workload})) is not None:
+                    order = better
+                    with_outage = self.outages(better) & replicated
         return order

@@ -34,6 +34,10 @@ class MoveRules:
     ----------
     replacement : mapping
         Running pod to the pod that replaces it.
+    allowances : Allowances
+        The limits on evictions. It receives, and describes, the arguments `quotas` and `restarting`.
+    spread : DrainSpread
+        The spread constraints whose meaning changes during a drain.
     sharers : list of tuple
         Sets of running pods that share a volume, and so must move to the same node.
     wholes : list of tuple
@@ -63,6 +67,7 @@ class MoveRules:
         self.spread = spread or DrainSpread(cluster)
         self.sharers = [pods for pods in volume_sharers(cluster) if pods[0] in replacement]
         self.wholes = [pods for pods in wholes if pods[0] in replacement]
+        # Each set of sharers with its replacements: they may never be on different nodes.
         shared = [[*pods, *(replacement[i] for i in pods)] for pods in self.sharers]
         self._same_node = {i: pods for pods in shared for i in pods}
         self._must_leave_first = {replacement[i]: list(pods) for pods in self.wholes for i in pods}
@@ -88,16 +93,19 @@ class MoveRules:
         return pod in self.allowances.restarts or bool(self.cluster.pods[pod].pod.spec.resource_claims)
 
     def domains_of(self, pod: int) -> Ints:
-        """Return an id per node; nodes with equal ids tie the pod's cohort to the same domain."""
+        """Return each node's domain for the pod's cohort, which must stay within one domain; int64[N].
+
+        Each node is its own domain for pods that share a volume, and for pods with ResourceClaims but no
+        topology key. Otherwise the groups' finest topology key decides; without one, there is a single
+        domain.
+        """
         keys = [key for group in self.groups_of(pod) for key in group.topology_keys]
         if pod in self._same_node or (not keys and self.cluster.pods[pod].pod.spec.resource_claims):
             return np.arange(self.cluster.n_nodes)
-        finest = max(
-            (self.cluster.domains(key) for key in keys), key=lambda each: len(each.values), default=None
-        )
-        return (
-            np.zeros(self.cluster.n_nodes, dtype=np.int64) if finest is None else finest.ids.astype(np.int64)
-        )
+        if not keys:
+            return np.zeros(self.cluster.n_nodes, dtype=np.int64)
+        finest = max((self.cluster.domains(key) for key in keys), key=lambda domains: len(domains.values))
+        return finest.ids.astype(np.int64)
 
     def nodes(self, state: State, pod: int, uncordoned: Bools | None = None) -> Bools:
         """Return where a replacement's group, shared volumes and changing spread constraints allow it."""
@@ -110,9 +118,9 @@ class MoveRules:
         """Yield each restriction on a replacement as (the reason for a rejection, the allowed nodes)."""
         for group in self.groups_of(pod):
             # A group that is evicted as a whole gains no replacement until all its old pods have left.
-            ready = (
-                group.waits is None and not (state.node_of[self._must_leave_first.get(pod, [])] >= 0).any()
-            )
+            old_pods_remain = (state.node_of[self._must_leave_first.get(pod, [])] >= 0).any()
+            is_blocked = group.waits is not None
+            ready = not is_blocked and not old_pods_remain
             yield (
                 "its pod group's constraints reject it",
                 nodes_in_domains(self.cluster, state, group) & ready,
