@@ -50,7 +50,8 @@ class Admission:
         self._now = now
         self._classes: PriorityClasses | None = None
         self._uid_count = 0
-        # Caches by the `id` of a pod spec, and by the `id` of a template pod.
+        # Admission depends only on a pod's spec, so its result is cached by the `id` of the spec. A
+        # *prototype* is the stored form of a template pod, cached by the `id` of the template.
         self._by_spec: dict[int, _AdmittedPod] = {}
         self._prototypes: dict[int, _AdmittedPod] = {}
 
@@ -130,7 +131,8 @@ class Admission:
         stored = admitted.stored
         if admitted.source is not template:
             stored = template.model_copy(update={"spec": stored.spec})
-        # Marking these fields as set in advance lets all pods share one set of field names.
+        # A model records the names of its explicitly set fields. Marking these in advance lets all copies
+        # share that set, which saves memory.
         meta = _with_fields_set(stored.metadata, ("name", "annotations", "uid", "creation_timestamp"))
         status = _with_fields_set(stored.status, ("conditions", "phase", "start_time"))
         stored = stored.model_copy(update={"metadata": meta, "status": status})
@@ -145,10 +147,9 @@ class Admission:
         return f"{key}#{self._uid_count}"
 
     def _admitted(self, pod: Pod) -> _AdmittedPod:
-        """Return the first pod with a pod's specification, as submitted and as stored.
+        """Return the first pod that was submitted with this pod's spec object, and its admitted form.
 
-        Pods of one template share its specification and the values derived from it, so their equivalence is
-        cheap to detect.
+        Pods of one template thereby share one admitted spec, which makes their equivalence cheap to detect.
         """
         if self._groups_enabled and _uses_v1alpha1_group(pod):
             advice = "name a PodGroup in spec.schedulingGroup, or schedule members one by one "

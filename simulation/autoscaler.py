@@ -4,6 +4,9 @@ Every scan considers the pods whose PodScheduled is False, except those that fit
 arrive. Each node group is then simulated, filling new nodes one after another, and one group that helps is
 scaled up. The pods of that order get NodeProvisioningInProgress=True; pods that no group helps get False.
 
+Estimates use a *trial* cluster and state: copies of the scheduler's, extended by nodes that do not exist yet.
+Pods are given by their index there. Times are in nanoseconds.
+
 Sources: KEP-3990; kubernetes/autoscaler cluster-autoscaler core/scaleup/orchestrator, expander.
 """
 
@@ -14,6 +17,7 @@ from functools import partial
 
 import numpy as np
 
+from ..framework.definitions.resources import CPU, MEMORY
 from ..framework.index.cluster import Cluster
 from ..framework.planning.packing import first_by_name, pack
 from ..framework.state.state import State
@@ -42,6 +46,14 @@ class _NodeGroupState:
 
     Attributes
     ----------
+    sold_out : bool
+        Whether orders fail because the cloud provider has no such machines.
+    created : int
+        The number of nodes named so far.
+    ready : dict
+        The names of the nodes that have joined, as an ordered set.
+    empty_since : dict
+        The time at which a scan first found each empty node to be empty.
     ordered : dict of str to Node
         The nodes that were requested from the cloud provider but have not joined yet.
     backoff_end, next_backoff : int
@@ -63,6 +75,7 @@ class _NodeGroupState:
         return len(self.ordered) + len(self.ready)
 
     def next_node(self, number: int) -> Node:
+        """Return a future node without counting it as created; `number` 0 is the next one."""
         name = f"{self.settings.name}-{self.created + number}"
         node = self.factory.create(name)
         labels = {**node.metadata.labels, GROUP_LABEL: self.settings.name}
@@ -160,14 +173,16 @@ class Autoscaler:
         """Order nodes for the pending pods that fit neither an existing node nor one that is on order."""
         world = self._world
         cluster, state = world.index.current()
-        ordered = tuple(node for group in self._groups.values() for node in group.ordered.values())
-        trial_cluster, trial_state = self._extended(cluster, state, ordered)
-        unplaced = first_fit(
-            trial_cluster,
-            trial_state,
-            [world.index.index_of(pod.key) for pod in pending],
-            range(trial_cluster.n_nodes),
-        )
+
+        def place_with_ordered_nodes() -> tuple[LiveCluster, LiveState, list[int]]:
+            """Place the pods in a trial that includes all nodes on order; also return those left over."""
+            ordered = tuple(node for group in self._groups.values() for node in group.ordered.values())
+            trial_cluster, trial_state = self._extended(cluster, state, ordered)
+            pods = [world.index.index_of(pod.key) for pod in pending]
+            left_over = first_fit(trial_cluster, trial_state, pods, range(trial_cluster.n_nodes))
+            return trial_cluster, trial_state, left_over
+
+        trial_cluster, trial_state, unplaced = place_with_ordered_nodes()
         if not unplaced:
             return
         helped: set[int] = set()
@@ -185,14 +200,8 @@ class Autoscaler:
             chosen = self._choose(options)
             self._order(chosen)
             helped.update(chosen.pods)
-            ordered_now = tuple(node for group in self._groups.values() for node in group.ordered.values())
-            trial_cluster, trial_state = self._extended(cluster, state, ordered_now)
-            numbers = [world.index.index_of(pod.key) for pod in pending]
-            remaining = [
-                i
-                for i in first_fit(trial_cluster, trial_state, numbers, range(trial_cluster.n_nodes))
-                if i not in helped
-            ]
+            trial_cluster, trial_state, left_over = place_with_ordered_nodes()
+            remaining = [i for i in left_over if i not in helped]
         # The condition tells the scheduler whether a node is coming (KEP-3990).
         for i in unplaced:
             pod = world.pod(world.index.key(i))
@@ -203,7 +212,7 @@ class Autoscaler:
     def _estimate(
         self, group: _NodeGroupState, cluster: LiveCluster, state: LiveState, pods: Sequence[int]
     ) -> _ScaleUpOption | None:
-        """Fill new nodes of a group one after another as long as each takes a pod."""
+        """Fill new nodes of a group one after another while each takes a pod; None if no pod fits."""
         remaining = list(pods)
         added: tuple[Node, ...] = ()
         placed_pods: list[int] = []
@@ -225,15 +234,16 @@ class Autoscaler:
         )
 
     def _choose(self, options: list[_ScaleUpOption]) -> _ScaleUpOption:
+        """Return the option that the expander prefers: a random one, the cheapest, or the least wasteful."""
         if self._settings.expander == "random":
             return self._random.choice(options)
 
-        def order(option: _ScaleUpOption) -> tuple[float, float, str]:
-            cost = option.price / len(option.pods)
-            first = cost if self._settings.expander == "price" else option.waste
-            return (first, -len(option.pods), option.group.settings.name)
+        def preference(option: _ScaleUpOption) -> tuple[float, float, str]:
+            price_per_pod = option.price / len(option.pods)
+            cost = price_per_pod if self._settings.expander == "price" else option.waste
+            return (cost, -len(option.pods), option.group.settings.name)
 
-        return min(options, key=order)
+        return min(options, key=preference)
 
     def _extended(
         self, cluster: LiveCluster, state: LiveState, nodes: tuple[Node, ...]
@@ -259,6 +269,7 @@ class Autoscaler:
     # -- the cloud ------------------------------------------------------------
 
     def _order(self, option: _ScaleUpOption) -> None:
+        """Order an option's nodes. They join after the provisioning time, unless the group is sold out."""
         world, group = self._world, option.group
         nodes = [group.next_node(k) for k in range(option.nodes)]
         group.created += option.nodes
@@ -276,6 +287,7 @@ class Autoscaler:
                 world.agenda.after(group.settings.provisioning, partial(self._on_node_ready, group, node))
 
     def _on_stockout(self, group: _NodeGroupState, nodes: Sequence[Node]) -> None:
+        """Cancel a failed order, and back off from its group, twice as long each time."""
         for node in nodes:
             group.ordered.pop(node.name, None)
         group.backoff_end = self._world.clock.now + group.next_backoff
@@ -328,7 +340,7 @@ def waste(cluster: Cluster, state: State, names: set[str]) -> float:
     """Return the unrequested shares of the named nodes' CPU and memory, added up."""
     new = [n for n, name in enumerate(cluster.node_names) if name in names]
     shares = []
-    for row in (0, 1):  # CPU and memory
+    for row in (CPU, MEMORY):
         capacity = float(cluster.allocatable[row, new].sum())
         if capacity:
             shares.append(1 - float(state.requested[row, new].sum()) / capacity)

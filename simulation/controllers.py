@@ -3,6 +3,8 @@
 Each workload is reconciled once for all changes at the same instant. So that a run is repeatable, a pod's
 name is its owner's name with a counter that is never reused, or with its ordinal in a StatefulSet.
 
+A `WorkloadKey` is the pair of a workload's kind and its `namespace/name`.
+
 Sources: kubernetes pkg/controller/{replicaset,deployment,statefulset,job}.
 """
 
@@ -50,15 +52,16 @@ class Controllers:
         self._owned_pods = OwnedPods(world, _KINDS)
         # Dictionaries with None values are ordered sets.
         self._replica_sets: dict[str, dict[str, None]] = {}  # by the key of their Deployment
-        self._succeeded: Counter[WorkloadKey] = Counter()
-        self._succeeded_in_input: Counter[WorkloadKey] = Counter()
-        self._done_indexes: dict[WorkloadKey, set[str]] = {}
-        self._dirty: dict[WorkloadKey, None] = {}
+        self._dirty: dict[WorkloadKey, None] = {}  # the workloads to reconcile in the next run
         self._run_is_scheduled = False
-        self._rejected: dict[WorkloadKey, None] = {}
+        self._rejected: dict[WorkloadKey, None] = {}  # the workloads of which admission rejected a pod
+        # The progress of each Job.
+        self._succeeded: Counter[WorkloadKey] = Counter()
+        self._succeeded_in_input: Counter[WorkloadKey] = Counter()  # pods that were added as Succeeded
+        self._done_indexes: dict[WorkloadKey, set[str]] = {}  # completion indexes
         self._evicted: Counter[WorkloadKey] = Counter()
         self._ended: set[WorkloadKey] = set()  # Jobs that have failed, or that had ended in the input
-        self._admitted: set[WorkloadKey] = set()
+        self._admitted: set[WorkloadKey] = set()  # suspended Jobs that Kueue has resumed
         disruptions.on_eviction = self._count_eviction
         world.listeners.add(self._changed, "Pod", owned=True)
         world.listeners.add(self._changed, *_KINDS)
@@ -73,8 +76,9 @@ class Controllers:
             if key is not None:
                 self._pod_changed(key, old, new)
                 self._enqueue(key)
-                if key[0] == "ReplicaSet":
-                    self._enqueue_deployment(key[1])
+                kind, owner_key = key
+                if kind == "ReplicaSet":
+                    self._enqueue_deployment(owner_key)
         elif item is not None and item.kind in _KINDS:
             if new is None:
                 self._owned_pods.deleted(item)
@@ -97,6 +101,7 @@ class Controllers:
             self._enqueue(parent)
 
     def _pod_changed(self, key: WorkloadKey, old: KubeObject | None, new: KubeObject | None) -> None:
+        """Record the change of a workload's pod, and count it if it is a Job's pod that has succeeded."""
         self._owned_pods.record_change(key, old, new)
         if key[0] != "Job" or not isinstance(new, Pod) or new.status.phase != "Succeeded":
             return
@@ -119,7 +124,7 @@ class Controllers:
             self._ended.add(key)
 
     def _count_eviction(self, pod: Pod) -> None:
-        """Fail a Job that has run out of retries."""
+        """Count an eviction against the pod's Job, and fail the Job if it has run out of retries."""
         key = self._owned_pods.parent(pod)
         if key and key[0] == "Job" and (job := self._world.objects.get(Job, key[1])):
             self._evicted[key] += 1
@@ -145,6 +150,7 @@ class Controllers:
             self._world.agenda.after(0, self._run, LATE)
 
     def _run(self) -> None:
+        """Reconcile the queued workloads, and delete the pods of those that no longer exist."""
         self._run_is_scheduled = False
         dirty, self._dirty = self._dirty, {}
         for kind, key in dirty:
@@ -175,43 +181,49 @@ class Controllers:
                 self._disruptions.delete(pod)
 
     def _reconcile_deployment(self, item: Deployment) -> None:
-        """Roll out: grow the newest ReplicaSet, shrink the others, within surge and unavailability."""
-        world, spec = self._world, item.spec
-        revision = template_hash(spec.template)
-        name = f"{item.name}-{revision}"
-        sets = [
-            stored
-            for key in self._replica_sets.get(item.key, ())
-            if (stored := world.objects.get(ReplicaSet, key)) is not None
-        ]
-        newest = next(
-            (replica_set for replica_set in sets if _same_revision(replica_set.spec.template, spec.template)),
-            None,
-        )
-        newest = newest or next((replica_set for replica_set in sets if replica_set.name == name), None)
-        others = [replica_set for replica_set in sets if replica_set is not newest]
-        if newest is None:
-            newest = new_replica_set(item, revision, 0 if self._replica_sets.get(item.key) else spec.replicas)
-            world.put(newest)
+        """Move a Deployment's replicas from its old ReplicaSets to the one for its current template."""
+        newest, old_sets = self._replica_sets_of(item)
         if item.spec.paused:
             return
-        surge, unavailable = rollout_limits(item, spec.replicas)
-        total = newest.spec.replicas + sum(replica_set.spec.replicas for replica_set in others)
-        if spec.strategy.type == "Recreate":
-            has_old_pods = any(self._owned_pods.pods(replica_set) for replica_set in others)
-            for replica_set in others:
+        if item.spec.strategy.type == "Recreate":
+            has_old_pods = any(self._owned_pods.pods(replica_set) for replica_set in old_sets)
+            for replica_set in old_sets:
                 self._resize(replica_set, 0)
-            self._resize(newest, newest.spec.replicas if has_old_pods else spec.replicas)
-            return
-        if newest.spec.replicas > spec.replicas:
-            self._resize(newest, spec.replicas)
-        elif newest.spec.replicas < spec.replicas:
-            allowed_surge = spec.replicas + surge - total
+            self._resize(newest, newest.spec.replicas if has_old_pods else item.spec.replicas)
+        else:
+            self._roll_out(item, newest, old_sets)
+
+    def _replica_sets_of(self, item: Deployment) -> tuple[ReplicaSet, list[ReplicaSet]]:
+        """Return the ReplicaSet of a Deployment's current template, created if missing, and the others."""
+        template = item.spec.template
+        revision = template_hash(template)
+        keys = self._replica_sets.get(item.key, ())
+        sets = [stored for key in keys if (stored := self._world.objects.get(ReplicaSet, key)) is not None]
+        by_template = (
+            replica_set for replica_set in sets if _same_revision(replica_set.spec.template, template)
+        )
+        by_name = (replica_set for replica_set in sets if replica_set.name == f"{item.name}-{revision}")
+        newest = next(by_template, None) or next(by_name, None)
+        if newest is None:
+            # The first ReplicaSet starts at full size; a later one grows during the rollout.
+            newest = new_replica_set(item, revision, 0 if keys else item.spec.replicas)
+            self._world.put(newest)
+        return newest, [replica_set for replica_set in sets if replica_set is not newest]
+
+    def _roll_out(self, item: Deployment, newest: ReplicaSet, old_sets: list[ReplicaSet]) -> None:
+        """Grow the newest ReplicaSet within maxSurge, and shrink the old ones within maxUnavailable."""
+        desired = item.spec.replicas
+        max_surge, max_unavailable = rollout_limits(item, desired)
+        total = newest.spec.replicas + sum(replica_set.spec.replicas for replica_set in old_sets)
+        if newest.spec.replicas > desired:
+            self._resize(newest, desired)
+        elif newest.spec.replicas < desired:
+            allowed_surge = desired + max_surge - total
             if allowed_surge > 0:
-                self._resize(newest, min(spec.replicas, newest.spec.replicas + allowed_surge))
-        available = sum(self._available(replica_set) for replica_set in (newest, *others))
-        removable = available - (spec.replicas - unavailable)
-        for replica_set in others:
+                self._resize(newest, min(desired, newest.spec.replicas + allowed_surge))
+        available = sum(self._available(replica_set) for replica_set in (newest, *old_sets))
+        removable = available - (desired - max_unavailable)
+        for replica_set in old_sets:
             # Removing unavailable pods does not reduce availability.
             unready = max(0, replica_set.spec.replicas - self._available(replica_set))
             scale_down = min(replica_set.spec.replicas, unready + max(0, removable))
@@ -220,6 +232,7 @@ class Controllers:
                 self._resize(replica_set, replica_set.spec.replicas - scale_down)
 
     def _available(self, item: ReplicaSet) -> int:
+        """Count a ReplicaSet's pods that are running. A bound pod without a phase counts as running."""
         running = (None, "Running")
         return sum(
             bool(pod.spec.node_name) and pod.status.phase in running for pod in self._owned_pods.active(item)
@@ -255,17 +268,9 @@ class Controllers:
         key = (item.kind, item.key)
         spec = item.spec
         active = self._owned_pods.active(item)
-        parallelism = 1 if spec.parallelism is None else spec.parallelism
-        done = self._succeeded[key]
         if spec.suspend and any(NEEDS_ADMISSION in pod.metadata.annotations for pod in active):
             self._admitted.add(key)  # Kueue resumes it
-        if (spec.suspend and key not in self._admitted) or key in self._ended:
-            desired = 0
-        elif spec.completions is None and spec.parallelism is not None:
-            # A work-queue Job starts no further pods once one has succeeded.
-            desired = len(active) if done else parallelism
-        else:
-            desired = min(parallelism, max((1 if spec.completions is None else spec.completions) - done, 0))
+        desired = self._desired_pods(item, len(active))
         labels = job_labels(item)
         used_indexes = self._done_indexes.get(key, set()) | {
             p.metadata.annotations.get(COMPLETION_INDEX, "") for p in active
@@ -274,14 +279,21 @@ class Controllers:
         group_spec = (
             {"scheduling_group": PodSchedulingGroup(pod_group_name=group)} if group is not None else None
         )
-        free = (str(index) for index in range(spec.completions or 0) if str(index) not in used_indexes)
+        free_indexes = (
+            str(index) for index in range(spec.completions or 0) if str(index) not in used_indexes
+        )
         for _ in range(desired - len(active)):
             index_labels: dict[str, str] = {}
             if spec.completion_mode == "Indexed":
-                index_labels = {COMPLETION_INDEX: next(free)}
+                index_labels = {COMPLETION_INDEX: next(free_indexes)}
             name = self._owned_pods.next_name(item)
             if not self._owned_pods.create(
-                item, spec.template, name, {**labels, **index_labels}, index_labels, group_spec
+                item,
+                spec.template,
+                name,
+                labels={**labels, **index_labels},
+                annotations=index_labels,
+                spec=group_spec,
             ):
                 self._retry_later(item)
                 return
@@ -289,7 +301,20 @@ class Controllers:
             for pod in active[desired:]:
                 self._disruptions.delete(pod)
 
-    # -- pods ------------------------------------------------------------
+    def _desired_pods(self, job: Job, n_active: int) -> int:
+        """Return how many pods of a Job should be active, given how many are."""
+        key, spec = (job.kind, job.key), job.spec
+        if (spec.suspend and key not in self._admitted) or key in self._ended:
+            return 0
+        n_succeeded = self._succeeded[key]
+        parallelism = 1 if spec.parallelism is None else spec.parallelism
+        if spec.completions is None and spec.parallelism is not None:
+            # A work-queue Job starts no further pods once one has succeeded.
+            return n_active if n_succeeded else parallelism
+        completions = 1 if spec.completions is None else spec.completions
+        return min(parallelism, max(completions - n_succeeded, 0))
+
+    # -- calls from other components ------------------------------------------------------------
 
     def with_status(self, job: Job) -> Job:
         """Return a Job with the number of its pods that have succeeded so far."""

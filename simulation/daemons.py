@@ -10,7 +10,7 @@ Source: kubernetes pkg/controller/daemon/daemon_controller.go, util/daemonset_ut
 """
 
 from collections.abc import Iterable
-from typing import Final
+from typing import Final, NamedTuple
 
 from ..framework.index.taints import first_untolerated
 from ..framework.queue.node_check import selects
@@ -45,6 +45,13 @@ _TOLERATIONS: Final = (
 _HOST_NETWORK_TOLERATION: Final = _tolerate("network-unavailable", "NoSchedule")
 
 
+class _Eligibility(NamedTuple):
+    """Whether a node gets a new pod of a DaemonSet, and whether an existing one stays."""
+
+    should_schedule: bool
+    should_keep: bool
+
+
 class Daemons:
     """The DaemonSet controller.
 
@@ -65,6 +72,7 @@ class Daemons:
         self._run_is_scheduled = False
         world.listeners.add(self._changed, "Pod", owned=True)
         world.listeners.add(self._changed, "DaemonSet")
+        # Node changes are ignored until there is a DaemonSet.
         self._node_subscription = world.listeners.add(
             self._changed, "Node", asleep=not _has_daemon_sets(world.scenario)
         )
@@ -140,16 +148,17 @@ class Daemons:
         return [pod for pod in self._owned_pods.pods(item, pod_keys) if not pod.is_terminal]
 
     def _reconcile(self, item: DaemonSet, node: Node) -> None:
-        should_schedule, should_keep = _should_run(item, node, self._world.gates)
+        """Create a set's missing pod on a node, or delete the pods that should not be there."""
+        should_schedule, should_keep = _eligibility(item, node, self._world.gates)
         pods = self._pods(item, node.name)
         if should_schedule and not pods:
             spec = _spec(item, node)
             update = {"affinity": spec.affinity, "tolerations": spec.tolerations}
             self._owned_pods.create(item, item.spec.template, self._owned_pods.next_name(item), spec=update)
             return
-        # If there are several, keep the oldest running pod.
-        running = sorted(pods, key=lambda pod: (not pod.spec.node_name, pod.is_terminating))
-        for pod in running[1:] if should_keep else running:
+        # If there are several, keep one, preferably a bound pod that is not terminating.
+        best_first = sorted(pods, key=lambda pod: (not pod.spec.node_name, pod.is_terminating))
+        for pod in best_first[1:] if should_keep else best_first:
             self._disruptions.delete(pod)
 
     def _delete_unbound(self, item: DaemonSet, node: str) -> None:
@@ -183,7 +192,7 @@ def daemons_on(node: Node, sets: Iterable[DaemonSet], gates: FeatureGates) -> li
             f"{item.name}-{node.name}",
         )
         for item in sets
-        if _should_run(item, node, gates)[0]
+        if _eligibility(item, node, gates).should_schedule
     ]
 
 
@@ -195,16 +204,15 @@ def _spec(item: DaemonSet, node: Node) -> PodSpec:
     return spec.model_copy(update={"tolerations": tolerations})
 
 
-def _should_run(item: DaemonSet, node: Node, gates: FeatureGates) -> tuple[bool, bool]:
-    """Whether a node gets a set's pod, and whether an existing one stays."""
+def _eligibility(item: DaemonSet, node: Node, gates: FeatureGates) -> _Eligibility:
     template = item.spec.template
     if not selects(Pod(metadata=template.metadata, spec=template.spec), node):
-        return False, False
+        return _Eligibility(should_schedule=False, should_keep=False)
     if template.spec.node_name not in (None, "", node.name):
-        return False, False
+        return _Eligibility(should_schedule=False, should_keep=False)
     tolerations = _spec(item, node).tolerations
     evicting = [taint for taint in node.spec.taints if taint.effect == "NoExecute"]
-    return (
-        first_untolerated(node.spec.taints, tolerations, gates) is None,
-        first_untolerated(evicting, tolerations, gates) is None,
+    return _Eligibility(
+        should_schedule=first_untolerated(node.spec.taints, tolerations, gates) is None,
+        should_keep=first_untolerated(evicting, tolerations, gates) is None,
     )

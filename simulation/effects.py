@@ -1,5 +1,9 @@
 """Apply a scheduler's decision about a pod to the simulated cluster: bind, nominate or requeue it.
 
+`item` is the pod that was popped from the queue for the attempt. An attempt that does not bind it is recorded
+as *wasted*. While its victims are being removed, a preemptor is *gated*: its uid is in
+`queue.preempting`, and it is not tried again.
+
 Source: kube-scheduler 1.34.1 schedule_one.go (handleSchedulingFailure), framework/preemption/preemption.go
 (prepareCandidateAsync); KEP-4664.
 """
@@ -21,7 +25,8 @@ from .claims import ClaimController
 from .disruptions import Disruptions
 from .world import World
 
-# The time field is marked as set in advance. The copies for all pods then share one set of field names.
+# A model records the names of its explicitly set fields. Marking the time as set in advance lets the copies
+# for all pods share that set, which saves memory.
 _IS_SCHEDULED: Final = Condition(type="PodScheduled", status="True").model_copy(
     update={"last_transition_time": None}
 )
@@ -168,6 +173,7 @@ class Effects:
         pending: Collection[str] = (),
         error: bool = False,
     ) -> None:
+        """Return a pod to the queue, and write its PodScheduled condition and its nominated `node`."""
         world = self.world
         world.queue.fail(item, plugins, pending)
         pod = world.pod(item.key, item.uid)
@@ -192,7 +198,10 @@ class Effects:
     def _evict_victims(
         self, key: str, uid: str, node: str, victims: Sequence[Pod], tried_nodes: set[str]
     ) -> None:
-        """Remove the victims; the preemptor is ungated just before the last one is removed."""
+        """Remove the victims of the preemptor with this key and uid, and ungate it just before the last one.
+
+        If an eviction is refused, preempt on a node outside `tried_nodes` instead.
+        """
         world = self.world
         preemptor = world.pod(key, uid)
         if preemptor is None or preemptor.spec.node_name:
@@ -233,13 +242,13 @@ class Effects:
         result = framework.filter_all(state, i, nominated=True)
         for name in tried_nodes:
             if name in cluster.node_index:
-                result.override(cluster.node_index[name], NOT_HELPFUL)
+                result.override(cluster.node_index[name], NOT_HELPFUL)  # preemption skips such nodes
         preemption = preempt(framework, state, i, result, self.disruptions.pdb_tracker(cluster))
         if preemption.best is None:
             world.record.write("PreemptionGivenUp", pod=key)
             world.queue.preempting.discard(uid)
             preemptor = world.edit(preemptor, nominated_node_name=None)
-            # The next attempt may find the same victims, and the API may refuse them again.
+            # The next attempt may find the same victims, and the API may refuse them again, so back off.
             world.queue.punish(preemptor)
             return
         node = cluster.node_names[preemption.best.node]

@@ -1,4 +1,9 @@
-"""Runs a scenario: the components of a simulated cluster on one virtual clock."""
+"""Runs a scenario: the components of a simulated cluster on one virtual clock.
+
+`Simulation` connects the controllers, the kubelets, the autoscaler and a scheduler to one `World`. Its loop
+jumps from one due time to the next. At each, it runs the scheduling queue's periodic work and the callbacks
+on the `Agenda`, and then lets the scheduler pop a pod. The scenario's events are callbacks too.
+"""
 
 import random
 from collections.abc import Callable
@@ -103,19 +108,18 @@ class Simulation:
         wake = self._scheduler.wake
         while True:
             # Advance to the agenda's next callback or the queue's next periodic work, whichever is earlier.
-            # `work` is the time and the name of that work.
-            work = next_work(queue) if queue.has_waiting else None
+            periodic = next_work(queue) if queue.has_waiting else None  # (time, name), or None
             time = agenda.next_time
-            if work is not None and (time is None or work[0] < time):
-                time = work[0]
+            if periodic is not None and (time is None or periodic[0] < time):
+                time = periodic[0]
             if time is None or time > end:
                 break
             if time > clock.now:
                 clock.now = time
             self.events += 1
-            while work is not None and work[0] <= clock.now:
-                do(queue, work[1])
-                work = next_work(queue)
+            while periodic is not None and periodic[0] <= clock.now:
+                do(queue, periodic[1])
+                periodic = next_work(queue)
             agenda.run_due()
             wake()
             if progress is not None and self.events % _EVENTS_PER_REPORT == 0:
@@ -161,6 +165,7 @@ class Simulation:
                 start_arrivals(world, action, random.Random(self.scenario.seed + action.seed))
 
     def _put(self, item: KubeObject) -> None:
+        """Add an object or replace its stored version, as `kubectl apply` does."""
         if isinstance(item, CustomResource):
             self._gangs.put(item)
             return
@@ -181,6 +186,7 @@ class Simulation:
         self.world.put(item)
 
     def _delete(self, kind: str, key: str) -> None:
+        """Delete an object through the component that is responsible for its kind."""
         from ..models.kubernetes.kinds import KINDS
 
         model = KINDS[kind]

@@ -2,6 +2,9 @@
 
 Queued jobs are admitted at once. Custom resources stay out of the object store, where their kinds would
 collide with the native Job, Workload and PodGroup.
+
+The *translator*, `Scenario.translate`, takes a snapshot and the objects that have just arrived. It returns
+the snapshot with native pod groups for the gangs, and with the pods of the new jobs.
 """
 
 from ..models.kubernetes.controllers import Job
@@ -30,7 +33,7 @@ class TranslatedGangs:
         self._custom = {(type(item), item.key): item for item in start.custom_resources}
         self._groups = _translated_groups(start)
         # The notes of the initial translation, without their trailing pod counts.
-        self._noted = {note.rpartition(" (")[0] for note in start.notes}
+        self._initial_notes = {note.rpartition(" (")[0] for note in start.notes}
         self._arrived: list[KubeObject] = []
 
     def start(self) -> None:
@@ -53,6 +56,7 @@ class TranslatedGangs:
         return bool(matches)
 
     def _changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
+        """Collect newly added objects, and schedule one translation for all that arrive at this instant."""
         if old is None and new is not None and (not isinstance(new, Pod) or _may_be_member(new)):
             if not self._arrived:
                 self._world.agenda.after(0, self._translate, EARLY)
@@ -72,27 +76,28 @@ class TranslatedGangs:
             custom_resources=tuple(self._custom.values()),
             notes=(),
         )
-        after = scenario.translate(snapshot, self._arrived)
-        for item in (*after.nodes, *after.persistent_volume_claims, *after.resource_claims):
+        translated = scenario.translate(snapshot, self._arrived)
+        for item in (*translated.nodes, *translated.persistent_volume_claims, *translated.resource_claims):
             old = world.objects.get(type(item), item.key)
             if item is not old and item != old:
                 world.put(item)
-        before = self._groups
-        self._groups = _translated_groups(after)
+        old_groups = self._groups
+        self._groups = _translated_groups(translated)
+        # Groups are stored before their pods, and deleted only after the pods are updated.
         for name, group in self._groups.items():
-            if name not in before or before[name].spec != group.spec:
+            if name not in old_groups or old_groups[name].spec != group.spec:
                 world.put(group)
-        self._update_pods(after)
-        for model, key in before:
+        self._update_pods(translated)
+        for model, key in old_groups:
             if (model, key) not in self._groups:
                 world.change(world.objects.get(model, key), None)
         # Compare notes without their trailing pod counts, which keep changing.
-        for text in (note.rpartition(" (")[0] or note for note in after.notes):
-            if text not in self._noted:
+        for text in (note.rpartition(" (")[0] or note for note in translated.notes):
+            if text not in self._initial_notes:
                 world.record.note(text)
         self._arrived = []
 
-    def _update_pods(self, after: Snapshot) -> None:
+    def _update_pods(self, translated: Snapshot) -> None:
         """Store the translated pods that are new, or whose scheduling gates changed.
 
         For other pods only the group is updated, so that the translator's restrictions are not added twice.
@@ -100,7 +105,7 @@ class TranslatedGangs:
         world = self._world
         new = {item.key for item in self._arrived if isinstance(item, Pod)}
         changed = []
-        for pod in after.pods:
+        for pod in translated.pods:
             old = world.pod(pod.key)
             if old is None or pod.key in new or old.spec.scheduling_gates != pod.spec.scheduling_gates:
                 changed.append(pod)
@@ -113,6 +118,7 @@ class TranslatedGangs:
 
 
 def _may_be_member(pod: Pod) -> bool:
+    """Whether a pod may belong to a gang: by a label or annotation, its group, its scheduler or its Job."""
     return (
         has_gang_marks(pod)
         or pod.spec.scheduling_group is not None
@@ -124,5 +130,6 @@ def _may_be_member(pod: Pod) -> bool:
 def _translated_groups(
     snapshot: Snapshot,
 ) -> dict[tuple[type[KubeObject], str], PodGroup | CompositePodGroup]:
+    """Return the groups that the translator has made, by model class and key."""
     groups: list[PodGroup | CompositePodGroup] = [*snapshot.composite_pod_groups, *snapshot.pod_groups]
     return {(type(group), group.key): group for group in groups if group.spec.translated_from}

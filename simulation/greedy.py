@@ -67,11 +67,11 @@ class GreedyScheduler:
         """Run a pod's cycle now, and schedule the effect of its outcome for the end of the cycle."""
         world = self._world
         if world.index.shapes.may_fall_back(item.pod):
-            world.index.touch(item.key)  # a timeout may have passed
+            world.index.touch(item.key)  # the timeout of a spread constraint's fallback may have passed
         cluster, state = world.index.current()
         try:
             i = world.index.index_of(item.key)
-        except KeyError:
+        except KeyError:  # the pod no longer affects scheduling
             world.agenda.after(world.delays.cycle, self._drop, NORMAL, item)
             return
         cycle = self._cycle(cluster, state, i)
@@ -82,13 +82,7 @@ class GreedyScheduler:
                 node = cluster.node_names[cycle.node]
                 world.agenda.after(world.delays.cycle, self._bind, NORMAL, item, node, cycle)
             return
-        outcome = self._failure_messages.get(id(cycle))
-        if outcome is None:
-            plugins = frozenset() if cycle.error or cycle.result is None else cycle.result.plugins
-            outcome = cycle.message(cluster.n_nodes), plugins
-            if self._failed.get(cluster.pods[i].cls) is cycle:
-                self._failure_messages[id(cycle)] = outcome
-        message, plugins = outcome
+        message, plugins = self._describe_failure(cluster, i, cycle)
         if cycle.preemption is not None and not cycle.preemption.ineligible:
             world.record.metrics.preemption_attempts += 1
         if cycle.outcome == "nominated":
@@ -99,6 +93,16 @@ class GreedyScheduler:
             )
         else:
             world.agenda.after(world.delays.cycle, self._reject, NORMAL, item, plugins, message, cycle)
+
+    def _describe_failure(self, cluster: LiveCluster, i: int, cycle: Cycle) -> tuple[str, frozenset[str]]:
+        """Return the message and the rejecting plugins of pod i's failed cycle, cached if the cycle is."""
+        failure = self._failure_messages.get(id(cycle))
+        if failure is None:
+            plugins = frozenset() if cycle.error or cycle.result is None else cycle.result.plugins
+            failure = cycle.message(cluster.n_nodes), plugins
+            if self._failed.get(cluster.pods[i].cls) is cycle:
+                self._failure_messages[id(cycle)] = failure
+        return failure
 
     def _cycle(self, cluster: LiveCluster, state: LiveState, i: int) -> Cycle:
         """Run pod i's cycle, reusing an equivalent pod's failure if nothing has changed since."""
@@ -123,6 +127,8 @@ class GreedyScheduler:
     def _cache_key(self, state: LiveState, allowed: tuple[int, ...]) -> "Hashable":
         """Return the cache key of a failed cycle, given each budget's remaining allowance."""
         return self._world.index.revision, state.version, state.nominations_version, allowed
+
+    # -- callbacks that end a cycle ------------------------------------------------------------
 
     def _drop(self, item: QueuedPod) -> None:
         self._busy = False

@@ -8,6 +8,8 @@ The other members wait for the events of their rejecting plugins, and the first 
 A group that preempts is not gated while its victims terminate, so it may be tried, and may preempt,
 repeatedly.
 
+A *tree* is a CompositePodGroup with all groups below it, and a `UnitName` names either a group or a tree.
+
 Source: kube-scheduler 1.36.2 schedule_one_podgroup.go.
 """
 
@@ -21,11 +23,13 @@ from ..framework.cycle.cycle import Cycle
 from ..framework.cycle.pdb_tracker import PdbTracker
 from ..framework.dra.allocation import Allocation
 from ..framework.events.changes import identity
+from ..framework.index.cluster import Cluster
 from ..framework.index.group_names import GroupName, UnitName, group_name, parent_of
 from ..framework.queue.clock import SECOND
 from ..framework.queue.queued_pod import QueuedPod
 from ..framework.rules.supported import require_supported
 from ..framework.workload.cycle import schedule_group
+from ..framework.workload.outcome import Member
 from ..framework.workload.units import group_in_cycle, initial_state
 from ..models.kubernetes.meta import Condition, KubeObject
 from ..models.kubernetes.pod import Pod, PodSchedulingGate
@@ -48,7 +52,10 @@ _NOT_PLACED: Final = Condition(type="PodGroupScheduled", status="False", reason=
 
 @dataclass(frozen=True, slots=True)
 class _MemberDecision:
-    """A cycle's decision for one member."""
+    """A cycle's decision for one member.
+
+    `plugins` are those that rejected it, and `deallocated` is the key of a claim to deallocate, or empty.
+    """
 
     item: QueuedPod
     outcome: str
@@ -99,7 +106,7 @@ class GroupScheduler:
         self._effects = effects
         self._trees = self._world.queue.trees
         self._cycles: Counter[UnitName] = Counter()
-        self._second = -1
+        self._counted_second = -1
         self._awaited_victims: dict[UnitName, set[str]] = {}
         self._world.listeners.add(self._changed, "Pod", only=PodLocation.GONE)
 
@@ -163,30 +170,15 @@ class GroupScheduler:
                 if key != item.key:
                     world.queue.fail(queued)
             return None
-        self._count(name)
+        self._count_cycle(name)
         state, pdb_tracker = initial_state(cluster), PdbTracker(cluster)
         cycle = schedule_group(cluster, state, group, pdb_tracker)
         if cycle is None:
-            return GroupDecision(name, tuple(items.values()), (), (), None)
-        members: list[_MemberDecision] = []
-        for member in cycle.members(state, pdb_tracker):
-            pod_cycle = member.cycle
-            pod = cluster.pods[pod_cycle.pod]
-            plugins = frozenset() if member.of_group else _rejectors(pod_cycle)
-            members.append(
-                _MemberDecision(
-                    items[pod.key],
-                    pod_cycle.outcome,
-                    cluster.node_names[pod_cycle.node] if pod_cycle.node >= 0 else "",
-                    plugins,
-                    member.message,
-                    bool(pod_cycle.error),
-                    pod_cycle.keeps_nomination,
-                    dict(pod_cycle.allocations),
-                    pod_cycle.deallocated,
-                )
-            )
-        victims = tuple((cluster.pods[j].pod, cluster.pods[p].pod) for j, p in cycle.evictions())
+            return GroupDecision(name, tuple(items.values()), members=(), victims=(), condition=None)
+        members = [_member_decision(cluster, member, items) for member in cycle.members(state, pdb_tracker)]
+        victims = tuple(
+            (cluster.pods[victim].pod, cluster.pods[preemptor].pod) for victim, preemptor in cycle.evictions()
+        )
         failure_reason = "SchedulerError" if cycle.error else "Unschedulable"
         reason = "Scheduled" if cycle.placed else failure_reason
         condition = Condition(
@@ -263,15 +255,15 @@ class GroupScheduler:
                 self._victim_gone(identity(victim))
 
     def write_condition(self, name: UnitName, condition: Condition, bound: Iterable[Pod]) -> None:
-        """Write the condition of a group, or those of a tree's groups, members of which were bound."""
+        """Write the condition of a group, or of each group of a tree; `bound` are the pods just bound."""
         keys = {group.key for pod in bound if (group := group_name(pod)) is not None}
         write_conditions(self._world, name, condition, keys)
 
-    def _count(self, name: UnitName) -> None:
+    def _count_cycle(self, name: UnitName) -> None:
         """Count a cycle of a group, and add a note if the group is retried very often within one second."""
         second = self._world.clock.now // SECOND
-        if second != self._second:
-            self._second = second
+        if second != self._counted_second:
+            self._counted_second = second
             self._cycles.clear()
         self._cycles[name] += 1
         if self._cycles[name] == _RETRY_NOTE_THRESHOLD:
@@ -282,11 +274,29 @@ class GroupScheduler:
             )
 
 
-def _rejectors(pod_cycle: Cycle) -> frozenset[str]:
+def _member_decision(cluster: Cluster, member: Member, items: dict[str, QueuedPod]) -> _MemberDecision:
+    """Convert a member's outcome from indices to names; `items` holds the popped pods by key."""
+    pod_cycle = member.cycle
+    return _MemberDecision(
+        item=items[cluster.pods[pod_cycle.pod].key],
+        outcome=pod_cycle.outcome,
+        node=cluster.node_names[pod_cycle.node] if pod_cycle.node >= 0 else "",
+        # `of_group` means that the outcome is the group's, and not due to the pod's own filters.
+        plugins=frozenset() if member.of_group else _rejecting_plugins(pod_cycle),
+        message=member.message,
+        error=bool(pod_cycle.error),
+        keeps_nomination=pod_cycle.keeps_nomination,
+        allocations=dict(pod_cycle.allocations),
+        deallocated=pod_cycle.deallocated,
+    )
+
+
+def _rejecting_plugins(pod_cycle: Cycle) -> frozenset[str]:
     return frozenset() if pod_cycle.error or pod_cycle.result is None else frozenset(pod_cycle.result.plugins)
 
 
 def _gated(pod: Pod) -> Pod:
+    """Return a pending pod with a scheduling gate, so that the cycle does not try it."""
     if pod.spec.node_name or pod.spec.scheduling_gates:
         return pod
     return pod.model_copy(update={"spec": pod.spec.model_copy(update={"scheduling_gates": (_GATE,)})})
@@ -313,16 +323,15 @@ def write_conditions(world: World, unit: UnitName, condition: Condition, bound: 
         if group is not None:
             _set_condition(world, group, condition)
         return
-    nodes = list(world.queue.trees.nodes(unit))
+    tree_groups = list(world.queue.trees.nodes(unit))
+    # The (kind, key) of the PodGroups with bound members, and of all their ancestors.
     placed: set[tuple[str, str]] = set()
-    for item in reversed(nodes):  # children before parents
+    for item in reversed(tree_groups):  # children before parents
         if (isinstance(item, PodGroup) and item.key in bound) or (item.kind, item.key) in placed:
             placed |= {(item.kind, item.key), (CompositePodGroup().kind, parent_of(item))}
-    for item in nodes:
-        effective = (
-            condition if condition.status != "True" or (item.kind, item.key) in placed else _NOT_PLACED
-        )
-        _set_condition(world, item, effective)
+    for item in tree_groups:
+        is_unplaced = condition.status == "True" and (item.kind, item.key) not in placed
+        _set_condition(world, item, _NOT_PLACED if is_unplaced else condition)
 
 
 def _set_condition(world: World, item: PodGroup | CompositePodGroup, condition: Condition) -> None:

@@ -4,6 +4,8 @@ Changes are recorded when they happen, and applied together on the next read. Th
 of *slots*, each for pods of one *shape*, meaning that no scheduling rule can distinguish them. A new pod
 takes a free slot of its shape. If there is none, that shape's slots are doubled, which keeps the amortised
 cost of an arrival constant. A pod of a new shape causes a rebuild of the index.
+
+The index is *stale* if it needs such a rebuild. A *dirty* pod or node has a change that is not applied yet.
 """
 
 from collections import Counter
@@ -161,6 +163,7 @@ class IndexUpdater:
         if pod.key not in self._slots.by_pod:
             self.current()  # a group is tried on an index of its own
         assert self._cluster is not None
+        # The profile's default constraints apply only to pods with a controller or a service.
         by_default = not self._cluster.pods[self.index_of(pod.key)].default_selector.is_empty
         return self.shapes.fallback_keys(pod, by_default=by_default)
 
@@ -174,27 +177,28 @@ class IndexUpdater:
         assert cluster is not None
         assert state is not None
         changed = {name: self._objects.get(Node, name) for name in self._dirty_nodes}
-        new = [node for node in changed.values() if node is not None]
-        if state.volumes is not None or state.claims is not None or not cluster.can_add(new):
+        existing = [node for node in changed.values() if node is not None]
+        # The state of volumes and devices cannot follow arbitrary node changes.
+        if state.volumes is not None or state.claims is not None or not cluster.can_add(existing):
             self._stale = True
             return
         self._dirty_nodes = {}
-        before = cluster.node_index
+        old_index = cluster.node_index
         self.revision += 1
         # If no node was added or removed, the numbering stays.
-        if len(new) == len(changed) and all(name in before for name in changed):
-            if cluster.change_nodes({before[node.name]: node for node in new}):
+        if len(existing) == len(changed) and all(name in old_index for name in changed):
+            if cluster.change_nodes({old_index[node.name]: node for node in existing}):
                 state.forget_counts()
             return
         for name, node in changed.items():
-            n = before.get(name)
+            n = old_index.get(name)
             if node is None and n is not None:
                 for i in state.pods_on(n):
                     self._dirty_pods[cluster.pods[i].key] = PodChange.OTHER
                     state.remove(i)
         nodes = tuple(self._objects.all(Node))
         cluster.set_nodes(nodes)
-        state.renumber(np.array([before.get(node.name, -1) for node in nodes], dtype=np.int64))
+        state.renumber(np.array([old_index.get(node.name, -1) for node in nodes], dtype=np.int64))
 
     def _update_pods(self) -> None:
         """Apply the recorded pod changes to their slots, or mark the index stale if a pod gets no slot."""
@@ -221,15 +225,9 @@ class IndexUpdater:
                 self._update_status(cluster.pods[slot.index], slot, pod)
                 continue
             # Otherwise, compute the pod's shape. It keeps its slot only if its shape and UID are unchanged.
-            shape: Hashable = None
-            if pod is None or not self._affects_scheduling(pod):
+            if pod is not None and not self._affects_scheduling(pod):
                 pod = None
-            elif slot is None or slot.uid != identity(pod) or not pod.spec.node_name:
-                shape = self.shapes.of(pod)
-            elif slot.pod is None or self.shapes.equivalent(slot.pod, pod):
-                shape = slot.shape_slots.shape
-            else:
-                shape = self.shapes.of(pod)
+            shape = None if pod is None else self._shape_of(pod, slot)
             if slot is not None and (
                 pod is None or slot.uid != identity(pod) or slot.shape_slots.shape != shape
             ):
@@ -251,6 +249,14 @@ class IndexUpdater:
         if self._start_times_changed:
             cluster.forget_starts()
             self._start_times_changed = False
+
+    def _shape_of(self, pod: Pod, slot: Slot | None) -> Hashable:
+        """Return a pod's shape. A bound pod keeps its slot's, unless its spec, labels or owner changed."""
+        if slot is None or slot.uid != identity(pod) or not pod.spec.node_name:
+            return self.shapes.of(pod)
+        if slot.pod is None or self.shapes.equivalent(slot.pod, pod):
+            return slot.shape_slots.shape
+        return self.shapes.of(pod)
 
     def _apply_change(
         self, cluster: LiveCluster, state: LiveState, key: str, slot: Slot, pod: Pod | None, change: PodChange
@@ -340,7 +346,10 @@ class IndexUpdater:
                 state.withdraw(i)
                 state.place(i, node, self._allocations.pop(info.key, NO_ALLOCATIONS))
         if bool(state.terminating[i]) != terminating:
-            (state.mark if terminating else state.unmark)(i)
+            if terminating:
+                state.mark(i)
+            else:
+                state.unmark(i)
         nominated_name = pod.status.nominated_node_name
         nominated = cluster.node_index.get(nominated_name, -1) if nominated_name and node < 0 else -1
         if state.nominated.get(i, -1) != nominated:
@@ -358,31 +367,32 @@ class IndexUpdater:
         shapes = [self.shapes.of(pod) for pod in live]
         self.shapes.retain(live)
         counts = Counter(shapes)
-        first: dict[Hashable, Pod] = {}
-        slots: list[Pod] = []
+        first_of_shape: dict[Hashable, Pod] = {}
+        slot_pods: list[Pod] = []
         for pod, shape in zip(live, shapes, strict=True):
-            first.setdefault(shape, pod)
-            slots.append(_unbound(pod))
-        spare: list[Hashable] = []
-        for shape, number in counts.items():
-            if number > 1:
-                spare += [shape] * number
-        slots += [_unbound(first[shape]) for shape in spare]
+            first_of_shape.setdefault(shape, pod)
+            slot_pods.append(_unbound(pod))
+        spare_shapes: list[Hashable] = []
+        for shape, n_pods in counts.items():
+            if n_pods > 1:
+                spare_shapes += [shape] * n_pods
+        slot_pods += [_unbound(first_of_shape[shape]) for shape in spare_shapes]
         # The budgets' allowances, and the disruptions already charged, are read on demand.
         uncharged = tuple(
             budget.model_copy(update={"status": budget.status.model_copy(update={"disrupted_pods": {}})})
             for budget in self._objects.all(PodDisruptionBudget)
         )
         snapshot = snapshot_of_store(self._objects, self._base, self._now(), pod_disruption_budgets=uncharged)
-        cluster = LiveCluster(replace(snapshot, pods=tuple(slots)))
+        cluster = LiveCluster(replace(snapshot, pods=tuple(slot_pods)))
         classify(cluster)
         state = LiveState(cluster)
-        before = self._state.claims if self._state is not None else None
+        old_claims = self._state.claims if self._state is not None else None
         self._cluster, self._state = cluster, state
         occupied = [(pod.key, identity(pod), shape) for pod, shape in zip(live, shapes, strict=True)]
-        self._slots = Slots(occupied, spare)
-        if state.claims is not None and before is not None:
-            for claim, allocation in before.allocations.items():
+        self._slots = Slots(occupied, spare_shapes)
+        # Keep the allocations that the old state has but the stored claims do not show.
+        if state.claims is not None and old_claims is not None:
+            for claim, allocation in old_claims.allocations.items():
                 if claim not in state.claims.allocations and self._claim_exists(claim):
                     state.allocate(claim, allocation)
         for pod in live:
@@ -408,7 +418,7 @@ def _is_group(item: KubeObject | None) -> TypeGuard[PodGroup | CompositePodGroup
 
 def _unbound(pod: Pod) -> Pod:
     """Return the pending form of a pod, which the index stores in every slot."""
-    if pod.status.container_statuses or pod.status.resources:
+    if pod.status.container_statuses or pod.status.resources:  # such a pod has a shape of its own
         return pod
     spec = pod.spec
     if not (spec.node_name or spec.scheduling_gates or pod.metadata.deletion_timestamp):

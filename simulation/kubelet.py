@@ -1,4 +1,8 @@
-"""Simulate the kubelets: bound pods start, finish and terminate, except on unreachable nodes."""
+"""Simulate the kubelets: bound pods start, finish and terminate, except on unreachable nodes.
+
+Each step is a timed callback that names its pod by key and uid, and does nothing if that pod is gone by then.
+A pod finishes only if its annotation `RUNS_FOR` gives a run time. Times are in nanoseconds.
+"""
 
 from typing import Final
 
@@ -30,7 +34,8 @@ class Kubelet:
         self._world = world
         self._disruptions = disruptions
         self._unreachable_since: dict[str, int] = {}
-        self._ended_unreported: set[tuple[str, str]] = set()  # the key and uid of pods on unreachable nodes
+        # The key and uid of the pods that have finished while their node was unreachable.
+        self._ended_unreported: set[tuple[str, str]] = set()
         world.listeners.add(self._changed, "Pod", "Node", only=PodLocation.ON_NODE)
 
     def _changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
@@ -41,28 +46,35 @@ class Kubelet:
                 self._world.agenda.after(0, self._remove_pod, EARLY, pod.key, identity(pod))
         if not isinstance(new, Pod) or not new.spec.node_name or new.is_terminal:
             return
-        before = old if isinstance(old, Pod) else None
-        if before is not None and before.metadata is new.metadata:
-            # The common case: the pod was bound or has started.
-            if before.spec.node_name:
-                if new.status.phase == "Running" and before.status.phase != "Running":
-                    self._schedule_finish(new)
-            elif new.status.phase != "Running":
+        if isinstance(old, Pod):
+            self._pod_updated(old, new)
+        else:
+            self._pod_added(new)
+
+    def _pod_added(self, pod: Pod) -> None:
+        """Handle a pod that is added on a node. Unless its phase is Pending, it counts as started."""
+        if pod.is_terminating:
+            self._remove_after_grace_period(pod)
+        elif pod.status.phase == "Pending":
+            self._start_later(pod)
+        else:
+            self._schedule_finish(pod)
+
+    def _pod_updated(self, old: Pod, new: Pod) -> None:
+        """Handle a pod on a node that has begun to terminate, was bound, or has started."""
+        if new.is_terminating and not old.is_terminating:
+            self._remove_after_grace_period(new)
+        elif new.status.phase != "Running":
+            if not old.spec.node_name:
                 self._start_later(new)
-            return
-        if new.is_terminating and not (before is not None and before.is_terminating):
-            grace = new.spec.termination_grace_period_seconds
-            seconds = _DEFAULT_GRACE_SECONDS if grace is None else max(grace, 0)
-            time = min(seconds * _SECOND, self._world.delays.stop)
-            self._world.agenda.after(time, self._remove_pod, NORMAL, new.key, identity(new))
-        elif (before is None or not before.spec.node_name) and new.status.phase != "Running":
-            # A pod that is added on a node without the phase Pending counts as already started.
-            if before is not None or new.status.phase == "Pending":
-                self._start_later(new)
-            else:
-                self._schedule_finish(new)
-        elif before is None or (before.status.phase != "Running" and new.status.phase == "Running"):
+        elif old.status.phase != "Running":
             self._schedule_finish(new)
+
+    def _remove_after_grace_period(self, pod: Pod) -> None:
+        grace = pod.spec.termination_grace_period_seconds
+        seconds = _DEFAULT_GRACE_SECONDS if grace is None else max(grace, 0)
+        delay = min(seconds * _SECOND, self._world.delays.stop)
+        self._world.agenda.after(delay, self._remove_pod, NORMAL, pod.key, identity(pod))
 
     def _start_later(self, pod: Pod) -> None:
         self._world.agenda.after(self._world.delays.start, self._start, NORMAL, pod.key, identity(pod))
@@ -124,12 +136,14 @@ class Kubelet:
                 )
 
     def _evict_unreachable(self, key: str, uid: str, node: str, since: int) -> None:
+        """Delete a pod whose toleration has run out, unless the outage that began at `since` has ended."""
         pod = self._world.pod(key, uid)
         if pod is not None and self._unreachable_since.get(node) == since:
             self._world.record.write("PodGivenUp", pod=key, node=node)
             self._disruptions.delete(pod)
 
     def _recover(self, node: Node) -> None:
+        """Make a node reachable, and catch up on the removals, completions and starts that it missed."""
         del self._unreachable_since[node.name]
         ready = Condition(type="Ready", status="True", reason="KubeletReady")
         self._world.change(node, _changed_node(node, _other_taints(node), ready))

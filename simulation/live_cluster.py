@@ -3,6 +3,9 @@
 A plain `Cluster` is immutable. Here nodes can be added, changed and removed, at the cost of rebuilding the
 per-node arrays and dropping the caches that depend on nodes. Pod indices are *slots*: the pod in a slot can
 be replaced by another that no filter or score can distinguish from it.
+
+The inherited arrays (`allocatable`, `usage`, `nonzero`, `unit_of`, ...) are described in `Cluster` and
+`State`. The `dtype` of amounts is int64, or `object` if they are so large that they need Python's integers.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -41,33 +44,33 @@ class LiveCluster(Cluster):
         """Whether nodes can join without a change of dtype: their amounts are exact in 64 bits."""
         if self.dtype is object:
             return True
-        return all(
-            amount < _EXACT_IN_64_BITS
-            for node in nodes
-            if (n := self.node_index.get(node.name)) is None
-            or self.nodes[n].status.allocatable is not node.status.allocatable
-            for amount in in_units(node.status.allocatable).values()
-        )
+        for node in nodes:
+            n = self.node_index.get(node.name)
+            if n is not None and self.nodes[n].status.allocatable is node.status.allocatable:
+                continue  # its amounts are in the index already
+            if any(amount >= _EXACT_IN_64_BITS for amount in in_units(node.status.allocatable).values()):
+                return False
+        return True
 
     def set_nodes(self, nodes: tuple[Node, ...]) -> None:
         """Replace all nodes; the columns of unchanged node objects are reused."""
-        before = {id(node): n for n, node in enumerate(self.nodes)}
+        index_by_id = {id(node): n for n, node in enumerate(self.nodes)}
         allocatable: NDArray[Any] = np.zeros((len(self.resources), len(nodes)), dtype=self.dtype)
-        allowed = np.zeros(len(nodes), dtype=np.int64)
-        old: list[int] = []
-        new: list[int] = []
+        allowed_pods = np.zeros(len(nodes), dtype=np.int64)
+        old_columns: list[int] = []
+        new_columns: list[int] = []
         for n, node in enumerate(nodes):
-            old_index = before.get(id(node))
+            old_index = index_by_id.get(id(node))
             if old_index is not None:
-                old.append(old_index)
-                new.append(n)
+                old_columns.append(old_index)
+                new_columns.append(n)
                 continue
             offered = in_units(node.status.allocatable)
             allocatable[:, n] = [offered.get(name, 0) for name in self.resources]
-            allowed[n] = offered.get("pods", 0)
-        allocatable[:, new] = self.allocatable[:, old]
-        allowed[new] = self.allowed_pods[old]
-        self.allocatable, self.allowed_pods = allocatable, allowed
+            allowed_pods[n] = offered.get("pods", 0)
+        allocatable[:, new_columns] = self.allocatable[:, old_columns]
+        allowed_pods[new_columns] = self.allowed_pods[old_columns]
+        self.allocatable, self.allowed_pods = allocatable, allowed_pods
         self.nodes = nodes
         self.node_names = tuple(node.name for node in nodes)
         self.node_index = {name: n for n, name in enumerate(self.node_names)}
@@ -93,6 +96,7 @@ class LiveCluster(Cluster):
             self.allocatable[:, n] = [offered.get(name, 0) for name in self.resources]
             self.allowed_pods[n] = offered.get("pods", 0)
         self.nodes = tuple(nodes)
+        # The order of names is unchanged, and the topology domains depend only on labels, so reuse them.
         domains, ranks = self._domains, self.name_ranks
         self._forget_nodes()
         self.name_ranks = ranks
@@ -115,10 +119,10 @@ class LiveCluster(Cluster):
         if self.dtype is not object and float(usage.sum() + nonzero.sum()) >= _EXACT_IN_64_BITS / 2:
             return False
         first = len(self.pods)
-        more = [self.pods[i].again() for i in sources]
-        for index, info in enumerate(more, start=first):
+        copies = [self.pods[i].again() for i in sources]
+        for index, info in enumerate(copies, start=first):
             info.index = index
-        self.pods = (*self.pods, *more)
+        self.pods = (*self.pods, *copies)
         self.usage, self.nonzero = usage, nonzero
         self.unit_of = np.concatenate([self.unit_of, self.unit_of[sources]])
         invalidate(self, Dependency.PODS)
@@ -127,7 +131,7 @@ class LiveCluster(Cluster):
         return True
 
     def _only_hard_taints_changed(self, changed: Mapping[int, Node]) -> bool:
-        """Whether nodes differ from their old versions in hard taints and cordons only, for all pods."""
+        """Whether only hard taints and cordons have changed, and no spread constraint counts by them."""
         return not self._counts_by_taints and all(
             _differ_only_in_hard_taints(self.nodes[n], node) for n, node in changed.items()
         )
@@ -147,7 +151,7 @@ class LiveCluster(Cluster):
     def _update_taints(self, changed: Mapping[int, Node]) -> None:
         """Apply changes of taints and cordons to the cached values that exist, instead of dropping them."""
         caches = vars(self)  # cached properties live in the instance dictionary
-        tainted = {
+        new_taints = {
             n: node.spec.taints
             for n, node in changed.items()
             if self.nodes[n].spec.taints != node.spec.taints
@@ -157,16 +161,16 @@ class LiveCluster(Cluster):
         self.nodes = nodes
         for n, node in changed.items():
             nodes[n] = node
-        if "taints" in caches and tainted:
-            caches["taints"] = self.taints.exchanged(tainted)
+        if "taints" in caches and new_taints:
+            caches["taints"] = self.taints.exchanged(new_taints)
         if "cordoned" in caches:
             cordoned = caches["cordoned"] = self.cordoned.copy()
             for n, node in changed.items():
                 cordoned[n] = node.spec.unschedulable
         invalidate(self, Dependency.TAINTS)
-        numbers = np.array(sorted(changed), dtype=np.int64)
+        changed_nodes = np.array(sorted(changed), dtype=np.int64)
         for framework in existing_frameworks(self):
-            framework.follow_taints(numbers)
+            framework.follow_taints(changed_nodes)
 
     def _forget_nodes(self) -> None:
         invalidate(self, Dependency.NODES | Dependency.TAINTS)
@@ -231,21 +235,21 @@ class LiveState(State):
         """
         retained = np.flatnonzero(sources >= 0)
         old = sources[retained]
-        highest = max(len(self.pod_count), 1)
-        numbers = np.full(highest + 1, -1, dtype=np.int32)  # the last entry maps -1 to -1
-        numbers[old] = retained
+        n_old_nodes = max(len(self.pod_count), 1)
+        new_index_of = np.full(n_old_nodes + 1, -1, dtype=np.int32)  # the last entry maps -1 to -1
+        new_index_of[old] = retained
 
-        def moved(table: Ints) -> Ints:
+        def renumbered(table: Ints) -> Ints:
             result: Ints = np.zeros((*table.shape[:-1], len(sources)), dtype=table.dtype)
             result[..., retained] = table[..., old]
             return result
 
-        self.node_of = numbers[self.node_of]
-        self.requested = moved(self.requested)
-        self.nonzero = moved(self.nonzero)
-        self.pod_count = moved(self.pod_count)
-        before = self._pods_on
-        self._pods_on = [before[source] if source >= 0 else {} for source in sources.tolist()]
+        self.node_of = new_index_of[self.node_of]
+        self.requested = renumbered(self.requested)
+        self.nonzero = renumbered(self.nonzero)
+        self.pod_count = renumbered(self.pod_count)
+        old_pods_on = self._pods_on
+        self._pods_on = [old_pods_on[source] if source >= 0 else {} for source in sources.tolist()]
         self._counters = Counters(self.cluster.unit_of, len(sources))
         self.dirty_nodes = DirtyNodes()
         nominated = dict(self.nominated)
@@ -253,8 +257,8 @@ class LiveState(State):
             self.withdraw(i)
         self.nominations = Nominations(self.cluster)
         for i, node in nominated.items():
-            if numbers[node] >= 0:
-                self.nominate(i, int(numbers[node]))
+            if new_index_of[node] >= 0:
+                self.nominate(i, int(new_index_of[node]))
         if self.volumes is not None:
             self.volumes = self.volumes.extended(self.cluster)
         if self.claims is not None:

@@ -41,9 +41,9 @@ class OwnedPods:
     def __init__(self, world: World, kinds: Mapping[str, type[KubeObject]]) -> None:
         self._world = world
         self._kinds = kinds
-        self._owned: dict[WorkloadKey, dict[str, None]] = {}
+        self._owned: dict[WorkloadKey, dict[str, None]] = {}  # the keys of its pods, as an ordered set
         self._deleted: dict[WorkloadKey, KubeObject] = {}
-        self._numbers: Counter[WorkloadKey] = Counter()
+        self._next_number: Counter[WorkloadKey] = Counter()
         self._templates: dict[tuple[WorkloadKey, int, PodFactory], tuple[PodTemplateSpec, Pod]] = {}
 
     def parent(self, item: KubeObject) -> WorkloadKey | None:
@@ -95,8 +95,8 @@ class OwnedPods:
         """Return a pod's name: the workload's and a number that was never used before."""
         key = (item.kind, item.key)
         while True:
-            name = f"{item.name}-{self._numbers[key]}"
-            self._numbers[key] += 1
+            name = f"{item.name}-{self._next_number[key]}"
+            self._next_number[key] += 1
             if self._world.pod(f"{item.namespace}/{name}") is None:
                 return name
 
@@ -111,15 +111,7 @@ class OwnedPods:
     ) -> bool:
         """Submit a pod with additions to its template; return whether admission accepts it."""
         world = self._world
-        key = (item.kind, item.key), id(template), world.factory
-        cached = self._templates.get(key)
-        if cached is None:
-            # All pods of a template share one specification, so their equivalence is cheap to detect.
-            cached = self._templates[key] = (
-                template,
-                world.factory.mutated(from_template(item, template, name)),
-            )
-        _, pod = cached  # the entry holds the template so that its `id` stays valid
+        pod = self._template_pod(item, template, name)
         meta = owned_by(item, name, {**template.metadata.labels, **(labels or {})})
         meta = meta.model_copy(
             update={"annotations": {**template.metadata.annotations, **(annotations or {})}}
@@ -128,17 +120,30 @@ class OwnedPods:
             pod = pod.model_copy(update={"spec": pod.spec.model_copy(update=spec)})
         pod, claims = with_volume_claims(pod.model_copy(update={"metadata": meta}), item)
         claims = [claim for claim in claims if world.objects.get(PersistentVolumeClaim, claim.key) is None]
-        accepted, reason = self._headroom(pod, item)
-        if not accepted:
+        n_accepted, reason = self._headroom(pod, item)
+        if n_accepted == 0:
             world.record.note(f"{item.kind} {item.key} cannot create a pod: {reason}")
             return False
-        for claim in claims:
+        for claim in claims:  # the claims of ephemeral volumes have an owner, and are stored after the pod
             if claim.metadata.controller is None:
                 world.put(claim)
         world.put(pod)
         for claim in ephemeral_claims(world.pod(pod.key) or pod):  # they refer to the uid that it has now
             world.put(claim)
         return True
+
+    def _template_pod(self, item: KubeObject, template: PodTemplateSpec, name: str) -> Pod:
+        """Return the first pod made from a template, with the defaults that admission adds.
+
+        All pods of the template share its spec object, so their equivalence is cheap to detect.
+        """
+        factory = self._world.factory
+        key = (item.kind, item.key), id(template), factory
+        if key not in self._templates:
+            # The entry holds the template so that its `id` stays valid.
+            self._templates[key] = (template, factory.mutated(from_template(item, template, name)))
+        _, pod = self._templates[key]
+        return pod
 
     def _headroom(self, pod: Pod, owner: KubeObject) -> tuple[int, str]:
         """Return how many copies of a pod admission accepts, and the reason for that limit."""
@@ -148,17 +153,19 @@ class OwnedPods:
         )
         if not quotas:
             return world.factory.headroom([pod])
-        # A quota's status describes the start, so charge the difference since then.
+        # A quota's status describes the start: subtract the objects of that time, and add the current ones.
         start = world.scenario.snapshot
-        now = snapshot_of_store(world.objects, start, world.now)
-        factory = PodFactory(now)
+        current = snapshot_of_store(world.objects, start, world.now)
+        factory = PodFactory(current)
         factory.quotas = Quotas(replace(start, resource_quotas=quotas))
         factory.quotas.charge(objects_of(start), -1)
-        for other in now.pods:
+        for other in current.pods:
             if not other.spec.node_name:  # the claim controller may not have seen it yet
                 factory.store(factory.with_claims(other))
         factory.quotas.charge(objects_of(factory.result()))
-        return factory.headroom(factory.with_claims(admit(pod, PriorityClasses(now.priority_classes)), owner))
+        return factory.headroom(
+            factory.with_claims(admit(pod, PriorityClasses(current.priority_classes)), owner)
+        )
 
 
 def _owner_uid_matches(pod: Pod, item: KubeObject) -> bool:

@@ -72,7 +72,7 @@ class PodGroups:
             ):
                 templates = workload.spec.pod_group_templates
                 return f"{workload.name}-{templates[0].name}" if len(templates) == 1 else None
-        if has_gang_marks(job):
+        if has_gang_marks(job):  # it declares its own gang, by `spec.scheduling` or another system's labels
             return None
         spec = job.spec
         size = spec.parallelism or 1
@@ -110,6 +110,7 @@ class PodGroups:
     def _create_from_template(
         self, workload: Workload, template: PodGroupTemplate | CompositePodGroupTemplate, parent: str | None
     ) -> str:
+        """Create the group of a template unless it exists, and return its name."""
         fields = {name: getattr(template, name) for name in GroupSpec.__pydantic_fields__}
         ref = WorkloadTemplateReference(workload_name=workload.name, template_name=template.name)
         fields |= {"workload_ref": ref, "parent_composite_pod_group_name": parent}

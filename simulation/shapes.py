@@ -2,7 +2,10 @@
 
 Pods of one shape share slots in the simulation's index. The shape consists of the spec without the node, the
 namespace, the labels, the controller, and the fallback criteria that currently hold (KEP-3990). A pod with
-volumes or ResourceClaims has a shape of its own.
+volumes or ResourceClaims has a shape of its own, and so has one whose status reports its containers or
+resources.
+
+A hard spread constraint *falls back*, and becomes soft, when its fallback criteria hold.
 """
 
 from __future__ import annotations
@@ -78,7 +81,7 @@ class Shapes:
         self._pod_count = pod_count
         self._fallback_enabled = gates.enabled("PodTopologySpreadFallbackMode")
         self._spread_args = {name: _spread_args(profile) for name, profile in profiles.items()}
-        self._defaulting = {
+        self._profiles_with_default_fallback = {
             name
             for name, args in self._spread_args.items()
             if any(c.fallback_criteria for c in args.default_constraints)
@@ -88,7 +91,7 @@ class Shapes:
     def of(self, pod: Pod) -> Hashable:
         """Return a key that is equal only for pods that no rule can distinguish."""
         spec, metadata = pod.spec, pod.metadata
-        cached = self._spec(pod)
+        cached = self._cached_spec(pod)
         labels = metadata.labels
         if cached.labels is not labels:
             cached.labels, cached.label_pairs = labels, tuple(sorted(labels.items()))
@@ -109,7 +112,7 @@ class Shapes:
                 return False
             if old.metadata.controller != new.metadata.controller:
                 return False
-        return old.spec is new.spec or self._spec(old).text == self._spec(new).text
+        return old.spec is new.spec or self._cached_spec(old).text == self._cached_spec(new).text
 
     def retain(self, pods: Iterable[Pod]) -> None:
         """Drop the cached specs that none of these pods uses."""
@@ -122,13 +125,13 @@ class Shapes:
         args = self._spread_args.get(name)
         if args is None or not self._fallback_enabled:
             return _NO_CRITERIA
-        if not pod.spec.topology_spread_constraints and name not in self._defaulting:
+        if not pod.spec.topology_spread_constraints and name not in self._profiles_with_default_fallback:
             return _NO_CRITERIA
         return criteria_held(pod, args, self._now())
 
     def may_fall_back(self, pod: Pod) -> bool:
         """Whether any constraint of a pod may fall back, which depends on the time of each attempt."""
-        return self._spec(pod).may_fall_back
+        return self._cached_spec(pod).may_fall_back
 
     def fallback_keys(self, pod: Pod, *, by_default: bool) -> list[str]:
         """Return the topology keys of a waiting pod's constraints that have fallen back now.
@@ -141,7 +144,7 @@ class Shapes:
         met = self.criteria_met(pod)
         return [c.topology_key for c in constraints if c.is_hard and falls_back(c.fallback_criteria, met)]
 
-    def _spec(self, pod: Pod) -> _CachedSpec:
+    def _cached_spec(self, pod: Pod) -> _CachedSpec:
         """Return the cached properties of a pod's specification."""
         spec = pod.spec
         cached = self._specs.get(id(spec))

@@ -2,6 +2,9 @@
 
 Every component reads and changes the cluster through `World`. A change updates the object store and the
 scheduling queue, marks the scheduler's index as outdated, is recorded, and is then passed to the listeners.
+
+`change` handles any change. `create`, `bind`, `run` and `finish` are faster paths for the frequent changes of
+a pod. In all of them, `EventHandlers` updates the store and the queue.
 """
 
 from collections.abc import Iterable
@@ -50,6 +53,8 @@ class World:
         The record of the run.
     listeners : Listeners
         The components that are notified of changes.
+    factory : PodFactory
+        Applies the current LimitRanges and RuntimeClasses to new pods. It ignores ResourceQuotas.
     """
 
     def __init__(self, scenario: Scenario) -> None:
@@ -71,10 +76,12 @@ class World:
         self.record = Record(self.clock)
         self.listeners = Listeners()
         self._handlers = EventHandlers(self.queue)
-        self._pods, self._nodes = self.objects.by_key(Pod), self.objects.by_key(Node)
-        self._cached_time = (0, scenario.snapshot.now)
+        self._pods = self.objects.by_key(Pod)
+        self._nodes = self.objects.by_key(Node)
+        self._cached_time = (0, scenario.snapshot.now)  # a clock reading and its timestamp
         self._admission = Admission(scenario.name, self.gates, self.objects, lambda: self.now)
         self.factory = PodFactory(replace(scenario.snapshot, resource_quotas=()))
+        # (`id` of a spec, node) -> (that spec, kept so that its `id` stays valid, the spec with the node set)
         self._bound_specs: dict[tuple[int, str], tuple[PodSpec, PodSpec]] = {}
 
     def start(self) -> None:
@@ -102,7 +109,7 @@ class World:
     # -- changes ------------------------------------------------------------
 
     def change(self, old: KubeObject | None, new: KubeObject | None) -> None:
-        """Make a change and notify all listeners."""
+        """Replace `old` by `new` and notify all listeners; None stands for an object that does not exist."""
         item = new if new is not None else old
         if item is None:
             return
@@ -187,7 +194,11 @@ class World:
         meta: dict[str, Any] | None = None,
         **status: Any,
     ) -> Pod:
-        """Change a pod's status or metadata, unless it already has these values."""
+        """Change a pod and return its new version; status values that it already has cause no change.
+
+        `conditions` are added or replace those of their type. `meta` and `status` override fields of the
+        metadata and the status.
+        """
         before = pod.status
         merged = before.conditions
         for condition in conditions:
@@ -264,7 +275,7 @@ class World:
         return cached[1]
 
     def enqueue_again(self, key: str) -> None:
-        """Queue a pending pod as a new one: the queue expects no update to add a gate or a group."""
+        """Requeue a pending pod as if it were new, since the queue cannot handle an added gate or group."""
         pod = self._pods[key]
         self._handlers.change(pod, None)
         self._handlers.change(None, pod)
