@@ -17,6 +17,7 @@ Address = ipaddress.IPv4Address | ipaddress.IPv6Address
 Network = ipaddress.IPv4Interface | ipaddress.IPv6Interface
 
 _BROADCAST: Final = ipaddress.IPv4Address("255.255.255.255")
+_LINK_LOCAL_SCOPE: Final = 2
 
 
 def _address(text: str) -> Address:
@@ -76,10 +77,12 @@ def is_loopback(ip: Packed) -> bool:
 
 
 def is_link_local_multicast(ip: Packed) -> bool:
-    """Whether it is in 224.0.0.0/24 or ff02::/16."""
+    """Whether it is in 224.0.0.0/24, or in ffX2::/16 for any multicast flags X (RFC 4291, section 2.7)."""
     address = _address(tagged(ip, "ip"))
-    local = "224.0.0.0/24" if address.version == 4 else "ff02::/16"
-    return address in ipaddress.ip_network(local)
+    if address.version == 4:
+        return address in ipaddress.ip_network("224.0.0.0/24")
+    scope = address.packed[1] % 16  # the fourth hexadecimal digit
+    return address.is_multicast and scope == _LINK_LOCAL_SCOPE
 
 
 def is_link_local_unicast(ip: Packed) -> bool:

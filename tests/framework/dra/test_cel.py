@@ -84,6 +84,7 @@ def matches_device(expression):
         'ip.isCanonical("::1") && ip("::").isUnspecified()',
         'ip("127.0.0.1").isLoopback()',
         'ip("224.0.0.1").isLinkLocalMulticast() && ip("fe80::1").isLinkLocalUnicast()',
+        'ip("ff12::1").isLinkLocalMulticast() && !ip("ff05::1").isLinkLocalMulticast()',
         'ip("10.0.0.1").isGlobalUnicast() && !ip("255.255.255.255").isGlobalUnicast()',
         'cidr("10.0.0.0/8").containsIP("10.1.2.3") && cidr("10.0.0.0/8").containsIP(ip("10.1.2.3"))',
         'cidr("10.0.0.0/8").containsCIDR("10.1.0.0/16")',
