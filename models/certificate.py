@@ -1,7 +1,8 @@
 """The certificate of a tier's bound, as stored in a plan document (docs/certificates.md).
 
-A certificate lists multipliers for the rows (constraints) of a linear relaxation. `check` rebuilds the rows
-from the input, and verifies that their weighted sum gives the bound.
+A *tier* is one level of the lexicographic objective. A certificate lists multipliers for the rows
+(constraints) of a linear relaxation. `kubestow check` rebuilds the rows from the input, and verifies that
+their weighted sum gives the bound.
 """
 
 from typing import Final

@@ -1,6 +1,7 @@
 """List the unmodelled rules, schedulers and controllers that could change whether a pod is placed.
 
-They become the `conditions` of a result, which mark its answer as conditional.
+They become the `conditions` of a result, which mark its answer as conditional. A `Caveat` is one such cause,
+together with the verdict that it could overturn: `placed`, `pending` or `any`.
 """
 
 from __future__ import annotations
@@ -31,23 +32,9 @@ def conditions_of(
 
     A verdict is a pod and whether it is placed, or None if the result has both outcomes for it.
     """
-    profiles = (snapshot.configuration or KubeSchedulerConfiguration()).profiles
-    general = [
-        Caveat(f"not modelled: {kind} objects") for kind in SCHEDULING_KINDS if kind in snapshot.ignored
-    ]
-    general += [
-        Caveat(f"not modelled: the feature gate {gate}") for gate in sorted(snapshot.feature_gates.unmodelled)
-    ]
-    general += map(Caveat, snapshot.unmodelled)
-    by_scheduler = {
-        profile.scheduler_name: [
-            *general,
-            *(Caveat(f"not modelled: {text}") for text in group_settings(profile)),
-        ]
-        for profile in profiles
-    }
+    by_scheduler = _caveats_by_scheduler(snapshot)
     gated_peers = peers_of_gated_members(snapshot)
-    pods: dict[str, dict[str, None]] = {}
+    pods_by_cause: dict[str, dict[str, None]] = {}  # the inner dictionaries are ordered sets
     for pod, placed in verdicts:
         scheduler, metadata = pod.spec.scheduler_name, pod.metadata
         caveats = [*(pod.spec.queueing or UNQUEUED).caveats, *by_scheduler.get(scheduler, ())]
@@ -60,8 +47,27 @@ def conditions_of(
         actual_verdict = "placed" if placed else "pending"
         for cause, affected_verdict in caveats:
             if placed is None or affected_verdict in ("any", actual_verdict):
-                pods.setdefault(cause, {})[pod.key] = None
-    return tuple(VerdictCondition(cause=cause, pods=tuple(keys)) for cause, keys in pods.items())
+                pods_by_cause.setdefault(cause, {})[pod.key] = None
+    return tuple(VerdictCondition(cause=cause, pods=tuple(keys)) for cause, keys in pods_by_cause.items())
+
+
+def _caveats_by_scheduler(snapshot: Snapshot) -> dict[str, list[Caveat]]:
+    """Return the caveats that apply to all pods of each profile, by its scheduler name."""
+    profiles = (snapshot.configuration or KubeSchedulerConfiguration()).profiles
+    general = [
+        Caveat(f"not modelled: {kind} objects") for kind in SCHEDULING_KINDS if kind in snapshot.ignored
+    ]
+    general += [
+        Caveat(f"not modelled: the feature gate {gate}") for gate in sorted(snapshot.feature_gates.unmodelled)
+    ]
+    general += map(Caveat, snapshot.unmodelled)
+    return {
+        profile.scheduler_name: [
+            *general,
+            *(Caveat(f"not modelled: {text}") for text in group_settings(profile)),
+        ]
+        for profile in profiles
+    }
 
 
 GATED_MEMBER: Final = "not modelled: from 1.37, one gated member keeps its whole group pending"

@@ -1,6 +1,8 @@
 """Limits on a round's evictions: their number, budget violations and protected pods.
 
-Limits are hard constraints for both schedulers. See docs/model.md, "Limits on evictions".
+Limits are hard constraints for the solver and for the simulated kube-scheduler (docs/model.md, "Limits on
+evictions"). `EvictionLimits` has parsed selectors. A plan document stores the same limits as `Limits`, with
+selectors as strings; `words` and `of_words` convert between the two.
 """
 
 from __future__ import annotations

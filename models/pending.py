@@ -19,7 +19,20 @@ CauseKind = Literal[
     "terminating",
     "order",
 ]
-"""The kinds of root causes (docs/explain.md)."""
+"""The kinds of root causes (docs/explain.md). The pods:
+
+- `held`: are not tried, because of a scheduling gate, another scheduler or an incomplete group.
+- `quota`: exceed the quota of a queue.
+- `rejected`: fail before any node is tried, as with a missing claim.
+- `nodes`: have no eligible node.
+- `size`: are larger than every eligible node.
+- `capacity`: find too little free capacity.
+- `pinned`: need one particular node, which is full.
+- `constraint`: are kept off free capacity by spread, affinity, ports or volumes.
+- `gang`: fit alone, but not as a group.
+- `terminating`: wait for terminating or nominated pods.
+- `order`: are placed by a better plan than kube-scheduler's.
+"""
 
 
 class PendingCause(PlanModel):

@@ -56,7 +56,7 @@ class Step(PlanModel):
 
     @model_serializer
     def _only_what_is_set(self) -> dict[str, str]:
-        return {f: v for f, v in vars(self).items() if v is not None}
+        return {name: value for name, value in vars(self).items() if value is not None}
 
 
 class Binding(PlanModel):

@@ -73,6 +73,7 @@ class DocumentModel(PlanModel):
     @model_serializer(mode="wrap")
     def _omit_empty(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
         document: dict[str, Any] = write(self)
+        # Keys are in camelCase or snake_case, depending on `by_alias`.
         for name in ("notes", "conditions", *self.omitted_if_empty):
             if not getattr(self, name):
                 document.pop(name, None)

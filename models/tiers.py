@@ -9,27 +9,34 @@ from __future__ import annotations
 import re
 from typing import Literal
 
-#: Whether a pod of `Snapshot.asked` is placed; precedes the ordinary tiers.
+#: Maximised: whether any of the pending pods that a query asks about (`Snapshot.asked`) is placed. It
+#: precedes the ordinary tiers.
 ASKED = "asked"
-
-#: How many pending pods of `Snapshot.kept` are placed; precedes `ASKED`.
+#: Maximised: how many of the protected pending pods (`Snapshot.kept`) are placed. It precedes `ASKED`.
 KEPT = "kept"
 
-#: Minimised tiers of preferences: the excess skew of spread constraints that fell back, the ranks of chosen
-#: device alternatives, the expected group members without room, and a group's extra topology domains.
+# Tiers of preferences.
+#: Minimised: the excess skew of hard spread constraints that pods may exceed as a fallback (KEP-3990).
 FALLBACK = "fallback"
+#: Minimised: the ranks of the chosen alternatives of device requests.
 FIRST_AVAILABLE = "firstAvailable"
+#: Minimised: the expected members of pod groups for which no capacity is left.
 DESIRED_COUNT = "desiredCount"
+#: Minimised: the extra topology domains that pod groups use.
 PREFERRED_TOPOLOGY = "preferredTopology"
-#: How well the placed pods' soft constraints are met (max), with `--prefer scores`.
+#: Maximised: how well the placed pods' soft constraints are met, with `--prefer scores`.
 SCORES = "scores"
 
-#: Tiers of moves (docs/rebalance.md): nodes that are freed (max), the price of the others (min), pods that
-#: move (min), their memory in bytes (min), and the pods beyond the maxSkew of their domains (min).
+# Tiers of moves (docs/rebalance.md).
+#: Maximised: the nodes that are emptied.
 FREE_NODES = "freeNodes"
+#: Minimised: the price of the nodes that stay in use.
 PRICE = "price"
+#: Minimised: the pods that move.
 MOVES = "moves"
+#: Minimised: the memory of the pods that move, in bytes.
 MOVED_MEMORY = "movedMemory"
+#: Minimised: the pods beyond the maxSkew of their domains.
 SKEW = "skew"
 
 #: Values of ``--prefer``; the last tier carries the name of the preference, `none` adds no tier.
@@ -57,7 +64,7 @@ def evicted(priority: int, victim: int) -> str:
 
 
 OF_LEVEL = re.compile(r"(weight|scheduled|violations|evicted)\[priority=(-?\d+)(?:,victim=(-?\d+))?\]")
-"""Matches the names above. Its groups are the kind, the priority and, for evictions, the victims'."""
+"""Matches a tier of a level. Its groups are the kind, the priority and, if any, the victims' priority."""
 
 _MAXIMISED = (KEPT, ASKED, SCORES, FREE_NODES)
 _MINIMISED = (

@@ -191,7 +191,7 @@ class ChangedCluster:
     new_nodes, lost_nodes : tuple of str
         Names.
     recreated : mapping
-        Recreated pods, each with the node that it lost.
+        For each recreated pod, the node that it ran on.
     lost : tuple of str
         Pods whose node is gone and that have no controller.
     removed : tuple of str

@@ -200,7 +200,7 @@ class Delays:
     unreachable_toleration : int
         How long pods tolerate an unreachable node, unless they specify it.
     driver : int
-        How long a driver takes to prepare a new claim (the proposal's DRA example); 0 means no driver.
+        How long a DRA driver takes to prepare a new ResourceClaim; 0 means no driver.
     optimal : int
         The interval between two rounds of the optimal scheduler.
     budget : float

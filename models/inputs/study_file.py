@@ -1,4 +1,9 @@
-"""The study file: instances × schedulers × variants × seeds (docs/studies.md)."""
+"""The study file: instances × schedulers × variants × seeds (docs/studies.md).
+
+An *instance* is the input of one scheduling round, and a *variant* is a named set of scheduling settings. A
+*run* solves one combination of the four. The built-in schedulers are `optimal`, kubestow's solver, and
+`greedy`, the simulated kube-scheduler. `StudyFile` is the root model.
+"""
 
 from __future__ import annotations
 
@@ -43,8 +48,8 @@ Seeds = Annotated[
 """A list of seeds, or their number."""
 
 
-def _with_reason(parse: Callable[[Any], Any], prefix: str) -> Callable[[Any], Any]:
-    """Build a validator from a parser that raises a `KubestowError` prefixed with its own option."""
+def _as_validator(parse: Callable[[Any], Any], prefix: str) -> Callable[[Any], Any]:
+    """Wrap the parser of a command-line option as a validator, removing the option's `prefix` from errors."""
 
     def read(value: Any) -> Any:
         try:
@@ -55,11 +60,11 @@ def _with_reason(parse: Callable[[Any], Any], prefix: str) -> Callable[[Any], An
     return read
 
 
-def _version(value: Any) -> Any:
+def _parse_version(value: Any) -> Any:
     return KubeVersion.parse(value) if isinstance(value, str) else value
 
 
-def _gates(value: Any) -> Any:
+def _gates_as_text(value: Any) -> Any:
     if isinstance(value, dict):
         value = ",".join(f"{name}={str(on).lower()}" for name, on in value.items())
     if isinstance(value, str):
@@ -102,7 +107,7 @@ class StudyPart(BaseModel):
     model_config = ConfigDict(frozen=True, alias_generator=to_camel, populate_by_name=True, extra="forbid")
 
 
-def _time(value: Any) -> str:
+def _check_duration(value: Any) -> str:
     if not isinstance(value, str):
         raise ValueError(f"must be a duration such as 90s, not {value!r}")
     if not 0 <= parse_duration(value) < 1e9:
@@ -114,7 +119,7 @@ def _one_or_many(value: Any) -> Any:
     return value if isinstance(value, list | tuple) else (value,)
 
 
-Time = Annotated[str, PlainValidator(_time)]
+Time = Annotated[str, PlainValidator(_check_duration)]
 """A time as Go writes it (`90s`, `1h30m`), from the beginning of a trace."""
 
 
@@ -183,11 +188,11 @@ class Source(StudyPart):
 
     @model_validator(mode="before")
     @classmethod
-    def _a_text_is_a_path(cls, data: Any) -> Any:
+    def _string_as_path(cls, data: Any) -> Any:
         return {"path": data} if isinstance(data, str) else data
 
     @model_validator(mode="after")
-    def _one_origin(self) -> Self:
+    def _check_origin(self) -> Self:
         specified = [name for name in _ORIGINS if getattr(self, name) is not None]
         if len(specified) != 1:
             raise ValueError(
@@ -228,10 +233,10 @@ class Variant(StudyPart):
     """
 
     name: str = Field(min_length=1)
-    kube_version: Annotated[KubeVersion, BeforeValidator(_with_reason(_version, "--kube-version: "))] = (
-        DEFAULT_KUBE_VERSION
-    )
-    feature_gates: Annotated[str, BeforeValidator(_with_reason(_gates, "--feature-gates: "))] = ""
+    kube_version: Annotated[
+        KubeVersion, BeforeValidator(_as_validator(_parse_version, "--kube-version: "))
+    ] = DEFAULT_KUBE_VERSION
+    feature_gates: Annotated[str, BeforeValidator(_as_validator(_gates_as_text, "--feature-gates: "))] = ""
     configuration: Path | None = None
     changes: tuple[Path, ...] = ()
     time_limit: float | None = Field(default=None, gt=0)
@@ -250,7 +255,7 @@ class OwnScheduler(StudyPart):
     timeout: float | None = Field(default=None, gt=0)
 
     @model_validator(mode="after")
-    def _complete(self) -> Self:
+    def _check_program_and_name(self) -> Self:
         if bool(self.command) == bool(self.python):
             raise ValueError("must have either command or python")
         if self.name in get_args(Scheduler):
@@ -258,8 +263,8 @@ class OwnScheduler(StudyPart):
         return self
 
 
-def _scheduler(value: Any) -> Any:
-    """Validate one alternative only, so that an error names the right field."""
+def _parse_scheduler(value: Any) -> Any:
+    """Parse a map as a user's scheduler and anything else as a built-in one, so that errors fit the form."""
     if isinstance(value, dict | OwnScheduler):
         return TypeAdapter(OwnScheduler).validate_python(value)
     return TypeAdapter(Scheduler).validate_python(value)
@@ -283,7 +288,7 @@ class StudyFile(StudyPart):
     kind: Literal["Study"] = "Study"
     name: str = Field(default="", max_length=200)
     instances: tuple[Source, ...] = Field(min_length=1)
-    schedulers: tuple[Annotated[Scheduler | OwnScheduler, BeforeValidator(_scheduler)], ...] = Field(
+    schedulers: tuple[Annotated[Scheduler | OwnScheduler, BeforeValidator(_parse_scheduler)], ...] = Field(
         default=("optimal", "greedy"), min_length=1
     )
     variants: tuple[Variant, ...] = Field(default=(Variant(name="default"),), min_length=1)
@@ -294,7 +299,7 @@ class StudyFile(StudyPart):
 
     @model_validator(mode="before")
     @classmethod
-    def _few_seeds(cls, data: Any) -> Any:
+    def _limit_total_seeds(cls, data: Any) -> Any:
         """Refuse too many seeds in total, before each source's count is expanded to a list of seeds."""
         sources = data.get("instances") if isinstance(data, dict) else None
         if not isinstance(sources, list):
@@ -312,7 +317,7 @@ class StudyFile(StudyPart):
         return len(self.variants) * runs_per_variant
 
     @model_validator(mode="after")
-    def _each_once(self) -> Self:
+    def _require_unique_entries(self) -> Self:
         for noun, names in (
             ("schedulers", tuple(s if isinstance(s, str) else s.name for s in self.schedulers)),
             ("seeds", self.seeds),

@@ -1,4 +1,8 @@
-"""The pod or gang that `kubestow fit` copies to find out how many more fit in a cluster (docs/fit.md)."""
+"""The pod or gang that `kubestow fit` copies to find out how many more fit in a cluster (docs/fit.md).
+
+A *gang* is a pod group whose members start together. `Template.add_copies` returns a snapshot with a number
+of pending copies, which `fit` then schedules.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +23,7 @@ from ..lifecycle.owners import stable_uid, with_spec
 from ..lifecycle.pod_factory import PodFactory, after_failed_attempt
 from ..snapshot import Snapshot
 
-_Ranked = TypeVar("_Ranked", Pod, PodGroup, CompositePodGroup)
+_Prioritised = TypeVar("_Prioritised", Pod, PodGroup, CompositePodGroup)
 
 
 @dataclass(frozen=True)
@@ -107,32 +111,13 @@ class Template:
     def _copies(self, snapshot: Snapshot, factory: PodFactory) -> Iterator[list[KubeObject]]:
         """Store one copy after another, yielding its pods and claims."""
         groups = self.tree or ((self.group,) if self.group else ())
-        pending = PodStatus(phase="Pending")
-        pods = [
-            after_failed_attempt(
-                with_spec(
-                    pod, priority=self.level, node_name=None, queueing=_doubled(pod).spec.queueing
-                ).model_copy(update={"status": pending})
-            )
-            for pod in self.members or [self.pod] * self.size
-        ]
+        pods = [self._as_pending(pod) for pod in self.members or [self.pod] * self.size]
         pod_metadata = _unused_metadata(self.pod, snapshot.pods, snapshot.now)
         root = groups[0] if groups else self.pod
         existing_groups = (*snapshot.pod_groups, *snapshot.composite_pod_groups)
         group_metadata = _unused_metadata(root, existing_groups, snapshot.now)
         while True:
-            renamed: dict[str | None, str] = {}
-            for group, meta in zip(groups, group_metadata, strict=False):
-                # A group without a priority has 0. State the level, so that no copy preempts another.
-                unstated = group.spec.priority is None and self.pod.priority and not self.tree
-                update: dict[str, object] = {} if unstated else {"priority": self.level}
-                if parent := renamed.get(group.spec.parent_composite_pod_group_name):
-                    update["parent_composite_pod_group_name"] = parent
-                spec = group.spec.model_copy(update=update)
-                factory.store(
-                    [group.model_copy(update={"metadata": meta, "spec": spec, "status": PodGroup().status})]
-                )
-                renamed[group.name] = meta.name
+            new_group_names = self._store_group_copies(groups, group_metadata, factory)
             objects: list[KubeObject] = []
             for pod, meta in zip(pods, pod_metadata, strict=False):
                 copy = pod.model_copy(
@@ -140,12 +125,39 @@ class Template:
                 )
                 if groups:
                     reference = pod.spec.scheduling_group if self.tree else None
-                    name = renamed[reference.pod_group_name if reference else groups[0].name]
+                    name = new_group_names[reference.pod_group_name if reference else groups[0].name]
                     copy = with_spec(copy, scheduling_group=PodSchedulingGroup(pod_group_name=name))
                 created = factory.with_claims(copy, self.owner)
                 factory.store(created)
                 objects += created
             yield objects
+
+    def _as_pending(self, pod: Pod) -> Pod:
+        """Return a pod as a pending one that has the copies' priority and has already failed an attempt."""
+        unbound = with_spec(pod, priority=self.level, node_name=None, queueing=_doubled(pod).spec.queueing)
+        return after_failed_attempt(unbound.model_copy(update={"status": PodStatus(phase="Pending")}))
+
+    def _store_group_copies(
+        self,
+        groups: Iterable[PodGroup | CompositePodGroup],
+        metadata: Iterator[ObjectMeta],
+        factory: PodFactory,
+    ) -> dict[str | None, str]:
+        """Store one copy of each group, parents first, and return the copies' names by original name."""
+        new_names: dict[str | None, str] = {}
+        for group, meta in zip(groups, metadata, strict=False):
+            # A single group without a priority stays without one if its pods have a nonzero priority.
+            # Every other group gets the copies' priority, so that no copy preempts another.
+            stays_unset = group.spec.priority is None and self.pod.priority != 0 and not self.tree
+            update: dict[str, object] = {} if stays_unset else {"priority": self.level}
+            if parent := new_names.get(group.spec.parent_composite_pod_group_name):
+                update["parent_composite_pod_group_name"] = parent
+            spec = group.spec.model_copy(update=update)
+            factory.store(
+                [group.model_copy(update={"metadata": meta, "spec": spec, "status": PodGroup().status})]
+            )
+            new_names[group.name] = meta.name
+        return new_names
 
 
 @dataclass(frozen=True)
@@ -161,7 +173,7 @@ class RoundWithCopies:
         return {pod: number for number, pods in enumerate(self.copies) for pod in pods}
 
 
-def _doubled(item: _Ranked) -> _Ranked:
+def _doubled(item: _Prioritised) -> _Prioritised:
     """Double the priority of a pod or group, which preserves the order of priorities."""
     change: dict[str, object] = {}
     if item.spec.priority is not None:

@@ -32,9 +32,18 @@ NEEDS_ADMISSION: Final = "kubestow/needs-admission"
 """Set when reading a pod that can be bound only after its gang system creates, ungates or reassigns it."""
 
 GANG_NAMES: Final = (
-    *(kueue.QUEUE, kueue.WORKLOAD, kueue.PREBUILT, kueue.GROUP_NAME, kueue.ROLE_HASH, kueue.SET_GROUP),
-    *(kueue.SLICE_NAME, volcano.QUEUE),
-    *(*volcano.GROUP_NAMES, volcano.TASK, kai.GROUP_NAME, kai.TOPOLOGY),
+    kueue.QUEUE,
+    kueue.WORKLOAD,
+    kueue.PREBUILT,
+    kueue.GROUP_NAME,
+    kueue.ROLE_HASH,
+    kueue.SET_GROUP,
+    kueue.SLICE_NAME,
+    volcano.QUEUE,
+    *volcano.GROUP_NAMES,
+    volcano.TASK,
+    kai.GROUP_NAME,
+    kai.TOPOLOGY,
 )
 """Keys of gang schedulers whose value is a name, such as that of a queue or group."""
 GANG_LEVELS: Final = (kueue.REQUIRED, kueue.PREFERRED, kueue.SLICE_LEVEL, kai.REQUIRED, kai.PREFERRED)
@@ -51,49 +60,66 @@ GANG_COUNTS: Final = (
 UNMODELLED_MARKS: Final = frozenset(
     (
         "kai.scheduler/segment-size",
-        *(
-            f"nvidia.com/{name}"
-            for name in ("use-gputype", "nouse-gputype", "use-gpuuuid", "nouse-gpuuuid", "numa-bind")
-        ),
-        *(
-            "volcano.sh/numa-topology-policy",
-            "volcano.sh/revocable-zone",
-            "volcano.sh/task-topology-affinity",
-            "volcano.sh/task-topology-anti-affinity",
-            "volcano.sh/jdb-min-available",
-            "volcano.sh/jdb-max-unavailable",
-        ),
-        *("volcano.sh/network-topology-mode", "volcano.sh/network-topology-highest-tier"),
-        *("pod-group.scheduling.sigs.k8s.io", "pod-group.scheduling.sigs.k8s.io/name"),
-        *("gang.scheduling.koordinator.sh/name", "yunikorn.apache.org/task-group-name"),
-        *("alpha.jobset.sigs.k8s.io/exclusive-topology", "leaderworkerset.sigs.k8s.io/exclusive-topology"),
+        "nvidia.com/use-gputype",
+        "nvidia.com/nouse-gputype",
+        "nvidia.com/use-gpuuuid",
+        "nvidia.com/nouse-gpuuuid",
+        "nvidia.com/numa-bind",
+        "volcano.sh/numa-topology-policy",
+        "volcano.sh/revocable-zone",
+        "volcano.sh/task-topology-affinity",
+        "volcano.sh/task-topology-anti-affinity",
+        "volcano.sh/jdb-min-available",
+        "volcano.sh/jdb-max-unavailable",
+        "volcano.sh/network-topology-mode",
+        "volcano.sh/network-topology-highest-tier",
+        "pod-group.scheduling.sigs.k8s.io",
+        "pod-group.scheduling.sigs.k8s.io/name",
+        "gang.scheduling.koordinator.sh/name",
+        "yunikorn.apache.org/task-group-name",
+        "alpha.jobset.sigs.k8s.io/exclusive-topology",
+        "leaderworkerset.sigs.k8s.io/exclusive-topology",
     )
 )
-"""Pod annotations and labels that affect placement elsewhere; they are only reported."""
+"""Keys of pod annotations and labels that other schedulers honour. kubestow only reports them."""
 
 READ_ANNOTATIONS: Final = frozenset(
     (
-        *(*GANG_NAMES, *GANG_LEVELS, *GANG_COUNTS, *UNMODELLED_MARKS, *gpu_sharing.KAI_MARKS),
+        # Gang schedulers
+        *GANG_NAMES,
+        *GANG_LEVELS,
+        *GANG_COUNTS,
+        kueue.SLICE_LAYERS,
+        kueue.UNCONSTRAINED,
+        volcano.PREEMPTABLE,
+        NON_PREEMPTIBLE,
+        NEEDS_ADMISSION,
+        # Devices
+        *gpu_sharing.KAI_MARKS,
         *(key for plugin in gpu_sharing.PLUGINS for key in (plugin.register, plugin.allocated)),
-        *(kueue.SLICE_LAYERS, kueue.UNCONSTRAINED, volcano.PREEMPTABLE, NON_PREEMPTIBLE, NEEDS_ADMISSION),
-        *(
-            BIND_COMPLETED,
-            SELECTED_NODE,
-            BETA_CLASS,
-            IS_DEFAULT_CLASS,
-            BETA_IS_DEFAULT_CLASS,
-            MIGRATED_PLUGINS,
-        ),
-        *(EXTENDED_RESOURCE_CLAIM, REVISION, COMPLETION_INDEX, MIRROR, RUNS_FOR),
-        *(
-            SAFE_TO_EVICT,
-            DO_NOT_DISRUPT,
-            SAFE_LOCAL_VOLUMES,
-            SCALE_DOWN_DISABLED,
-            INDEX_FAILURES,
-            DELETION_COST,
-            VPA_UPDATES,
-        ),
+        EXTENDED_RESOURCE_CLAIM,
+        # Storage
+        BIND_COMPLETED,
+        SELECTED_NODE,
+        BETA_CLASS,
+        IS_DEFAULT_CLASS,
+        BETA_IS_DEFAULT_CLASS,
+        MIGRATED_PLUGINS,
+        # Controllers
+        REVISION,
+        COMPLETION_INDEX,
+        INDEX_FAILURES,
+        DELETION_COST,
+        MIRROR,
+        # Autoscalers
+        SAFE_TO_EVICT,
+        DO_NOT_DISRUPT,
+        SAFE_LOCAL_VOLUMES,
+        SCALE_DOWN_DISABLED,
+        VPA_UPDATES,
+        # Others
+        RUNS_FOR,
+        *UNMODELLED_MARKS,
     )
 )
 """Every annotation that kubestow reads."""

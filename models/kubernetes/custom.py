@@ -12,7 +12,11 @@ Size = Annotated[Int32, Field(gt=0)]
 
 
 class CustomPart(KubeModel):
-    """Part of a custom resource. Its schema is read only in part, so only near misspellings are reported."""
+    """Part of a custom resource.
+
+    The model has only some of the resource's fields. An unknown field is therefore reported only if it looks
+    like a misspelling of a known one.
+    """
 
 
 class CustomResource(KubeObject, CustomPart):

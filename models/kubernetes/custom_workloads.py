@@ -2,7 +2,7 @@
 
 The table in `workload_kinds` says where each kind keeps its pod templates and replica counts. A *pod set* is
 a number of identical pods, and a *unit* is one copy of all of a workload's pod sets. An object that has been
-converted is called *reduced*.
+converted is called *reduced*. In a field path, `|` separates alternatives (`field_paths`).
 """
 
 from collections.abc import Iterator, Mapping
@@ -17,11 +17,11 @@ from .pod import PodTemplateSpec
 from .spark import with_pod_templates
 from .workload_kinds import SPARK, KindTable, PodSetPaths, WorkloadKindSpec
 
-_REDUCED: Final = "reducedPodSets"
-_FINISHED: Final = ("Complete", "Completed", "Succeeded", "Failed")
+_REDUCED_FIELD: Final = "reducedPodSets"
+_FINISHED_STATES: Final = ("Complete", "Completed", "Succeeded", "Failed")
 _REPLICAS: Final = PodSetPaths(template="spec.template", count=("spec.replicas",))
 # The pod sets of Kubernetes' own kinds, for when a wrapper such as an AppWrapper contains one.
-_WRAPPED: Final = {
+_BUILT_IN_POD_SETS: Final = {
     "Pod": PodSetPaths(template=""),
     "Deployment": _REPLICAS,
     "StatefulSet": _REPLICAS,
@@ -56,7 +56,7 @@ class CustomWorkload(CustomResource):
 
 def is_reduced(raw: Mapping[str, Any]) -> bool:
     """Whether a raw object has the form of `CustomWorkload`."""
-    return value_at(raw, f"spec.{_REDUCED}") is not None
+    return value_at(raw, f"spec.{_REDUCED_FIELD}") is not None
 
 
 def reduced(raw: Mapping[str, Any], table: KindTable) -> dict[str, Any]:
@@ -68,7 +68,7 @@ def reduced(raw: Mapping[str, Any], table: KindTable) -> dict[str, Any]:
     policy_name = "" if policy is None else str(policy)
     managed_by = value_at(raw, "spec.managedBy|spec.runPolicy.managedBy")
     spec = {
-        _REDUCED: list(_pod_sets(raw, row, table)),
+        _REDUCED_FIELD: list(_pod_sets(raw, row, table)),
         "units": _count(raw, row.units),
         "suspend": value_at(raw, "spec.suspend|spec.runPolicy.suspend") is True,
         "dormant": managed_by == MULTI_KUEUE or _has_finished(raw),
@@ -78,10 +78,10 @@ def reduced(raw: Mapping[str, Any], table: KindTable) -> dict[str, Any]:
 
 
 def _has_finished(raw: Mapping[str, Any]) -> bool:
-    if value_at(raw, "status.jobDeploymentStatus|status.phase") in _FINISHED:
+    if value_at(raw, "status.jobDeploymentStatus|status.phase") in _FINISHED_STATES:
         return True
     return any(
-        value_at(condition, "type") in _FINISHED and value_at(condition, "status") == "True"
+        value_at(condition, "type") in _FINISHED_STATES and value_at(condition, "status") == "True"
         for _, _, condition in entries_at(raw, "status.conditions")
     )
 
@@ -99,9 +99,9 @@ def _pod_sets(raw: Mapping[str, Any], row: WorkloadKindSpec, table: KindTable) -
             if inner_row := table.row(kind, str(value_at(inner, "apiVersion"))):
                 copies = _count(inner, inner_row.units)
                 sets = _pod_sets(inner, inner_row, table)
-            elif kind in _WRAPPED:
+            elif kind in _BUILT_IN_POD_SETS:
                 copies = 1
-                sets = _pod_sets_at(inner, _WRAPPED[kind])
+                sets = _pod_sets_at(inner, _BUILT_IN_POD_SETS[kind])
             else:
                 continue
             for item in sets:
@@ -117,7 +117,7 @@ def _pod_sets_at(raw: Mapping[str, Any], paths: PodSetPaths) -> Iterator[dict[st
             continue
         if not isinstance(template, dict):
             raise PathError(where + paths.template, "must be a pod template")
-        factors = _factors(entry, paths, where)
+        factors = _count_factors(entry, paths, where)
         suspended = paths.suspend and value_at(entry, paths.suspend) is True
         name = paths.name or (paths.name_path and value_at(entry, paths.name_path)) or key
         yield {
@@ -128,13 +128,18 @@ def _pod_sets_at(raw: Mapping[str, Any], paths: PodSetPaths) -> Iterator[dict[st
         }
 
 
-def _factors(entry: Any, paths: PodSetPaths, where: str) -> list[int]:
-    """Return the values of a pod set's `count`, within their bounds."""
+def _count_factors(entry: Any, paths: PodSetPaths, where: str) -> list[int]:
+    """Return the numbers whose product is a pod set's size, such as replicas and parallelism.
+
+    `min_replicas` and `max_replicas` bound the first number, and `at_most` caps the last.
+    """
     factors = [_count(entry, path, where) for path in paths.count] or [1]
     if paths.min_replicas:
-        factors[0] = max(_count(entry, path, where, 0) for path in (*paths.count[:1], paths.min_replicas))
-    for position, limit in ((0, paths.max_replicas), (-1, paths.at_most)):
-        factors[position] = min(factors[position], _count(entry, limit, where, factors[position]))
+        factors[0] = max(
+            _count(entry, path, where, default=0) for path in (*paths.count[:1], paths.min_replicas)
+        )
+    factors[0] = min(factors[0], _count(entry, paths.max_replicas, where, default=factors[0]))
+    factors[-1] = min(factors[-1], _count(entry, paths.at_most, where, default=factors[-1]))
     return factors
 
 

@@ -119,9 +119,14 @@ class FeatureGates:
 
     def known_to(self, version: KubeVersion) -> FeatureGates:
         """Return the gates of a release; gates that it does not have yet are off."""
-        first = {**SINCE, **{name: OPT_IN_SINCE[name] for name in self.on}}
-        later = {name for name, since in first.items() if since > version}
-        return FeatureGates(self.off | later, self.unmodelled, version >= KubeVersion.V1_37, self.on)
+        first_release = {**SINCE, **{name: OPT_IN_SINCE[name] for name in self.on}}
+        unavailable = {name for name, since in first_release.items() if since > version}
+        return FeatureGates(
+            off=self.off | unavailable,
+            unmodelled=self.unmodelled,
+            resize_by_sums=version >= KubeVersion.V1_37,
+            on=self.on,
+        )
 
     @classmethod
     def parse(cls, text: str) -> FeatureGates:

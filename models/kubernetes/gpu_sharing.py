@@ -47,16 +47,22 @@ class Plugin(NamedTuple):
 
 
 HAMI: Final = Plugin(
-    "hami",
-    "hami.io/node-nvidia-register",
-    "hami.io/vgpu-devices-allocated",
-    *(GPU + suffix for suffix in ("", "mem", "mem-percentage", "cores")),
+    name="hami",
+    register="hami.io/node-nvidia-register",
+    allocated="hami.io/vgpu-devices-allocated",
+    number=GPU,
+    memory="nvidia.com/gpumem",
+    percentage="nvidia.com/gpumem-percentage",
+    cores="nvidia.com/gpucores",
 )
 VOLCANO: Final = Plugin(
-    "volcano",
-    "volcano.sh/node-vgpu-register",
-    "volcano.sh/vgpu-ids-new",
-    *(f"volcano.sh/vgpu-{name}" for name in ("number", "memory", "memory-percentage", "cores")),
+    name="volcano",
+    register="volcano.sh/node-vgpu-register",
+    allocated="volcano.sh/vgpu-ids-new",
+    number="volcano.sh/vgpu-number",
+    memory="volcano.sh/vgpu-memory",
+    percentage="volcano.sh/vgpu-memory-percentage",
+    cores="volcano.sh/vgpu-cores",
 )
 PLUGINS: Final = (HAMI, VOLCANO)
 
@@ -145,9 +151,13 @@ def read_holdings(text: str) -> list[Holding]:
 
     An entry is `card,type,memory,cores`. Colons separate a container's entries, and semicolons containers.
     """
-    rows = (row.strip().split(",") for row in text.replace(";", ":").split(":"))
-    return [
-        Holding(row[0].partition("[")[0], int(row[2]), int(row[3]))
-        for row in rows
-        if len(row) >= 4 and all(field.isdecimal() and len(field) < 10 for field in row[2:4])
-    ]
+    holdings = []
+    for entry in text.replace(";", ":").split(":"):
+        fields = entry.strip().split(",")
+        if len(fields) < 4:
+            continue
+        card, _, memory, cores = fields[:4]
+        # Fewer than 10 digits always fit in 32 bits.
+        if all(amount.isdecimal() and len(amount) < 10 for amount in (memory, cores)):
+            holdings.append(Holding(card.partition("[")[0], int(memory), int(cores)))
+    return holdings

@@ -47,20 +47,29 @@ KINDS: dict[str, type[KubeObject] | type[KubeSchedulerConfiguration]] = {
 }
 """Kind to class, for every kind that is read."""
 
+_CUSTOM_MODELS: tuple[type[CustomResource], ...] = (
+    kueue.KueueWorkload,
+    kueue.ResourceFlavor,
+    kueue.KueueTopology,
+    kueue_queues.LocalQueue,
+    kueue_queues.ClusterQueue,
+    kueue_queues.Cohort,
+    kueue_queues.WorkloadPriorityClass,
+    volcano.VolcanoQueue,
+    kai.KaiQueue,
+    volcano.VolcanoPodGroup,
+    volcano.VolcanoJob,
+    volcano.HyperNode,
+    kai.KaiPodGroup,
+    kai.KaiTopology,
+    coscheduling.CoschedulingPodGroup,
+    karpenter.NodePool,
+    workload_kinds.WorkloadKind,
+)
+
 CUSTOM_KINDS: dict[tuple[str, str], type[CustomResource]] = {
     (model.model_fields["kind"].default, model.model_fields["api_version"].default.partition("/")[0]): model
-    for model in (
-        *(
-            kueue.KueueWorkload,
-            kueue.ResourceFlavor,
-            kueue.KueueTopology,
-        ),
-        *(kueue_queues.LocalQueue, kueue_queues.ClusterQueue),
-        *(kueue_queues.Cohort, kueue_queues.WorkloadPriorityClass, volcano.VolcanoQueue, kai.KaiQueue),
-        *(volcano.VolcanoPodGroup, volcano.VolcanoJob, volcano.HyperNode),
-        *(kai.KaiPodGroup, kai.KaiTopology, coscheduling.CoschedulingPodGroup, karpenter.NodePool),
-        workload_kinds.WorkloadKind,
-    )
+    for model in _CUSTOM_MODELS
 }
 """The custom resources that are read, by kind and API group."""
 
@@ -84,7 +93,10 @@ def qualified_kind(item: KubeObject | KubeSchedulerConfiguration) -> str:
 
 
 def model_of(raw: Mapping[str, Any]) -> type[KubeObject] | type[KubeSchedulerConfiguration] | None:
-    """Return the class of a raw object that has been read, including one of a user's kind."""
+    """Return the class of a raw object, or None if its kind is not read.
+
+    An operator's workload that is already converted (`is_reduced`) is a `CustomWorkload`, whatever its kind.
+    """
     return CustomWorkload if is_reduced(raw) else find_kind(str(raw.get("kind")), str(raw.get("apiVersion")))
 
 

@@ -57,7 +57,8 @@ def detect_release(servers: Iterable[str], kubelets: Iterable[str]) -> tuple[Kub
     for source, versions in (("the API server", servers), ("the newest kubelet", kubelets)):
         minor = max((minor_of(version) or 0 for version in set(versions)), default=0)
         if minor:
-            distance, release = min((abs(int(item.removeprefix("1.")) - minor), item) for item in KubeVersion)
+            distances = [(abs(int(item.removeprefix("1.")) - minor), item) for item in KubeVersion]
+            distance, release = min(distances)
             reason = f"the nearest supported release to 1.{minor} of" if distance else "the release of"
             return release, f"using kube-scheduler {release}, {reason} {source}; override with --kube-version"
     return DEFAULT_KUBE_VERSION, ""

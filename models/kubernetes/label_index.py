@@ -2,6 +2,10 @@
 
 With either index, matching all selectors against all objects costs about as much as the matches themselves,
 provided that a selector has an `In` or `Exists` requirement or is limited to a few namespaces.
+
+Both keep *postings*: for each pair of a namespace and a label, the positions of the entries listed under it.
+A lookup takes its candidates from the postings, and then tests each with the whole selector. In a pair, None
+stands for any namespace, or for no label in particular.
 """
 
 from collections import Counter
@@ -34,7 +38,7 @@ def _required_labels(item: Requirement) -> list[_Label] | None:
     return [(item.key, None)] if item.operator == "Exists" else None
 
 
-def _labels_of(labels: Mapping[str, str]) -> list[_Label | None]:
+def _index_keys_of(labels: Mapping[str, str]) -> list[_Label | None]:
     """Return the index entries of an object; every object has the entry None."""
     return [None, *labels.items(), *((key, None) for key in labels)]
 
@@ -52,7 +56,7 @@ class LabelIndex:
         self._objects = objects
         self._postings: dict[tuple[str | None, _Label | None], list[int]] = {}
         for number, (namespace, labels) in enumerate(objects):
-            for label in _labels_of(labels):
+            for label in _index_keys_of(labels):
                 self._postings.setdefault((namespace, label), []).append(number)
                 self._postings.setdefault((None, label), []).append(number)
 
@@ -87,7 +91,7 @@ class SelectorIndex(Generic[T]):
     def __init__(self, entries: Iterable[tuple[Scope, CompiledSelector, T]]) -> None:
         self._entries = list(entries)
         self._postings: dict[tuple[str | None, _Label | None], list[int]] = {}
-        uses = Counter(
+        requirement_counts = Counter(
             (scope, item)
             for namespaces, selector, _ in self._entries
             for scope in index_scopes(namespaces)
@@ -97,7 +101,7 @@ class SelectorIndex(Generic[T]):
             for scope in index_scopes(namespaces):
                 # Prefer an `In` requirement, and then the one that the fewest selectors use.
                 choices = [
-                    ((item.operator != "In", uses[scope, item]), labels)
+                    ((item.operator != "In", requirement_counts[scope, item]), labels)
                     for item in selector.requirements
                     if (labels := _required_labels(item)) is not None
                 ]
@@ -113,7 +117,7 @@ class SelectorIndex(Generic[T]):
             return []
         candidates = sorted(
             number
-            for label in _labels_of(labels)
+            for label in _index_keys_of(labels)
             for scope in (namespace, None)
             for number in self._postings.get((scope, label), ())
         )

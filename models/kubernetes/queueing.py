@@ -30,7 +30,7 @@ class Caveat(NamedTuple):
 
 
 class Queueing(KubeModel):
-    """A pod's quotas and preemption rights.
+    """The quotas that a pod is charged to, and the pods that it may preempt.
 
     Attributes
     ----------

@@ -2,14 +2,18 @@
 
 Amounts are integers: cpu in thousandths of a core, everything else in whole units. Each container's amount
 is rounded up to a thousandth when it is read (`AmountField`), as the API server stores it, so cpu is exact;
-the rest is rounded up once, after the sum over containers. An amount ends at 2**63 - 1, the largest that the
-API can hold.
+the rest is rounded up once, after the sum over containers. Amounts are capped at 2**63 - 1, the largest that
+the API can hold.
 
     request = max(sum of containers and sidecars,
                   for each init container: its own request + the sidecars declared before it)
     with a pod-level request for cpu, memory or hugepages in its place, plus the overhead
 
-The slot that a pod takes (`pods`) is not in it: every pod takes exactly one.
+The resource `pods` is not part of a request, because every pod takes exactly one.
+
+During an in-place resize a running pod has three amounts: *desired* (its spec), *allocated* (granted by the
+kubelet) and *actual* (in effect). The largest counts: for each container before 1.37, and for the totals of
+the pod from 1.37 on.
 
 Source: kube-scheduler 1.34.1, component-helpers/resource/helpers.go, framework/types.go (CalculateResource),
 noderesources/resource_allocation.go.
@@ -59,16 +63,16 @@ def amount(name: str, quantity: Fraction) -> int:
 
 
 def in_units(amounts: Mapping[str, Fraction]) -> dict[str, int]:
-    """Return the counted resources of a map in the scheduler's units; also right for a node's allocatable."""
+    """Return the counted resources of a map in the scheduler's units; also valid for a node's allocatable."""
     return {name: amount(name, quantity) for name, quantity in amounts.items() if counted_resource(name)}
 
 
-def _add(into: Amounts, more: Mapping[str, Fraction]) -> None:
+def _add_into(into: Amounts, more: Mapping[str, Fraction]) -> None:
     for name, quantity in more.items():
         into[name] = into[name] + quantity if name in into else quantity
 
 
-def _raise_to(into: Amounts, other: Mapping[str, Fraction]) -> None:
+def _max_into(into: Amounts, other: Mapping[str, Fraction]) -> None:
     for name, quantity in other.items():
         if name not in into or quantity > into[name]:
             into[name] = quantity
@@ -86,7 +90,7 @@ def aggregate_containers(pod: Pod, amounts_of: Callable[[Container], Mapping[str
     """
     total: Amounts = {}
     for container in pod.spec.containers:
-        _add(total, amounts_of(container))
+        _add_into(total, amounts_of(container))
     if not pod.spec.init_containers:
         return total
     sidecars: Amounts = {}
@@ -94,14 +98,14 @@ def aggregate_containers(pod: Pod, amounts_of: Callable[[Container], Mapping[str
     for container in pod.spec.init_containers:
         requests = amounts_of(container)
         if container.is_sidecar:
-            _add(total, requests)
-            _add(sidecars, requests)
-            _raise_to(peak, sidecars)
+            _add_into(total, requests)
+            _add_into(sidecars, requests)
+            _max_into(peak, sidecars)
         else:
             demand = dict(requests)
-            _add(demand, sidecars)
-            _raise_to(peak, demand)
-    _raise_to(total, peak)
+            _add_into(demand, sidecars)
+            _max_into(peak, demand)
+    _max_into(total, peak)
     return total
 
 
@@ -125,7 +129,7 @@ def _with_defaults(
 
 
 def _running_requests(pod: Pod) -> Callable[[Container], Mapping[str, Fraction]]:
-    """Return an assigned pod's container requests: the maximum of desired, actual and allocated."""
+    """Return a function that gives a container's requests: the maximum of desired, actual and allocated."""
     statuses: dict[str, ContainerStatus] = {}
     for status in (*pod.status.container_statuses, *pod.status.init_container_statuses):
         if status.resources is not None:
@@ -140,8 +144,8 @@ def _running_requests(pod: Pod) -> Callable[[Container], Mapping[str, Fraction]]
         if status is None or status.resources is None or container.name in non_sidecar_inits:
             return container.resources.requests
         largest = {} if infeasible else dict(container.resources.requests)
-        _raise_to(largest, status.resources.requests)
-        _raise_to(largest, status.allocated_resources)
+        _max_into(largest, status.resources.requests)
+        _max_into(largest, status.allocated_resources)
         return largest
 
     return amounts_of
@@ -158,8 +162,8 @@ def _running_pod_level(pod: Pod) -> Mapping[str, Fraction]:
     if not desired or pod.status.resources is None:
         return desired
     largest = {} if _resize_infeasible(pod) else dict(desired)
-    _raise_to(largest, pod.status.resources.requests)
-    _raise_to(largest, pod.status.allocated_resources)
+    _max_into(largest, pod.status.resources.requests)
+    _max_into(largest, pod.status.allocated_resources)
     return {name: largest.get(name, Fraction(0)) for name in desired}
 
 
@@ -168,11 +172,11 @@ def _total(
 ) -> Amounts:
     total = aggregate_containers(pod, amounts_of)
     total.update(pod_level)
-    _add(total, pod.spec.overhead)
+    _add_into(total, pod.spec.overhead)
     return total
 
 
-def _requested(total: Amounts) -> dict[str, int]:
+def _as_integer_requests(total: Amounts) -> dict[str, int]:
     return {
         name: amount(name, quantity)
         for name, quantity in total.items()
@@ -182,13 +186,13 @@ def _requested(total: Amounts) -> dict[str, int]:
 
 def pod_requests(pod: Pod) -> dict[str, int]:
     """Return the requests of a pending pod, from its spec alone."""
-    return _requested(_total(pod, _spec_requests, pod_level_requests(pod)))
+    return _as_integer_requests(_total(pod, _spec_requests, pod_level_requests(pod)))
 
 
 def running_pod_requests(pod: Pod, *, pod_level_resize: bool = True) -> dict[str, int]:
     """Return the requests of an assigned pod, including in-place resize (KEP-1287)."""
     pod_level = _running_pod_level(pod) if pod_level_resize else pod_level_requests(pod)
-    return _requested(_total(pod, _running_requests(pod), pod_level))
+    return _as_integer_requests(_total(pod, _running_requests(pod), pod_level))
 
 
 def held_requests(pod: Pod, gates: FeatureGates) -> dict[str, int]:
@@ -198,10 +202,10 @@ def held_requests(pod: Pod, gates: FeatureGates) -> dict[str, int]:
     resize = gates.enabled("InPlacePodLevelResourcesVerticalScaling")
     if not gates.resize_by_sums:
         return running_pod_requests(pod, pod_level_resize=resize)
-    return _largest_sum(pod, {}, pod_level_resize=resize)
+    return _largest_total(pod, {}, pod_level_resize=resize)
 
 
-def _largest_sum(pod: Pod, defaults: Mapping[str, Fraction], *, pod_level_resize: bool) -> dict[str, int]:
+def _largest_total(pod: Pod, defaults: Mapping[str, Fraction], *, pod_level_resize: bool) -> dict[str, int]:
     """Return the largest of a pod's desired, allocated and actual totals (1.37)."""
     status, infeasible = pod.status, _resize_infeasible(pod)
     statuses = {item.name: item for item in (*status.container_statuses, *status.init_container_statuses)}
@@ -231,11 +235,11 @@ def _largest_sum(pod: Pod, defaults: Mapping[str, Fraction], *, pod_level_resize
         actual_total = aggregate_containers(pod, _with_defaults(actual, defaults))
     # The desired amounts of an infeasible resize will never be granted.
     total: Amounts = {} if infeasible else desired_total
-    _raise_to(total, allocated_total)
-    _raise_to(total, actual_total)
+    _max_into(total, allocated_total)
+    _max_into(total, actual_total)
     total.update(_running_pod_level(pod) if pod_level_resize else pod_level_requests(pod))
-    _add(total, pod.spec.overhead)
-    return _requested(total)
+    _add_into(total, pod.spec.overhead)
+    return _as_integer_requests(total)
 
 
 def scoring_requests(pod: Pod) -> dict[str, int]:
@@ -244,7 +248,7 @@ def scoring_requests(pod: Pod) -> dict[str, int]:
     Each container without a request for cpu or memory counts for `DEFAULT_REQUESTS`. Upstream's scorer does
     not see pod-level requests; neither does this.
     """
-    return _requested(_total(pod, _with_defaults(_spec_requests, DEFAULT_REQUESTS), {}))
+    return _as_integer_requests(_total(pod, _with_defaults(_spec_requests, DEFAULT_REQUESTS), {}))
 
 
 def running_scoring_requests(pod: Pod, *, by_sums: bool = False) -> dict[str, int]:
@@ -260,5 +264,5 @@ def running_scoring_requests(pod: Pod, *, by_sums: bool = False) -> dict[str, in
         total = _total(pod, amounts_of, pod_level)
         defaults = {name: quantity for name, quantity in DEFAULT_REQUESTS.items() if name not in total}
     if by_sums:
-        return _largest_sum(pod, defaults, pod_level_resize=True)
-    return _requested(_total(pod, _with_defaults(amounts_of, defaults), pod_level))
+        return _largest_total(pod, defaults, pod_level_resize=True)
+    return _as_integer_requests(_total(pod, _with_defaults(amounts_of, defaults), pod_level))

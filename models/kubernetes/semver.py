@@ -38,7 +38,10 @@ class Version:
     __slots__ = ("major", "minor", "patch", "pre")
 
     def __init__(self, major: int, minor: int, patch: int, pre: tuple[_Identifier, ...] = ()) -> None:
-        self.major, self.minor, self.patch, self.pre = major, minor, patch, pre
+        self.major = major
+        self.minor = minor
+        self.patch = patch
+        self.pre = pre
 
     @property
     def _rank(self) -> tuple[int, int, int, bool, tuple[_Identifier, ...]]:
@@ -59,7 +62,9 @@ class Version:
 
 
 def _identifier(text: str) -> _Identifier:
-    return _Identifier(False, int(text), text) if text.isdigit() else _Identifier(True, 0, text)
+    if text.isdigit():
+        return _Identifier(is_word=False, number=int(text), word=text)
+    return _Identifier(is_word=True, number=0, word=text)
 
 
 @lru_cache(maxsize=4096)

@@ -1,8 +1,9 @@
 """The table of operators' kinds: where their pod sets are, and how their pods start and restart.
 
 A *pod set* is a number of identical pods, and a *unit* is one independent copy of all of a workload's pod
-sets. A path is a dotted list of fields; `|` separates alternatives. Users add a row with a `WorkloadKind`
-object.
+sets. A path is a dotted list of fields; `|` separates alternatives. Each *row* of the table is a
+`WorkloadKindSpec`, and users add one with a `WorkloadKind` object.
+
 Sources: each project's API types, and their integrations in kueue pkg/controller/jobs.
 """
 
@@ -61,8 +62,10 @@ class WorkloadKindSpec(CustomPart):
     starts_together : bool
         Whether a unit is useless until all its pods run.
     restarts_together : bool
-        Whether losing a pod recreates its unit, unless the field `restart_policy` has one of the values
-        `restarts_alone` (empty for absent).
+        Whether losing one pod recreates its whole unit.
+    restart_policy, restarts_alone : str, tuple of str
+        The path of a field, and the values of that field that turn `restarts_together` off. The empty string
+        stands for an absent field.
     name_label, unit_label : str
         The pod labels that hold the object's name and the number of the unit.
     opens_own_budget : bool
@@ -131,8 +134,8 @@ def _ray(kind: str, cluster: str) -> WorkloadKindSpec:
 
 SPARK: Final = ("sparkoperator.k8s.io", "SparkApplication")
 _EXECUTORS: Final = "spec.executor.instances|spec.dynamicAllocation.initialExecutors"
-_LWS: Final = "spec.leaderWorkerTemplate"
-_JOB: Final = "template.spec"
+_LEADER_WORKER: Final = "spec.leaderWorkerTemplate"
+_JOB_SPEC: Final = "template.spec"
 
 WORKLOAD_KINDS: Final = (
     WorkloadKindSpec(
@@ -142,9 +145,9 @@ WORKLOAD_KINDS: Final = (
             PodSetPaths(
                 each="spec.replicatedJobs",
                 name_path="name",
-                template=f"{_JOB}.template",
-                count=("replicas", f"{_JOB}.parallelism"),
-                at_most=f"{_JOB}.completions",
+                template=f"{_JOB_SPEC}.template",
+                count=("replicas", f"{_JOB_SPEC}.parallelism"),
+                at_most=f"{_JOB_SPEC}.completions",
             ),
         ),
         starts_together=True,
@@ -157,13 +160,20 @@ WORKLOAD_KINDS: Final = (
         group="leaderworkerset.x-k8s.io",
         kind="LeaderWorkerSet",
         pod_sets=(
-            PodSetPaths(name="leader", template=f"{_LWS}.leaderTemplate|{_LWS}.workerTemplate"),
-            PodSetPaths(name="worker", template=f"{_LWS}.workerTemplate", count=(f"{_LWS}.size",), less=1),
+            PodSetPaths(
+                name="leader", template=f"{_LEADER_WORKER}.leaderTemplate|{_LEADER_WORKER}.workerTemplate"
+            ),
+            PodSetPaths(
+                name="worker",
+                template=f"{_LEADER_WORKER}.workerTemplate",
+                count=(f"{_LEADER_WORKER}.size",),
+                less=1,
+            ),
         ),
         units="spec.replicas",
         starts_together=True,
         restarts_together=True,
-        restart_policy=f"{_LWS}.restartPolicy",
+        restart_policy=f"{_LEADER_WORKER}.restartPolicy",
         restarts_alone=("None", "Default"),
         name_label="leaderworkerset.sigs.k8s.io/name",
         unit_label="leaderworkerset.sigs.k8s.io/group-index",

@@ -29,7 +29,7 @@ def needs_disruption(pod: Pod, budget: PodDisruptionBudget, now: datetime, gaine
         return True
     # An unhealthy pod is evicted without using up a disruption if the policy says so or the budget is met.
     always_allowed = budget.spec.unhealthy_pod_eviction_policy == "AlwaysAllow"
-    budget_is_met = status.current_healthy + gained >= status.desired_healthy > 0
+    budget_is_met = status.desired_healthy > 0 and status.current_healthy + gained >= status.desired_healthy
     return not (always_allowed or budget_is_met)
 
 

@@ -15,7 +15,7 @@ from .daemons import is_daemon
 from .owners import with_spec
 
 # Spec fields that are copied from the sibling if neither the new pod nor the template sets them.
-_OPTIONAL: Final = (
+_COPIED_IF_UNSET: Final = (
     "affinity",
     "topology_spread_constraints",
     "overhead",
@@ -32,7 +32,7 @@ def with_injected(pod: Pod, sibling: Pod, base: PodSpec) -> Pod:
     spec, observed = pod.spec, sibling.spec
     fields = {
         name: getattr(observed, name)
-        for name in _OPTIONAL
+        for name in _COPIED_IF_UNSET
         if getattr(spec, name) == getattr(base, name) == getattr(_UNSET, name)
     }
     selector = {key: value for key, value in observed.node_selector.items() if key not in base.node_selector}
@@ -42,8 +42,8 @@ def with_injected(pod: Pod, sibling: Pod, base: PodSpec) -> Pod:
     return with_spec(
         pod,
         **fields,
-        containers=_containers(spec.containers, observed.containers, base.containers, sibling),
-        init_containers=_containers(
+        containers=_merged_containers(spec.containers, observed.containers, base.containers, sibling),
+        init_containers=_merged_containers(
             spec.init_containers, observed.init_containers, base.init_containers, sibling
         ),
         node_selector=selector | spec.node_selector,
@@ -57,10 +57,13 @@ def with_injected(pod: Pod, sibling: Pod, base: PodSpec) -> Pod:
     )
 
 
-def _containers(
+def _merged_containers(
     desired: tuple[Container, ...], observed: tuple[Container, ...], base: tuple[Container, ...], sibling: Pod
 ) -> tuple[Container, ...]:
-    """Return the new pod's containers, with the containers and resources that were added to the sibling."""
+    """Return the new pod's containers, with the containers and resources that were added to the sibling.
+
+    `desired` are the new pod's containers, `observed` the sibling's, and `base` those of its template.
+    """
     new = {item.name: item for item in desired}
     running = {item.name: item for item in observed}
     original = {item.name: item for item in base}
@@ -71,14 +74,17 @@ def _containers(
         actual = running[name].resources
         stated = original[name].resources
         resources = {
-            "requests": _amounts(current.requests, actual.requests, stated.limits | stated.requests, sibling),
-            "limits": _amounts(current.limits, actual.limits, stated.limits, sibling),
+            "requests": _merged_amounts(
+                current.requests, actual.requests, stated.limits | stated.requests, sibling
+            ),
+            "limits": _merged_amounts(current.limits, actual.limits, stated.limits, sibling),
         }
         new[name] = new[name].model_copy(update={"resources": current.model_copy(update=resources)})
-    return tuple(item for name, item in (running | new).items() if name in new or name not in original)
+    removed_from_template = original.keys() - new.keys()
+    return tuple(item for name, item in (running | new).items() if name not in removed_from_template)
 
 
-def _amounts(
+def _merged_amounts(
     current: dict[str, Fraction], actual: dict[str, Fraction], stated: dict[str, Fraction], sibling: Pod
 ) -> dict[str, Fraction]:
     """Merge the sibling's requests or limits (`actual`) into the new pod's (`current`).

@@ -30,7 +30,7 @@ def with_default_resources(pod: Pod, ranges: Sequence[LimitRange]) -> Pod:
     if not requests:
         return pod
 
-    def filled(container: Container) -> Container:
+    def with_defaults(container: Container) -> Container:
         declared = container.resources
         resources = declared.model_copy(
             update={"requests": requests | declared.requests, "limits": limits | declared.limits}
@@ -39,8 +39,8 @@ def with_default_resources(pod: Pod, ranges: Sequence[LimitRange]) -> Pod:
 
     return with_spec(
         pod,
-        containers=tuple(map(filled, pod.spec.containers)),
-        init_containers=tuple(map(filled, pod.spec.init_containers)),
+        containers=tuple(map(with_defaults, pod.spec.containers)),
+        init_containers=tuple(map(with_defaults, pod.spec.init_containers)),
     )
 
 
@@ -58,9 +58,9 @@ def range_violations(pod: Pod, ranges: Sequence[LimitRange]) -> Iterator[str]:
     """Yield the reasons for which LimitRanges reject a pod that has its defaults."""
     for limit_range in ranges:
         containers = [item.resources for item in (*pod.spec.containers, *pod.spec.init_containers)]
-        subjects = {"Container": containers, "Pod": [pod_resources(pod)]}
+        resources_by_type = {"Container": containers, "Pod": [pod_resources(pod)]}
         for item in limit_range.spec.limits:
-            for resources in subjects.get(item.type, ()):
+            for resources in resources_by_type.get(item.type, ()):
                 for rule, name, bound in _violated_bounds(item, resources.requests, resources.limits):
                     amount = format_quantity(bound)
                     yield f"LimitRange {limit_range.key}: the {rule} for {name} per {item.type} is {amount}"
@@ -90,5 +90,6 @@ def _violated_bounds(
         if not limits.get(name) or limits[name] > bound * requests.get(name, 0):
             yield "maximum ratio of limit to request", name, bound
     for name, bound in item.default.items():
-        if limits.get(name) == bound < requests.get(name, 0):
+        # A limit that came from the default must not be below the request.
+        if limits.get(name) == bound and requests.get(name, 0) > bound:
             yield "default limit", name, bound

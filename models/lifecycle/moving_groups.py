@@ -18,11 +18,12 @@ _MAX_CONSUMERS: Final = 256  # the API's limit on a claim's `status.reservedFor`
 
 
 def with_movable_groups(snapshot: Snapshot) -> Snapshot:
-    """Reset each group's disruptionMode, and reserve its ResourceClaims for its members instead.
+    """Set each group's disruptionMode to `single`, and reserve its ResourceClaims for its members instead.
 
-    The move rules enforce disruptionMode separately. The scheduler deallocates a group's claim once no member
-    is on a node (KEP-5729). A claim that is reserved for the members themselves behaves the same, and the
-    state already tracks that.
+    Members can then be evicted one by one; the rules for moves enforce the original disruptionMode.
+
+    The scheduler deallocates a group's claim once no member is on a node (KEP-5729). A claim that is reserved
+    for the members themselves behaves the same, so moves need no special case for a group's claims.
     """
     if not snapshot.pod_groups:
         return snapshot
@@ -35,25 +36,29 @@ def with_movable_groups(snapshot: Snapshot) -> Snapshot:
                 members[f"{pod.namespace}/{pod.spec.scheduling_group.pod_group_name}"].append(pod.key)
     groups = []
     for group in snapshot.pod_groups:
-        generated = {item.name: item.resource_claim_name for item in group.status.resource_claim_statuses}
-        group_entries = []
+        generated_claim_names = {
+            item.name: item.resource_claim_name for item in group.status.resource_claim_statuses
+        }
+        entries_left_on_group = []
         for entry in group.spec.resource_claims:
-            claim = claims.get(f"{group.namespace}/{entry.resource_claim_name or generated.get(entry.name)}")
+            claim = claims.get(
+                f"{group.namespace}/{entry.resource_claim_name or generated_claim_names.get(entry.name)}"
+            )
             users = [pods[key] for key in members[group.key] if entry in pods[key].spec.resource_claims]
             running = [pod for pod in users if pod.spec.node_name]
             if claim is None or not 0 < len(running) <= _MAX_CONSUMERS:
-                group_entries.append(entry)
+                entries_left_on_group.append(entry)
                 continue
             claims[claim.key] = _reserved_for(claim, group, running)
-            named = PodResourceClaim(name=entry.name, resource_claim_name=claim.name)
+            direct_entry = PodResourceClaim(name=entry.name, resource_claim_name=claim.name)
             for pod in users:
                 pods[pod.key] = with_spec(
                     pod,
                     resource_claims=tuple(
-                        named if item == entry else item for item in pod.spec.resource_claims
+                        direct_entry if item == entry else item for item in pod.spec.resource_claims
                     ),
                 )
-        groups.append(_with_single_disruption(group, resource_claims=tuple(group_entries)))
+        groups.append(_with_single_disruption(group, resource_claims=tuple(entries_left_on_group)))
     return replace(
         snapshot,
         pods=tuple(pods.values()),

@@ -58,31 +58,21 @@ class NodeFactory:
 
     def __init__(self, template: Node, existing: Sequence[Node]) -> None:
         self._template = template
-        labels = template.metadata.labels
-        copied = any(node is template for node in existing)
+        is_copy = any(node is template for node in existing)
         workers = [node for node in existing if not is_control_plane(node)]
-        if copied:
-            peers = [template]
-        else:
-            group_labels = {key: value for key, value in labels.items() if key not in (HOST, ZONE)}
-            group_nodes = [node for node in workers if group_labels.items() <= node.metadata.labels.items()]
-            peers = group_nodes or workers
+        peers = [template] if is_copy else _nodes_of_group(template, workers) or workers
         self.peers = tuple(node.name for node in peers)
+        labels = template.metadata.labels
         self._name_label_keys = [HOST]  # label keys whose value is the node's own name
-        if copied or HOST in labels:
+        if is_copy or HOST in labels:
             # A node may be named like its pool or group, whose label is still the same on all its nodes.
             self._name_label_keys += (
                 key
                 for key, value in labels.items()
                 if value == template.name and "pool" not in key and "group" not in key
             )
-        self._labels: dict[str, str] = {}
-        for key, default in ((_OS, "linux"), (_ARCH, "amd64")):
-            peer_values = {node.metadata.labels.get(key, default) for node in peers}
-            fallback = peer_values.pop() if len(peer_values) == 1 else default
-            value = labels.get(key) or labels.get(f"beta.{key}") or fallback
-            self._labels |= {key: value, f"beta.{key}": value}
-        if not copied and ZONE in labels:
+        self._labels = _platform_labels(template, peers)
+        if not is_copy and ZONE in labels:
             self._labels |= _zone_labels(labels[ZONE], workers)
         self._labels |= labels
 
@@ -102,6 +92,24 @@ class NodeFactory:
         return template.model_copy(
             update={"metadata": meta, "spec": NodeSpec(taints=taints), "status": status}
         )
+
+
+def _nodes_of_group(template: Node, nodes: Iterable[Node]) -> list[Node]:
+    """Return the nodes that have all of a template's labels, apart from its hostname and zone."""
+    group_labels = {key: value for key, value in template.metadata.labels.items() if key not in (HOST, ZONE)}
+    return [node for node in nodes if group_labels.items() <= node.metadata.labels.items()]
+
+
+def _platform_labels(template: Node, peers: Sequence[Node]) -> dict[str, str]:
+    """Return the OS and architecture labels: the template's, else those of all peers, else linux on amd64."""
+    labels = template.metadata.labels
+    platform: dict[str, str] = {}
+    for key, default in ((_OS, "linux"), (_ARCH, "amd64")):
+        peer_values = {node.metadata.labels.get(key, default) for node in peers}
+        fallback = peer_values.pop() if len(peer_values) == 1 else default
+        value = labels.get(key) or labels.get(f"beta.{key}") or fallback
+        platform |= {key: value, f"beta.{key}": value}
+    return platform
 
 
 def _zone_labels(zone: str, nodes: Iterable[Node]) -> dict[str, str]:

@@ -44,7 +44,7 @@ def stops_with_node(table: KindTable, pod: Pod) -> bool:
 
 
 def migrating_pods(snapshot: Snapshot) -> frozenset[str]:
-    """Return the pods that are live-migrated: those of a migrating kind that own a budget."""
+    """Return the pods that are live-migrated: their controller migrates pods and owns a budget."""
     table = KindTable(snapshot.custom_resources)
     owners = {
         (owner.kind, f"{budget.namespace}/{owner.name}")
@@ -91,8 +91,8 @@ def _ancestors(owners: Owners, pod: Pod) -> Iterator[OwnerReference]:
 def with_opened_budgets(snapshot: Snapshot, takes_over: Callable[[Pod], bool]) -> Snapshot:
     """Return the snapshot with its budgets as known operators change them once a drain begins.
 
-    An operator that switches over needs two healthy pods on different nodes, one of which `takes_over`.
-    It then allows one disruption among all its pods.
+    An operator that switches over needs healthy pods on two nodes, and `takes_over` must be true for one of
+    them. It then allows one disruption among all its pods.
     """
     table = KindTable(snapshot.custom_resources)
     pods_by_owner: dict[tuple[str, str], list[Pod]] = defaultdict(list)
@@ -112,10 +112,11 @@ def with_opened_budgets(snapshot: Snapshot, takes_over: Callable[[Pod], bool]) -
         healthy = [pod for pod in pods if is_healthy(pod, {}, snapshot.now)]
         if not owned_budgets or row is None or row.stops_with_node:
             continue
+        deletions = {budget.key: None for budget in owned_budgets}
         if not row.switches_over:
-            changed.update(dict.fromkeys(budget.key for budget in owned_budgets))
+            changed.update(deletions)
         elif len({pod.spec.node_name for pod in healthy}) > 1 and any(map(takes_over, healthy)):
-            changed.update(dict.fromkeys(budget.key for budget in owned_budgets))
+            changed.update(deletions)
             changed[owned_budgets[0].key] = _one_at_a_time(owned_budgets[0], pods, len(healthy))
     remaining = (changed.get(budget.key, budget) for budget in snapshot.pod_disruption_budgets)
     return replace(snapshot, pod_disruption_budgets=tuple(filter(None, remaining)))

@@ -2,6 +2,9 @@
 
 The commands use this to add copies of a pod, to replace evicted pods and to expand workloads. A pod's
 *sibling* is a running pod of the same workload, which shows what admission webhooks add (see `injected`).
+
+A new pod goes through `from_template` and `PodFactory.create`, which admits it, adds its claims, checks
+LimitRanges and quotas, and stores it. `PodFactory.replacement` builds the successor of an existing pod.
 """
 
 from __future__ import annotations
@@ -143,41 +146,22 @@ class PodFactory:
         template, spec = self.owners.template(old), old.spec
         if template is None or is_daemon(old):
             return self.mutated(pod)
-        # The loader shares equal parts between pods, so most replicas hit this cache.
-        parts = (
-            old.metadata.labels,
-            spec.containers,
-            spec.init_containers,
-            spec.affinity,
-            spec.tolerations,
-            spec.topology_spread_constraints,
-            spec.node_selector,
-            spec.overhead,
-            spec.resources,
-            template,
-        )
-        key = (
-            *(id(part or None) for part in parts),
-            spec.priority,
-            spec.scheduler_name,
-            VPA_UPDATES in old.metadata.annotations,
-            spec.resource_claims,
-        )
+        key = _replacement_key(old, template)
         if key not in self._replacements:
             self._replacements[key] = old, self._from_current_template(old, template)
-        _, fresh = self._replacements[key]
+        _, from_current = self._replacements[key]
         gpu_share_claims = [claim for claim in spec.resource_claims if claim.name == CLAIM]
         volumes = {item.name: item for item in (*spec.volumes, *template.spec.volumes)}
-        fresh = with_spec(
-            fresh,
+        from_current = with_spec(
+            from_current,
             volumes=tuple(volumes.values()),
-            scheduling_group=spec.scheduling_group or fresh.spec.scheduling_group,
-            workload_ref=spec.workload_ref or fresh.spec.workload_ref,
+            scheduling_group=spec.scheduling_group or from_current.spec.scheduling_group,
+            workload_ref=spec.workload_ref or from_current.spec.workload_ref,
             queueing=spec.queueing,
-            resource_claims=tuple(dict.fromkeys((*fresh.spec.resource_claims, *gpu_share_claims))),
+            resource_claims=tuple(dict.fromkeys((*from_current.spec.resource_claims, *gpu_share_claims))),
         )
-        meta = pod.metadata.model_copy(update={"labels": fresh.metadata.labels})
-        pod = pod.model_copy(update={"metadata": meta, "spec": fresh.spec})
+        meta = pod.metadata.model_copy(update={"labels": from_current.metadata.labels})
+        pod = pod.model_copy(update={"metadata": meta, "spec": from_current.spec})
         if template.spec.volumes:
             pod, _ = with_volume_claims(pod, self.owners.of(old))
         return pod
@@ -216,12 +200,12 @@ class PodFactory:
     ) -> list[KubeObject]:
         """Create the missing claims of a pod or group; return it, with them in its status, and the claims."""
         statuses = {item.name: item for item in owner.status.resource_claim_statuses}
-        before = {item.name: item for item in old.status.resource_claim_statuses} if old else {}
+        old_statuses = {item.name: item for item in old.status.resource_claim_statuses} if old else {}
         claims: list[ResourceClaim] = []
         for entry in entries:
             if entry.resource_claim_template_name is None or entry.name in statuses:
                 continue
-            previous = before.get(entry.name)
+            previous = old_statuses.get(entry.name)
             if previous and previous.resource_claim_name is None:  # no claim is needed
                 statuses[entry.name] = previous
                 continue
@@ -293,6 +277,33 @@ class PodFactory:
             persistent_volume_claims=tuple(self._volume_claims.values()),
             resource_quotas=self.quotas.updated(),
         )
+
+
+def _replacement_key(old: Pod, template: PodTemplateSpec) -> Hashable:
+    """Return a cache key for the pod that a template produces in place of `old`.
+
+    The loader shares equal parts between pods, so most replicas have parts with the same ids.
+    """
+    spec = old.spec
+    parts = (
+        old.metadata.labels,
+        spec.containers,
+        spec.init_containers,
+        spec.affinity,
+        spec.tolerations,
+        spec.topology_spread_constraints,
+        spec.node_selector,
+        spec.overhead,
+        spec.resources,
+        template,
+    )
+    return (
+        *(id(part or None) for part in parts),
+        spec.priority,
+        spec.scheduler_name,
+        VPA_UPDATES in old.metadata.annotations,
+        spec.resource_claims,
+    )
 
 
 def with_new_pods(snapshot: Snapshot, pods: Iterable[Pod]) -> tuple[Snapshot, list[str]]:

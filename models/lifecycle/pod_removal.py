@@ -38,25 +38,28 @@ def without_pods(snapshot: Snapshot, removed: Collection[str], recreated: Collec
         return snapshot
     removed, recreated = set(removed), set(recreated)
     deleted = {pod.key: pod for pod in snapshot.pods if pod.key in removed or pod.key in recreated}
-    owners = {(pod.namespace, pod.name, pod.metadata.uid): key in recreated for key, pod in deleted.items()}
-    volumes = _Volumes(snapshot, owners)
+    is_recreated = {
+        (pod.namespace, pod.name, pod.metadata.uid): key in recreated for key, pod in deleted.items()
+    }
+    volumes = _Volumes(snapshot, is_recreated)
     factory = PodFactory(snapshot)
-    new = {key: _replacement(factory, pod) for key, pod in deleted.items() if key in recreated}
+    replacements = {key: _replacement(factory, pod) for key, pod in deleted.items() if key in recreated}
     factory.quotas.charge(deleted.values(), -1)
-    factory.quotas.charge(new.values())
+    factory.quotas.charge(replacements.values())
     after = replace(
         snapshot,
-        pods=tuple(new.get(pod.key, pod) for pod in snapshot.pods if pod.key not in removed),
+        pods=tuple(replacements.get(pod.key, pod) for pod in snapshot.pods if pod.key not in removed),
         resource_quotas=factory.quotas.updated(),
-        resource_claims=_released_claims(snapshot, deleted, owners),
+        resource_claims=_released_claims(snapshot, deleted, is_recreated),
         persistent_volume_claims=volumes.claims,
         persistent_volumes=tuple(
             item for item in snapshot.persistent_volumes if item.name not in volumes.released
         ),
     )
 
+    # Create the claims that the replacements still lack.
     factory = PodFactory(after)
-    for pod in new.values():
+    for pod in replacements.values():
         factory.store(factory.with_claims(pod))
     return factory.result()
 
@@ -93,8 +96,8 @@ def fate_of(pod: Pod, owners: Owners | None = None) -> Literal["again", "lost", 
 
     A Job that is not among `owners` has the default `podReplacementPolicy`.
     """
-    replaced = pod.is_terminating and not _is_replaced_after_termination(pod, owners)
-    if pod.is_terminal or is_mirror(pod) or replaced:
+    already_replaced = pod.is_terminating and not _is_replaced_after_termination(pod, owners)
+    if pod.is_terminal or is_mirror(pod) or already_replaced:
         return "removed"
     return "lost" if pod.metadata.controller is None else "again"
 
@@ -111,19 +114,19 @@ _DeletedPods = dict[tuple[str, str, str], bool]
 """For each deleted pod, by namespace, name and uid: whether it is recreated."""
 
 
-def _is_owner_recreated(item: KubeObject, owners: _DeletedPods) -> bool | None:
+def _is_owner_recreated(item: KubeObject, is_recreated: _DeletedPods) -> bool | None:
     """Return whether the pod that owns an object is recreated; None if no deleted pod owns it."""
     owner = item.metadata.controller
     if owner is None or owner.kind != "Pod":
         return None
-    return owners.get((item.namespace, owner.name, owner.uid))
+    return is_recreated.get((item.namespace, owner.name, owner.uid))
 
 
 def _released_claims(
-    snapshot: Snapshot, deleted: dict[str, Pod], owners: _DeletedPods
+    snapshot: Snapshot, deleted: dict[str, Pod], is_recreated: _DeletedPods
 ) -> tuple[ResourceClaim, ...]:
     """Release the ResourceClaims; those that the scheduler created for a pod are deleted with it."""
-    users = {(pod.namespace, pod.metadata.uid or pod.name) for pod in deleted.values()}
+    deleted_consumers = {(pod.namespace, pod.metadata.uid or pod.name) for pod in deleted.values()}
     scheduler_created = {
         f"{pod.namespace}/{status.resource_claim_name}"
         for pod in deleted.values()
@@ -131,13 +134,14 @@ def _released_claims(
     }
     retained: list[ResourceClaim] = []
     for claim in snapshot.resource_claims:
-        recreated = _is_owner_recreated(claim, owners)
+        recreated = _is_owner_recreated(claim, is_recreated)
         if claim.key in scheduler_created or recreated is False:
             continue
         reserved = tuple(
             consumer
             for consumer in claim.status.reserved_for
-            if consumer.resource != "pods" or (claim.namespace, consumer.uid or consumer.name) not in users
+            if consumer.resource != "pods"
+            or (claim.namespace, consumer.uid or consumer.name) not in deleted_consumers
         )
         if recreated:
             claim = claim.model_copy(update={"status": ResourceClaimStatus()})
@@ -153,11 +157,11 @@ def _released_claims(
 class _Volumes:
     """The PersistentVolumeClaims after the pods are deleted, and the volumes of their ephemeral claims."""
 
-    def __init__(self, snapshot: Snapshot, owners: _DeletedPods) -> None:
+    def __init__(self, snapshot: Snapshot, is_recreated: _DeletedPods) -> None:
         self.released: set[str] = set()
         retained: list[PersistentVolumeClaim] = []
         for claim in snapshot.persistent_volume_claims:
-            recreated = _is_owner_recreated(claim, owners)
+            recreated = _is_owner_recreated(claim, is_recreated)
             if recreated is not None and claim.spec.volume_name:
                 self.released.add(claim.spec.volume_name)
             if recreated is not False:

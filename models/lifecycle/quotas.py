@@ -18,12 +18,13 @@ from ..kubernetes.annotations import BETA_CLASS
 from ..kubernetes.meta import KubeObject
 from ..kubernetes.pod import Pod
 from ..kubernetes.quantity import format_quantity
-from ..kubernetes.resource_api import ResourceClaim
+from ..kubernetes.resource_api import DeviceRequest, ResourceClaim
 from ..kubernetes.storage import PersistentVolumeClaim, default_storage_class
 from ..snapshot import Snapshot
 from .limit_ranges import pod_resources
 
 _COMPUTE: Final = ("cpu", "memory")
+_MAX_DEVICES_PER_CLAIM: Final = 32  # charged for a request with allocationMode All
 
 
 class QuotaLimit(NamedTuple):
@@ -63,10 +64,11 @@ class Quotas:
 
     def headroom(self, objects: Iterable[KubeObject]) -> tuple[int, str]:
         """Return how many times the objects can be created, and which quota stops the next time."""
+        # By quota key, resource name and hard limit.
         needed: dict[tuple[str, str, Fraction], Fraction] = defaultdict(Fraction)
         for item in objects:
             for quota in self._matching(item):
-                if isinstance(item, Pod) and (missing := quota.spec.hard.keys() & _unstated(item)):
+                if isinstance(item, Pod) and (missing := quota.spec.hard.keys() & _unspecified_keys(item)):
                     return 0, f"ResourceQuota {quota.key}: every container must specify {min(missing)}"
                 for name, amount in self._usage(item):
                     if amount and name in quota.spec.hard:
@@ -85,9 +87,10 @@ class Quotas:
 
         `replaced` maps a pod's index to the pod and its replacement.
         """
+        # By quota key, resource name and hard limit: each pod's change in usage.
         changes: dict[tuple[str, str, Fraction], dict[int, Fraction]] = defaultdict(dict)
-        for i, pair in replaced.items():
-            for sign, pod in zip((-1, 1), pair, strict=True):
+        for i, (old, new) in replaced.items():
+            for sign, pod in ((-1, old), (1, new)):
                 for quota in self._matching(pod):
                     for name, amount in _pod_usage(pod):
                         if name in quota.spec.hard:
@@ -132,15 +135,16 @@ class Quotas:
         elif isinstance(item, ResourceClaim):
             yield "count/resourceclaims.resource.k8s.io", 1
             for request in item.spec.devices.requests:
-                # Among alternatives, the largest count of each device class is charged.
-                worst: Counter[str] = Counter()
-                options = (request.exactly,) if request.exactly else request.first_available
-                for option in options:
-                    devices = 32 if option.allocation_mode == "All" else option.count  # a claim's maximum
-                    worst |= Counter(
-                        {f"{option.device_class_name}.deviceclass.resource.k8s.io/devices": devices}
-                    )
-                yield from worst.items()
+                yield from _device_usage(request).items()
+
+
+def _device_usage(request: DeviceRequest) -> Counter[str]:
+    """Return a request's devices by quota key. Among alternatives, each class's largest count is charged."""
+    usage: Counter[str] = Counter()
+    for option in (request.exactly,) if request.exactly else request.first_available:
+        devices = _MAX_DEVICES_PER_CLAIM if option.allocation_mode == "All" else option.count
+        usage |= Counter({f"{option.device_class_name}.deviceclass.resource.k8s.io/devices": devices})
+    return usage
 
 
 def _pod_usage(pod: Pod) -> Iterator[tuple[str, Fraction | int]]:
@@ -157,7 +161,7 @@ def _pod_usage(pod: Pod) -> Iterator[tuple[str, Fraction | int]]:
         yield f"limits.{name}", total.limits[name] + overhead.get(name, 0)
 
 
-def _unstated(pod: Pod) -> Iterator[str]:
+def _unspecified_keys(pod: Pod) -> Iterator[str]:
     """Yield the quota keys for CPU and memory that some container omits."""
     containers = () if pod.spec.resources else (*pod.spec.containers, *pod.spec.init_containers)
     for container, name in product(containers, _COMPUTE):

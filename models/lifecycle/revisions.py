@@ -37,7 +37,8 @@ def up_to_date_pods(owners: Owners, template: PodTemplateSpec, pods: Sequence[Po
         owner, created = owners.of(pod), pod.metadata.creation_timestamp
         revision = owner.metadata.annotations.get(REVISION, "") if isinstance(owner, ReplicaSet) else ""
         seconds = created.timestamp() if created else 0.0
-        return int64(revision) or 0, not owners.is_below_partition(pod), seconds, ordinal_of(pod)
+        is_updatable = not owners.is_below_partition(pod)  # a StatefulSet keeps those below its partition
+        return int64(revision) or 0, is_updatable, seconds, ordinal_of(pod)
 
     def matches(pod: Pod) -> bool:
         owner = owners.of(pod)
@@ -58,33 +59,33 @@ def _equal_templates(first: PodTemplateSpec, second: PodTemplateSpec) -> bool:
 
 def _could_come_from(pod: Pod, template: PodTemplateSpec) -> bool:
     """Whether a pod has everything that a template states; admission may have added more."""
-    spec, stated = pod.spec, template.spec
+    spec, expected = pod.spec, template.spec
     containers = {item.name: item for item in (*spec.containers, *spec.init_containers)}
     resized = VPA_UPDATES in pod.metadata.annotations
     # The DaemonSet controller rewrites node affinity, and admission merges matchLabelKeys into selectors.
-    node_affinity = None if is_daemon(pod) or not stated.affinity else stated.affinity.node_affinity
+    node_affinity = None if is_daemon(pod) or not expected.affinity else expected.affinity.node_affinity
     return (
         all(
             item.name in containers and _same_container(containers[item.name], item, resized=resized)
-            for item in (*stated.containers, *stated.init_containers)
+            for item in (*expected.containers, *expected.init_containers)
         )
         and template.metadata.labels.items() <= pod.metadata.labels.items()
-        and stated.node_selector.items() <= spec.node_selector.items()
-        and {item.key for item in stated.tolerations} <= {item.key for item in spec.tolerations}
-        and stated.priority_class_name in (None, "", spec.priority_class_name)
+        and expected.node_selector.items() <= spec.node_selector.items()
+        and {item.key for item in expected.tolerations} <= {item.key for item in spec.tolerations}
+        and expected.priority_class_name in (None, "", spec.priority_class_name)
         and node_affinity in (None, spec.affinity and spec.affinity.node_affinity)
         and _pod_rules(template) <= _pod_rules(pod)
     )
 
 
-def _same_container(actual: Container, stated: Container, *, resized: bool) -> bool:
+def _same_container(actual: Container, expected: Container, *, resized: bool) -> bool:
     # A webhook may point an image to a mirror.
-    images = {(item.image or "").rpartition("/")[2] for item in (actual, stated)}
+    images = {(item.image or "").rpartition("/")[2] for item in (actual, expected)}
     if len(images) > 1:
         return False
     return resized or (
-        stated.resources.requests.items() <= actual.resources.requests.items()
-        and stated.resources.limits.items() <= actual.resources.limits.items()
+        expected.resources.requests.items() <= actual.resources.requests.items()
+        and expected.resources.limits.items() <= actual.resources.limits.items()
     )
 
 

@@ -3,6 +3,9 @@
 The models are not instantiated, because a large trace has hundreds of millions of values.
 `tests/models/results/test_schemas.py` validates the output against these schemas. A field whose default is
 None is omitted if unset.
+
+The documents, each preceded by its parts, are `Trace`, `Explanation`, `HintVerdict`, `QueueReplay`,
+`SimulationSummary`, `WhyAnswer` and `Checked`. *Greedy* is the simulated kube-scheduler.
 """
 
 from __future__ import annotations
@@ -159,8 +162,8 @@ class Explanation(DocumentModel):
     instance: str
     pod: str
     priority: int
-    place: int | None
-    queue: int
+    place: int | None  # the pod's position in the queue
+    queue: int  # the length of the queue
     result: str
     node: str | None
     message: str
@@ -195,6 +198,7 @@ class QueueStep(PlanModel):
     gated: list[str]
     in_flight: list[str]
     backoff_expiration: dict[str, float]
+    # For each queued pod: its attempts, those that found it unschedulable, and its consecutive errors.
     counts: dict[str, tuple[int, int, int]]
 
 
@@ -357,10 +361,10 @@ class WhyAnswer(DocumentModel):
     core: list[CoreRule] | None = None
     proof: WhyProof | None = None
     domains: list[dict[str, Any]] | None = None
-    beside: str | None = None
+    beside: str | None = None  # set if the core is proven only without the other pending pods
     other_cores: list[WhyCore] | None = None
     all_cores: bool | None = None
-    rounds_asked: int | None = None
+    rounds_asked: int | None = None  # the rounds solved to show that the core is minimal
     limits: Limits | None = None
 
 

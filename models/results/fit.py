@@ -1,4 +1,7 @@
-"""The document of `kubestow fit`: how many copies of a pod or of a gang a cluster takes (docs/fit.md)."""
+"""The document of `kubestow fit`: how many copies of a pod or of a gang a cluster takes (docs/fit.md).
+
+The copies are placed twice: by the solver (`optimal`), and by the simulated kube-scheduler (`greedy`).
+"""
 
 from __future__ import annotations
 
@@ -43,8 +46,8 @@ class Fit(DocumentModel):
     instance: str
     template: str
     pods_per_copy: int
-    waiting: Literal["first", "ignored"]
-    evict: bool
+    waiting: Literal["first", "ignored"]  # whether the input's pending pods take part in the round
+    evict: bool  # whether running pods may be preempted
     tried: int
     enough: bool
     rejected: str | None = None

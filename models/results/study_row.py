@@ -1,4 +1,9 @@
-"""One row of a study's results: one tier of one run."""
+"""One row of a study's results: one tier of one run.
+
+A *run* solves one instance with one scheduler, *variant* (a named set of settings) and seed. A *tier* is one
+level of the lexicographic objective, and a *family* is a group of instances from one source. *Greedy* is the
+simulated kube-scheduler.
+"""
 
 from __future__ import annotations
 

@@ -5,7 +5,7 @@ Only new objects are checked. One with a uid was accepted by a cluster, and so a
 
 from ..kubernetes.custom_workloads import CustomWorkload
 from ..kubernetes.kueue import KueueWorkload
-from ..kubernetes.kueue_queues import ClusterQueue, Cohort
+from ..kubernetes.kueue_queues import ClusterQueue, Cohort, FlavorQuota
 from ..kubernetes.volcano import VolcanoJob
 from .faults import FieldError, FieldErrors
 from .pod import template_errors
@@ -37,12 +37,9 @@ def kueue_quota_errors(item: ClusterQueue | Cohort) -> FieldErrors:
     if item.metadata.uid:
         return
     if isinstance(item, ClusterQueue):
-        parent, parent_field = item.spec.cohort_name, "cohortName"
         policy = item.spec.preemption
         if policy.reclaim_within_cohort == "Never" and policy.borrow_within_cohort.policy != "Never":
             yield FieldError("spec.preemption.borrowWithinCohort", "requires a reclaimWithinCohort policy")
-    else:
-        parent, parent_field = item.spec.parent_name, "parentName"
     seen_resources: set[str] = set()
     seen_flavors: set[str] = set()
     for group_index, group in enumerate(item.spec.resource_groups):
@@ -59,10 +56,18 @@ def kueue_quota_errors(item: ClusterQueue | Cohort) -> FieldErrors:
             if listed and listed != sorted(group.covered_resources):
                 yield FieldError(f"{path}.resources", "must list exactly the coveredResources")
             for index, quota in enumerate(flavor.resources):
-                quota_path = f"{path}.resources[{index}]"
-                limits = {"borrowingLimit": quota.borrowing_limit, "lendingLimit": quota.lending_limit}
-                for name, limit in limits.items():
-                    if limit is not None and not parent:
-                        yield FieldError(f"{quota_path}.{name}", f"requires spec.{parent_field}")
-                if isinstance(item, ClusterQueue) and (quota.lending_limit or 0) > quota.nominal_quota:
-                    yield FieldError(f"{quota_path}.lendingLimit", "must be at most the nominalQuota")
+                yield from _limit_errors(item, quota, f"{path}.resources[{index}]")
+
+
+def _limit_errors(item: ClusterQueue | Cohort, quota: FlavorQuota, path: str) -> FieldErrors:
+    """Validate the borrowing and lending limits of one resource, which need a parent cohort."""
+    if isinstance(item, ClusterQueue):
+        parent, parent_field = item.spec.cohort_name, "cohortName"
+    else:
+        parent, parent_field = item.spec.parent_name, "parentName"
+    limits = {"borrowingLimit": quota.borrowing_limit, "lendingLimit": quota.lending_limit}
+    for name, limit in limits.items():
+        if limit is not None and not parent:
+            yield FieldError(f"{path}.{name}", f"requires spec.{parent_field}")
+    if isinstance(item, ClusterQueue) and (quota.lending_limit or 0) > quota.nominal_quota:
+        yield FieldError(f"{path}.lendingLimit", "must be at most the nominalQuota")

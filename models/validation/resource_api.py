@@ -36,27 +36,39 @@ from .faults import (
     unique,
 )
 
+_MAX_SELECTORS = 32
+_MAX_EXPRESSION_BYTES = 10 * 1024
+_MAX_TOLERATIONS = 16
+_MAX_ALTERNATIVES = 8
+_MAX_REQUESTS = 32
+_MAX_CONSTRAINTS = 32
+_MAX_CONSUMERS = 256
+_MAX_ALLOCATED_DEVICES = 32
+_MAX_ATTRIBUTES_AND_CAPACITIES = 32
+_MAX_TAINTS = 16
+_MAX_DEVICES_PER_SLICE = 128
+
 
 def _selector_errors(selectors: Sequence[DeviceSelector], path: str) -> FieldErrors:
-    yield from at_most_items(len(selectors), 32, path)
+    yield from at_most_items(len(selectors), _MAX_SELECTORS, path)
     for index, selector in enumerate(selectors):
         where = f"{path}[{index}].cel"
         if selector.cel is None:
             yield FieldError(where, "required")
             continue
         yield from required_text(selector.cel.expression, f"{where}.expression")
-        if len(selector.cel.expression.encode()) > 10 * 1024:
+        if len(selector.cel.expression.encode()) > _MAX_EXPRESSION_BYTES:
             yield FieldError(f"{where}.expression", "must have at most 10 KiB")
 
 
 def _toleration_errors(tolerations: Sequence[DeviceToleration], path: str) -> FieldErrors:
-    yield from at_most_items(len(tolerations), 16, path)
+    yield from at_most_items(len(tolerations), _MAX_TOLERATIONS, path)
     for index, item in enumerate(tolerations):
         if item.operator == "Exists" and item.value:
             yield FieldError(f"{path}[{index}].value", "must be empty with operator Exists")
 
 
-def _count_errors(request: ExactDeviceRequest | DeviceSubRequest, path: str) -> FieldErrors:
+def _request_option_errors(request: ExactDeviceRequest | DeviceSubRequest, path: str) -> FieldErrors:
     yield from required_text(request.device_class_name, f"{path}.deviceClassName")
     if request.allocation_mode == "ExactCount":
         if request.count < 1:
@@ -72,12 +84,12 @@ def _request_errors(request: DeviceRequest, path: str) -> FieldErrors:
     if (request.exactly is not None) == bool(request.first_available):
         yield FieldError(path, "must have exactly one of exactly and firstAvailable")
     if request.exactly is not None:
-        yield from _count_errors(request.exactly, f"{path}.exactly")
-    yield from at_most_items(len(request.first_available), 8, f"{path}.firstAvailable")
+        yield from _request_option_errors(request.exactly, f"{path}.exactly")
+    yield from at_most_items(len(request.first_available), _MAX_ALTERNATIVES, f"{path}.firstAvailable")
     for index, alternative in enumerate(request.first_available):
         where = f"{path}.firstAvailable[{index}]"
         yield from required_text(alternative.name, f"{where}.name")
-        yield from _count_errors(alternative, where)
+        yield from _request_option_errors(alternative, where)
     yield from unique((item.name for item in request.first_available), f"{path}.firstAvailable", "name")
 
 
@@ -102,7 +114,7 @@ def _constraint_errors(constraint: DeviceConstraint, names: frozenset[str], path
 
 def device_claim_errors(claim: DeviceClaim, path: str) -> FieldErrors:
     """Validate the requests and constraints of a claim."""
-    yield from at_most_items(len(claim.requests), 32, f"{path}.requests")
+    yield from at_most_items(len(claim.requests), _MAX_REQUESTS, f"{path}.requests")
     for index, request in enumerate(claim.requests):
         yield from _request_errors(request, f"{path}.requests[{index}]")
     yield from unique((request.name for request in claim.requests), f"{path}.requests", "name")
@@ -111,7 +123,7 @@ def device_claim_errors(claim: DeviceClaim, path: str) -> FieldErrors:
         for request in claim.requests
         for name in (request.name, *(f"{request.name}/{item.name}" for item in request.first_available))
     )
-    yield from at_most_items(len(claim.constraints), 32, f"{path}.constraints")
+    yield from at_most_items(len(claim.constraints), _MAX_CONSTRAINTS, f"{path}.constraints")
     for index, constraint in enumerate(claim.constraints):
         yield from _constraint_errors(constraint, names, f"{path}.constraints[{index}]")
 
@@ -120,10 +132,10 @@ def claim_errors(claim: ResourceClaim) -> FieldErrors:
     """Validate a claim and its allocation."""
     yield from device_claim_errors(claim.spec.devices, "spec.devices")
     status = claim.status
-    yield from at_most_items(len(status.reserved_for), 256, "status.reservedFor")
+    yield from at_most_items(len(status.reserved_for), _MAX_CONSUMERS, "status.reservedFor")
     if status.allocation is not None:
         results = status.allocation.devices.results
-        yield from at_most_items(len(results), 32, "status.allocation.devices.results")
+        yield from at_most_items(len(results), _MAX_ALLOCATED_DEVICES, "status.allocation.devices.results")
         yield from node_selector_errors(status.allocation.node_selector, "status.allocation.nodeSelector")
         for index, result in enumerate(results):
             yield from not_negative(
@@ -168,7 +180,9 @@ def _policy_errors(policy: CapacityRequestPolicy, path: str) -> FieldErrors:
 
 def _device_errors(device: Device, path: str) -> FieldErrors:
     yield from required_text(device.name, f"{path}.name")
-    yield from at_most_items(len(device.attributes) + len(device.capacity), 32, f"{path}.attributes")
+    yield from at_most_items(
+        len(device.attributes) + len(device.capacity), _MAX_ATTRIBUTES_AND_CAPACITIES, f"{path}.attributes"
+    )
     for name, attribute in device.attributes.items():
         values = (
             attribute.int_value,
@@ -199,7 +213,7 @@ def _device_errors(device: Device, path: str) -> FieldErrors:
     yield from unique(
         (item.counter_set for item in device.consumes_counters), f"{path}.consumesCounters", "counterSet"
     )
-    yield from at_most_items(len(device.taints), 16, f"{path}.taints")
+    yield from at_most_items(len(device.taints), _MAX_TAINTS, f"{path}.taints")
     for index, taint in enumerate(device.taints):
         yield from _taint_errors(taint, f"{path}.taints[{index}]")
     yield from node_selector_errors(device.node_selector, f"{path}.nodeSelector")
@@ -226,7 +240,7 @@ def slice_errors(item: ResourceSlice) -> FieldErrors:
             "must have exactly one of nodeName, nodeSelector, allNodes and perDeviceNodeSelection",
         )
     yield from node_selector_errors(spec.node_selector, "spec.nodeSelector")
-    yield from at_most_items(len(spec.devices), 128, "spec.devices")
+    yield from at_most_items(len(spec.devices), _MAX_DEVICES_PER_SLICE, "spec.devices")
     for index, device in enumerate(spec.devices):
         yield from _device_errors(device, f"spec.devices[{index}]")
     yield from unique((device.name for device in spec.devices), "spec.devices", "name")

@@ -28,6 +28,8 @@ SYSTEM_PRIORITIES = {"system-cluster-critical": 2_000_000_000, "system-node-crit
 MAX_LEVELS = 4
 """How deep a tree of groups may be, its pod groups included (KEP-6012)."""
 _MAX_TEMPLATES = 8
+_MAX_TOPOLOGY_LEVELS = 8
+_MAX_GROUP_CLAIMS = 4
 
 
 def _user_priority_errors(priority: int | None, path: str) -> FieldErrors:
@@ -72,7 +74,7 @@ def _group_errors(spec: GroupSpec, path: str, *, composite: bool = False) -> Fie
     yield from _policy_errors(spec.scheduling_policy, f"{path}.schedulingPolicy", composite=composite)
     topology = spec.scheduling_constraints.topology
     # Served versions take one entry; several levels are KEP-5732's future extension.
-    yield from at_most_items(len(topology), 8, f"{path}.schedulingConstraints.topology")
+    yield from at_most_items(len(topology), _MAX_TOPOLOGY_LEVELS, f"{path}.schedulingConstraints.topology")
     for index, item in enumerate(topology):
         where = f"{path}.schedulingConstraints.topology[{index}]"
         yield from required_text(item.key, f"{where}.key")
@@ -82,13 +84,13 @@ def _group_errors(spec: GroupSpec, path: str, *, composite: bool = False) -> Fie
             )
     if composite and spec.resource_claims:
         yield FieldError(f"{path}.resourceClaims", "is for pod groups, not for composite pod groups")
-    yield from at_most_items(len(spec.resource_claims), 4, f"{path}.resourceClaims")
+    yield from at_most_items(len(spec.resource_claims), _MAX_GROUP_CLAIMS, f"{path}.resourceClaims")
     yield from pod_claim_errors(spec.resource_claims, f"{path}.resourceClaims")
     if not spec.priority_class_name or spec.priority_class_name not in SYSTEM_PRIORITIES:
         yield from _user_priority_errors(spec.priority, f"{path}.priority")
 
 
-def _mode_errors(item: Workload | PodGroup, spec: GroupSpec, path: str) -> FieldErrors:
+def _disruption_mode_errors(item: Workload | PodGroup, spec: GroupSpec, path: str) -> FieldErrors:
     # v1alpha2 allows whole-group disruption with either policy.
     is_v1alpha2 = item.api_version.endswith("/v1alpha2")
     if not is_v1alpha2 and spec.disruption_mode == "all" and spec.scheduling_policy.basic is not None:
@@ -106,9 +108,9 @@ def workload_errors(item: Workload) -> FieldErrors:
     yield from at_most_items(len(templates), _MAX_TEMPLATES, "spec.podGroupTemplates")
     for index, template in enumerate(templates):
         yield from _template_errors(item, template, f"spec.podGroupTemplates[{index}]")
-    yield from _tree_errors(item, composites, "spec.compositePodGroupTemplates", 1)
+    yield from _tree_errors(item, composites, "spec.compositePodGroupTemplates", level=1)
     if composites:
-        yield from _names_errors(item)
+        yield from _duplicate_name_errors(item)
     else:
         yield from unique((template.name for template in templates), "spec.podGroupTemplates", "name")
 
@@ -116,7 +118,7 @@ def workload_errors(item: Workload) -> FieldErrors:
 def _template_errors(item: Workload, template: PodGroupTemplate, path: str) -> FieldErrors:
     yield from required_text(template.name, f"{path}.name")
     yield from _group_errors(template, path)
-    yield from _mode_errors(item, template, path)
+    yield from _disruption_mode_errors(item, template, path)
 
 
 def _tree_errors(
@@ -138,7 +140,7 @@ def _tree_errors(
         yield from _tree_errors(item, composites, f"{where}.compositePodGroupTemplates", level + 1)
 
 
-def _names_errors(item: Workload) -> FieldErrors:
+def _duplicate_name_errors(item: Workload) -> FieldErrors:
     """Find template names that occur twice in a workload's trees: references would be ambiguous."""
     seen: set[str] = set()
     for path, name in _template_names(
@@ -168,7 +170,7 @@ def _reference_errors(spec: PodGroupSpec) -> FieldErrors:
 
 def pod_group_errors(item: PodGroup) -> FieldErrors:
     """Validate a pod group."""
-    yield from _mode_errors(item, item.spec, "spec")
+    yield from _disruption_mode_errors(item, item.spec, "spec")
     if item.spec.parent_composite_pod_group_name and not (
         item.spec.workload_ref or item.spec.translated_from
     ):

@@ -1,7 +1,7 @@
 """Formats of names, labels and other short strings.
 
-Each rule returns an error message, or the empty string if the text is valid. Results are cached, because many
-objects share few distinct label, image and node names.
+Each rule returns an error message, or the empty string if the text is valid, so a true result means
+*invalid*. Results are cached, because many objects share few distinct label, image and node names.
 
 Sources: apimachinery pkg/util/validation, pkg/api/validate/content; RFC 1123.
 """
@@ -27,7 +27,8 @@ _MAX_IDENTIFIER = 32
 _MAX_PORT_NAME = 15
 _MAX_INT64_LENGTH = len(str(-(2**63)))
 _IPV4_PARTS = 4
-_MAX_QUOTED = 70
+_MAX_OCTET_LENGTH = 69  # allows leading zeros, but keeps very long strings away from `int`
+_MAX_QUOTED = 70  # characters of an invalid string that a message quotes
 
 
 def _got_suffix(text: str) -> str:
@@ -162,7 +163,8 @@ def address(text: str) -> str:
         pass
     parts = text.split(".")
     if len(parts) == _IPV4_PARTS and all(
-        part.isascii() and part.isdigit() and len(part) < _MAX_QUOTED and int(part) < 2**8 for part in parts
+        part.isascii() and part.isdigit() and len(part) <= _MAX_OCTET_LENGTH and int(part) < 2**8
+        for part in parts
     ):
         return ""
     return f"must be an IP address{_got_suffix(text)}"
