@@ -14,9 +14,10 @@ from .terminal.text import count, truncate
 _MAX_NOTES: Final = 10
 """The number of notes that are shown if the report is too long for all of them."""
 
+# Seconds before the first progress line, and between two lines on a terminal and in other output.
 _INITIAL_DELAY: Final = 2.0
-_UPDATE_INTERVAL: Final = {True: 0.5, False: 10.0}
-"""Seconds between two progress lines, by whether the output is a terminal."""
+_TERMINAL_INTERVAL: Final = 0.5
+_PLAIN_INTERVAL: Final = 10.0
 
 _ROWS: Final[tuple[tuple[str, Callable[[Mapping[str, Any]], Any]], ...]] = (
     ("pods created", lambda run: run["pods"]["created"]),
@@ -100,7 +101,7 @@ class SimulationProgress:
         if wall_time < self._next_update:
             return
         terminal = self._console.is_terminal
-        self._next_update = wall_time + _UPDATE_INTERVAL[terminal]
+        self._next_update = wall_time + (_TERMINAL_INTERVAL if terminal else _PLAIN_INTERVAL)
         share = min(1.0, now / self._end) if self._end else 1.0
         seconds = wall_time - self._start
         line = f"{seconds:.0f} s  {self._name}: {now:.0f} of {self._end:.0f} s simulated ({share:.0%})"

@@ -1,4 +1,8 @@
-"""The terminal report of `kubestow provision --consolidate`, which replaces nodes with cheaper ones."""
+"""The terminal report of `kubestow provision --consolidate`, which replaces nodes with cheaper ones.
+
+The plan buys nodes, moves pods, and then removes nodes. Its objective is a list of *tiers* that are compared
+in order. `answer.heuristic` is the baseline, which deletes or replaces one node at a time.
+"""
 
 from rich.console import Group, RenderableType
 from rich.text import Text

@@ -2,6 +2,9 @@
 
 The *baseline* is what happens if the nodes are drained one by one in name order, without a plan. A *stage* is
 a set of nodes that are drained together, and a *batch* is a set of pods that are evicted together.
+
+An *obstacle* is a reason why no drain order exists. A PodDisruptionBudget (PDB) is *closed* if it allows no
+disruption; an operator that manages it may *open* it during the drain.
 """
 
 from collections.abc import Iterator
@@ -26,9 +29,11 @@ _VERDICTS: Final = {
 
 def drain_report(answer: Drain) -> RenderableType:
     """Return the verdicts of kubestow and of a drain in name order, then the obstacles, stages and moves."""
-    pace = "all at once" if answer.rolling is None else f"at most {answer.rolling} at a time"
+    concurrency = "all at once" if answer.rolling is None else f"at most {answer.rolling} at a time"
     return Group(
-        Text.assemble((answer.instance, "bold"), f": drain of {count(len(answer.nodes), 'node')}, {pace}"),
+        Text.assemble(
+            (answer.instance, "bold"), f": drain of {count(len(answer.nodes), 'node')}, {concurrency}"
+        ),
         Text(f"  kubestow:   {_verdict(answer)}", style="bold"),
         Text(f"  name order: {_baseline_summary(answer.in_name_order, len(answer.nodes))}"),
         *_uncordoned(answer),
@@ -86,7 +91,7 @@ def _obstacles(answer: Drain) -> list[RenderableType]:
             listed(obstacle.nodes, 3),
             listed(obstacle.pods, 3),
             describe_obstacle(obstacle),
-            ", or ".join(r.words for r in obstacle.remedies),
+            ", or ".join(remedy.words for remedy in obstacle.remedies),
         )
         for obstacle in answer.obstacles
     ]
@@ -122,6 +127,7 @@ def describe_obstacle(obstacle: Obstacle) -> str:
             return f"PDB {obstacle.budget} never allows a disruption"
         case "order":
             return "all orders were tried"
+    # The remaining kind, `room`: too many pods fit nowhere else.
     demand = f"{obstacle.needed} must move" + (f" (PDB {obstacle.budget})" if obstacle.budget else "")
     if shortage is None:
         return f"{demand}; at most {obstacle.fit} can, proven"

@@ -19,7 +19,7 @@ def fit_report(answer: Fit) -> RenderableType:
     copy_size = "1 pod" if answer.pods_per_copy == 1 else f"{answer.pods_per_copy} pods each"
     lines = [
         Text.assemble((answer.instance, "bold"), f": copies of {answer.template} ({copy_size})"),
-        Text(f"  most:   {_copies_text(best)}{_proof(answer)}", style="bold"),
+        Text(f"  most:   {_copies_text(best)}{_proof_suffix(answer)}", style="bold"),
         Text(f"  greedy: {_copies_text(greedy)}"),
     ]
     if answer.rejected:
@@ -45,7 +45,7 @@ def _copies_text(fitting: Fitting) -> str:
     return " ".join(parts)
 
 
-def _proof(answer: Fit) -> str:
+def _proof_suffix(answer: Fit) -> str:
     best = answer.optimal
     if answer.enough:
         return ", as many as requested"
@@ -66,7 +66,7 @@ def _nodes(answer: Fit) -> list[RenderableType]:
 
 
 def _evictions(best: Fitting) -> list[RenderableType]:
-    rows = [(e.pod, e.node, e.preemptor or "", ", ".join(e.violates)) for e in best.evictions]
+    rows = [(item.pod, item.node, item.preemptor or "", ", ".join(item.violates)) for item in best.evictions]
     return section("Evictions", ("pod", "node", "preemptor", "violates"), rows, plural_noun="evictions")
 
 

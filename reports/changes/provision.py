@@ -1,7 +1,11 @@
 """The terminal report of `kubestow provision`.
 
-A purchase *needs steering* if it works only when pods are bound to their planned nodes, and not when
-kube-scheduler chooses the nodes itself.
+A *purchase* is a set of new nodes, and an *offer* is a node group in one zone. A purchase *needs steering* if
+it works only when pods are bound to their planned nodes, and not when kube-scheduler ("greedy") chooses the
+nodes itself. The answer may then also have an `unsteered` purchase, which works without that.
+
+The objective is a list of *tiers* that are compared in order. The `heuristics` are the baselines: Cluster
+Autoscaler's estimates with each expander.
 """
 
 from rich.console import Group, RenderableType
@@ -21,9 +25,9 @@ def provision_report(answer: Provision) -> RenderableType:
         *_headlines(answer),
         *_saving(answer),
         *_purchases(answer),
-        *_nodes(answer),
+        *_new_node_table(answer),
         *_tiers(answer),
-        *_heuristics(answer),
+        *_baseline_table(answer),
         *_unscheduled(answer),
         *_rejections(answer),
         *assumptions_section(answer.assumptions),
@@ -32,7 +36,7 @@ def provision_report(answer: Provision) -> RenderableType:
 
 def _headlines(answer: Provision) -> list[RenderableType]:
     """Lead with the purchase that works under kube-scheduler."""
-    best = _headline(answer)
+    best = _purchase_summary(answer)
     greedy = f"kube-scheduler by itself places {answer.greedy_scheduled}"
     if answer.greedy_scheduled is not None and answer.greedy_scheduled >= answer.purchase.scheduled:
         greedy = "kube-scheduler by itself places fewer of the higher priorities"
@@ -54,11 +58,13 @@ def _headlines(answer: Provision) -> list[RenderableType]:
 
 def _purchases(answer: Provision) -> list[RenderableType]:
     if answer.unsteered is None:
-        return _groups("Nodes to buy", answer.purchase)
-    return _groups("Nodes to buy", answer.unsteered.purchase) + _groups("With steering", answer.purchase)
+        return _node_group_table("Nodes to buy", answer.purchase)
+    return _node_group_table("Nodes to buy", answer.unsteered.purchase) + _node_group_table(
+        "With steering", answer.purchase
+    )
 
 
-def _headline(answer: Provision) -> str:
+def _purchase_summary(answer: Provision) -> str:
     purchase = answer.purchase
     new_nodes = f"{count(purchase.nodes, 'node')} for {format_amount(purchase.price)}"
     limit = "" if answer.max_price is None else f" of at most {format_amount(answer.max_price)}"
@@ -79,7 +85,7 @@ def proof_status(tiers: tuple[PurchaseTier, ...]) -> str:
 
 
 def _saving(answer: Provision) -> list[RenderableType]:
-    """Compare the price with the baselines, which are Cluster Autoscaler's estimates with each expander."""
+    """Return a line that compares the price with the baselines', if there are any."""
     if answer.saved is None:
         text = "the baselines below place fewer pods" if answer.heuristics else ""
     elif answer.saved:
@@ -89,7 +95,7 @@ def _saving(answer: Provision) -> list[RenderableType]:
     return [Text(f"  {text}")] if text else []
 
 
-def _groups(title: str, purchase: Purchase) -> list[RenderableType]:
+def _node_group_table(title: str, purchase: Purchase) -> list[RenderableType]:
     rows = [
         (item.group, item.zone or "-", str(item.count), format_amount(item.price), format_amount(item.cost))
         for item in purchase.bought
@@ -103,7 +109,7 @@ def _groups(title: str, purchase: Purchase) -> list[RenderableType]:
     )
 
 
-def _nodes(answer: Provision) -> list[RenderableType]:
+def _new_node_table(answer: Provision) -> list[RenderableType]:
     purchase = answer.purchase
     title = "Pods on new nodes" + (", with steering" if answer.needs_steering else "")
     rows = [
@@ -128,7 +134,7 @@ def _tiers(answer: Provision) -> list[RenderableType]:
     return section(title, ("tier", "value", "bound", "proof"), rows, right_aligned=(1, 2))
 
 
-def _heuristics(answer: Provision) -> list[RenderableType]:
+def _baseline_table(answer: Provision) -> list[RenderableType]:
     rows = [
         (
             item.expander,

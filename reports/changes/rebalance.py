@@ -1,7 +1,8 @@
 """The terminal report of `kubestow rebalance`.
 
 It shows the optimal moves next to those of a simple heuristic, the *baseline*. The *front* is the Pareto
-front between the number of moves and what they gain.
+front between the number of moves and what they gain. The objective is a list of *tiers* that are compared in
+order; each has a value, and may have a bound on the best possible value.
 """
 
 from collections import Counter
@@ -54,7 +55,7 @@ def _headline(answer: Rebalance) -> list[RenderableType]:
         effects.append(f"{count(len(best.bindings), 'pending pod')} placed")
     elif best.freed:
         effects.append(f"{count(len(best.freed), 'node')} emptied")
-    proof = "proven optimal" if best.proven else _gap(answer)
+    proof = "proven optimal" if best.proven else _unproven_text(answer)
     effort = f"{answer.stats.wall_seconds:.1f} s, replayed in {count(len(best.steps), 'step')}"
     return [
         Text.assemble((answer.instance, "bold"), f": {answer.goal}{limit}"),
@@ -63,16 +64,16 @@ def _headline(answer: Rebalance) -> list[RenderableType]:
     ]
 
 
-def _gap(answer: Rebalance) -> str:
+def _unproven_text(answer: Rebalance) -> str:
     tier = next(tier for tier in answer.optimal.tiers if not tier.proven)
-    value = _amount(answer, tier, tier.value)
+    value = _format_tier_value(answer, tier, tier.value)
     if tier.bound is None:
         return f"not proven: {tier.name} is {value}, with no bound yet"
     side = "at most" if tier.sense == "max" else "at least"
-    return f"not proven: {tier.name} is {value}, {side} {_amount(answer, tier, tier.bound)}"
+    return f"not proven: {tier.name} is {value}, {side} {_format_tier_value(answer, tier, tier.bound)}"
 
 
-def _amount(answer: Rebalance, tier: Tier, value: int) -> str:
+def _format_tier_value(answer: Rebalance, tier: Tier, value: int) -> str:
     """Format a tier's value or bound. Prices are stored as multiples of the answer's `price_unit`."""
     if tier.name == tiers.PRICE and answer.price_unit is not None:
         return str(value * Decimal(answer.price_unit))
@@ -83,15 +84,15 @@ def _tiers(answer: Rebalance) -> list[RenderableType]:
     rows: list[tuple[str | Text, ...]] = [
         (
             tier.name,
-            _amount(answer, tier, tier.value),
-            "" if tier.bound is None else _amount(answer, tier, tier.bound),
-            _amount(answer, baseline, baseline.value),
+            _format_tier_value(answer, tier, tier.value),
+            "" if tier.bound is None else _format_tier_value(answer, tier, tier.bound),
+            _format_tier_value(answer, baseline, baseline.value),
             Text("proven", style="green") if tier.proven else "",
         )
         for tier, baseline in zip(answer.optimal.tiers, answer.heuristic.tiers, strict=True)
         if tier.value or baseline.value or tier.bound or tier.sense == "max"
     ]
-    columns = ("tier", "value", "bound", answer.rule, "")
+    columns = ("tier", "value", "bound", answer.rule, "")  # `rule` is the name of the baseline
     return section("Tiers, most important first", columns, rows, right_aligned=(1, 2, 3), plural_noun="tiers")
 
 
@@ -101,7 +102,8 @@ def _front(answer: Rebalance) -> list[RenderableType]:
         return []
     names = [tier.name for tier in answer.front[0].tiers if _is_informative(answer.front, tier.name)]
     rows: list[tuple[str | Text, ...]] = [
-        (str(point.max_moves), *_gains(answer, point, names), _proof(point)) for point in answer.front
+        (str(point.max_moves), *_value_and_bound_cells(answer, point, names), _proof_cell(point))
+        for point in answer.front
     ]
     columns = ["moves"]
     for name in names:
@@ -122,16 +124,16 @@ def _is_informative(front: tuple[FrontPoint, ...], name: str) -> bool:
     return front[0].tiers[0].name == name or values != {0}
 
 
-def _gains(answer: Rebalance, point: FrontPoint, names: list[str]) -> list[str]:
+def _value_and_bound_cells(answer: Rebalance, point: FrontPoint, names: list[str]) -> list[str]:
     cells = []
     for tier in point.tiers:
         if tier.name in names:
-            bound = "" if tier.bound is None else _amount(answer, tier, tier.bound)
-            cells += [_amount(answer, tier, tier.value), bound]
+            bound = "" if tier.bound is None else _format_tier_value(answer, tier, tier.bound)
+            cells += [_format_tier_value(answer, tier, tier.value), bound]
     return cells
 
 
-def _proof(point: FrontPoint) -> Text:
+def _proof_cell(point: FrontPoint) -> Text:
     return Text("proven", style="green") if point.proven else Text("")
 
 

@@ -1,7 +1,8 @@
 """The terminal report of `kubestow explain POD`, rendered from its JSON document.
 
 It shows one scheduling cycle of the pod: the result, the scores of the feasible nodes, and for the other
-nodes the reasons for rejection and whether preemption would help.
+nodes the reasons for rejection and whether preemption would help. The fields of the document are listed in
+`models.results.documents.Explanation`.
 """
 
 from collections.abc import Mapping, Sequence
@@ -32,7 +33,8 @@ def explain_report(document: Mapping[str, Any], view: View = EVERYTHING) -> Rend
 
 
 def _headline(document: Mapping[str, Any], feasible_count: int, node_count: int) -> list[RenderableType]:
-    result, position = document["result"], document["place"]
+    result = document["result"]
+    position = document["place"]
     queue = (
         "before all others"
         if position is None
@@ -83,7 +85,7 @@ def _chosen_victims(document: Mapping[str, Any]) -> str:
     preemption = next(
         (row["preemption"] for row in document["nodes"] if row["node"] == document["node"]), None
     )
-    return f": {_victims(preemption)}" if preemption is not None and preemption["helps"] else ""
+    return f": {_victims_text(preemption)}" if preemption is not None and preemption["helps"] else ""
 
 
 def _feasible_nodes(nodes: Sequence[Mapping[str, Any]], view: View) -> list[RenderableType]:
@@ -98,8 +100,10 @@ def _feasible_nodes(nodes: Sequence[Mapping[str, Any]], view: View) -> list[Rend
         for node in nodes
     ]
     columns = ("node", *view.node_columns, *(("score", "score breakdown") if scored else ()), "")
-    numbers = (columns.index("score"),) if scored else ()
-    return section("Feasible nodes, best first", columns, rows, right_aligned=numbers, plural_noun="nodes")
+    numeric_columns = (columns.index("score"),) if scored else ()
+    return section(
+        "Feasible nodes, best first", columns, rows, right_aligned=numeric_columns, plural_noun="nodes"
+    )
 
 
 def _score_breakdown(scores: Mapping[str, int]) -> str:
@@ -111,46 +115,48 @@ def _rejected_nodes(nodes: Sequence[Mapping[str, Any]], view: View) -> list[Rend
     nodes_by_row: dict[tuple[str, str, str], list[Mapping[str, Any]]] = {}
     for node in nodes:
         name_if_wide = node["node"] if view.wide else ""
-        key = (name_if_wide, _rejection_text(node), _eviction(node["preemption"]))
+        key = (name_if_wide, _rejection_text(node), _preemption_text(node["preemption"]))
         nodes_by_row.setdefault(key, []).append(node)
-    has_preemption = any(eviction for _, _, eviction in nodes_by_row)
+    has_preemption = any(preemption for _, _, preemption in nodes_by_row)
     rows, row_groups = [], []
-    for (_, reasons, eviction), group in nodes_by_row.items():
+    for (_, reasons, preemption), group in nodes_by_row.items():
         names = [node["node"] for node in group]
-        preemption_cell = [eviction] if has_preemption else []
+        preemption_cell = [preemption] if has_preemption else []
         rows.append((view.listed(names, 4), *view.node_cells(names[0]), reasons, *preemption_cell))
         # A table that is too long merges the rows whose first rejection is the same.
         blanks = ("",) * len(view.node_columns)
-        row_groups.append(RowGroup(names, (*blanks, _reasons(group[0]), *("" for _ in preemption_cell))))
+        row_groups.append(
+            RowGroup(names, (*blanks, _plugin_reasons(group[0]), *("" for _ in preemption_cell)))
+        )
     columns = ("nodes", *view.node_columns, "why not", *(["preemption"] if has_preemption else []))
     title = "Rejected nodes, nearest miss first"
     return section(title, columns, rows, plural_noun="kinds of nodes", row_groups=row_groups, noun="node")
 
 
-def _reasons(rejection: Mapping[str, Any]) -> str:
+def _plugin_reasons(rejection: Mapping[str, Any]) -> str:
     return f"{rejection['plugin']}: {', '.join(rejection['reasons'])}"
 
 
 def _rejection_text(node: Mapping[str, Any]) -> str:
     """Describe the first filter that rejects a node, and then the other filters that would reject it too."""
     lines: list[str] = []
-    for rejection in (node, *node["also"]):
-        lines.append(_reasons(rejection))
+    for rejection in (node, *node["also"]):  # the node's own entry has the fields of its first rejection
+        lines.append(_plugin_reasons(rejection))
         lines += [f"  {item['text']}" for item in rejection["missing"]]
     if node["nominated"]:
         lines.append(f"  (counting {listed(node['nominated'], 3)}, nominated there)")
     return "\n".join(lines)
 
 
-def _eviction(preemption: Mapping[str, Any] | None) -> str:
+def _preemption_text(preemption: Mapping[str, Any] | None) -> str:
     if preemption is None:
         return ""
     if not preemption["helps"]:
         return "no: " + ", ".join(preemption["reasons"])
-    return f"{_victims(preemption)}{' <- chosen' if preemption['chosen'] else ''}"
+    return f"{_victims_text(preemption)}{' <- chosen' if preemption['chosen'] else ''}"
 
 
-def _victims(preemption: Mapping[str, Any]) -> str:
+def _victims_text(preemption: Mapping[str, Any]) -> str:
     names = listed((victim["pod"] for victim in preemption["victims"]), 4)
     violations = preemption["violations"]
     suffix = f" ({count(violations, 'PDB violation')})" if violations else ""

@@ -24,15 +24,15 @@ def queue_report(documents: Sequence[Mapping[str, Any]], view: View = EVERYTHING
     columns = ("at", "step", "active", "backoff", "unschedulable", "in flight")
     for document in documents:
         title = document["name"] + (f": {document['what']}" if document.get("what") else "")
-        steps = [step for step in document["trace"] if not _pod(step) or view.shows(_pod(step))]
+        steps = [step for step in document["trace"] if not _pod_key_of(step) or view.shows(_pod_key_of(step))]
         rows = [
             (
                 f"{step['at']:g}",
-                _step(step),
-                view.listed(_keys(step["active"], view)),
+                _step_text(step),
+                view.listed(_shown_names(step["active"], view)),
                 view.listed(_backing_off(step, view)),
                 view.listed(_unschedulable(step, view)),
-                view.listed(_keys(step["inFlight"], view)),
+                view.listed(_shown_names(step["inFlight"], view)),
             )
             for step in steps
         ]
@@ -52,32 +52,32 @@ def _short_name(key: str) -> str:
     return key.removeprefix("default/")
 
 
-def _pod(step: Mapping[str, Any]) -> str:
+def _pod_key_of(step: Mapping[str, Any]) -> str:
     """Return the key of the pod that a step is about, or an empty string if there is none."""
     if step["op"] == "event":
         item = step.get("new") or step["old"]
-        return _key(item) if item["kind"] == "Pod" else ""
+        return _object_key(item) if item["kind"] == "Pod" else ""
     name = step.get("popped") or step.get("pod") or ""
     return name if "/" in name or not name else f"default/{name}"
 
 
-def _key(item: Mapping[str, Any]) -> str:
+def _object_key(item: Mapping[str, Any]) -> str:
     meta = item.get("metadata") or {}
     return f"{meta.get('namespace') or 'default'}/{meta.get('name', '')}"
 
 
-def _keys(keys: Sequence[str], view: View) -> list[str]:
+def _shown_names(keys: Sequence[str], view: View) -> list[str]:
     return [_short_name(key) for key in view.shown(keys)]
 
 
-def _step(step: Mapping[str, Any]) -> Text:
+def _step_text(step: Mapping[str, Any]) -> Text:
     """Describe a step; automatic steps are dimmed."""
     operation = step["op"]
     pod = _short_name(step.get("pod", ""))
     if operation == "event":
         item = step.get("new") or step["old"]
         events = ", ".join(step["events"]) or "no event"
-        return Text(f"{item['kind']} {_short_name(_key(item))}: {events}")
+        return Text(f"{item['kind']} {_short_name(_object_key(item))}: {events}")
     if operation == "pop":
         if step["poppedFrom"] == "nothing":
             return Text("pop: no pod is ready", style="dim")

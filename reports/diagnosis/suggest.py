@@ -2,7 +2,8 @@
 
 There is one *answer* for each subject: a pod group, or a pod that stands for the pods `alike` it. An answer
 has alternative *suggestions*, and each suggestion is a set of *steps*, such as adding a toleration. `menu` is
-the number of steps that the search could choose from.
+the number of steps that the search could choose from. The field `Suggestions.answer` is the outcome for
+the subject, one of the keys of `_OUTCOME_LABELS`.
 """
 
 from __future__ import annotations
@@ -42,7 +43,7 @@ def suggest_report(document: SuggestDocument) -> RenderableType:
     for number, answer in enumerate(document.answers):
         if number > 0:
             parts += [Text(""), Text("")]
-        parts += _answer(document, answer)
+        parts += _answer_report(document, answer)
     if len(document.answers) == 1:
         return Group(*parts, *assumptions_section(document.assumptions))
     details = Details([Text(""), *parts], _overview(document))
@@ -50,8 +51,8 @@ def suggest_report(document: SuggestDocument) -> RenderableType:
 
 
 def _headline(document: SuggestDocument) -> Text:
-    answers: Counter[str] = Counter(answer.answer for answer in document.answers)
-    counts = ", ".join(f"{answers[key]} {text}" for key, text in _OUTCOME_LABELS.items() if answers[key])
+    outcomes: Counter[str] = Counter(answer.answer for answer in document.answers)
+    counts = ", ".join(f"{outcomes[key]} {text}" for key, text in _OUTCOME_LABELS.items() if outcomes[key])
     total = f"{len(document.answers)} pod classes and groups"
     return Text.assemble((document.instance, "bold"), f": of {total}, {counts}")
 
@@ -83,7 +84,7 @@ def _overview(document: SuggestDocument) -> list[RenderableType]:
     ]
 
 
-def _answer(document: SuggestDocument, answer: Suggestions) -> list[RenderableType]:
+def _answer_report(document: SuggestDocument, answer: Suggestions) -> list[RenderableType]:
     kind, _, key = answer.subject.partition(" ")
     name = key if kind == "Pod" else f"group {key}"
     similar = f" and {count(len(answer.alike), 'pod')} like it" if answer.alike else ""
@@ -97,11 +98,11 @@ def _answer(document: SuggestDocument, answer: Suggestions) -> list[RenderableTy
     lines: list[RenderableType] = [title]
     if answer.blocking and not answer.suggestions:
         lines.append(Text(f"Blocked by: {listed(answer.blocking, 4)}"))
-    lines += _table(answer)
+    lines += _step_table(answer)
     for number, suggestion in enumerate(answer.suggestions, start=1):
-        lines += _details(number, suggestion)
+        lines += _suggestion_details(number, suggestion)
     if answer.answer != "placed":
-        lines.append(Text(f"\n{_proof(document, answer)}", "dim"))
+        lines.append(Text(f"\n{_search_summary(document, answer)}", "dim"))
     return lines
 
 
@@ -117,11 +118,12 @@ def _verdict(answer: Suggestions) -> str:
             return "stays pending; time ran out before a helpful change was found"
 
 
-def _table(answer: Suggestions) -> list[RenderableType]:
+def _step_table(answer: Suggestions) -> list[RenderableType]:
+    """Return a row for each step. Only a suggestion's first row shows its number and cost."""
     rows = [
         (
-            str(number) if not position else "",
-            str(suggestion.cost) if not position else "",
+            str(number) if position == 0 else "",
+            str(suggestion.cost) if position == 0 else "",
             step.text,
             step.object,
         )
@@ -133,7 +135,7 @@ def _table(answer: Suggestions) -> list[RenderableType]:
     )
 
 
-def _details(number: int, suggestion: Suggestion) -> list[RenderableType]:
+def _suggestion_details(number: int, suggestion: Suggestion) -> list[RenderableType]:
     nodes = sorted(set(suggestion.placed.values()))
     parts = [f"goes to {listed(nodes, 3)}"]
     if suggestion.also_placed:
@@ -151,7 +153,8 @@ def _details(number: int, suggestion: Suggestion) -> list[RenderableType]:
     return lines
 
 
-def _proof(document: SuggestDocument, answer: Suggestions) -> str:
+def _search_summary(document: SuggestDocument, answer: Suggestions) -> str:
+    """Say what the search has proven, or what to try if it found nothing."""
     steps_text = f"The search considered {count(answer.menu, 'step')}."
     if answer.answer == "nothing":
         others = "" if document.others_may_wait else "--others-may-wait allows displacing pods, "

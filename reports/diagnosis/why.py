@@ -1,7 +1,16 @@
 """The terminal report of `kubestow explain --why`, rendered from its JSON document (docs/why.md).
 
-The answer is one of three: the pod runs in the best plan, it can run at a cost to other pods, or a *core*, a
-minimal set of rules, keeps it pending.
+The *subject* is the pod or pod group that was asked about. The document's `answer` selects the report:
+
+- `placed`: the subject runs in the best plan.
+- `atACost`: it can run, but at a cost to other pods. `tier` is the first level of the objective that gets
+  worse, and is `certain` if the bounds prove that there is some cost.
+- `placeable`: it can run, and the cost is not known.
+- `impossible`: a *core*, which is a minimal set of rules, keeps it pending.
+- `open`: time ran out. If `beside` is set, the core is proven for a round without the other pending pods.
+
+A *counting* proof compares totals of requests and capacity, by node or by topology domain. The fields of the
+document are listed in `models.results.documents.WhyAnswer`.
 """
 
 from __future__ import annotations
@@ -21,7 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
 _VICTIM_RULES = ("preemptionPolicy", "guard", "budget", "terminating")
-"""Kinds of rules that decide which running pods stay."""
+"""Kinds of rules that decide which running pods stay. A `guard` is the priority needed to violate a PDB."""
 
 _MORE_TIME = "Raise --time-limit to search longer."
 _RULE_COLUMNS = ("rule", "of", "without it")
@@ -33,16 +42,16 @@ def why_report(document: Mapping[str, Any]) -> RenderableType:
     """Return the report of an answer (`kubestow explain --why`)."""
     match document["answer"]:
         case "placed":
-            parts = _placed(document)
+            parts = _placed_report(document)
         case "atACost":
-            parts = _at_a_cost(document)
+            parts = _at_a_cost_report(document)
         case "placeable":
             parts = [
                 Text(f"{_placement_text(document)}."),
                 Text("The cost to other pods was not computed.", "dim"),
             ]
         case _:
-            parts = _impossible(document)
+            parts = _core_report(document)
     return Group(_title(document), *parts)
 
 
@@ -52,30 +61,31 @@ def headline(document: Mapping[str, Any]) -> str:
         case "placed":
             sentence = ""
         case "atACost":
-            sentence = _displaced(document)
+            sentence = _displaced_text(document)
         case "placeable":
             sentence = f"{_placement_text(document)}."
         case _:
             sentence = _core_summary(document) if document.get("core") else ""
-    claim = f"{_name(document)} {_verdict(document)}"
+    claim = f"{_subject_name(document)} {_verdict(document)}"
     return f"{claim}: {sentence}" if sentence else f"{claim}."
 
 
 def _title(document: Mapping[str, Any]) -> Text:
     return Text.assemble(
-        (f"{document['instance']}: {_name(document)}", "bold"),
+        (f"{document['instance']}: {_subject_name(document)}", "bold"),
         (f" {_verdict(document)}", _STYLES.get(document["answer"], "red")),
         f" (priority {document['priority']})",
     )
 
 
-def _name(document: Mapping[str, Any]) -> str:
+def _subject_name(document: Mapping[str, Any]) -> str:
     kind, _, key = document["subject"].partition(" ")
     return key if kind == "Pod" else f"group {key}"
 
 
 def _verdict(document: Mapping[str, Any]) -> str:
     is_group = not document["subject"].startswith("Pod ")
+    verb = "start" if is_group else "run"
     match document["answer"]:
         case "placed":
             nodes = sorted(set(document["placed"].values()))
@@ -83,12 +93,12 @@ def _verdict(document: Mapping[str, Any]) -> str:
             return f"{'starts' if is_group else 'runs'} in {plan_name}, on {listed(nodes, 4)}"
         case "atACost":
             if document["status"] == "OPTIMAL" or (document["tier"] or {}).get("certain"):
-                return f"can {'start' if is_group else 'run'}, but at a cost to other pods"
-            return f"can {'start' if is_group else 'run'}; the cost to other pods is not proven"
+                return f"can {verb}, but at a cost to other pods"
+            return f"can {verb}; the cost to other pods is not proven"
         case "placeable":
-            return f"can {'start' if is_group else 'run'}"
+            return f"can {verb}"
         case "impossible":
-            return f"cannot {'start' if is_group else 'run'} in any plan"
+            return f"cannot {verb} in any plan"
         case _:
             if document.get("beside"):
                 return (
@@ -100,7 +110,7 @@ def _verdict(document: Mapping[str, Any]) -> str:
 # -- placed --
 
 
-def _placed(document: Mapping[str, Any]) -> list[RenderableType]:
+def _placed_report(document: Mapping[str, Any]) -> list[RenderableType]:
     lines: list[RenderableType] = []
     terminating = document.get("terminating", ())
     if evicted := [pod for pod in document["victims"] if pod not in terminating]:
@@ -119,15 +129,15 @@ def _placed(document: Mapping[str, Any]) -> list[RenderableType]:
 # -- at a cost --
 
 
-def _at_a_cost(document: Mapping[str, Any]) -> list[RenderableType]:
-    lines: list[RenderableType] = [Text(_displaced(document), "bold")]
+def _at_a_cost_report(document: Mapping[str, Any]) -> list[RenderableType]:
+    lines: list[RenderableType] = [Text(_displaced_text(document), "bold")]
     lines.append(Text(_cost_text(document["status"], document["tier"])))
     nodes = sorted(set(document["placed"].values()))
     lines.append(Text(f"It would be on {listed(nodes, 4)}."))
     return lines
 
 
-def _displaced(document: Mapping[str, Any]) -> str:
+def _displaced_text(document: Mapping[str, Any]) -> str:
     """Name the pods that a placement displaces."""
     unscheduled, evicted = document["leftOut"], document["evicted"]
     effects = []
@@ -154,7 +164,7 @@ def _cost_text(status: str, tier: Mapping[str, Any] | None) -> str:
 
 def describe_placement(document: Mapping[str, Any]) -> str:
     """Describe a placement whose cost is not yet known."""
-    return f"{_name(document)} {_verdict(document)}: {_placement_text(document)}"
+    return f"{_subject_name(document)} {_verdict(document)}: {_placement_text(document)}"
 
 
 def _placement_text(document: Mapping[str, Any]) -> str:
@@ -163,35 +173,42 @@ def _placement_text(document: Mapping[str, Any]) -> str:
     return f"a plan places it on {listed(nodes, 4)}{evicted}"
 
 
-# -- impossible --
+# -- impossible or open --
 
 
-def _impossible(document: Mapping[str, Any]) -> list[RenderableType]:
+def _core_report(document: Mapping[str, Any]) -> list[RenderableType]:
     core = document.get("core", [])
     if not core and document["answer"] == "open":
         return [Text(_MORE_TIME, "dim")]
     if not core:
         return [Text("No removable rule blocks it: see `kubestow explain` without --why.")]
     lines: list[RenderableType] = [Text(_core_summary(document), "bold")]
-    rows = [(_rule(row), row["object"], _outcome_without_rule(row)) for row in core]
+    rows = [(_rule_text(row), row["object"], _outcome_without_rule(row)) for row in core]
     title = "Blocking rules; lifting any one lets it run"
     if len(core) == 1:
         title = "Blocking rules"
     parts = section(title, _RULE_COLUMNS, rows, plural_noun="rules")
     all_cores = [core, *(other["core"] for other in document.get("otherCores", ()))]
-    if any(row["without"]["others"] == "lifted" for rows in all_cores for row in rows):
+    if any(row["without"]["others"] == "lifted" for rules in all_cores for row in rules):
         parts.append(Text("  * if the rules not listed here are also lifted", "dim"))
     for row in core:
         if "counts" in row:
-            parts += _counts(row["counts"])
-    return [*lines, *parts, *_other_cores(document), *_domains(document), *_nodes(document), _proof(document)]
+            parts += _spread_count_table(row["counts"])
+    return [
+        *lines,
+        *parts,
+        *_other_cores(document),
+        *_domain_table(document),
+        *_capacity_table(document),
+        _proof_line(document),
+    ]
 
 
 def _other_cores(document: Mapping[str, Any]) -> list[RenderableType]:
     """Show further minimal sets of rules, if requested."""
     parts: list[RenderableType] = []
     for number, other in enumerate(document.get("otherCores", ()), start=2):
-        rows = [(_rule(row), row["object"], _outcome_without_rule(row)) for row in other["core"]]
+        rows = [(_rule_text(row), row["object"], _outcome_without_rule(row)) for row in other["core"]]
         parts += section(f"Set {number} of blocking rules", _RULE_COLUMNS, rows, plural_noun="rules")
     if "allCores" in document:
         more = "There is no other set." if document["allCores"] else "There may be other sets."
@@ -199,7 +216,7 @@ def _other_cores(document: Mapping[str, Any]) -> list[RenderableType]:
     return parts
 
 
-def _rule(row: Mapping[str, Any]) -> str:
+def _rule_text(row: Mapping[str, Any]) -> str:
     return f"{row['text']} ({row['location']})" if "location" in row else str(row["text"])
 
 
@@ -219,22 +236,27 @@ def _core_summary(document: Mapping[str, Any]) -> str:
     if proof["kind"] == "counting" and (sentence := _counting_summary(core, proof)):
         return sentence
     if proof["kind"] == "countingByDomain":
-        nearest = min(proof["domains"], key=lambda row: (row["short"], row["domain"]))
-        location = f"{nearest['key']}={nearest['domain']}" if nearest["key"] else "the whole cluster"
-        limit = f" ({nearest['limitedBy']})" if nearest["limitedBy"] else ""
-        if nearest["running"] >= nearest["needed"]:
-            return f"The group runs in {location}, which has no capacity{limit} for one more."
-        suffix = f" in addition to the {nearest['running']} running there" if nearest["running"] else ""
-        location = f"the best domain, {location}," if nearest["key"] else location
-        return (
-            f"{nearest['needed']} pods must start together; {location} has capacity{limit} for "
-            f"{nearest['room']}{suffix}: {nearest['short']} short."
-        )
+        return _domain_summary(proof["domains"])
     return f"{_rules_summary(core)}."
 
 
+def _domain_summary(domains: Sequence[Mapping[str, Any]]) -> str:
+    """Describe the topology domain that is the fewest pods short of holding the group."""
+    nearest = min(domains, key=lambda row: (row["short"], row["domain"]))
+    location = f"{nearest['key']}={nearest['domain']}" if nearest["key"] else "the whole cluster"
+    limit = f" ({nearest['limitedBy']})" if nearest["limitedBy"] else ""
+    if nearest["running"] >= nearest["needed"]:
+        return f"The group runs in {location}, which has no capacity{limit} for one more."
+    suffix = f" in addition to the {nearest['running']} running there" if nearest["running"] else ""
+    location = f"the best domain, {location}," if nearest["key"] else location
+    return (
+        f"{nearest['needed']} pods must start together; {location} has capacity{limit} for "
+        f"{nearest['room']}{suffix}: {nearest['short']} short."
+    )
+
+
 def _rules_summary(core: Sequence[Mapping[str, Any]]) -> str:
-    texts = [f"{_rule(row)}{_spread_minimum_text(row)}" for row in core]
+    texts = [f"{_rule_text(row)}{_spread_minimum_text(row)}" for row in core]
     joined = "; and ".join(texts)
     return joined[0].upper() + joined[1:]
 
@@ -281,7 +303,7 @@ def _amount(resource: str, value: Any) -> str:
     return readable(resource, int(value * 1000) if resource == "cpu" else int(value))
 
 
-def _counts(counts: Mapping[str, Any]) -> list[RenderableType]:
+def _spread_count_table(counts: Mapping[str, Any]) -> list[RenderableType]:
     rows = [
         (
             row["domain"],
@@ -296,7 +318,7 @@ def _counts(counts: Mapping[str, Any]) -> list[RenderableType]:
     return section(f"{title})", ("domain", "pods", ""), rows, right_aligned=(1,), plural_noun="domains")
 
 
-def _domains(document: Mapping[str, Any]) -> list[RenderableType]:
+def _domain_table(document: Mapping[str, Any]) -> list[RenderableType]:
     rows = [
         (
             row["domain"],
@@ -314,7 +336,7 @@ def _domains(document: Mapping[str, Any]) -> list[RenderableType]:
     )
 
 
-def _nodes(document: Mapping[str, Any]) -> list[RenderableType]:
+def _capacity_table(document: Mapping[str, Any]) -> list[RenderableType]:
     """List the amounts of a counting proof, by descending free capacity."""
     rows = [row for row in document["proof"].get("nodes", ()) if "free" in row]
     rows.sort(key=lambda row: (-parse_quantity(row["free"]), row["node"]))
@@ -326,7 +348,7 @@ def _nodes(document: Mapping[str, Any]) -> list[RenderableType]:
     return section("Capacity", columns, cells, right_aligned=(2, 3, 4, 5), plural_noun="nodes", max_rows=10)
 
 
-def _proof(document: Mapping[str, Any]) -> RenderableType:
+def _proof_line(document: Mapping[str, Any]) -> RenderableType:
     if document["answer"] == "open" and not document.get("beside"):
         return Text(f"\nThese rules are not proven to be a minimal cause. {_MORE_TIME}", "dim")
     rounds = count(document["roundsAsked"], "round")

@@ -1,7 +1,8 @@
 """Compute the parts of a round's HTML page that need only its plans, not the input cluster.
 
 The results are passed to the template and scripts of the page by `page.round_page`. `plans` maps the name of
-a scheduler or release to its plan.
+a scheduler or release to its plan. A *tier* is one level of the lexicographic objective, and its *bound* is
+the best value that any plan could have.
 """
 
 from __future__ import annotations
@@ -65,7 +66,7 @@ def cause_tables(plans: Mapping[str, Plan]) -> list[Table]:
                 (str(len(cause.pods)), cause.text, listed(by_workload(cause.pods), 4), next_command(cause))
                 for cause in plan.pending_causes
             ],
-            (0,),
+            numbers=(0,),
         )
         for name, plan in plans.items()
         if plan.pending_causes
@@ -73,7 +74,7 @@ def cause_tables(plans: Mapping[str, Plan]) -> list[Table]:
 
 
 def tier_rows(rounds: Rounds) -> list[dict[str, Any]]:
-    """Return tiers, most important first: every plan's value, and bound and gap of the plan that has bounds.
+    """Return a row for each tier, most important first, with every plan's value and the first plan's bound.
 
     `first` marks the first tier in which the plans differ, and `zero` marks tiers that are at their minimum
     of 0 in every plan.
@@ -81,7 +82,7 @@ def tier_rows(rounds: Rounds) -> list[dict[str, Any]]:
     if rounds.upgrade is not None:
         return _changed_tiers(rounds.upgrade)
     plans = rounds.plans
-    first = rounds.comparison.first_difference if rounds.comparison else None
+    first_difference = rounds.comparison.first_difference if rounds.comparison else None
     rows = []
     for tiers in zip(*(plan.tiers for plan in plans.values()), strict=True):
         best = tiers[0]
@@ -93,7 +94,7 @@ def tier_rows(rounds: Rounds) -> list[dict[str, Any]]:
                 "bound": best.bound,
                 "gap": None if best.bound is None else abs(best.bound - best.value),
                 "proven": best.proven,
-                "first": best.name == first,
+                "first": best.name == first_difference,
                 "zero": all(_is_trivial(tier) for tier in tiers),
             }
         )
@@ -137,9 +138,9 @@ def unscheduled_groups(
     """Return each plan's unscheduled pods grouped by reason, largest group first.
 
     `message` is kube-scheduler's message for the group's first pod, and `reason` is that message without node
-    counts. `why` has the headlines from `whys` for the group's pods.
+    counts. `why` has the one-line verdicts of `explain --why` on the group's pods, from `whys`.
     """
-    headlines = whys or {}
+    whys = whys or {}
     rows = []
     for name, plan in plans.items():
         by_reason: dict[tuple[tuple[str, ...], str], list[tuple[str, str]]] = defaultdict(list)
@@ -152,7 +153,7 @@ def unscheduled_groups(
                 "reason": text,
                 "message": entries[0][1],
                 "pods": [pod for pod, _ in entries],
-                "why": {pod: headlines[pod] for pod, _ in entries if pod in headlines},
+                "why": {pod: whys[pod] for pod, _ in entries if pod in whys},
             }
             for (blocked_by, text), entries in sorted(by_reason.items(), key=lambda item: -len(item[1]))
         ]

@@ -57,30 +57,40 @@ class _Change:
 
 
 def content(answer: Planned, snapshot: Snapshot | None) -> tuple[list[str], list[Table | str]]:
-    """Return the headline and the body. Without the instance, node and pod totals are omitted."""
+    """Return the headline and the body. Without the snapshot, node and pod totals are omitted."""
     report = list(blocks(_report(answer)))
     headline = [str(line) for line in takewhile(lambda block: isinstance(block, str), report)]
     body = report[len(headline) :]
     # Conditions follow the title and the conclusion.
     headline[2:2] = (f"conditional: {condition_text(item)}" for item in answer.conditions)
     if isinstance(answer, Rebalance | Consolidation):
-        body = [_batches(answer.optimal) if isinstance(b, Table) and b.title == "Moves" else b for b in body]
+        body = [
+            _batch_table(answer.optimal) if isinstance(block, Table) and block.title == "Moves" else block
+            for block in body
+        ]
     pods = snapshot.pods if snapshot else ()
     uncounted = {pod.key for pod in pods if _is_uncounted(pod)}
-    initial_nodes = {pod.key: pod.spec.node_name for pod in pods}
-    if isinstance(answer, WhatIf):  # scenarios are compared with the outcome of the unchanged round
-        initial_nodes |= answer.before.optimal.placed()
-        for eviction in answer.before.optimal.evictions:
-            initial_nodes.pop(eviction.pod, None)
-    before = Counter(node for pod, node in initial_nodes.items() if node and pod not in uncounted)
+    pods_before = Counter(
+        node for pod, node in _initial_nodes(answer, pods).items() if node and pod not in uncounted
+    )
     tables = [
         table
         for change in _changes(answer)
-        for table in _nodes(change, snapshot, before, uncounted)
+        for table in _node_tables(change, snapshot, pods_before, uncounted)
         if table.rows
     ]
     leading_blocks = 1 if isinstance(answer, WhatIf) else 0  # its verdict is its first table
     return headline, [*body[:leading_blocks], *tables, *body[leading_blocks:]]
+
+
+def _initial_nodes(answer: Planned, pods: Iterable[Pod]) -> dict[str, str | None]:
+    """Return each pod's node before the change. For what-if, that is after the unchanged cluster's round."""
+    nodes = {pod.key: pod.spec.node_name for pod in pods}
+    if isinstance(answer, WhatIf):
+        nodes |= answer.before.optimal.placed()
+        for eviction in answer.before.optimal.evictions:
+            nodes.pop(eviction.pod, None)
+    return nodes
 
 
 def _report(answer: Planned) -> RenderableType:
@@ -144,13 +154,13 @@ def _added(new_nodes: Iterable[BoughtNodes]) -> dict[str, tuple[str, str]]:
     return {node: (item.group, item.zone or UNKNOWN) for item in new_nodes for node in item.nodes}
 
 
-def _nodes(
-    change: _Change, snapshot: Snapshot | None, before: Counter[str], uncounted: Collection[str]
+def _node_tables(
+    change: _Change, snapshot: Snapshot | None, pods_before: Counter[str], uncounted: Collection[str]
 ) -> Iterator[Table]:
     """Yield the table of totals by pool and zone, which needs the snapshot, and that of changed nodes."""
-    transfers = [transfer for transfer in change.transfers if transfer[0] not in uncounted]
-    leaving = Counter(old for _, old, _ in transfers if old)
-    arriving = Counter(new for _, _, new in transfers if new)
+    transfers = [(old, new) for pod, old, new in change.transfers if pod not in uncounted]
+    leaving = Counter(old for old, _ in transfers if old)
+    arriving = Counter(new for _, new in transfers if new)
     status = dict.fromkeys(change.added, "added") | dict.fromkeys(change.removed, change.removal_label)
     changed = sorted({*status, *leaving, *arriving})
     columns = ["node", "change", "pods leaving", "pods arriving"]
@@ -161,32 +171,42 @@ def _nodes(
             raise KubestowError(
                 f"{snapshot.name}: has no node {missing[0]}; pass the answer's input as --instance"
             )
-        after = before + arriving - leaving
+        pods_after = pods_before + arriving - leaving
         columns += ["pods before", "pods after"]
-        rows = [[*row, str(before[row[0]]), str(after[row[0]])] for row in rows]
-        nodes_by_pool = defaultdict(list)
-        for node, pool in pool_of.items():
-            nodes_by_pool[pool].append(node)
-        pool_rows = []
-        for pool, nodes in sorted(nodes_by_pool.items()):
-            totals = (
-                sum(node not in change.added for node in nodes),
-                sum(node not in change.removed for node in nodes),
-                sum(before[node] for node in nodes),
-                sum(after[node] for node in nodes),
-            )
-            pool_rows.append([*pool, *map(str, totals)])
-        yield Table(
-            TITLE + change.title_suffix,
-            ["pool", "zone", "nodes before", "nodes after", "pods before", "pods after"],
-            pool_rows,
-            range(2, 6),
+        for node, row in zip(changed, rows, strict=True):
+            row += [str(pods_before[node]), str(pods_after[node])]
+        yield _pool_table(change, pool_of, pods_before, pods_after)
+    yield Table(f"Changed nodes{change.title_suffix}", columns, rows, numbers=range(2, 6))
+
+
+def _pool_table(
+    change: _Change,
+    pool_of: Mapping[str, tuple[str, str]],
+    pods_before: Counter[str],
+    pods_after: Counter[str],
+) -> Table:
+    """Return the numbers of nodes and pods in each pool and zone, before and after a change."""
+    nodes_by_pool = defaultdict(list)
+    for node, pool in pool_of.items():
+        nodes_by_pool[pool].append(node)
+    rows = []
+    for pool, nodes in sorted(nodes_by_pool.items()):
+        totals = (
+            sum(node not in change.added for node in nodes),
+            sum(node not in change.removed for node in nodes),
+            sum(pods_before[node] for node in nodes),
+            sum(pods_after[node] for node in nodes),
         )
-    yield Table(f"Changed nodes{change.title_suffix}", columns, rows, range(2, 6))
+        rows.append([*pool, *map(str, totals)])
+    columns = ["pool", "zone", "nodes before", "nodes after", "pods before", "pods after"]
+    return Table(TITLE + change.title_suffix, columns, rows, numbers=range(2, 6))
 
 
-def _batches(plan: Rebalancing | ConsolidationPlan) -> Table:
-    """Return the table of moves. A new batch starts with the first eviction after a binding."""
+def _batch_table(plan: Rebalancing | ConsolidationPlan) -> Table:
+    """Return the table of moves. A new batch starts with the first eviction after a binding.
+
+    The step `mark` requests a pod's eviction, and `leave` waits until the pod is gone.
+    """
     moves = {move.pod: move for move in plan.moves}
     rows = []
     batch = 0
@@ -199,4 +219,4 @@ def _batches(plan: Rebalancing | ConsolidationPlan) -> Table:
             after_binding = False
         if move := moves.get(step.mark or ""):
             rows.append([str(batch), move.pod, move.source, move.target])
-    return Table("Moves by batch", ["batch", "pod", "from", "to"], rows, (0,))
+    return Table("Moves by batch", ["batch", "pod", "from", "to"], rows, numbers=(0,))

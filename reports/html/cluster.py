@@ -1,6 +1,9 @@
 """Compute the cluster data of a round's HTML page: nodes by zone and rack, and each pod's node.
 
 A columnar layout keeps large pages small: nodes are indices, and shared values are stored once.
+
+A *state* is the placement of all pods before the round, or after one plan. In a `Cluster`, `n` is the index
+of a node and `r` that of a resource.
 """
 
 from __future__ import annotations

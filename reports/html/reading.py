@@ -186,10 +186,11 @@ def read_document(name: str, raw: Any) -> Document | Planned:
     check_version(name, raw)
     if isinstance(raw, dict) and "answer" in raw:
         raise InputError(name, "", "", WHY_OUTPUT_ERROR)
-    kinds = [field for field in _KINDS if isinstance(raw, dict) and field in raw]
-    if not kinds or "podsPerCopy" in raw:  # a result of `fit` also has `optimal`
+    identifying_fields = [field for field in _KINDS if isinstance(raw, dict) and field in raw]
+    if not identifying_fields or "podsPerCopy" in raw:  # a result of `fit` also has `optimal`
         raise InputError(name, "", "", f"is not {EXPECTED_DOCUMENT}")
-    return _validate(name, *_KINDS[kinds[0]], raw)
+    command, model = _KINDS[identifying_fields[0]]
+    return _validate(name, command, model, raw)
 
 
 def _plans(document: BaseModel) -> tuple[Plan, ...]:
@@ -200,9 +201,10 @@ def _plans(document: BaseModel) -> tuple[Plan, ...]:
     return (document,) if isinstance(document, Plan) else ()
 
 
-def _validate(name: str, command: str, kind: type[BaseModel], raw: Any) -> Document | Planned:
+def _validate(name: str, command: str, model: type[BaseModel], raw: Any) -> Document | Planned:
+    """Parse a document with its model. Plans and comparisons of plans are returned as `Rounds`."""
     try:
-        document = kind.model_validate(raw)
+        document = model.model_validate(raw)
         for plan in _plans(document):
             AllocationList.model_validate({"allocations": plan.allocations})
     except ValidationError as error:

@@ -1,4 +1,8 @@
-"""Compute the HTML page's data on spread constraints, PDBs, pod groups and devices, for each plan."""
+"""Compute the HTML page's data on spread constraints, PDBs, pod groups and devices, for each plan.
+
+`states` maps a name to the placement of all pods before the round or after one plan. A pod is identified by
+its index in the `Cluster`. The returned dictionaries are read by the page's template and scripts.
+"""
 
 from __future__ import annotations
 
@@ -31,24 +35,24 @@ def spread_rows(cluster: Cluster, states: Mapping[str, State]) -> list[dict[str,
     `minDomains`; it is None if no node is eligible.
     """
     pods: dict[Hashable, list[int]] = {}
-    parsed: dict[Hashable, SpreadConstraint] = {}
+    constraints: dict[Hashable, SpreadConstraint] = {}
     for i in cluster.pending:
         for constraint in constraints_of(cluster, i):
             key = (group_key(cluster, i, constraint), constraint.is_hard)
-            parsed.setdefault(key, constraint)
+            constraints.setdefault(key, constraint)
             pods.setdefault(key, []).append(i)
-    return [_spread_row(cluster, states, pods[key], constraint) for key, constraint in parsed.items()]
+    return [_spread_row(cluster, states, pods[key], constraint) for key, constraint in constraints.items()]
 
 
 def _spread_row(
     cluster: Cluster, states: Mapping[str, State], pods: list[int], constraint: SpreadConstraint
 ) -> dict[str, Any]:
-    values = cluster.domains(constraint.topology_key).values
+    domain_names = cluster.domains(constraint.topology_key).values
     by_state = {}
     for name, state in states.items():
         current = domain_counts(cluster, state, pods[0], constraint)
         by_state[name] = {
-            "counts": _domains({values[d]: number for d, number in current.counts.items()}),
+            "counts": _domain_count_texts({domain_names[d]: number for d, number in current.counts.items()}),
             "skew": max(current.counts.values()) - current.minimum if current.counts else None,
         }
     return {
@@ -65,7 +69,7 @@ def _spread_row(
     }
 
 
-def _domains(counts: Mapping[str, int]) -> list[str]:
+def _domain_count_texts(counts: Mapping[str, int]) -> list[str]:
     if len(counts) <= _MAX_DOMAINS:
         return [f"{domain}: {counts[domain]}" for domain in sorted(counts, key=natural_sort_key)]
     by_count = Counter(counts.values())
@@ -82,7 +86,7 @@ def budget_rows(cluster: Cluster, plans: Mapping[str, Plan]) -> list[dict[str, A
             violating = sum(budget.key in e.violates for e in plan.evictions)
             used[name] = {"evicted": len(evicted), "violating": violating}
         rows.append({"budget": budget.key, "allowed": budget.allowed, "used": used})
-    return sorted(rows, key=lambda row: -max(used["evicted"] for used in row["used"].values()))
+    return sorted(rows, key=lambda row: -max(usage["evicted"] for usage in row["used"].values()))
 
 
 def groups_and_devices(rounds: Mapping[str, SolvedRound], key: str | None) -> dict[str, Any]:
@@ -97,8 +101,8 @@ def groups_and_devices(rounds: Mapping[str, SolvedRound], key: str | None) -> di
 
 def _groups(topologies: Mapping[str, Topology]) -> list[dict[str, Any]]:
     rows: dict[str, dict[str, Any]] = {}
-    for name, layout in topologies.items():
-        for group in layout.groups:
+    for name, final_topology in topologies.items():
+        for group in final_topology.groups:
             row = rows.setdefault(
                 group.pod_group,
                 {
@@ -118,8 +122,8 @@ def _groups(topologies: Mapping[str, Topology]) -> list[dict[str, Any]]:
 
 def _devices(topologies: Mapping[str, Topology]) -> list[dict[str, Any]]:
     rows: dict[tuple[str, str], dict[str, Any]] = {}
-    for name, layout in topologies.items():
-        for location, device in _located_devices(layout):
+    for name, final_topology in topologies.items():
+        for location, device in _located_devices(final_topology):
             row = rows.setdefault(
                 (location, device.device), {"device": device.device, "place": location, "after": {}}
             )
@@ -131,10 +135,10 @@ def _devices(topologies: Mapping[str, Topology]) -> list[dict[str, Any]]:
     return list(rows.values())
 
 
-def _located_devices(layout: Topology) -> Iterator[tuple[str, TopologyDevice]]:
+def _located_devices(final_topology: Topology) -> Iterator[tuple[str, TopologyDevice]]:
     """Yield each device with the node or domain that it belongs to; empty if it spans several domains."""
-    for domain in layout.domains:
+    for domain in final_topology.domains:
         for node in domain.nodes:
             yield from ((node.node, device) for device in node.devices)
         yield from ((domain.domain or "", device) for device in domain.devices)
-    yield from (("", device) for device in layout.devices)
+    yield from (("", device) for device in final_topology.devices)

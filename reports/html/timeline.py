@@ -120,6 +120,7 @@ def _timeline(entries: Iterable[Mapping[str, Any]], end: float) -> Timeline:
             continue
         for name, delta in changes:
             current[name] += delta
+        # Events at the same time share one point, which has the values after the last of them.
         if not seconds or seconds[-1] != entry["t"]:
             seconds.append(entry["t"])
             for values in series.values():

@@ -44,30 +44,13 @@ def locate_devices(cluster: Cluster, state: State, node_domains: Sequence[str | 
     if index is None or state.claims is None:
         return DeviceLocations({}, {}, ())
     inventory = index.inventory
-    # For each device, the names of its holders, and whether this round allocated it to them.
-    holders: dict[DeviceId, dict[str, bool]] = {}
-    initial_allocations = index.initial_allocations
-    for key, allocation in state.claims.allocations.items():
-        names = [_holder(cluster, consumer) for consumer in state.claims.reserved.get(key, ())]
-        is_new = initial_allocations.get(key) is not allocation
-        for result in (result for result in allocation.results if not result.admin):
-            for name in sorted(names) or [f"claim {key}"]:
-                holders.setdefault(result.id, {})[name] = is_new
-    nodes: dict[int, list[int]] = defaultdict(list)  # by device number, the nodes that can access it
-    devices: dict[int, Device] = {}
-    for n in range(cluster.n_nodes):
-        for pool in inventory.view(n).pools:
-            for device in pool.devices:
-                if device.nodes is None or device.nodes[n]:
-                    devices[device.number] = device
-                    nodes[device.number].append(n)
+    holders = _device_holders(cluster, state)
     allocated = {inventory.identify(id_) for id_ in holders}
     node_local: dict[int, list[TopologyDevice]] = defaultdict(list)
     domain_local: dict[str | None, list[TopologyDevice]] = defaultdict(list)
     cross_domain: list[TopologyDevice] = []
-    for number, device in sorted(devices.items()):
+    for device, accessible_nodes in _devices_with_nodes(inventory, cluster.n_nodes):
         entry = _describe_device(inventory, device, holders.get(device.id, {}), allocated)
-        accessible_nodes = nodes[number]
         domains = {node_domains[n] for n in accessible_nodes}
         if len(accessible_nodes) == 1:
             node_local[accessible_nodes[0]].append(entry)
@@ -80,6 +63,35 @@ def locate_devices(cluster: Cluster, state: State, node_domains: Sequence[str | 
         {domain: tuple(entries) for domain, entries in domain_local.items()},
         tuple(cross_domain),
     )
+
+
+def _device_holders(cluster: Cluster, state: State) -> dict[DeviceId, dict[str, bool]]:
+    """For each allocated device, map the name of each holder to whether this round allocated it."""
+    index = device_index(cluster)
+    assert index is not None
+    assert state.claims is not None
+    holders: dict[DeviceId, dict[str, bool]] = {}
+    for key, allocation in state.claims.allocations.items():
+        names = [_holder(cluster, consumer) for consumer in state.claims.reserved.get(key, ())]
+        is_new = index.initial_allocations.get(key) is not allocation
+        for result in allocation.results:
+            if not result.admin:  # admin access does not take a device from others
+                for name in sorted(names) or [f"claim {key}"]:
+                    holders.setdefault(result.id, {})[name] = is_new
+    return holders
+
+
+def _devices_with_nodes(inventory: Inventory, node_count: int) -> list[tuple[Device, list[int]]]:
+    """Return the devices in the order of their numbers, each with the nodes that can access it."""
+    devices: dict[int, Device] = {}
+    nodes: dict[int, list[int]] = defaultdict(list)
+    for n in range(node_count):
+        for pool in inventory.view(n).pools:
+            for device in pool.devices:
+                if device.nodes is None or device.nodes[n]:
+                    devices[device.number] = device
+                    nodes[device.number].append(n)
+    return [(devices[number], nodes[number]) for number in sorted(devices)]
 
 
 def _holder(cluster: Cluster, consumer: Consumer) -> str:
@@ -106,8 +118,9 @@ def _describe_device(
 def _is_exhausted(inventory: Inventory, device: Device, allocated: set[int]) -> bool:
     """Whether allocated devices have used too much of a shared counter that this device needs."""
     counters = inventory.counters
-    for number, amount in device.counters:
-        used = sum((a for i, a in counters.consumers[number].items() if i in allocated), Fraction(0))
-        if used + amount > counters.values[number]:
+    for counter, amount in device.counters:
+        consumption = counters.consumers[counter]  # by the identity of each device that draws on the counter
+        used = sum((consumption[identity] for identity in consumption if identity in allocated), Fraction(0))
+        if used + amount > counters.values[counter]:
             return True
     return False

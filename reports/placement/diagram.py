@@ -1,6 +1,7 @@
 """Draw the topology diagram of a plan: a box per domain, a line per node and a letter per pod group.
 
-Large clusters get a table with a row per domain instead.
+A *domain* is the set of nodes with one value of a label, such as a rack. Large clusters get a table with a
+row per domain instead.
 """
 
 from collections import Counter
@@ -66,7 +67,7 @@ def topology_report(plan: Plan, topology: Topology, view: View = EVERYTHING) -> 
     return Group(
         *headline(plan),
         *view.filter_note,
-        *(_rows(topology, symbol_set) if large else _boxes(topology, symbol_set)),
+        *(_domain_table(topology, symbol_set) if large else _boxes(topology, symbol_set)),
         *_groups(topology, symbol_set),
         *_legend(topology, symbol_set),
         *unscheduled_section(plan, view),
@@ -119,7 +120,7 @@ def _letter(k: int) -> str:
 
 
 def _draw_symbols(symbols: Sequence[Symbol]) -> Text:
-    """Draw symbols one by one; many, or those with more than a letter, are counted."""
+    """Draw symbols one by one, or as counts if there are many or one has several characters."""
     text = Text()
     if len(symbols) <= MAX_SYMBOLS and all(len(character) == 1 for character, _ in symbols):
         for character, style in symbols:
@@ -136,7 +137,7 @@ def _count_symbols(symbols: Sequence[Symbol]) -> Text:
     return text
 
 
-def _amounts(amounts: Iterable[Amount]) -> str:
+def _usage_text(amounts: Iterable[Amount]) -> str:
     parts = []
     for amount in amounts:
         if not amount.allocatable:
@@ -176,12 +177,12 @@ def _box(key: str | None, domain: TopologyDomain, contents: RenderableType) -> R
 def _wide_contents(domain: TopologyDomain, symbol_set: _SymbolSet) -> RenderableType:
     """Draw a line for each node."""
     table = Table.grid(padding=(0, 2, 0, 0), pad_edge=False)
-    devices = any(node.devices for node in domain.nodes)
-    for _ in range(4 if devices else 3):
+    has_devices = any(node.devices for node in domain.nodes)
+    for _ in range(4 if has_devices else 3):
         table.add_column(no_wrap=True)
     for node in domain.nodes:
-        cells = [Text(node.node), Text(_amounts(node.amounts), style="dim"), _pods(node, symbol_set)]
-        table.add_row(*cells, *([_devices(node.devices, symbol_set)] if devices else []))
+        cells = [Text(node.node), Text(_usage_text(node.amounts), style="dim"), _pods(node, symbol_set)]
+        table.add_row(*cells, *([_devices(node.devices, symbol_set)] if has_devices else []))
     parts: list[RenderableType] = [table]
     if domain.devices:
         parts.append(Text.assemble(("devices ", "dim"), _devices(domain.devices, symbol_set)))
@@ -193,7 +194,7 @@ def _narrow_contents(domain: TopologyDomain, symbol_set: _SymbolSet) -> Renderab
     table = Table.grid()
     table.add_column(no_wrap=True)
     for node in domain.nodes:
-        amounts = [Text(_amounts([amount]), style="dim") for amount in node.amounts]
+        amounts = [Text(_usage_text([amount]), style="dim") for amount in node.amounts]
         parts = [*amounts, _pods(node, symbol_set), _devices(node.devices, symbol_set)]
         for cell in (Text(node.node), *(Text.assemble("  ", part) for part in parts if part)):
             table.add_row(cell)
@@ -233,7 +234,7 @@ def _drawing_order(pods: Sequence[TopologyPod]) -> list[TopologyPod]:
 # -- a row for each domain --
 
 
-def _rows(topology: Topology, symbol_set: _SymbolSet) -> list[RenderableType]:
+def _domain_table(topology: Topology, symbol_set: _SymbolSet) -> list[RenderableType]:
     rows = []
     for domain in topology.domains:
         pods = [symbol_set.of_pod(pod) for node in domain.nodes for pod in _drawing_order(node.pods)]
@@ -243,7 +244,7 @@ def _rows(topology: Topology, symbol_set: _SymbolSet) -> list[RenderableType]:
             (
                 _heading(topology.key, domain),
                 str(len(domain.nodes)),
-                _amounts(_total_amounts(domain)),
+                _usage_text(_total_amounts(domain)),
                 f"{allocated}/{len(devices)}" if devices else "",
                 _count_symbols(pods),
             )
@@ -257,7 +258,10 @@ def _total_amounts(domain: TopologyDomain) -> list[Amount]:
     for amount in (amount for node in domain.nodes for amount in node.amounts):
         requested, allocatable = totals.get(amount.resource, (0, 0))
         totals[amount.resource] = (requested + amount.requested, allocatable + amount.allocatable)
-    return [Amount(resource=r, requested=a, allocatable=b) for r, (a, b) in totals.items()]
+    return [
+        Amount(resource=resource, requested=requested, allocatable=allocatable)
+        for resource, (requested, allocatable) in totals.items()
+    ]
 
 
 # -- below the picture --

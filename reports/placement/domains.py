@@ -1,4 +1,8 @@
-"""Group the final placement of a plan by the topology domains of a node label, for the diagram."""
+"""Group the final placement of a plan by the topology domains of a node label, for the diagram.
+
+A *domain* is the set of nodes with one value of that label, the *topology key*: a zone or rack, for example.
+In a `Cluster`, `n`, `i` and `r` are the indices of a node, a pod and a resource.
+"""
 
 from __future__ import annotations
 
@@ -99,7 +103,7 @@ class _TopologyBuilder:
         self._cluster = cluster
         self._state = state
         self._key = key
-        self._new = frozenset(cluster.pod_index[pod] for pod in plan.placed())
+        self._newly_placed = frozenset(cluster.pod_index[pod] for pod in plan.placed())
         self._evicted: dict[int, list[int]] = defaultdict(list)
         for eviction in plan.evictions:
             pod = cluster.pod_index[eviction.pod]
@@ -116,7 +120,7 @@ class _TopologyBuilder:
         domains = [
             TopologyDomain(
                 domain=domain,
-                within=self._within(members[domain]),
+                within=self._common_labels(members[domain]),
                 nodes=tuple(
                     self._node(n, resources, devices.by_node.get(n, ()))
                     for n in sorted(members[domain], key=lambda n: natural_sort_key(cluster.node_names[n]))
@@ -136,7 +140,7 @@ class _TopologyBuilder:
     def _domain(self, n: int) -> str | None:
         return None if self._key is None else self._cluster.nodes[n].metadata.labels.get(self._key)
 
-    def _within(self, nodes: Iterable[int]) -> dict[str, str]:
+    def _common_labels(self, nodes: Iterable[int]) -> dict[str, str]:
         """Return the pod groups' other topology labels that have one value on all these nodes."""
         keys = dict.fromkeys(
             key for group in groups(self._cluster) for key in (*group.topology_keys, *group.preferred_keys)
@@ -168,7 +172,7 @@ class _TopologyBuilder:
     def _node(self, n: int, resources: list[int], devices: tuple[TopologyDevice, ...]) -> TopologyNode:
         cluster, state = self._cluster, self._state
         pods_on_node = [
-            self._pod(i, "placed" if i in self._new else "running") for i in sorted(state.pods_on(n))
+            self._pod(i, "placed" if i in self._newly_placed else "running") for i in sorted(state.pods_on(n))
         ]
         return TopologyNode(
             node=cluster.node_names[n],
@@ -195,7 +199,7 @@ class _TopologyBuilder:
         domains = {node_domains[n] for n in member_nodes}
         return TopologyGroup(
             pod_group=group.key,
-            placed=sum(i in self._new for i in group.members),
+            placed=sum(i in self._newly_placed for i in group.members),
             waiting=len(group.pending) + len(group.gated),
             standing=len(member_nodes),
             min_count=group.min_count,

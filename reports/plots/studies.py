@@ -2,8 +2,10 @@
 
 Curves are drawn without smoothing. A scheduler has the same colour and marker in every figure of a study.
 
-A *share* (`GreedyShare`) is the statistic of one scheduler on one family of instances: how often it is
-optimal, and its mean gap to the optimum.
+A *variant* is a named set of scheduling settings, and a *family* is a group of instances from one source
+(docs/studies.md). A *swept* parameter is a generator argument that has several values. Each entry of
+`StudyReport.shares` is called a *summary* here: it has one scheduler's mean gap to the optimum on one family,
+and the values of the swept parameters in its `axes`.
 """
 
 from __future__ import annotations
@@ -61,7 +63,7 @@ def images_of(report: StudyReport) -> dict[str, bytes]:
         return {}
     figures = {
         f"Gap against {parameter}": sweep(report, parameter)
-        for parameter in _parameters(report)
+        for parameter in _swept_parameters(report)
         if len(_panels(report, parameter)) <= _MAX_PANELS
     }
     titles = {"gaps": "Gap by tier", "survival": "Time to proof", "profiles": "Performance profiles"}
@@ -75,7 +77,7 @@ def images_of(report: StudyReport) -> dict[str, bytes]:
     return {title: render_figure(figure, ".svg") for title, figure in figures.items()}
 
 
-class _Spec(NamedTuple):
+class _FigureSpec(NamedTuple):
     """How to draw a figure, whether a study has data for it, and what to say if it has none."""
 
     draw: Callable[[StudyReport], Figure]
@@ -83,11 +85,15 @@ class _Spec(NamedTuple):
     reason: str
 
 
-def _figure_specs(report: StudyReport) -> Mapping[str, _Spec]:
+def _figure_specs(report: StudyReport) -> Mapping[str, _FigureSpec]:
     return {
-        "survival": _Spec(survival, bool(report.survival), "the optimal scheduler has no completed run"),
-        "profiles": _Spec(profiles, bool(report.profiles), "needs two variants of the optimal scheduler"),
-        "gaps": _Spec(gaps, bool(_tier_rows(report)), "no scheduler is behind in any tier"),
+        "survival": _FigureSpec(
+            survival, bool(report.survival), "the optimal scheduler has no completed run"
+        ),
+        "profiles": _FigureSpec(
+            profiles, bool(report.profiles), "needs two variants of the optimal scheduler"
+        ),
+        "gaps": _FigureSpec(gaps, bool(_tier_rows(report)), "no scheduler is behind in any tier"),
     }
 
 
@@ -112,7 +118,7 @@ def _scheduler_legend(figure: Figure, styles: Mapping[str, Mapping[str, Any]], *
 
 
 def _error_bars(points: Sequence[tuple[float, float | None, float | None]]) -> list[list[float]]:
-    """Return the distances from each mean to both ends of its confidence interval.
+    """For points (mean, low, high), return the lengths of the error bars below and above the means.
 
     With few resamples an interval may exclude its mean, so negative distances become 0.
     """
@@ -122,25 +128,26 @@ def _error_bars(points: Sequence[tuple[float, float | None, float | None]]) -> l
     ]
 
 
-def _parameters(report: StudyReport) -> list[str]:
-    return list(dict.fromkeys(name for share in report.shares for name in share.axes))
+def _swept_parameters(report: StudyReport) -> list[str]:
+    return list(dict.fromkeys(name for summary in report.shares for name in summary.axes))
 
 
 def _panels(report: StudyReport, parameter: str) -> dict[str, list[GreedyShare]]:
-    """Group the shares that differ only in a parameter and their scheduler, by title."""
-    several_variants = len({share.variant for share in report.shares}) > 1
+    """Return the summaries of each panel, by title. They differ only in `parameter` and their scheduler."""
+    several_variants = len({summary.variant for summary in report.shares}) > 1
     panels: dict[str, list[GreedyShare]] = {}
-    for share in report.shares:
-        if share.family is not None and parameter in share.axes:
-            before, _, after = share.family.rpartition(f" {parameter}={share.axes[parameter]}")
-            title = before + after + (f", {share.variant}" if several_variants else "")
-            panels.setdefault(title, []).append(share)
+    for summary in report.shares:
+        if summary.family is not None and parameter in summary.axes:
+            # The title is the family's name without this parameter, such as `packing pods=20`.
+            before, _, after = summary.family.rpartition(f" {parameter}={summary.axes[parameter]}")
+            title = before + after + (f", {summary.variant}" if several_variants else "")
+            panels.setdefault(title, []).append(summary)
     return panels
 
 
 def sweep(report: StudyReport, parameter: str | None = None) -> Figure:
     """Draw each scheduler's mean gap against a parameter, in a panel for each setting of the others."""
-    parameters = _parameters(report)
+    parameters = _swept_parameters(report)
     if not parameters:
         raise KubestowError(
             "--figure sweep: needs optimal, another scheduler, and a list such as with: {nodes: [4, 8]}"
@@ -157,30 +164,37 @@ def sweep(report: StudyReport, parameter: str | None = None) -> Figure:
     rows = math.ceil(len(panels) / columns)
     figure = new_figure(width=max(4.5, 3.0 * columns), height=0.7 + 2.4 * rows)
     styles = _scheduler_styles(report)
-    for number, (title, shares) in enumerate(panels.items()):
+    for number, (title, summaries) in enumerate(panels.items()):
         axes = figure.add_subplot(rows, columns, number + 1, sharey=figure.axes[0] if number else None)
-        positions = _place_ticks(axes, list(dict.fromkeys(share.axes[parameter] for share in shares)))
-        for scheduler, style in styles.items():
-            by_position = {positions[s.axes[parameter]]: s for s in shares if s.scheduler == scheduler}
-            points = [
-                (by_position[x].gap or 0.0, by_position[x].gap_low, by_position[x].gap_high)
-                for x in sorted(by_position)
-            ]
-            if points:
-                means = [mean for mean, _, _ in points]
-                axes.errorbar(sorted(by_position), means, yerr=_error_bars(points), capsize=3, **style)
+        _plot_mean_gaps(axes, summaries, parameter, styles)
         axes.set_title(" ".join(title.split()), fontsize=9)
         axes.set_xlabel(parameter)
         axes.grid(axis="y", color="#e4e4e4")
-        axes.yaxis.set_major_formatter(lambda share, _: f"{100 * share:g}")
+        axes.yaxis.set_major_formatter(lambda fraction, _: f"{100 * fraction:g}")
         if number % columns == 0:
             axes.set_ylabel("gap to the optimum (%)")
-    highest = (
-        max(share.gap_high or share.gap or 0.0 for shares in panels.values() for share in shares) or 0.01
-    )
+    tops = [item.gap_high or item.gap or 0.0 for summaries in panels.values() for item in summaries]
+    highest = max(tops) or 0.01  # if all gaps are 0, show the axis up to 1 %
     figure.axes[0].set_ylim(-0.04 * highest, 1.08 * highest)
     _scheduler_legend(figure, styles)
     return figure
+
+
+def _plot_mean_gaps(
+    axes: Axes, summaries: Sequence[GreedyShare], parameter: str, styles: Mapping[str, Mapping[str, Any]]
+) -> None:
+    """Draw one panel of `sweep`: a line with error bars for each scheduler."""
+    positions = _place_ticks(axes, list(dict.fromkeys(summary.axes[parameter] for summary in summaries)))
+    for scheduler, style in styles.items():
+        by_position = {
+            positions[summary.axes[parameter]]: (summary.gap or 0.0, summary.gap_low, summary.gap_high)
+            for summary in summaries
+            if summary.scheduler == scheduler
+        }
+        if by_position:
+            points = [by_position[x] for x in sorted(by_position)]
+            means = [mean for mean, _, _ in points]
+            axes.errorbar(sorted(by_position), means, yerr=_error_bars(points), capsize=3, **style)
 
 
 def _place_ticks(axes: Axes, values: Sequence[str]) -> dict[str, float]:

@@ -2,12 +2,15 @@
 
 A comparison may have a third placement, `given`. It is an external scheduler's plan or, with `--reschedule`,
 the placement that the cluster has today; `hindsight` then summarises what rescheduling would gain.
+
+Plans are compared by *tiers*, the levels of the objective, and the first tier that differs decides. A tier is
+`proven` if no plan is better in it; its bound is marked "open" otherwise.
 """
 
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from ...models import tiers as names
+from ...models import tiers as tier_names
 from ...models.plan import ComparedPod, ComparedTier, Comparison, Hindsight, Plan
 from ..diagnosis.pending import causes_section
 from ..terminal.output import section
@@ -61,7 +64,7 @@ def comparison_report(comparison: Comparison, view: View = EVERYTHING) -> Render
 
 
 def _causes(comparison: Comparison, view: View) -> list[RenderableType]:
-    """List greedy's root causes, unless the conclusion already accounts for every unscheduled pod."""
+    """List why greedy leaves pods pending, unless the optimal plan places every pod."""
     causes = comparison.greedy.pending_causes
     if not comparison.optimal.unschedulable:
         return []
@@ -77,7 +80,7 @@ def comparison_conclusion(comparison: Comparison) -> str:
         if comparison.optimal.status == "OPTIMAL":
             return "Greedy is optimal here: no plan is better in any tier."
         return "Equal in every tier so far; unproven tiers may still improve."
-    match = names.OF_LEVEL.fullmatch(tier.name)
+    match = tier_names.OF_LEVEL.fullmatch(tier.name)  # such as evicted[priority=100,victim=0]
     if match is None:
         return _preference_conclusion(tier)
     kind, priority, victim_priority = match.groups()
@@ -105,9 +108,9 @@ def _sufficient_count(tier: ComparedTier) -> str:
 
 def _preference_conclusion(tier: ComparedTier) -> str:
     description = {
-        names.FALLBACK: "Greedy violates fallback constraints by a skew of",
-        names.FIRST_AVAILABLE: "Greedy's device choices are further from first choice:",
-        names.DESIRED_COUNT: "Greedy leaves less capacity for the groups' desiredCount:",
+        tier_names.FALLBACK: "Greedy violates fallback constraints by a skew of",
+        tier_names.FIRST_AVAILABLE: "Greedy's device choices are further from first choice:",
+        tier_names.DESIRED_COUNT: "Greedy leaves less capacity for the groups' desiredCount:",
     }.get(tier.name, f"Both place the same pods, but differ in the preference '{tier.name}':")
     return f"{description} {tier.greedy} against {tier.optimal}."
 
@@ -141,7 +144,9 @@ def _soft_constraints(comparison: Comparison) -> list[RenderableType]:
         "ScheduleAnyway topology spread": (optimal.topology_spread, greedy.topology_spread),
     }
     rows: list[tuple[RenderableType, ...]] = [
-        (kind, str(a), str(b)) for kind, (a, b) in counts.items() if a or b
+        (kind, str(in_optimal), str(in_greedy))
+        for kind, (in_optimal, in_greedy) in counts.items()
+        if in_optimal or in_greedy
     ]
     return section(
         "Pods with unmet soft constraints",
@@ -259,10 +264,10 @@ def _compare_plans(given: Plan, other: Plan, name: str) -> str:
 
 
 def _hindsight(hindsight: Hindsight) -> list[str]:
-    names = f": {listed(hindsight.admitted)}" if hindsight.admitted else ""
+    pod_names = f": {listed(hindsight.admitted)}" if hindsight.admitted else ""
     moved = count(len(hindsight.rescheduled), "running pod")
     admitted = count(len(hindsight.admitted), "pending pod")
-    lines = [f"With {moved} rescheduled, {admitted} could run{names}."]
+    lines = [f"With {moved} rescheduled, {admitted} could run{pod_names}."]
     if displaced := hindsight.displaced:
         lines.append(
             f"In exchange, {count(len(displaced), 'running pod')} would be pending: {listed(displaced)}."

@@ -38,9 +38,8 @@ def with_conditions(report: RenderableType, conditions: Sequence[VerdictConditio
     if hidden:
         lines.append(Text(f"and {count(hidden, 'more condition')} (-o json has all of them)", "dim"))
     parts = [report]
-    while (
-        isinstance(parts[0], Group) and parts[0].renderables
-    ):  # unpack nested groups to reach the first line
+    # Unpack nested groups to reach the first line.
+    while isinstance(parts[0], Group) and parts[0].renderables:
         parts[:1] = parts[0].renderables
     if isinstance(parts[0], Text):
         lines[0] = Text.assemble(parts.pop(0), "; ", lines[0])  # type: ignore[arg-type]

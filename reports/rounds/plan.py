@@ -1,4 +1,12 @@
-"""The terminal report of `kubestow solve`, and the one-line summaries of a plan that other reports use."""
+"""The terminal report of `kubestow solve`, and the one-line summaries of a plan that other reports use.
+
+A plan comes from `optimal`, kubestow's solver, or `greedy`, the simulated kube-scheduler. Its objective is a
+list of *tiers* that are compared in order. A *nominated* pod fits its node only after other pods are gone. A
+*fallback* is a hard spread constraint that a pod may exceed (KEP-3990). `INADMISSIBLE` lists the ways in
+which greedy's outcome can break the rules of a plan.
+
+A `View` selects the pods that get rows, and adds the columns of wide tables.
+"""
 
 from collections import defaultdict
 from typing import Any, Final
@@ -33,7 +41,7 @@ def plan_report(plan: Plan, view: View = EVERYTHING) -> RenderableType:
         *_tiers(plan),
         *(_placed_pods(plan, view) if view.wide else _placements(plan, view)),
         *_evictions(plan, view),
-        *_groups(plan, view),
+        *_pod_groups(plan, view),
         *_allocations(plan, view),
         *_fallbacks(plan, view),
         *unscheduled_section(plan, view),
@@ -71,11 +79,11 @@ def first_gap(plan: Plan) -> str:
     """Describe the gap of the first unproven tier."""
     for tier in plan.tiers:
         if not tier.proven:
-            return f"{tier.name} is {tier.value}, {_bound(tier)}"
+            return f"{tier.name} is {tier.value}, {_bound_text(tier)}"
     return "every tier is proven"
 
 
-def _bound(tier: Tier) -> str:
+def _bound_text(tier: Tier) -> str:
     if tier.bound is None:
         return "with no bound yet"
     side = "at most" if tier.sense == "max" else "at least"
@@ -107,7 +115,7 @@ def violation_price(plan: Plan) -> list[str]:
     caveat = "" if alternative.proven else "; a search with that option may do better"
     difference = ""
     if match := OF_LEVEL.fullmatch(alternative.first_difference or ""):
-        priority = match[2]
+        _, priority, _ = match.groups()
         direction = "fewer" if alternative.loss > 0 else "more"
         difference = f", {abs(alternative.loss)} {direction} at priority {priority}"
     pods = count(alternative.scheduled, "pod")
@@ -141,6 +149,7 @@ def _at_most(limit: int, noun: str) -> str:
 
 
 def _is_trivial(tier: Tier) -> bool:
+    """Whether a tier is at its minimum of 0, and so is not worth a row."""
     return tier.value == 0 and tier.sense == "min" and tier.bound in (0, None)
 
 
@@ -201,17 +210,26 @@ def _evictions(plan: Plan, view: View) -> list[RenderableType]:
     rows: list[tuple[RenderableType, ...]] = []
     row_groups: list[RowGroup] = []
     for eviction in plan.evictions:
-        preemptor, violates = eviction.preemptor or "", listed(eviction.violates)
+        preemptor = eviction.preemptor or ""
+        violates = listed(eviction.violates)
         if not (view.shows(eviction.pod) or (preemptor and view.shows(preemptor))):
             continue
-        pod_cells, zone = view.pod_cells(eviction.pod), view.node_cells(eviction.node)
+        pod_cells = view.pod_cells(eviction.pod)
+        node_cells = view.node_cells(eviction.node)
         beneficiary = preemptor or "none (wasted)"
-        red = Text(violates, style="red")
-        row: tuple[RenderableType, ...] = (eviction.pod, *pod_cells, eviction.node, *zone, beneficiary, red)
+        violates_cell = Text(violates, style="red")
+        row: tuple[RenderableType, ...] = (
+            eviction.pod,
+            *pod_cells,
+            eviction.node,
+            *node_cells,
+            beneficiary,
+            violates_cell,
+        )
         rows.append(row)
         # A long table merges evictions whatever their node and preemptor, but keeps wasted ones apart.
         wasted_note = "" if preemptor else beneficiary
-        blanks = ("",) * len((*pod_cells, eviction.node, *zone))
+        blanks = ("",) * len((*pod_cells, eviction.node, *node_cells))
         row_groups.append(RowGroup([eviction.pod], (*blanks, wasted_note, violates)))
     columns = ("pod", *view.pod_columns, "node", *view.node_columns, "preemptor", "violates")
     return section(
@@ -219,7 +237,7 @@ def _evictions(plan: Plan, view: View) -> list[RenderableType]:
     )
 
 
-def _groups(plan: Plan, view: View) -> list[RenderableType]:
+def _pod_groups(plan: Plan, view: View) -> list[RenderableType]:
     rows = [
         (p.pod_group, p.key, p.domain, str(p.scheduled))
         for p in plan.placements

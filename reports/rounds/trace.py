@@ -1,4 +1,7 @@
-"""The terminal report of `kubestow trace`, which shows each cycle of the simulated kube-scheduler."""
+"""The terminal report of `kubestow trace`, which shows each cycle of the simulated kube-scheduler.
+
+It is rendered from the JSON document, whose fields are listed in `models.results.documents.Trace`.
+"""
 
 from collections import Counter
 from collections.abc import Iterator, Mapping
@@ -41,7 +44,7 @@ def trace_report(instance: str, document: Mapping[str, Any], view: View = EVERYT
             cycle["node"] or "",
             *view.node_cells(cycle["node"]),
             _score(cycle),
-            _outcome(cycle),
+            _reason(cycle),
         )
         for cycle in shown
     ]
@@ -49,8 +52,10 @@ def trace_report(instance: str, document: Mapping[str, Any], view: View = EVERYT
     blank_pod_cells = ("",) * len(view.pod_columns)
     blank_node_cells = ("",) * len(("node", *view.node_columns, "score"))
     row_groups = [
-        RowGroup([c["pod"]], (*blank_pod_cells, c["result"], *blank_node_cells, _grouping_reason(c)))
-        for c in shown
+        RowGroup(
+            [cycle["pod"]], (*blank_pod_cells, cycle["result"], *blank_node_cells, _grouping_reason(cycle))
+        )
+        for cycle in shown
     ]
     return Group(
         Text.assemble((instance, "bold"), f": {count(len(cycles), 'cycle')}{headline}"),
@@ -81,11 +86,11 @@ def _score(cycle: Mapping[str, Any]) -> str:
 def _grouping_reason(cycle: Mapping[str, Any]) -> str:
     """Return a cycle's reason in a form that similar cycles share."""
     if cycle["result"] == "unschedulable":
-        return without_node_counts(_outcome(cycle))
+        return without_node_counts(_reason(cycle))
     return "evicts pods" if cycle.get("victims") else ""
 
 
-def _outcome(cycle: Mapping[str, Any]) -> str:
+def _reason(cycle: Mapping[str, Any]) -> str:
     """Return a cycle's message, victims, or rejected node counts by plugin."""
     if cycle["result"] == "unschedulable":
         return str(cycle.get("message", ""))

@@ -1,7 +1,8 @@
 """The terminal report of `kubestow what-if`.
 
 A *scenario* is a set of changes to the cluster. The report compares the round of each scenario with the round
-of the unchanged cluster, called `before`.
+of the unchanged cluster, called `before`. Each round is solved by `optimal`, kubestow's solver, and by
+`greedy`, the simulated kube-scheduler. A *tier* is one level of the lexicographic objective.
 """
 
 from collections import Counter
@@ -43,7 +44,7 @@ _EFFECT_TEXTS: Final[dict[Fate, tuple[str, str]]] = {
 }
 """Each effect on a pod, worded for the summary and for the table, most important first."""
 
-_ORDER: Final = {kind: number for number, kind in enumerate(_EFFECT_TEXTS)}
+_EFFECT_RANK: Final = {kind: number for number, kind in enumerate(_EFFECT_TEXTS)}
 
 
 def what_if_report(answer: WhatIf, view: View = EVERYTHING) -> RenderableType:
@@ -55,7 +56,7 @@ def what_if_report(answer: WhatIf, view: View = EVERYTHING) -> RenderableType:
     ]
     details = _rounds(answer)
     for scenario in answer.scenarios:
-        details += _scenario(scenario, view)
+        details += _scenario_details(scenario, view)
         details += assumptions_section(scenario.assumptions)
     return Group(*parts, Details(details, _ranking(answer) if len(answer.scenarios) > 1 else details))
 
@@ -64,8 +65,8 @@ def _ranking(answer: WhatIf) -> list[RenderableType]:
     """Return a row for each scenario, the most harmful first."""
     rows = [_round_row("before", answer.before, "")]
     rows += [
-        _round_row(each.name, each.after, _summary(each.pods) or _recreated_in_place(each) or "none")
-        for each in sorted(answer.scenarios, key=_impact, reverse=True)
+        _round_row(each.name, each.after, _effect_counts(each.pods) or _recreated_in_place(each) or "none")
+        for each in sorted(answer.scenarios, key=_harm, reverse=True)
     ]
     columns = ("", "scheduled", "evictions", "violations", "greedy", "effect in the best plan", "proof")
     return [
@@ -77,7 +78,7 @@ def _ranking(answer: WhatIf) -> list[RenderableType]:
     ]
 
 
-def _impact(scenario: WhatIfScenario) -> tuple[int, int, int]:
+def _harm(scenario: WhatIfScenario) -> tuple[int, int, int]:
     """Return the numbers of hanging rollouts, of pods that do not run, and of all affected pods."""
     stopped = sum(pod.change in ("waits", "queues", "evicted", "lost") for pod in scenario.pods)
     return sum(not rollout.completes for rollout in scenario.rollouts), stopped, len(scenario.pods)
@@ -86,7 +87,7 @@ def _impact(scenario: WhatIfScenario) -> tuple[int, int, int]:
 def _headline(answer: WhatIf) -> str:
     scenarios = answer.scenarios
     if len(scenarios) == 1:
-        summary = _summary(scenarios[0].pods) or _recreated_in_place(scenarios[0])
+        summary = _effect_counts(scenarios[0].pods) or _recreated_in_place(scenarios[0])
         effect = f"after the change: {summary or 'no pod is affected'}"
     else:
         affected = sum(bool(each.pods or each.made_again) for each in scenarios)
@@ -125,17 +126,17 @@ def _scheduled(plan: Plan) -> str:
     return f"{placed} of {placed + len(plan.unschedulable)}"
 
 
-def _scenario(scenario: WhatIfScenario, view: View) -> list[RenderableType]:
+def _scenario_details(scenario: WhatIfScenario, view: View) -> list[RenderableType]:
     title = f": {scenario.title}" if scenario.title else ""
     parts: list[RenderableType] = [Text(""), Text.assemble((scenario.name, "bold"), title)]
-    parts += [Text(f"  {line}") for line in _effects(scenario, view)]
+    parts += [Text(f"  {line}") for line in _direct_effects(scenario, view)]
     parts += [
-        Text(line, style="bold") for line in (*map(_rollout, scenario.rollouts), *_conclusions(scenario))
+        Text(line, style="bold") for line in (*map(_rollout_text, scenario.rollouts), *_conclusions(scenario))
     ]
     return [*parts, *_tiers(scenario), *_pods(scenario, view)]
 
 
-def _effects(scenario: WhatIfScenario, view: View) -> list[str]:
+def _direct_effects(scenario: WhatIfScenario, view: View) -> list[str]:
     """Describe a scenario's direct effects, before scheduling."""
     recreated = [item.pod for item in scenario.made_again]
     rows = (
@@ -154,7 +155,7 @@ def _effects(scenario: WhatIfScenario, view: View) -> list[str]:
     return [*lines, *(f"note: {note}" for note in scenario.notes)]
 
 
-def _rollout(rollout: Rollout) -> str:
+def _rollout_text(rollout: Rollout) -> str:
     if rollout.completes:
         return f"The rollout of {rollout.workload} completes: {count(rollout.desired, 'pod')} updated."
     progress = f"{rollout.updated} of {count(rollout.desired, 'pod')} updated and {rollout.ready} ready"
@@ -163,8 +164,8 @@ def _rollout(rollout: Rollout) -> str:
 
 def _conclusions(scenario: WhatIfScenario) -> list[str]:
     """Summarise a scenario's effect on the pods, in the best plan and with greedy."""
-    optimal = _summary(scenario.pods) or _recreated_in_place(scenario)
-    greedy = _summary(scenario.greedy_pods) or _recreated_in_place(scenario)
+    optimal = _effect_counts(scenario.pods) or _recreated_in_place(scenario)
+    greedy = _effect_counts(scenario.greedy_pods) or _recreated_in_place(scenario)
     if not optimal and not greedy:
         return ["Nothing changes for any pod."]
     return [
@@ -178,7 +179,7 @@ def _recreated_in_place(scenario: WhatIfScenario) -> str:
     return f"{count(len(scenario.made_again), 'pod')} recreated in place" if scenario.made_again else ""
 
 
-def _summary(pods: tuple[WhatIfPod, ...]) -> str:
+def _effect_counts(pods: tuple[WhatIfPod, ...]) -> str:
     """Return `1 pod left pending, 2 on another node`; empty for none."""
     numbers = Counter(pod.change for pod in pods)
     counts = [(numbers[change], effect) for change, (effect, _) in _EFFECT_TEXTS.items() if numbers[change]]
@@ -192,8 +193,8 @@ def _tiers(scenario: WhatIfScenario) -> list[RenderableType]:
     rows = [
         (
             Text(tier.name),
-            *_values(tier.before),
-            *_values(tier.after),
+            *_tier_cells(tier.before),
+            *_tier_cells(tier.after),
             Text(
                 "<- first difference" if tier.name == scenario.first_difference else "", style="bold yellow"
             ),
@@ -211,7 +212,7 @@ def _is_informative(tier: WhatIfTier) -> bool:
     return any(value and (value.optimal or value.greedy) for value in (tier.before, tier.after))
 
 
-def _values(value: TierValue | None) -> tuple[Text, Text, Text]:
+def _tier_cells(value: TierValue | None) -> tuple[Text, Text, Text]:
     if value is None:
         return Text("-"), Text("-"), Text("-")
     bound = "" if value.bound is None else str(value.bound)
@@ -224,24 +225,24 @@ def _values(value: TierValue | None) -> tuple[Text, Text, Text]:
 
 def affected_pods(scenario: WhatIfScenario) -> list[WhatIfPod]:
     """Return the pods affected in the optimum, with those that only change nodes last."""
-    return _sorted(scenario.pods)
+    return _by_importance(scenario.pods)
 
 
-def _sorted(pods: Iterable[WhatIfPod]) -> list[WhatIfPod]:
-    return sorted(pods, key=lambda pod: (_ORDER[pod.change], pod.pod))
+def _by_importance(pods: Iterable[WhatIfPod]) -> list[WhatIfPod]:
+    return sorted(pods, key=lambda pod: (_EFFECT_RANK[pod.change], pod.pod))
 
 
 def _pods(scenario: WhatIfScenario, view: View) -> list[RenderableType]:
     """List the pods affected in the optimum, and those affected differently with greedy."""
     optimal = {*scenario.pods}
-    greedy = _sorted(pod for pod in scenario.greedy_pods if pod not in optimal)
+    greedy = _by_importance(pod for pod in scenario.greedy_pods if pod not in optimal)
     return [
-        *_table("Affected pods", affected_pods(scenario), view),
-        *_table("Affected pods with greedy, if different", greedy, view),
+        *_pod_table("Affected pods", affected_pods(scenario), view),
+        *_pod_table("Affected pods with greedy, if different", greedy, view),
     ]
 
 
-def _table(title: str, affected: Iterable[WhatIfPod], view: View) -> list[RenderableType]:
+def _pod_table(title: str, affected: Iterable[WhatIfPod], view: View) -> list[RenderableType]:
     pods = [pod for pod in affected if view.shows(pod.pod)]
     rows: list[tuple[RenderableType, ...]] = [
         (

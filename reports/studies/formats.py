@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from ...models.results.study_report import StudyReport
 
-_LATEX: Final = {
+_LATEX_ESCAPES: Final = {
     "\\": r"\textbackslash{}",
     "~": r"\textasciitilde{}",
     "^": r"\textasciicircum{}",
@@ -29,12 +29,12 @@ _LATEX: Final = {
     "|": r"\textbar{}",
     **{sign: f"\\{sign}" for sign in "&%$#_{}"},
 }
-_NAMES: Final = ("variant", "family", "scheduler", "first", "second", "tier", "priority")
+_LABEL_FIELDS: Final = ("variant", "family", "scheduler", "first", "second", "tier", "priority")
 """The fields that say what a statistic is about. Each is a column of the CSV."""
-_CURVES: Final = {"steps": "seconds", "points": "ratio"}
-"""Lists inside statistics, with the field that is the curve's horizontal axis."""
+_CURVE_AXES: Final = {"steps": "seconds", "points": "ratio"}
+"""For each field that holds the points of a curve, the field of a point that is its horizontal position."""
 
-CSV_COLUMNS: Final = ("statistic", *_NAMES, "n", "measure", "at", "value")
+CSV_COLUMNS: Final = ("statistic", *_LABEL_FIELDS, "n", "measure", "at", "value")
 
 
 def statistics_report(report: StudyReport) -> RenderableType:
@@ -67,19 +67,19 @@ def statistics_markdown(report: StudyReport) -> str:
 
 def statistics_latex(report: StudyReport) -> str:
     r"""Return all tables as LaTeX that takes `\usepackage{booktabs}`, a table environment each."""
-    lines = [f"% {' '.join(conclusion(report).split())}", *map(_latex, tables(report)), ""]
+    lines = [f"% {' '.join(conclusion(report).split())}", *map(_latex_table, tables(report)), ""]
     return "\n".join(lines)
 
 
 def statistics_csv(report: StudyReport) -> str:
-    """Return all statistics as one tidy CSV: a line for each number, with its n."""
+    """Return all statistics as one tidy CSV: a line for each number, with its sample size `n`."""
     file = io.StringIO()
     writer = csv.DictWriter(file, CSV_COLUMNS, lineterminator="\n")
     writer.writeheader()
     document = report.model_dump(by_alias=False)
     for statistic in ("matchups", "shares", "gaps", "contests", "survival", "profiles"):
         for item in document[statistic]:
-            names = {name: cell(item[name]) for name in _NAMES if item.get(name) is not None}
+            names = {name: cell(item[name]) for name in _LABEL_FIELDS if item.get(name) is not None}
             labels = {"statistic": statistic, **names, "n": item["n"]}
             writer.writerows({**labels, **number} for number in _numbers(item))
     return file.getvalue()
@@ -90,7 +90,7 @@ def _numbers(item: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
     for name, value in item.items():
         if isinstance(value, (int, float)) and name not in ("n", "priority"):
             yield {"measure": name, "value": value}
-        axis = _CURVES.get(name)
+        axis = _CURVE_AXES.get(name)
         if axis:
             for point in value:
                 for measure, number in point.items():
@@ -102,7 +102,7 @@ def _escape_markdown(text: str) -> str:
     return re.sub(r"([\\`*_\[\]<>|])", r"\\\1", _one_line(text)) if text not in ("---", "---:") else text
 
 
-def _latex(table: Table) -> str:
+def _latex_table(table: Table) -> str:
     columns = "l" * table.text_columns + "r" * (len(table.columns) - table.text_columns)
     lines = [" & ".join(map(_escape_latex, line)) + r" \\" for line in (table.columns, *table.rows)]
     note = ["", rf"\par\smallskip\footnotesize {_escape_latex(table.note)}"] if table.note else []
@@ -126,7 +126,7 @@ def _latex(table: Table) -> str:
 
 
 def _escape_latex(text: str) -> str:
-    return "".join(_LATEX.get(character, character) for character in _one_line(text))
+    return "".join(_LATEX_ESCAPES.get(character, character) for character in _one_line(text))
 
 
 def _one_line(text: str) -> str:

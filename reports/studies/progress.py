@@ -1,6 +1,6 @@
 """Live progress of a study on stderr: rate, time left, and a line for each worker.
 
-The base class `Pace` counts the finished runs and estimates the rate; this module formats its figures.
+The base class `Pace` counts the finished runs and estimates the rate; this module formats those numbers.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ class StudyProgress(Pace):
         self._thread = threading.Thread(target=self._log_periodically, daemon=True)
 
     def __enter__(self) -> Self:
-        """Begin to write."""
+        """Start the live display, or the thread that logs periodically."""
         if self._console.is_terminal:
             self._live.start()
         else:

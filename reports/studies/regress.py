@@ -1,4 +1,9 @@
-"""The terminal report of `kubestow regress`, which compares a suite's results with its best-known values."""
+"""The terminal report of `kubestow regress`, which compares a suite's results with its best-known values.
+
+A *suite* lists instances with recorded results (docs/regress.md). Each instance has a *state*. If that is
+`compared`, the instance also has one `JudgedRound` for each scheduler, with a *verdict* such as `worse`.
+`models.results.regress` defines all states and verdicts.
+"""
 
 from __future__ import annotations
 
@@ -54,7 +59,7 @@ def regress_report(result: Regression, *, wide: bool = False) -> RenderableType:
 
     With `wide`, every tier has a row.
     """
-    rows = [row for item in result.instances for row in _rows(item, wide)]
+    rows = [row for item in result.instances for row in _instance_rows(item, wide)]
     columns = ("instance", "scheduler", "", "tier", "best known", "now", "recorded bound", "bound now")
     parts = [
         Text(conclusion(result), style="bold"),
@@ -76,7 +81,7 @@ def regress_report(result: Regression, *, wide: bool = False) -> RenderableType:
     if any(round_.verdict == "unchecked" for item in result.instances for round_ in item.rounds):
         parts.append(Text(_NO_SCHEDULER))
     if result.timing is not None:
-        parts += _timing(result.timing)
+        parts += _timing_table(result.timing)
     return Group(*parts)
 
 
@@ -128,7 +133,7 @@ def failures(result: Regression) -> str:
     return "; ".join(counts)
 
 
-def _rows(item: JudgedInstance, wide: bool) -> Iterator[tuple[str, ...]]:
+def _instance_rows(item: JudgedInstance, wide: bool) -> Iterator[tuple[str, ...]]:
     if item.state != "compared":
         yield (item.instance, "", item.state, item.reason or "", "", "", "", "")
     for round_ in item.rounds:
@@ -137,7 +142,7 @@ def _rows(item: JudgedInstance, wide: bool) -> Iterator[tuple[str, ...]]:
                 yield (
                     item.instance,
                     round_.scheduler,
-                    _verdict(round_, tier),
+                    _tier_verdict(round_, tier),
                     tier.name,
                     _number(tier.known),
                     _number(tier.value),
@@ -146,8 +151,8 @@ def _rows(item: JudgedInstance, wide: bool) -> Iterator[tuple[str, ...]]:
                 )
 
 
-def _verdict(round_: JudgedRound, tier: JudgedTier) -> str:
-    """Return the verdict if it concerns this tier."""
+def _tier_verdict(round_: JudgedRound, tier: JudgedTier) -> str:
+    """Return the verdict to show in a tier's row; empty if another tier causes the scheduler's verdict."""
     first_difference = round_.first_difference
     if round_.verdict == "incomplete":
         if tier.known is None:
@@ -164,7 +169,7 @@ def _number(value: int | None) -> str:
     return "" if value is None else str(value)
 
 
-def _timing(timing: Timing) -> list[RenderableType]:
+def _timing_table(timing: Timing) -> list[RenderableType]:
     columns = ("instance", timing.version, timing.other_version, "ratio", "")
     rows = []
     for item in timing.instances:

@@ -1,6 +1,8 @@
 """The report of `kubestow study`, and its CSV form.
 
-The *given* scheduler is an external one that the user has added to the study.
+Each instance is solved by `optimal`, kubestow's solver, and by `greedy`, the simulated kube-scheduler. The
+*given* scheduler is an external one that the user has added. Results are compared by *tier*, one level of the
+lexicographic objective. An outcome is *admissible* if it obeys every rule of a plan (docs/model.md).
 """
 
 from __future__ import annotations
@@ -8,7 +10,7 @@ from __future__ import annotations
 import csv
 import io
 from collections import Counter
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Literal
 
 from rich.console import Group, RenderableType
 from rich.text import Text
@@ -42,9 +44,11 @@ def study_report(study: Study, *, wide: bool = False) -> RenderableType:
         *(["greedy's seconds"] if wide else []),
         "",
     )
-    numbers = [k for k, column in enumerate(columns) if column not in _TEXT_COLUMNS]
-    table = section("Instances", columns, rows, right_aligned=numbers, plural_noun="instances")
-    return Group(Text(conclusion(study), style="bold"), *_given_conclusion(study), *table, *_given(study))
+    numeric_columns = [k for k, column in enumerate(columns) if column not in _TEXT_COLUMNS]
+    table = section("Instances", columns, rows, right_aligned=numeric_columns, plural_noun="instances")
+    return Group(
+        Text(conclusion(study), style="bold"), *_given_conclusion(study), *table, *_given_table(study)
+    )
 
 
 def _given_conclusion(study: Study) -> list[RenderableType]:
@@ -52,20 +56,20 @@ def _given_conclusion(study: Study) -> list[RenderableType]:
     results = Counter(_against_greedy(item) for item in study.instances if item.given_admissible is not None)
     if not results:
         return []
-    wins, ties, losses = results[1], results[0], results[-1]
+    wins, ties, losses = results["win"], results["tie"], results["loss"]
     return [Text(f"The given scheduler against greedy wins {wins}, ties {ties} and loses {losses}", "bold")]
 
 
-def _against_greedy(item: StudiedInstance) -> int:
-    """Return 1, 0 or -1 if the external scheduler is better, equal or worse."""
+def _against_greedy(item: StudiedInstance) -> Literal["win", "tie", "loss"]:
+    """Return the external scheduler's result, which the first differing tier decides."""
     for tier in item.tiers:
         if tier.given is not None and tier.given != tier.greedy:
             is_better = tier.given > tier.greedy if tier.sense == "max" else tier.given < tier.greedy
-            return 1 if is_better else -1
-    return 0
+            return "win" if is_better else "loss"
+    return "tie"
 
 
-def _given(study: Study) -> list[RenderableType]:
+def _given_table(study: Study) -> list[RenderableType]:
     """Return a row for each instance that an external scheduler has solved."""
     rows = []
     for item in study.instances:

@@ -1,8 +1,18 @@
 """Convert the statistics of a study into tables of strings, from which every output format is rendered.
 
-A *matchup* compares two schedulers, and a *contest* compares two variants of the study's settings. A *share*
-says how often a scheduler is optimal and how far it is behind. A matchup or share whose `family` is None
-covers all families of instances.
+A study runs schedulers on instances (docs/studies.md). `optimal` is kubestow's solver, and `greedy` the
+simulated kube-scheduler. A *variant* is a named set of scheduling settings, and a *family* is a group of
+instances from one source. A *tier* is one level of the lexicographic objective.
+
+Each list of statistics in a `StudyReport` has its own table:
+
+- `matchups`: wins, ties and losses of one scheduler against another.
+- `shares`: summaries of how often a scheduler is optimal, and of its mean gap to the best plan.
+- `gaps`: how far a scheduler is behind in each tier.
+- `contests`: wins, ties and losses of one variant against another.
+- `survival` and `profiles`: how long the solver takes to prove a plan optimal.
+
+A matchup or summary whose `family` is None covers all families.
 """
 
 from __future__ import annotations
@@ -13,9 +23,9 @@ from ..terminal.text import count
 from .progress import duration
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Sequence
 
-    from ...models.results.study_report import GreedyShare, StudyReport
+    from ...models.results.study_report import GreedyShare, Profile, StudyReport
 
 
 class Table(NamedTuple):
@@ -40,8 +50,8 @@ class Table(NamedTuple):
 
 def conclusion(report: StudyReport) -> str:
     """Return one sentence: the user's first scheduler against greedy, or else greedy against the optimum."""
-    findings = "".join(f"{finding}; " for finding in _findings(report))
-    sentence = f"{report.study}: {findings}{report.done} of {count(report.planned, 'run')} done"
+    headline = f"{_headline(report)}; " if report.matchups else ""
+    sentence = f"{report.study}: {headline}{report.done} of {count(report.planned, 'run')} done"
     if report.failed:
         sentence += f", {len(report.failed)} failed"
     if report.beside:
@@ -51,48 +61,54 @@ def conclusion(report: StudyReport) -> str:
 
 def scored_schedulers(report: StudyReport) -> list[str]:
     """Return the schedulers that are compared with the optimum, in the study's order."""
-    return list(dict.fromkeys(share.scheduler for share in report.shares))
+    return list(dict.fromkeys(summary.scheduler for summary in report.shares))
 
 
-def _findings(report: StudyReport) -> Iterator[str]:
-    """Yield the headline: how the first scheduler compares with greedy, or else with the best plan."""
-    if not report.matchups:
-        return
-    lead = next((item for item in report.matchups if item.second == "greedy"), report.matchups[0])
-    if lead.second != "optimal":
-        several = len({matchup.variant for matchup in report.matchups}) > 1
-        scope = f" in variant {lead.variant}" if several else ""
-        test = ""
-        if lead.p is not None:
-            p_value = _format_p_value(lead.p)
-            test = f" (p {p_value})" if p_value.startswith("<") else f" (p = {p_value})"
-        yield (
-            f"{lead.first} against {lead.second}{scope} wins {lead.wins}, ties {lead.ties} "
-            f"and loses {lead.losses}{test}"
-        )
-        return
-    shares = [share for share in report.shares if share.scheduler == lead.first and share.family is not None]
-    behind, optimal = sum(s.behind for s in shares), sum(s.optimal for s in shares)
-    rounds = count(sum(s.n for s in shares), "round")
-    yield f"{lead.first} is behind the best plan in {behind} of {rounds} and proven optimal in {optimal}"
+def _headline(report: StudyReport) -> str:
+    """Describe how the first scheduler compares with greedy, or else with the best plan."""
+    matchup = next((item for item in report.matchups if item.second == "greedy"), report.matchups[0])
+    if matchup.second == "optimal":
+        return _optimality_headline(report, matchup.first)
+    several_variants = len({item.variant for item in report.matchups}) > 1
+    scope = f" in variant {matchup.variant}" if several_variants else ""
+    significance = ""
+    if matchup.p is not None:
+        p_value = _format_p_value(matchup.p)
+        significance = f" (p {p_value})" if p_value.startswith("<") else f" (p = {p_value})"
+    return (
+        f"{matchup.first} against {matchup.second}{scope} wins {matchup.wins}, ties {matchup.ties} "
+        f"and loses {matchup.losses}{significance}"
+    )
+
+
+def _optimality_headline(report: StudyReport, scheduler: str) -> str:
+    summaries = [item for item in report.shares if item.scheduler == scheduler and item.family is not None]
+    behind = sum(summary.behind for summary in summaries)
+    optimal = sum(summary.optimal for summary in summaries)
+    rounds = count(sum(summary.n for summary in summaries), "round")
+    return f"{scheduler} is behind the best plan in {behind} of {rounds} and proven optimal in {optimal}"
 
 
 def tables(report: StudyReport) -> list[Table]:
     """Return all tables that have rows, in the order in which they are read."""
-    # A variant with only one family has no share for all families, so that family's share is the overall one.
-    has_total = {(share.variant, share.scheduler) for share in report.shares if share.family is None}
-    by_family = [s for s in report.shares if s.family is not None and (s.variant, s.scheduler) in has_total]
-    overall = [s for s in report.shares if s.family is None or (s.variant, s.scheduler) not in has_total]
+    # With only one family there is no summary of all families, so that family's summary is the overall one.
+    with_total = {(item.variant, item.scheduler) for item in report.shares if item.family is None}
+    overall, by_family = [], []
+    for summary in report.shares:
+        if summary.family is not None and (summary.variant, summary.scheduler) in with_total:
+            by_family.append(summary)
+        else:
+            overall.append(summary)
     all_tables = [
-        _matchups(report, by_family=False),
-        _shares(report, overall, by_family=False),
-        _matchups(report, by_family=True),
-        _shares(report, by_family, by_family=True),
-        *(_gaps(report, name) for name in scored_schedulers(report)),
-        _contests(report),
-        _survival(report),
-        _profiles(report),
-        _failed(report),
+        _matchup_table(report, by_family=False),
+        _optimality_table(report, overall, by_family=False),
+        _matchup_table(report, by_family=True),
+        _optimality_table(report, by_family, by_family=True),
+        *(_tier_gap_table(report, name) for name in scored_schedulers(report)),
+        _contest_table(report),
+        _time_to_proof_table(report),
+        _profile_table(report),
+        _failed_run_table(report),
     ]
     return [_without_single_variant(report, table) for table in all_tables if table.rows]
 
@@ -107,11 +123,14 @@ def _without_single_variant(report: StudyReport, table: Table) -> Table:
     )
 
 
-def _matchups(report: StudyReport, *, by_family: bool) -> Table:
+def _matchup_table(report: StudyReport, *, by_family: bool) -> Table:
     names = ("variant", "scheduler", "against", *(["family"] if by_family else []))
     rows = [
         (
-            *(item.variant, item.first, item.second, item.family or "")[: len(names)],
+            item.variant,
+            item.first,
+            item.second,
+            *([item.family or ""] if by_family else []),
             *map(str, (item.n, item.wins, item.ties, item.losses)),
             *("" if p is None else _format_p_value(p) for p in (item.p, item.adjusted_p)),
         )
@@ -122,50 +141,53 @@ def _matchups(report: StudyReport, *, by_family: bool) -> Table:
         "Scheduler against scheduler" + (", by family" if by_family else ""),
         (*names, "n", "wins", "ties", "losses", "p", "Holm p"),
         rows,
-        len(names),
-        "p: two-sided paired sign test; Holm p: corrected for this table; a failed or invalid run loses",
+        text_columns=len(names),
+        note="p: two-sided paired sign test; Holm p: corrected for this table; a failed or invalid run loses",
     )
 
 
-def _shares(report: StudyReport, shares: Sequence[GreedyShare], *, by_family: bool) -> Table:
+def _optimality_table(report: StudyReport, summaries: Sequence[GreedyShare], *, by_family: bool) -> Table:
     """Return the table of each scheduler's gap to the optimum, overall or by family."""
-    names = ("variant", "scheduler", *(["family"] if by_family else []))
-    rows = [
-        (
-            *(share.variant, share.scheduler, share.family or "")[: len(names)],
-            *map(str, (share.n, share.optimal, share.unknown, share.behind, share.failed)),
-            f"{100 * (share.gap or 0):.1f} %",
-            _interval(share),
-            *([] if by_family else ["" if share.seconds is None else _seconds(share.seconds)]),
-        )
-        for share in shares
-    ]
-    counts = ("n", "optimal", "unknown", "behind", "failed")
-    level = f"{100 * report.confidence:g} % interval"
+    label_columns = ("variant", "scheduler", *(["family"] if by_family else []))
+    columns = [*label_columns, "n", "optimal", "unknown", "behind", "failed", "mean gap"]
+    columns.append(_interval_heading(report))
+    if not by_family:
+        columns.append("median time")
+    rows = [_optimality_row(summary, by_family=by_family) for summary in summaries]
     note = "gap: share of the best plan's pods not placed; behind includes failed"
-    if any(share.unproven for share in shares):
+    if any(summary.unproven for summary in summaries):
         # All schedulers are compared with the same best plans, so these are counted for one of them.
         unproven = max(
-            sum(share.unproven for share in shares if share.scheduler == name)
+            sum(summary.unproven for summary in summaries if summary.scheduler == name)
             for name in scored_schedulers(report)
         )
         note += f"; {count(unproven, 'best plan')} unproven (unknown: ties with those)"
-    return Table(
-        "Gap to the optimum" + (", by family" if by_family else ""),
-        (*names, *counts, "mean gap", level, *([] if by_family else ["median time"])),
-        rows,
-        len(names),
-        note,
-    )
+    title = "Gap to the optimum" + (", by family" if by_family else "")
+    return Table(title, tuple(columns), rows, text_columns=len(label_columns), note=note)
 
 
-def _interval(share: GreedyShare) -> str:
-    if share.gap_low is None or share.gap_high is None:
+def _optimality_row(summary: GreedyShare, *, by_family: bool) -> tuple[str, ...]:
+    cells = [summary.variant, summary.scheduler]
+    if by_family:
+        cells.append(summary.family or "")
+    cells += map(str, (summary.n, summary.optimal, summary.unknown, summary.behind, summary.failed))
+    cells += [f"{100 * (summary.gap or 0):.1f} %", _gap_interval(summary)]
+    if not by_family:
+        cells.append("" if summary.seconds is None else _seconds(summary.seconds))
+    return tuple(cells)
+
+
+def _interval_heading(report: StudyReport) -> str:
+    return f"{100 * report.confidence:g} % interval"
+
+
+def _gap_interval(summary: GreedyShare) -> str:
+    if summary.gap_low is None or summary.gap_high is None:
         return ""
-    return f"{100 * share.gap_low:.1f} to {100 * share.gap_high:.1f} %"
+    return f"{100 * summary.gap_low:.1f} to {100 * summary.gap_high:.1f} %"
 
 
-def _gaps(report: StudyReport, scheduler: str) -> Table:
+def _tier_gap_table(report: StudyReport, scheduler: str) -> Table:
     scheduler_gaps = [gap for gap in report.gaps if gap.scheduler == scheduler]
     behind = [gap for gap in scheduler_gaps if gap.largest]
     rows = [
@@ -181,18 +203,17 @@ def _gaps(report: StudyReport, scheduler: str) -> Table:
         )
         for gap in behind
     ]
-    level = f"{100 * report.confidence:g} % interval"
     method = f"{report.resamples} bootstrap resamples, seed {report.seed}"
     return Table(
         f"How far {scheduler} is behind, by tier",
-        ("variant", "family", "tier", "n", "mean gap", level, "largest", "not proven"),
+        ("variant", "family", "tier", "n", "mean gap", _interval_heading(report), "largest", "not proven"),
         rows,
-        3,
-        f"n: instances that agree in all higher tiers; {method}; only tiers with a gap",
+        text_columns=3,
+        note=f"n: instances that agree in all higher tiers; {method}; only tiers with a gap",
     )
 
 
-def _contests(report: StudyReport) -> Table:
+def _contest_table(report: StudyReport) -> Table:
     rows = [
         (
             contest.first,
@@ -211,8 +232,8 @@ def _contests(report: StudyReport) -> Table:
         "Pairwise comparison of variants",
         ("variant", "against", "scheduler", "n", "wins", "ties", "losses", "other tiers", "p"),
         rows,
-        3,
-        "p: two-sided sign test over decided instances, not corrected for multiple comparisons",
+        text_columns=3,
+        note="p: two-sided sign test over decided instances, not corrected for multiple comparisons",
     )
 
 
@@ -220,7 +241,7 @@ def _format_p_value(value: float) -> str:
     return f"{value:.3f}" if value >= 0.001 else "< 0.001"
 
 
-def _survival(report: StudyReport) -> Table:
+def _time_to_proof_table(report: StudyReport) -> Table:
     rows = [
         (
             curve.variant,
@@ -236,8 +257,8 @@ def _survival(report: StudyReport) -> Table:
         "Time to proof",
         ("variant", "n", "proven", "median", "last proof", "still unproven"),
         rows,
-        1,
-        "Kaplan-Meier; a run without a proof is censored when it ends",
+        text_columns=1,
+        note="Kaplan-Meier; a run without a proof is censored when it ends",
     )
 
 
@@ -247,22 +268,26 @@ def _seconds(seconds: float) -> str:
     return f"{seconds:.2f} s" if seconds < 60 else duration(seconds)
 
 
-def _profiles(report: StudyReport) -> Table:
+def _profile_table(report: StudyReport) -> Table:
     factors = (1, 2, 10)
     rows = []
     for profile in report.profiles:
-        reached = [[point.share for point in profile.points if point.ratio <= factor] for factor in factors]
-        shares = [f"{100 * max(shares, default=0.0):.1f} %" for shares in reached]
-        rows.append((profile.variant, str(profile.n), str(profile.proven), *shares))
+        percentages = [f"{100 * _fraction_proven(profile, factor):.1f} %" for factor in factors]
+        rows.append((profile.variant, str(profile.n), str(profile.proven), *percentages))
     return Table(
         "Performance profiles",
         ("variant", "n", "proven", "fastest", *(f"within {factor} times" for factor in factors[1:])),
         rows,
-        1,
-        "Dolan-Moré, seconds to proof; n: instances and seeds that every variant has run",
+        text_columns=1,
+        note="Dolan-Moré, seconds to proof; n: instances and seeds that every variant has run",
     )
 
 
-def _failed(report: StudyReport) -> Table:
+def _fraction_proven(profile: Profile, factor: float) -> float:
+    """Return the fraction of problems that a variant proves within `factor` times the fastest one's time."""
+    return max((point.share for point in profile.points if point.ratio <= factor), default=0.0)
+
+
+def _failed_run_table(report: StudyReport) -> Table:
     rows = [(run.instance, run.scheduler, run.variant, run.error) for run in report.failed]
-    return Table("Failed runs", ("instance", "scheduler", "variant", "reason"), rows, 4)
+    return Table("Failed runs", ("instance", "scheduler", "variant", "reason"), rows, text_columns=4)

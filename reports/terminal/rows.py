@@ -11,9 +11,8 @@ from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
-_INDENT: Final = 2
-_GAP: Final = 3
-"""Blanks before a table and between its columns."""
+_INDENT: Final = 2  # blanks before a table
+_GAP: Final = 3  # blanks between its columns
 
 ANY_WIDTH: Final = 100_000
 """A console width large enough to measure unwrapped cells."""
@@ -81,5 +80,6 @@ class Rows:
             widest = max(shrinkable, key=widths.__getitem__)
             next_widest = max((widths[k] for k in shrinkable if widths[k] < widths[widest]), default=0)
             fitting_width = widths[widest] - (sum(widths) - available)
-            widths[widest] = max(min_widths[widest], fitting_width, min(next_widest, widths[widest] - 1))
+            one_step_narrower = min(next_widest, widths[widest] - 1)
+            widths[widest] = max(min_widths[widest], fitting_width, one_step_narrower)
         return widths

@@ -116,16 +116,7 @@ class Section:
             limit = self._max_rows
         elif limit is not None and isinstance(target, Page) and self._plural_noun in _LISTINGS:
             limit = min(limit, target.listing_rows)
-        rows, footer = self.rows, ""
-        if limit is not None and self._row_groups and len(rows) > limit + 1:
-            rows, footer = self._grouped(limit)
-        elif limit is not None and len(rows) > limit + 1 and (workloads := self._workloads):
-            rows, hidden = truncate(workloads, limit)
-            omitted = f", {hidden} more workloads omitted" if hidden else ""
-            footer = f"{len(self.rows)} {self._plural_noun} grouped by workload{omitted} ({_SHOW_ALL_HINT})"
-        elif limit is not None:
-            rows, hidden = truncate(rows, limit)
-            footer = f"and {hidden} more {self._plural_noun} ({_SHOW_ALL_HINT})" if hidden else ""
+        rows, footer = (self.rows, "") if limit is None else self._shortened(limit)
         if layout.headers:
             yield Text(self.title, style="bold")
         if limit is not None:
@@ -138,8 +129,22 @@ class Section:
         if footer:
             yield Text(f"  {footer}", style="dim")
 
+    def _shortened(self, limit: int) -> tuple[Sequence[Sequence[RenderableType]], str]:
+        """Return the rows to show within a limit, and a footer that says what was merged or omitted."""
+        if len(self.rows) <= limit + 1:  # a footer would take as much space as one more row
+            return self.rows, ""
+        if self._row_groups:
+            return self._grouped(limit)
+        if self._workload_rows:
+            rows, hidden = truncate(self._workload_rows, limit)
+            omitted = f", {hidden} more workloads omitted" if hidden else ""
+            footer = f"{len(self.rows)} {self._plural_noun} grouped by workload{omitted} ({_SHOW_ALL_HINT})"
+            return rows, footer
+        rows, hidden = truncate(self.rows, limit)
+        return rows, f"and {hidden} more {self._plural_noun} ({_SHOW_ALL_HINT})"
+
     @cached_property
-    def _workloads(self) -> list[Sequence[RenderableType]]:
+    def _workload_rows(self) -> list[Sequence[RenderableType]]:
         """A row for each workload of the `pod` column, largest first; empty if no two pods share one."""
         if "pod" not in self.columns:
             return []
@@ -170,6 +175,7 @@ class Section:
         return [*self.rows[:ungrouped], *grouped], footer
 
     def _example(self, names: Sequence[str]) -> str:
+        """Return the first cell of a merged row, such as `12 pods: such as a, b, c`."""
         examples = by_workload(names) if self._noun == "pod" and len(names) > _MAX_EXAMPLES else names
         shown = _MAX_EXAMPLES if len(", ".join(examples[:_MAX_EXAMPLES])) <= _EXAMPLES_WIDTH else 1
         first = ", ".join(examples[:shown])
