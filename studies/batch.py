@@ -24,6 +24,7 @@ from ..solver.engines.engine import engine_for
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
+    from ..models.plan import Comparison
     from ..solver.options import SolveOptions
     from .external import ExternalScheduler
 
@@ -61,17 +62,18 @@ def study(
     for row in done.values():
         watch(row)
     remaining = {k: item for k, item in enumerate(snapshots) if isinstance(item, Snapshot)}
-    numbers = list(remaining)
+    input_index = list(remaining)  # by task number, the instance's index in `snapshots`
     interrupted = False
     load_solver()
     try:
         with engine_for(options, max(1, len(remaining)), isolated=True) as engine:
-            threads = max(1, options.workers // max(1, min(engine.slots, len(remaining))))
+            parallel_tasks = max(1, min(engine.slots, len(remaining)))
+            threads = max(1, options.workers // parallel_tasks)
             task_options = replace(options, workers=threads, engine="local", dask=None)
             tasks = _until_interrupted(remaining.values(), done, stopped)
             work = partial(_solve, scheduler=scheduler, warm_start=warm_start)
-            for position, result in engine.run(work, task_options, tasks, _ignore):
-                number = numbers[position]
+            for task_number, result in engine.run(work, task_options, tasks, _ignore):
+                number = input_index[task_number]
                 row = _lost_row(remaining[number], result) if isinstance(result, Lost) else result
                 done[number] = row
                 watch(row)
@@ -108,7 +110,7 @@ def _solve(
     *,
     warm_start: bool = True,
 ) -> StudiedInstance:
-    """Solve one instance; the function that engines run."""
+    """Solve one instance in a worker, and return its row. The progress callback `report` is unused."""
     load_solver()  # keep the import out of the first instance's time on a Dask worker
     try:
         if scheduler is None:
@@ -125,6 +127,11 @@ def _solve(
             raise KeyboardInterrupt from None
         traceback.print_exc()
         return StudiedInstance.failed(snapshot.name, f"a bug in kubestow: {type(error).__name__}: {error}")
+    return _result_row(snapshot, comparison)
+
+
+def _result_row(snapshot: Snapshot, comparison: Comparison) -> StudiedInstance:
+    """Summarise a solved instance. `given` is the external scheduler's plan, if there is one."""
     optimal, greedy, given = comparison.optimal, comparison.greedy, comparison.given
     tiers = tuple(
         StudiedTier(

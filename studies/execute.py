@@ -1,4 +1,8 @@
-"""Execute a study's remaining runs in parallel, saving each before it is reported."""
+"""Execute a study's remaining runs in parallel, saving each before it is reported.
+
+A *run* solves one instance with one scheduler, set of settings and seed (`plan.Run`). An *engine* executes
+runs in worker processes, and returns `Lost` for a run whose process died.
+"""
 
 from __future__ import annotations
 
@@ -106,6 +110,7 @@ def execute(
             yield replace(run, instance=replace(run.instance, origin=origin))
 
     def on_update(number: int, update: object) -> None:
+        # A run's only update is the message that it has begun.
         listener.started(submitted[number])
 
     try:
@@ -123,9 +128,9 @@ def execute(
     stored = folder.rows()
     failures = sum(rows[0].status == ERROR for run, rows in stored.items() if run in planned)
     return Executed(
-        len(runs),
-        previously_done,
-        completed,
-        failures,
-        interrupted or previously_done + completed < len(runs),
+        total=len(runs),
+        before=previously_done,
+        now=completed,
+        failed=failures,
+        interrupted=interrupted or previously_done + completed < len(runs),
     )

@@ -1,5 +1,8 @@
 """Expand a study file into its runs, in a fixed order.
 
+A *run* solves one instance with one scheduler, variant and seed. A *variant* is a named set of scheduling
+settings (docs/studies.md).
+
 A run's id is a hash of its input and settings, so an edited study keeps the results of its unchanged runs.
 """
 
@@ -64,10 +67,14 @@ class Run:
     ----------
     id : str
         A hash of the run's input and settings.
+    conditions : LoadedVariant
+        The variant under which the instance is solved.
     seed : int or None
         None for greedy.
     time_limit : float
         Seconds.
+    external : External or None
+        Set if the scheduler is a user's, and not a built-in one.
     """
 
     id: str
@@ -135,7 +142,7 @@ def _run(
     scheduler = entry if isinstance(entry, str) else entry.entry.name
     external = None if isinstance(entry, str) else entry
     variant = conditions.variant
-    limit = variant.time_limit or study.time_limit
+    time_limit = variant.time_limit or study.time_limit
     definition: dict[str, Any] = {
         "instance": instance.definition(),
         "family": instance.family,
@@ -143,10 +150,10 @@ def _run(
         "variant": variant.model_dump(mode="json", exclude={"time_limit", "weight_by"}),
         "files": conditions.digests,
         "seed": seed,
-        "timeLimit": limit,
+        "timeLimit": time_limit,
         "threads": study.threads,
     }
-    # The release is then detected from the input, and may differ from the default.
+    # An unset release is detected from the input, so its id must differ from that of the default release.
     if "kube_version" not in variant.model_fields_set:
         definition["variant"]["kube_version"] = None
     if variant.weight_by != "pods":  # The default is omitted, so that the ids of earlier releases stay valid.
@@ -156,5 +163,7 @@ def _run(
     if study.work_limit is not None:
         definition["workLimit"] = study.work_limit
     text = orjson.dumps(definition, option=orjson.OPT_SORT_KEYS)
-    name = hashlib.sha256(text).hexdigest()[:_ID_LENGTH]
-    return Run(name, instance, scheduler, conditions, seed, limit, study.threads, study.work_limit, external)
+    run_id = hashlib.sha256(text).hexdigest()[:_ID_LENGTH]
+    return Run(
+        run_id, instance, scheduler, conditions, seed, time_limit, study.threads, study.work_limit, external
+    )

@@ -1,4 +1,9 @@
-"""Group a study's stored rows into runs, and pair each scheduler's run with the best run on its instance."""
+"""Group a study's stored rows into runs, and pair each scheduler's run with the best run on its instance.
+
+A *run* solves one instance with one scheduler, *variant* (a named set of settings) and seed. It is stored as
+one row for each *tier*, or level of the lexicographic objective. A *family* is a group of instances from one
+source, and its *axes* are the generator arguments in which they differ.
+"""
 
 from __future__ import annotations
 
@@ -110,6 +115,7 @@ def best_runs(results: Iterable[Result]) -> dict[tuple[str, str], dict[str, Resu
 
 
 def _rank(result: Result) -> tuple[bool, tuple[int, ...], bool]:
+    """Return a sort key that is smallest for the best run: valid, then better in its tiers, then proven."""
     return not result.valid, result.vector, not result.proven
 
 

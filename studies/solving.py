@@ -1,4 +1,8 @@
-"""Execute one run: load or generate its instance, apply its variant, and solve."""
+"""Execute one run: load or generate its instance, apply its variant, and solve.
+
+A *variant* is a named set of scheduling settings (`run.conditions`). The result is one row for each tier of
+the plan's objective, or a single error row.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +34,7 @@ BEGUN: Final = "begun"
 
 
 def solve_run(shared: object, run: Run, report: Callable[[Any], None]) -> Solved:
-    """Solve one run; the function that engines run (`solver.engines.base`)."""
+    """Solve one run in a worker. The signature is that of `solver.engines.base.Work`; `shared` is unused."""
     report(BEGUN)
     load_solver()  # keep the import out of the first run's time on a Dask worker
     start = time.monotonic()
@@ -62,17 +66,18 @@ def _load_instance(run: Run) -> tuple[Snapshot, str]:
 
 def _apply_variant_changes(run: Run, snapshot: Snapshot) -> Snapshot:
     for change_set in run.conditions.changes:
+        # `settled` adds the DaemonSet pods of new nodes, and recounts the PDBs.
         snapshot, _ = settled(snapshot, apply_changes(snapshot, change_set))
     return snapshot
 
 
-def _solve_snapshot(run: Run, snapshot: Snapshot, digest: str, waited: float) -> Solved:
-    """Run the run's scheduler, and build a row for each tier. `waited` is the seconds spent on loading."""
+def _solve_snapshot(run: Run, snapshot: Snapshot, digest: str, load_seconds: float) -> Solved:
+    """Run the run's scheduler, and build a row for each tier."""
     prefer = run.conditions.variant.prefer
     if run.external is not None:
-        plan = _external(run.external, snapshot, SolveOptions(time_limit=run.time_limit, prefer=prefer))
+        plan = _external_plan(run.external, snapshot, SolveOptions(time_limit=run.time_limit, prefer=prefer))
     elif run.scheduler == "greedy":
-        plan = solve_greedy_round(snapshot, prefer, waited=waited).plan
+        plan = solve_greedy_round(snapshot, prefer, waited=load_seconds).plan
     else:
         options = SolveOptions(
             time_limit=run.time_limit,
@@ -81,7 +86,7 @@ def _solve_snapshot(run: Run, snapshot: Snapshot, digest: str, waited: float) ->
             seed=run.seed or 0,
             prefer=prefer,
         )
-        plan = solve_round(snapshot, options, waited=waited).plan
+        plan = solve_round(snapshot, options, waited=load_seconds).plan
     pods = [pod for pod in snapshot.pods if not pod.is_terminal]
     fields: dict[str, Any] = run_fields(run, digest) | {
         "kube_version": snapshot.kube_version.value,
@@ -92,12 +97,12 @@ def _solve_snapshot(run: Run, snapshot: Snapshot, digest: str, waited: float) ->
         "admissible": plan.stats.admissible,
         "seconds": plan.stats.wall_seconds,
     }
-    rows = tuple(StudyRow(**fields, **_tier(plan, n, tier)) for n, tier in enumerate(plan.tiers))
+    rows = tuple(StudyRow(**fields, **_tier_fields(plan, n, tier)) for n, tier in enumerate(plan.tiers))
     # A round without pods has no tiers, but still needs a row.
     return Solved(rows or (StudyRow(**fields),), plan.stats.interrupted)
 
 
-def _external(external: External, snapshot: Snapshot, options: SolveOptions) -> Plan:
+def _external_plan(external: External, snapshot: Snapshot, options: SolveOptions) -> Plan:
     scheduler = replace(external.scheduler, timeout=external.entry.timeout or options.time_limit)
     if os.path.isdir(scheduler.folder) and scheduler.digest() != external.digest:
         raise KubestowError(f"scheduler {scheduler.name}: its files have changed; start the study again")
@@ -108,7 +113,7 @@ def _external(external: External, snapshot: Snapshot, options: SolveOptions) -> 
     )
 
 
-def _tier(plan: Plan, number: int, tier: Tier) -> dict[str, Any]:
+def _tier_fields(plan: Plan, number: int, tier: Tier) -> dict[str, Any]:
     times = [point.seconds for point in plan.stats.progress if point.tier == tier.name]
     return {
         "number": number,

@@ -1,4 +1,8 @@
-"""Expand a study's sources into instances."""
+"""Expand a study's sources into instances.
+
+A *source* is an entry of `instances` in the study file, whose path is `file`: a path or pattern, a generator,
+or a trace. An instance's *family* is the name under which reports group it.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Expand the openb and SimKube traces that a study file names into instances."""
+"""Expand the openb and SimKube traces that a study file names into instances.
+
+openb is Alibaba's GPU cluster trace: one table of nodes and one of pods. A SimKube trace records a cluster's
+workloads over time, and needs a cluster to run on. In all functions, `file` is the path of the study file.
+"""
 
 from __future__ import annotations
 

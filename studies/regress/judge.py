@@ -27,7 +27,7 @@ def judge_vector(
     version: str,
     limits: Sequence[ConditionalBound] = (),
 ) -> JudgedRound:
-    """Judge a vector that `version` found.
+    """Compare the `current` tiers, which kubestow `version` found, with the `recorded` ones.
 
     Parameters
     ----------
@@ -35,9 +35,9 @@ def judge_vector(
         Bounds on every plan of the round, including greedy's; see `limits_of`.
     """
     difference = first_difference(recorded, current)
-    shared = comparable(current, difference.name if difference else None)
+    comparable_tiers = comparable(current, difference.name if difference else None)
     contradictions = (
-        *_contradictions(recorded, shared, version),
+        *_contradictions(recorded, comparable_tiers, version),
         *_bound_violations(limits, scheduler, recorded, current, version),
     )
     recorded_by_name = {tier.name: tier for tier in recorded}
@@ -57,7 +57,7 @@ def judge_vector(
         verdict=verdict,
         first_difference=difference.name if difference else None,
         contradictions=contradictions,
-        tiers=tuple(_tiers(recorded, current)),
+        tiers=tuple(_judged_tiers(recorded, current)),
     )
 
 
@@ -114,12 +114,12 @@ def limits_of(recorded: Sequence[KnownTier], current: Sequence[Tier], version: s
     stored = [(tier, f"the bound {tier.bound} that {tier.bound_by} proved") for tier in recorded]
     new = [(tier, f"the bound {tier.bound} that {version} proves") for tier in current]
     limits: list[ConditionalBound] = []
-    for vector in (stored, new):
+    for described_tiers in (stored, new):
         values: dict[str, int] = {}
-        for tier, phrase in vector:
+        for tier, description in described_tiers:
             values = {**values, tier.name: tier.value}
             if tier.bound is not None:
-                limits.append(ConditionalBound(values, tier.sense, tier.bound, phrase))
+                limits.append(ConditionalBound(values, tier.sense, tier.bound, description))
     return limits
 
 
@@ -137,13 +137,15 @@ def is_tighter(sense: Sense, bound: int | None, other: int | None) -> bool:
     """Whether a bound is tighter than another; any bound is tighter than none."""
     if bound is None or other is None:
         return bound is not None
-    return violates_bound(sense, other, bound)
+    return violates_bound(sense, other, bound)  # a tighter bound rules out the value of the other
 
 
-def _contradictions(recorded: Sequence[KnownTier], shared: Sequence[Tier], version: str) -> Iterator[str]:
+def _contradictions(
+    recorded: Sequence[KnownTier], comparable_tiers: Sequence[Tier], version: str
+) -> Iterator[str]:
     """Yield a message for each new value beyond a stored bound, and each stored value beyond a new bound."""
     recorded_by_name = {tier.name: tier for tier in recorded}
-    for current in shared:
+    for current in comparable_tiers:
         previous = recorded_by_name.get(current.name)
         if previous is None:
             continue
@@ -174,10 +176,10 @@ def _bound_violations(
     )
     for values, phrase in vectors:
         for limit in limits:
-            *above, name = limit.values  # the earlier tiers, and the bounded one
+            *earlier_tiers, name = limit.values
             value = values.get(name)
-            same_prefix = all(values.get(tier) == limit.values[tier] for tier in above)
-            if value is not None and same_prefix and violates_bound(limit.sense, value, limit.bound):
+            bound_applies = all(values.get(tier) == limit.values[tier] for tier in earlier_tiers)
+            if value is not None and bound_applies and violates_bound(limit.sense, value, limit.bound):
                 if (name, value, limit.bound) in reported:
                     continue
                 reported.add((name, value, limit.bound))
@@ -188,7 +190,7 @@ def _bound(tier: KnownTier | None) -> int | None:
     return None if tier is None else tier.bound
 
 
-def _tiers(recorded: Sequence[KnownTier], current: Sequence[Tier]) -> Iterator[JudgedTier]:
+def _judged_tiers(recorded: Sequence[KnownTier], current: Sequence[Tier]) -> Iterator[JudgedTier]:
     """Yield the new tiers in order, then the vanished ones."""
     recorded_by_name = {tier.name: tier for tier in recorded}
     for tier in current:

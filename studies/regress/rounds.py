@@ -2,6 +2,9 @@
 
 A *suite* is a set of rounds with recorded results (docs/regress.md). A *vector* is the list of a plan's tier
 values. `given` stands for the user's scheduler, next to the built-in `greedy` and `optimal`.
+
+A check runs in three steps: `solve_suite`, then `judge_suite`, and to update the records, `best_known`. The
+states and verdicts of a judgement are defined in `models.results.regress`.
 """
 
 from __future__ import annotations
@@ -104,8 +107,8 @@ def best_known(
             del best[name]
         elif item.state == "new" or (item.state == "changed" and accept_worse):
             current = vectors(solved.results[name])
-            first: Tiers = {scheduler: first_known(tiers, version) for scheduler, tiers in current.items()}
-            best[name] = KnownInstance(input=rounds[name].input, rules=rounds[name].rules, tiers=first)
+            initial: Tiers = {scheduler: first_known(tiers, version) for scheduler, tiers in current.items()}
+            best[name] = KnownInstance(input=rounds[name].input, rules=rounds[name].rules, tiers=initial)
         elif item.state == "compared" and not any(r.contradictions for r in item.rounds):
             previous = recorded[name]
             better: Tiers = {
@@ -121,7 +124,7 @@ def best_known(
 
 
 def vectors(row: StudiedInstance) -> Vectors:
-    """Return both schedulers' tiers, omitting uninformative bounds."""
+    """Return each scheduler's tiers. A bound that only repeats an unproven value is omitted."""
     greedy = (
         Tier(name=tier.name, sense=tier.sense, value=tier.greedy, bound=None, proven=False)
         for tier in row.tiers
@@ -162,7 +165,8 @@ def _judge_round(
         reason = f"its rules differ: {recorded.rules} was recorded, {round_.rules} is requested"
         return JudgedInstance(instance=round_.name, state="changed", reason=reason)
     current = vectors(row)
-    # Bounds do not apply to an inadmissible greedy outcome, which is then the answer.
+    # If `admissible` is false, the optimal scheduler returned greedy's outcome, which breaks a rule of plans
+    # (docs/model.md). Bounds hold only for plans that obey those rules.
     limits = limits_of(recorded.tiers["optimal"], current["optimal"], version) if row.admissible else []
     # Whether each scheduler must respect those bounds. `judge_vector` checks the optimal one's by itself.
     bounded = {"optimal": False, "greedy": True, "given": row.given_admissible}

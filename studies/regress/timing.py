@@ -32,7 +32,7 @@ _WALL_TOLERANCE: Final = 0.05
 """Differences in wall time up to this many seconds are noise."""
 
 # Keep the current folder off the path: it may hold another kubestow.
-_MODULE: Final = ("-P", "-m", "kubestow")
+_RUN_MODULE: Final = ("-P", "-m", "kubestow")
 
 
 @dataclass(frozen=True)
@@ -46,7 +46,7 @@ class Installed:
 
 def this_kubestow(version: str) -> Installed:
     """Return the kubestow that runs now."""
-    return Installed((sys.executable, *_MODULE), version)
+    return Installed((sys.executable, *_RUN_MODULE), version)
 
 
 def other_kubestow(path: str) -> Installed:
@@ -59,7 +59,7 @@ def other_kubestow(path: str) -> Installed:
     """
     # PYTHONPATH would put this kubestow ahead of the other installation's.
     environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
-    for command in ((path, *_MODULE), (path,)):
+    for command in ((path, *_RUN_MODULE), (path,)):
         try:
             answer = subprocess.run(
                 [*command, "--version"],
@@ -101,11 +101,13 @@ def time_installations(
     watch : callable
         Called with each round when it is timed.
     """
-    first, second = (
-        _Version(install.version, f"kubestow {install.version}", partial(_call_seconds, install, calls))
+    current_side, other_side = (
+        _Contender(install.version, f"kubestow {install.version}", partial(_call_seconds, install, calls))
         for install in (current, other)
     )
-    return _alternate(first, second, names=calls, repeats=repeats, max_ratio=max_ratio, watch=watch)
+    return _alternate(
+        current_side, other_side, names=calls, repeats=repeats, max_ratio=max_ratio, watch=watch
+    )
 
 
 def time_schedulers(
@@ -119,8 +121,8 @@ def time_schedulers(
 ) -> Timing:
     """Time two schedulers alternately on the same rounds; the arguments are as for `time_installations`."""
     timing = _alternate(
-        _Version("now", "the scheduler", lambda name: current.timed_place(snapshots[name])[1]),
-        _Version("before", "the earlier scheduler", lambda name: other.timed_place(snapshots[name])[1]),
+        _Contender("now", "the scheduler", lambda name: current.timed_place(snapshots[name])[1]),
+        _Contender("before", "the earlier scheduler", lambda name: other.timed_place(snapshots[name])[1]),
         names=snapshots,
         repeats=repeats,
         max_ratio=max_ratio,
@@ -130,7 +132,7 @@ def time_schedulers(
     return timing.model_copy(update={"subject": "scheduler"})
 
 
-class _Version(NamedTuple):
+class _Contender(NamedTuple):
     """One side of a comparison: its column, its name in messages, and a function that times a round."""
 
     column: str
@@ -139,8 +141,8 @@ class _Version(NamedTuple):
 
 
 def _alternate(
-    current: _Version,
-    other: _Version,
+    current: _Contender,
+    other: _Contender,
     *,
     names: Iterable[str],
     repeats: int,
@@ -162,13 +164,7 @@ def _alternate(
         seconds = sum(row.seconds or 0.0 for row in timed_rows)
         other_seconds = sum(row.other_seconds or 0.0 for row in timed_rows)
         rows.append(_row(None, seconds, other_seconds))
-    slower = tuple(
-        row.instance or "all together"
-        for row in rows
-        if max_ratio is not None and row.seconds is not None and row.other_seconds is not None
-        if row.seconds > max_ratio * row.other_seconds
-        and (not tolerance or row.seconds > row.other_seconds + tolerance)
-    )
+    slower = tuple(row.instance or "all together" for row in rows if _is_slower(row, max_ratio, tolerance))
     return Timing(
         version=current.column,
         other_version=other.column,
@@ -179,8 +175,16 @@ def _alternate(
     )
 
 
-def _time_round(name: str, current: _Version, other: _Version, repeats: int) -> TimedInstance:
-    seconds: dict[_Version, list[float]] = {current: [], other: []}
+def _is_slower(row: TimedInstance, max_ratio: float | None, tolerance: float) -> bool:
+    if max_ratio is None or row.seconds is None or row.other_seconds is None:
+        return False
+    if tolerance and row.seconds <= row.other_seconds + tolerance:
+        return False
+    return row.seconds > max_ratio * row.other_seconds
+
+
+def _time_round(name: str, current: _Contender, other: _Contender, repeats: int) -> TimedInstance:
+    seconds: dict[_Contender, list[float]] = {current: [], other: []}
     for repeat in range(repeats):
         for version in (current, other) if repeat % 2 == 0 else (other, current):
             try:
@@ -207,7 +211,7 @@ def _row(name: str | None, seconds: float, other_seconds: float) -> TimedInstanc
 
 
 def _cpu_seconds(command: Sequence[str], environment: Mapping[str, str] | None) -> float:
-    """Run a command and discard its output.
+    """Run a command, discard its output, and return its CPU time.
 
     Raises
     ------

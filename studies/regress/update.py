@@ -1,6 +1,8 @@
 """Merge a new result into the best-known values of a regression suite.
 
 A *vector* is the list of a plan's tier values. Each stored value and bound names the version that found it.
+A tier's bound assumes the values of the earlier tiers, so two vectors' bounds are *comparable* only down to
+the first tier in which the vectors differ.
 """
 
 from __future__ import annotations
@@ -46,12 +48,12 @@ def best_of(
     """
     difference = first_difference(recorded, current)
     differing_tier = difference.name if difference else None
-    shared = {tier.name: tier for tier in comparable(current, differing_tier)}
+    comparable_tiers = {tier.name: tier for tier in comparable(current, differing_tier)}
     recorded_by_name = {tier.name: tier for tier in recorded}
     keep_recorded = difference is not None and difference.is_worse and not accept_worse
     merged = []
     for tier in recorded if keep_recorded else first_known(current, version):
-        new = shared.get(tier.name)  # None below the first difference, where bounds are not comparable
+        new = comparable_tiers.get(tier.name)  # None below the first difference
         previous = recorded_by_name.get(tier.name)
         value_source = tier
         bound_source = tier

@@ -1,5 +1,7 @@
 """Compare a study's variants pairwise: wins, ties and losses, with the sign test.
 
+A *variant* is a named set of scheduling settings, and a *contest* is the comparison of two of them.
+
 Two variants are compared lexicographically on each instance that both have run (`results.outcome`). Seeds are
 not independent samples: an instance is a win for the variant that is better for more seeds, so n counts
 instances. Instances whose tier names differ between the variants are skipped.
@@ -30,7 +32,10 @@ _VariantRuns = dict[str, dict[int | None, "Result"]]
 
 
 def contests(results: Sequence[Result], weights: Mapping[str, str] | None = None) -> tuple[Contest, ...]:
-    """Return the contest of every two variants, for each scheduler, unless their `weights` differ."""
+    """Return the contest of every two variants, for each scheduler.
+
+    `weights` has each variant's `weightBy`. Variants that weight pods differently are not compared.
+    """
     runs: dict[str, dict[str, _VariantRuns]] = {}
     for result in results:
         row = result.first

@@ -1,9 +1,9 @@
 """How far a scheduler is behind the best known plan, tier by tier.
 
 The objective is lexicographic, so a tier's gap is defined only for instances whose earlier tiers are equal.
-It is the non-negative difference between the best-known value and its own, in the tier's own unit, because a
-relative gap is undefined at 0. If this or an earlier tier is unproven, the gap to the optimum may differ;
-such instances are counted. A failed or invalid run counts as a plan that places no pod.
+The gap is the absolute difference between the best-known value and the scheduler's. It is in the tier's own
+unit, because a relative gap is undefined at 0. If this or an earlier tier is unproven, the gap to the optimum
+may differ; `TierGap.unproven` counts such instances. A failed or invalid run counts as placing no pod.
 
 The confidence interval of the mean is a bootstrap over instances (`bootstrap`).
 """
@@ -34,16 +34,16 @@ class _Gap(NamedTuple):
 
 
 def gaps(answers: Sequence[CaseResults], bootstrap: Bootstrap) -> tuple[TierGap, ...]:
-    """Return the gap of each tier by variant and family, in the order in which they come first."""
+    """Return the gap of each tier by scheduler, variant and family, in order of first appearance."""
     grouped: dict[tuple[str, str, str, str], list[_Gap]] = {}
     for answer in answers:
-        for gap in _gaps(answer):
+        for gap in _instance_gaps(answer):
             key = answer.scheduler, answer.variant, answer.family, gap.row.tier or ""
             grouped.setdefault(key, []).append(gap)
     return tuple(_summary(*key, tier_gaps, bootstrap) for key, tier_gaps in grouped.items())
 
 
-def _gaps(answer: CaseResults) -> Iterator[_Gap]:
+def _instance_gaps(answer: CaseResults) -> Iterator[_Gap]:
     """Yield the gaps of the tiers down to the first in which the schedulers differ."""
     proven = True
     for number, best in enumerate(answer.best.tiers if answer.best.valid else ()):

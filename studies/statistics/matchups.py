@@ -1,7 +1,8 @@
 """Wins, ties and losses of every scheduler against every other, with the sign test.
 
 Two schedulers are compared lexicographically on each instance that both have run (`results.outcome`), so the
-test is paired. The p-values of the overall rows are adjusted together, and so are those of the families.
+test is paired. A *matchup* is the result for one pair of schedulers under one variant of the settings, either
+overall or on one family of instances. The overall p-values are adjusted together, and so are the families'.
 
 Source: Holm, "A Simple Sequentially Rejective Multiple Test Procedure", Scandinavian Journal of Statistics 6
 (1979).
@@ -34,8 +35,8 @@ def matchups(results: Sequence[Result]) -> tuple[Matchup, ...]:
 
     Users' schedulers come first, so that they are the subject of their rows.
     """
-    built_in = {"greedy": 1, "optimal": 2}
-    names = sorted(dict.fromkeys(r.first.scheduler for r in results), key=lambda name: built_in.get(name, 0))
+    sort_rank = {"greedy": 1, "optimal": 2}
+    names = sorted(dict.fromkeys(r.first.scheduler for r in results), key=lambda name: sort_rank.get(name, 0))
     overall: _Outcomes = {}
     by_family: _Outcomes = {}
     cases = best_runs(results)
@@ -43,10 +44,10 @@ def matchups(results: Sequence[Result]) -> tuple[Matchup, ...]:
         for (variant, _), runs in cases.items():
             if first in runs and second in runs:
                 result = outcome(runs[first], runs[second])
-                for table, family in ((overall, None), (by_family, runs[first].family)):
-                    table.setdefault((variant, family, first, second), Counter())[result] += 1
-    several = len({result.family for result in results}) > 1
-    return (*_tested(overall), *(_tested(by_family) if several else ()))
+                overall.setdefault((variant, None, first, second), Counter())[result] += 1
+                by_family.setdefault((variant, runs[first].family, first, second), Counter())[result] += 1
+    several_families = len({result.family for result in results}) > 1
+    return (*_with_p_values(overall), *(_with_p_values(by_family) if several_families else ()))
 
 
 def holm(p_values: Sequence[float]) -> list[float]:
@@ -59,7 +60,7 @@ def holm(p_values: Sequence[float]) -> list[float]:
     return adjusted
 
 
-def _tested(outcomes: _Outcomes) -> list[Matchup]:
+def _with_p_values(outcomes: _Outcomes) -> list[Matchup]:
     p_values = [sign_test(counts[1], counts[-1]) for counts in outcomes.values()]
     adjusted = holm([1.0 if p is None else p for p in p_values])
     return [

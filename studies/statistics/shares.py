@@ -1,4 +1,7 @@
-"""Compute how often a scheduler's plan is optimal, and the share of placements that it misses.
+"""Compute how often a scheduler's plan is optimal, and the fraction of placements that it misses.
+
+`shares` returns these numbers as one `GreedyShare` for each scheduler, *variant* (a named set of settings)
+and *family* (a group of instances from one source). Despite its name, that class serves any scheduler.
 
 A plan is *optimal* if it equals a proven plan, *behind* if the best-known plan is better, and *unknown* if it
 equals an unproven plan. A failed or invalid run is behind. The optimal share lies between optimal / n and
@@ -24,7 +27,7 @@ if TYPE_CHECKING:
 
 
 def shares(answers: Sequence[CaseResults], bootstrap: Bootstrap | None = None) -> tuple[GreedyShare, ...]:
-    """Return a share for each variant, scheduler and family; several families also get an overall one."""
+    """Summarise each variant, scheduler and family; several families also get an overall summary."""
     groups: dict[tuple[str, str], dict[str, list[CaseResults]]] = {}
     for answer in answers:
         groups.setdefault((answer.variant, answer.scheduler), {}).setdefault(answer.family, []).append(answer)
@@ -32,13 +35,15 @@ def shares(answers: Sequence[CaseResults], bootstrap: Bootstrap | None = None) -
     rows = []
     for families in groups.values():
         if len(families) > 1:
-            rows.append(_share(None, [answer for group in families.values() for answer in group], bootstrap))
-        rows += [_share(family, group, bootstrap) for family, group in families.items()]
+            rows.append(
+                _summary(None, [answer for group in families.values() for answer in group], bootstrap)
+            )
+        rows += [_summary(family, group, bootstrap) for family, group in families.items()]
     return tuple(rows)
 
 
 def placement_gap(best: Result, scored: Result) -> float:
-    """Return the share of the best plan's placements that a run lacks; 1 if it failed or is invalid.
+    """Return the fraction of the best plan's placements that a run lacks; 1 if it failed or is invalid.
 
     Pods of a lower priority do not make up for missing pods of a higher one: the shortfall is the largest
     among the pods at or above any priority. Weights replace pod counts if the variant has them.
@@ -47,16 +52,16 @@ def placement_gap(best: Result, scored: Result) -> float:
         return 1.0
     weighted = any((name or "").startswith("weight[") for name in best.names)
     prefix = "weight[" if weighted else "scheduled["
-    values = [
-        (best_value.value or 0, scored_value.value or 0)
-        for best_value, scored_value in zip(best.tiers, scored.tiers, strict=True)
-        if (best_value.tier or "").startswith(prefix)
-    ]
-    shortfall = max(accumulate((best_value - scored_value for best_value, scored_value in values), initial=0))
-    return shortfall / sum(best_value for best_value, _ in values) if shortfall else 0.0
+    best_values, missing = [], []  # for each priority, highest first
+    for best_tier, scored_tier in zip(best.tiers, scored.tiers, strict=True):
+        if (best_tier.tier or "").startswith(prefix):
+            best_values.append(best_tier.value or 0)
+            missing.append((best_tier.value or 0) - (scored_tier.value or 0))
+    shortfall = max(accumulate(missing, initial=0))
+    return shortfall / sum(best_values) if shortfall else 0.0
 
 
-def _share(family: str | None, answers: Sequence[CaseResults], bootstrap: Bootstrap) -> GreedyShare:
+def _summary(family: str | None, answers: Sequence[CaseResults], bootstrap: Bootstrap) -> GreedyShare:
     """Summarise how often and how far one scheduler is behind the best plan on these instances."""
     valid = [answer for answer in answers if answer.scored.valid]
     equal = [answer for answer in valid if answer.best.vector == answer.scored.vector]
