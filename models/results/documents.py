@@ -304,7 +304,7 @@ class CoreRule(PlanModel):
     text: str
     location: str | None = None
     facts: dict[str, Any]
-    counts: list[dict[str, Any]] | None = None
+    counts: dict[str, Any] | None = None
     without: WithoutRule
 
 
@@ -335,7 +335,7 @@ class WhyTier(PlanModel):
     with_: int = Field(alias="with")
     with_bound: int | None
     proven: bool
-    certain: int | None = None
+    certain: bool | None = None
 
 
 class WhyAnswer(DocumentModel):

@@ -46,6 +46,7 @@ COMMANDS = [
     ("a member of a group", "explanation", "explain rack-gang-dead-end train-leader"),
     ("a pod that cannot run, by counting", "why", "explain why-four-wait render --why"),
     ("a pod that cannot run, by search", "why", "explain why-four-wait lens --why --cores 2"),
+    ("a pod that a spread constraint blocks", "why", "explain fallback-both-criteria mart-1 --why"),
     ("a group that cannot run", "why", "explain why-four-wait train --why"),
     ("a pod that the optimal plan places", "why", "explain zone-spread-dead-end web-5 --why"),
     ("a pod that displaces others", "why", "explain min-domains-three-nodes kiosk-6 --why"),
@@ -106,6 +107,12 @@ def test_study_session_and_report_match_schemas(tmp_path):
     session = f"study {tmp_path / 'study.yaml'} --into {tmp_path / 'out'} --rows csv -q"
     jsonschema.validate(json_output(session), strict(schema("study-session")))
     jsonschema.validate(json_output(f"study-report {tmp_path / 'out'}"), strict(schema("study-report")))
+
+
+def test_why_schema_accepts_a_certain_cost():
+    tier = {"name": "scheduled[priority=0]", "sense": "max", "best": 2, "bestBound": 2}
+    tier |= {"with": 1, "withBound": 1, "proven": True, "certain": True}
+    jsonschema.validate(tier, strict(schema("why")["$defs"]["WhyTier"]))
 
 
 def test_check_output_matches_schema(tmp_path):
