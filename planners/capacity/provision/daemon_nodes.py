@@ -7,8 +7,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+import numpy as np
+
 from ....framework.rules.affinity import matches_incoming, required_affinity
-from ....framework.rules.spread import hard_constraints, spread_matches
+from ....framework.rules.spread import count_matcher, hard_constraints, spread_matches
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -31,6 +33,7 @@ def nodes_for_daemons(problem: Problem, nodes: Sequence[int], minimum_nodes: int
     daemons = [list(problem.state.pods_on(node)) for node in nodes]
     # New nodes that host a pod or that a group must have. Their daemons raise the count to be matched.
     other_nodes = sum(len(cls.pods) for cls in problem.classes) + minimum_nodes
+    pods_by_count_class = np.bincount(cluster.unit_of)
     copies = [0] * len(nodes)
     for cls in problem.classes:
         for term in required_affinity(cluster, cls.pod):
@@ -40,9 +43,9 @@ def nodes_for_daemons(problem: Problem, nodes: Sequence[int], minimum_nodes: int
         for constraint in hard_constraints(cluster, cls.pod):
             counted = [sum(spread_matches(cluster, constraint, cls.pod, j) for j in pods) for pods in daemons]
             if any(counted):
-                matching = sum(
-                    spread_matches(cluster, constraint, cls.pod, j) for j in range(len(cluster.pods))
-                )
+                matcher = count_matcher(cluster, constraint)
+                assert matcher is not None
+                matching = int(pods_by_count_class[matcher.units].sum())
                 fullest_domain = matching + max(counted) * other_nodes
                 copies = [
                     max(n, fullest_domain) if count else n for n, count in zip(copies, counted, strict=True)
