@@ -1,26 +1,31 @@
 """Bound the new nodes that are useful only because of their DaemonSet pods, or *daemons*.
 
-A daemon can satisfy a pod's affinity, or raise the count of the emptiest domain of a spread constraint.
+A daemon can satisfy a pod's affinity, or raise the count of the emptiest domain of a spread constraint. The
+searches model no more nodes than are useful, so a bound that is too low here would prove a false optimum.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
 from ....framework.rules.affinity import matches_incoming, required_affinity
-from ....framework.rules.spread import count_matcher, hard_constraints, spread_matches
+from ....framework.rules.spread import count_matcher, group_key, hard_constraints
+from ....models.kubernetes.node import HOSTNAME
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Hashable, Sequence
 
     from ....encoders.problem import Problem
     from .trial import Counts
 
+# Stands for any number of nodes. Each has a daemon, and Kubernetes supports no more pods than this.
+_UNLIMITED: Final = 150_000
+
 
 def nodes_for_daemons(problem: Problem, nodes: Sequence[int], minimum_nodes: int) -> Counts:
-    """Return the useful copies of each node: one for an affinity, and enough to fill a domain for a spread.
+    """Return, for each offer, the most new nodes whose daemons can help to place a pod.
 
     Parameters
     ----------
@@ -29,25 +34,51 @@ def nodes_for_daemons(problem: Problem, nodes: Sequence[int], minimum_nodes: int
     minimum_nodes : int
         The sum of the groups' minimum sizes.
     """
+    daemons_by_offer = [list(problem.state.pods_on(node)) for node in nodes]
+    for_affinity = _nodes_for_affinity(problem, daemons_by_offer)
+    for_spread = _nodes_for_spread(problem, daemons_by_offer, minimum_nodes)
+    return tuple(map(max, for_affinity, for_spread))
+
+
+def _nodes_for_affinity(problem: Problem, daemons_by_offer: Sequence[list[int]]) -> list[int]:
+    """Return 1 for each offer with a daemon that matches a required affinity term, and 0 for the others."""
     cluster = problem.cluster
-    daemons = [list(problem.state.pods_on(node)) for node in nodes]
+    terms = [term for cls in problem.classes for term in required_affinity(cluster, cls.pod)]
+    return [
+        int(any(matches_incoming(cluster, term, daemon) for term in terms for daemon in daemons))
+        for daemons in daemons_by_offer
+    ]
+
+
+def _nodes_for_spread(
+    problem: Problem, daemons_by_offer: Sequence[list[int]], minimum_nodes: int
+) -> list[int]:
+    """Return the nodes of each offer whose daemons suffice to raise an empty domain to the fullest one."""
+    cluster = problem.cluster
+    # A count class, or unit, is a set of pods that selectors cannot tell apart.
+    pods_by_unit = np.bincount(cluster.unit_of)
+    units_by_offer = [cluster.unit_of[daemons].tolist() for daemons in daemons_by_offer]
     # New nodes that host a pod or that a group must have. Their daemons raise the count to be matched.
     other_nodes = sum(len(cls.pods) for cls in problem.classes) + minimum_nodes
-    pods_by_count_class = np.bincount(cluster.unit_of)
-    copies = [0] * len(nodes)
+    copies = [0] * len(daemons_by_offer)
+    multi_node_constraints: set[Hashable] = set()  # those that count a daemon in domains of several nodes
     for cls in problem.classes:
-        for term in required_affinity(cluster, cls.pod):
-            for k, pods in enumerate(daemons):
-                if any(matches_incoming(cluster, term, daemon) for daemon in pods):
-                    copies[k] = max(copies[k], 1)
         for constraint in hard_constraints(cluster, cls.pod):
-            counted = [sum(spread_matches(cluster, constraint, cls.pod, j) for j in pods) for pods in daemons]
-            if any(counted):
-                matcher = count_matcher(cluster, constraint)
-                assert matcher is not None
-                matching = int(pods_by_count_class[matcher.units].sum())
-                fullest_domain = matching + max(counted) * other_nodes
-                copies = [
-                    max(n, fullest_domain) if count else n for n, count in zip(copies, counted, strict=True)
-                ]
-    return tuple(copies)
+            matcher = count_matcher(cluster, constraint)
+            if matcher is None:
+                continue
+            counted_daemons = [sum(unit in matcher.by_unit for unit in units) for units in units_by_offer]
+            if not any(counted_daemons):
+                continue
+            needed = int(pods_by_unit[matcher.units].sum()) + max(counted_daemons) * other_nodes
+            if constraint.topology_key == HOSTNAME:
+                needed = max(needed, constraint.min_domains)  # each new node is one more domain
+            else:
+                multi_node_constraints.add(group_key(cluster, cls.pod, constraint))
+            for offer in np.flatnonzero(counted_daemons):
+                copies[offer] = max(copies[offer], needed)
+    if len(multi_node_constraints) > 1:
+        # Nodes that fill a domain of one constraint can raise the fullest domain of another, which then needs
+        # further nodes, and so on. No bound is known for that.
+        return [_UNLIMITED if count else 0 for count in copies]
+    return copies

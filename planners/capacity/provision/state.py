@@ -115,11 +115,13 @@ class PurchaseState(BuyingState):
         return self.nodes_within(self.best.price if all(map(self.closed, self.supply.levels)) else None)
 
     def master_size(self, max_nodes: Counts) -> int:
-        """Return the pairs of a class and a feasible node in the master problem."""
+        """Return the pairs of a class and a feasible node in the master problem.
+
+        A new node counts at least once, even if only its DaemonSet pods fit on it.
+        """
         sample = self.supply.sample
-        return int(
-            self._classes_by_node[sample.existing].sum() + self._classes_by_node[sample.nodes] @ max_nodes
-        )
+        classes_by_offer = np.maximum(self._classes_by_node[sample.nodes], 1)
+        return int(self._classes_by_node[sample.existing].sum() + classes_by_offer @ max_nodes)
 
     @cached_property
     def _classes_by_node(self) -> Ints:
