@@ -107,7 +107,7 @@ class Hierarchy:
     def _layout_error(self, root: str) -> str:
         """Return the fault in the layout below a root; empty if there is none."""
         if self.is_too_deep(root):
-            return f"composite pod group {_quoted_name(root)} has more than {MAX_LEVELS} levels"
+            return f"composite pod group {_quoted_name(root)} has more than {self._max_levels(root)} levels"
         references = (self.spec(node).workload_ref for node in self.below(root))
         workloads = {reference.workload_name for reference in references if reference is not None}
         if len(workloads) > 1:
@@ -115,10 +115,13 @@ class Hierarchy:
             return f"composite pod group {_quoted_name(root)} refers to several workloads: {names}"
         return ""
 
+    def _max_levels(self, root: str) -> int:
+        return _TRANSLATED_LEVELS if self.composites[root].spec.translated_from else MAX_LEVELS
+
     def is_too_deep(self, root: str) -> bool:
         """Whether a tree has more levels than one may have."""
         level = [Child(composite=True, key=root)]
-        for _ in range(_TRANSLATED_LEVELS if self.composites[root].spec.translated_from else MAX_LEVELS):
+        for _ in range(self._max_levels(root)):
             level = [child for node in level if node.composite for child in self.children.get(node.key, ())]
         return bool(level)
 

@@ -1,8 +1,10 @@
 """Trees of composite pod groups: reasons to wait, the order of children, and gangs."""
 
+from dataclasses import replace
+
 import pytest
 from support.builders.core import cluster, composite, group, node
-from support.builders.group_trees import ONE_READY_OF_TWO, ROOT_NEEDING_TWO, TREES, pods, quorum
+from support.builders.group_trees import ONE_READY_OF_TWO, ROOT_NEEDING_TWO, TREES, invalid, pods, quorum
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.composites import above, composites, gang_of, tree_of
@@ -113,3 +115,16 @@ def test_ignored_parents_are_reported_before_1_37():
     )
     assert overlooked_parents(cluster(*pod_groups, release="1.37")) == []
     assert overlooked_parents(cluster(group("alone"))) == []
+
+
+def test_too_deep_translated_tree_reports_its_own_limit():
+    chain = [composite("c0"), *(composite(f"c{k}", parent=f"c{k - 1}") for k in range(1, 32))]
+    snapshot = cluster(node("a"), *chain, group("x", parent="c31"), pods("x", 1), release="1.37")
+    translated = tuple(
+        item.model_copy(update={"spec": item.spec.model_copy(update={"translated_from": "KAI"})})
+        for item in snapshot.composite_pod_groups
+    )
+    cluster_index = build_cluster(replace(snapshot, composite_pod_groups=translated))
+    assert waiting_reasons(cluster_index) == {
+        "x": invalid('composite pod group "c0" has more than 32 levels')
+    }
