@@ -2,10 +2,10 @@
 
 The copies are added to the round, at a priority level of their own (`models.inputs.template`), so the answer
 is the number of pods scheduled at that level. The round must have more copies than fit, so their number is
-doubled for as long as all are placed. See docs/fit.md.
+doubled for as long as all are placed. *Greedy* is kube-scheduler's algorithm. See docs/fit.md.
 
-If it changes no filter, the members of gangs are first counted as *ungrouped* pods. That search is faster,
-and gives a bound and a starting plan for the gangs (`fit_gangs`).
+If gang membership affects no filter, the members are first counted as *ungrouped* pods, without their gang.
+That search is faster, and gives a bound and a starting plan for the gangs (`fit_gangs`).
 """
 
 from __future__ import annotations
@@ -47,8 +47,12 @@ _GANG_SHARE: Final = 0.1
 # The share of the time that is left for ungrouped pods in place of gangs.
 _UNGROUPED_SHARE: Final = 0.5
 
-# Pods that are tried however short the time limit is.
+# The copies are doubled up to this many pods, however short the time limit is.
 _MIN_PODS: Final = 256
+
+# The time that doubling the copies needs, as a multiple of the last greedy run: twice the copies are tried by
+# greedy, and then solved by both schedulers.
+_DOUBLING_COST: Final = 6
 
 # The time limit, in seconds, of a search that starts after the deadline.
 _INSTANT: Final = 1e-6
@@ -186,22 +190,22 @@ def _quotas(plan: Plan, round_: RoundWithCopies, fitting: Fitting) -> tuple[str,
 def _beyond_greedy(
     snapshot: Snapshot,
     template: Template,
-    limit: int,
-    limits: EvictionLimits,
+    max_copies: int,
+    eviction_limits: EvictionLimits,
     listener: ProgressListener,
     deadline: Deadline,
 ) -> int:
-    """Return a number of copies that greedy cannot place in full, unless the limit or time ends first."""
-    number = min(limit, FIRST_COPIES)
-    while number < limit:
+    """Return a number of copies that greedy cannot place in full, unless `max_copies` or time ends first."""
+    number = min(max_copies, FIRST_COPIES)
+    while number < max_copies:
         round_start = monotonic()
-        round_ = template.add_copies(replace(snapshot, limits=limits), number)
+        round_ = template.add_copies(replace(snapshot, limits=eviction_limits), number)
         if _copies(solve_greedy_round(round_.snapshot, watch=listener).plan, round_) < number:
             break
-        # Twice the copies must be tried here and then solved by both schedulers.
-        if number * template.size >= _MIN_PODS and deadline.remaining < 6 * (monotonic() - round_start):
+        may_stop = number * template.size >= _MIN_PODS
+        if may_stop and deadline.remaining < _DOUBLING_COST * (monotonic() - round_start):
             break
-        number = min(limit, 2 * number)
+        number = min(max_copies, 2 * number)
     return number
 
 

@@ -3,6 +3,10 @@
 Provisioning and consolidation share it, each with its own master problem and `BuyingState`. A *purchase*
 (`Counts`) is a number of new nodes for each offer. The master problem is a relaxation, so each purchase that
 it proposes is checked by solving the round on those nodes, and is then excluded.
+
+A `tier` is an index into `state.names`, and the tiers *above* it are the more important ones. A tier is
+*closed* once the best plan attains its bound, and *open* until then; its entry in `state.gaps()` is the
+difference.
 """
 
 from __future__ import annotations
@@ -23,9 +27,15 @@ if TYPE_CHECKING:
     from ...solver.plans.objective import TierValue
     from .provision.trial import Counts
 
-# Pairs of a class and a node up to which the model is worth solving, and up to which it has the first turn.
-_MAX_PAIRS: Final = 20_000
-_FEW_PAIRS: Final = 1_200
+# The model's size is measured in pairs of a pod class and a node.
+_MAX_PAIRS: Final = 20_000  # a larger model is not worth solving
+_FEW_PAIRS: Final = 1_200  # a model up to this size is small, and gets the first turn
+# A first turn has a base time and a time for each pair. A small model also gets a share of the time limit.
+_BASE_SECONDS: Final = 1
+_SECONDS_PER_PAIR: Final = 2e-4
+_SMALL_MODEL_SHARE: Final = 0.1
+# The time that is kept for checking the last proposal, as a multiple of `trial_seconds`.
+_RESERVED_TRIALS: Final = 1.5
 
 
 class MasterProblem(Protocol):
@@ -98,8 +108,10 @@ class JointModel(Method):
     def first_budget(self, tier: int) -> float:
         """Return a long first turn, because a turn does not continue the previous one."""
         size = self._size()
-        extra_for_small_model = 0.1 * self.state.options.time_limit if size <= _FEW_PAIRS else 0
-        return extra_for_small_model + 1 + 2e-4 * size
+        extra_for_small_model = (
+            _SMALL_MODEL_SHARE * self.state.options.time_limit if size <= _FEW_PAIRS else 0
+        )
+        return extra_for_small_model + _BASE_SECONDS + _SECONDS_PER_PAIR * size
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Evaluate proposals until the model's optimum is no better than the best plan.
@@ -107,11 +119,12 @@ class JointModel(Method):
         Return whether the turn used nearly all its time, in which case a longer one may help.
         """
         state = self.state
-        state.flush()
+        state.flush()  # evaluate any candidate, so that the best plan is up to date
         state.begin("round and purchase as one model")
-        max_nodes, start = state.useful_nodes(), monotonic()
+        max_nodes = state.useful_nodes()
+        start = monotonic()
         master = state.master(max_nodes)
-        deadline = min(deadline, state.deadline.reserving(1.5 * state.trial_seconds))
+        deadline = min(deadline, state.deadline.reserving(_RESERVED_TRIALS * state.trial_seconds))
         while not (deadline.expired or state.interrupted):
             # A purchase with more nodes than the model has cannot be proposed anyway.
             master.excluded = [counts for counts in state.solved if all(map(int.__le__, counts, max_nodes))]
@@ -120,19 +133,20 @@ class JointModel(Method):
             if result.infeasible:
                 # The best plan is feasible. Unless it was excluded, the model is too tight to prove anything.
                 if state.best_purchase in master.excluded:
-                    self._record(state.incumbent.valuation.by_name())
+                    self._record_bounds(state.incumbent.valuation.by_name())
                 break
-            if self._record(result.bounds) or counts is None or counts in master.excluded:
+            if self._record_bounds(result.bounds) or counts is None or counts in master.excluded:
                 break
-            seconds = min(monotonic() - start + deadline.remaining, state.deadline.remaining) / 2
+            turn_seconds = monotonic() - start + deadline.remaining
+            seconds = min(turn_seconds, state.deadline.remaining) / 2
             is_solved = state.solve_purchase(counts, seconds)
-            if self._record(result.bounds) or not (result.optimal and is_solved):
+            if self._record_bounds(result.bounds) or not (result.optimal and is_solved):
                 break
             if counts not in state.solved:
                 state.solved.append(counts)
         return deadline.remaining < 0.1 * (monotonic() - start)
 
-    def _record(self, master_bounds: Mapping[str, int]) -> bool:
+    def _record_bounds(self, master_bounds: Mapping[str, int]) -> bool:
         """Record the master problem's bounds; return whether all tiers are closed."""
         state = self.state
         state.flush()

@@ -1,9 +1,14 @@
-"""Choose the nodes to add and remove, replay the moves, and build the result document."""
+"""Choose the nodes to add and remove, replay the moves, and build the result document.
+
+`consolidate` builds the request, runs `search`, and documents both the best plan and the baseline's. A plan
+is a *purchase*, the number of new nodes of each offer, with the moves on the cluster that has those nodes. An
+existing node that ends up empty is removed; the document lists it as `returned`.
+"""
 
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ....models import tiers
 from ....models.inputs.changes import RemoveNode
@@ -38,6 +43,9 @@ if TYPE_CHECKING:
     from ....solver.plans.objective import TierValue
     from ..provision.trial import Change
     from .state import PurchasePlan
+
+# The share of the time limit for adjusting the best plan to the pods' soft constraints.
+_POLISHING_SHARE: Final = 0.05
 
 
 def consolidate(
@@ -81,25 +89,28 @@ def consolidate(
     request = build_request(snapshot, catalogue, change, moves or MoveOptions(), group_label, options, watch)
     state, baseline = search(request, Deadline(start + options.time_limit), begin, watch)
     best = state.best
-    round_ = best.round
-    batched = in_batches(round_.problem, best.outcome)
-    polishing_deadline = Deadline.after(0.05 * options.time_limit)
-    best = replace(best, outcome=with_soft_constraints(round_.problem, batched, "none", polishing_deadline))
+    purchase_round = best.round
+    move_round = purchase_round.round
+    batched = in_batches(purchase_round.problem, best.outcome)
+    polishing_deadline = Deadline.after(_POLISHING_SHARE * options.time_limit)
+    polished = with_soft_constraints(purchase_round.problem, batched, "none", polishing_deadline)
+    best = replace(best, outcome=polished)
     plan = _plan_document(request, best, {name: state.bound(name) for name in state.names}, watch)
     placed = {binding.pod for binding in plan.bindings}
-    cluster = round_.round.cluster
+    cluster = move_round.cluster
     input_pods = {pod.key for pod in snapshot.pods}  # without the DaemonSet pods of new nodes
     unqueued = input_pods.intersection(cluster.pods[i].key for i in (*cluster.gated, *cluster.untried))
     names = cluster.node_names
 
-    def solve(other: Snapshot, limits: SolveOptions) -> tuple[PurchaseTier, ...]:
-        second = consolidate(other, catalogue, change, moves, group_label, limits)
+    def solve_variant(variant: Snapshot, variant_options: SolveOptions) -> tuple[PurchaseTier, ...]:
+        """Return the tiers of the same request for a cluster that lacks some PodDisruptionBudgets."""
+        second = consolidate(variant, catalogue, change, moves, group_label, variant_options)
         if second.interrupted:
             raise KeyboardInterrupt
         return second.optimal.tiers
 
     conditions, interrupted = operator_conditions(
-        snapshot, round_.round, plan.tiers, None if state.interrupted else solve, options, start
+        snapshot, move_round, plan.tiers, None if state.interrupted else solve_variant, options, start
     )
     return Consolidation(
         conditions=conditions,
@@ -112,13 +123,13 @@ def consolidate(
         waiting=tuple(sorted(pod for pod in {*request.provisioning.pending, *unqueued} if pod not in placed)),
         unmovable=tuple(
             Unmovable(pod=cluster.pods[i].key, node=names[cluster.pods[i].initial_node], reason=reason)
-            for i, reason in sorted(round_.round.unmovable.items())
+            for i, reason in sorted(move_round.unmovable.items())
         ),
-        protected=tuple(_protected(request, round_, plan)),
+        protected=tuple(_protected(request, purchase_round, plan)),
         changes=_changes(request, best, plan),
         assumptions=(
             *of_purchase(snapshot, catalogue, request.owned),
-            *of_moves(snapshot, round_.round.moving, admit=True),
+            *of_moves(snapshot, move_round.moving, admit=True),
         ),
         methods=state.statistics(),
         interrupted=state.interrupted or interrupted,
@@ -152,12 +163,12 @@ def _plan_document(
     bounds: Mapping[str, int] | None,
     listener: ProgressListener,
 ) -> ConsolidationPlan:
-    """Replay a plan and build its document."""
+    """Replay a plan and build its document. `bounds` is by tier name, and None for the baseline."""
     round_, offers = plan.round, request.provisioning.catalogue.offers
     cluster = round_.round.cluster
     reported = rebalancing(round_.round, plan.outcome, (), listener)
     _, end = outcome_of(round_.problem, plan.outcome.moves)
-    free = free_nodes(cluster, round_.round.mobility, end)
+    is_removed = free_nodes(cluster, round_.round.mobility, end)
     new_pods = _new_pods_by_node(round_.round.state, end)
     return ConsolidationPlan(
         bought=tuple(
@@ -183,7 +194,7 @@ def _plan_document(
                 price=request.price_of(name) / MILLION,
             )
             for n, name in enumerate(cluster.node_names)
-            if free[n]
+            if is_removed[n]
         ),
         price=next(tier.value for tier in plan.value.tiers if tier.name == tiers.PRICE) / MILLION,
         tiers=tuple(_tier(tier, (bounds or {}).get(tier.name)) for tier in plan.tiers),

@@ -10,7 +10,7 @@ Source: kubernetes-sigs/karpenter pkg/controllers/disruption/singlenodeconsolida
 from __future__ import annotations
 
 from functools import lru_cache
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ....framework.planning.packing import first
 from ...disruption.rebalance.decoding import outcome_of
@@ -28,7 +28,23 @@ if TYPE_CHECKING:
     from ....solver.deadline import Deadline
     from .round import ConsolidationRequest
 
+# Building the round after a purchase is slow, and successive nodes try the same replacements.
 _CACHED_ROUNDS: Final = 8
+
+
+class _PartialPlan(NamedTuple):
+    """The round after a purchase of new nodes, the moves so far, their end state, and the nodes in use."""
+
+    purchase: PurchaseRound
+    moves: list[Move]
+    end: State
+    in_use: Bools
+
+
+def _plan_after(purchase: PurchaseRound, moves: list[Move]) -> _PartialPlan:
+    _, end = outcome_of(purchase.problem, moves)
+    in_use = ~free_nodes(purchase.round.cluster, purchase.round.mobility, end)
+    return _PartialPlan(purchase, moves, end, in_use)
 
 
 def one_by_one(
@@ -36,43 +52,38 @@ def one_by_one(
 ) -> tuple[PurchaseRound, list[Move]]:
     """Visit each node once; return the purchase and its moves. Replacements stop at the deadline."""
     catalogue = request.provisioning.catalogue
-    first_cluster = round_.round.cluster  # `round_` changes with each replacement, and so do the numbers
-    moves = list(round_.greedy)
-    _, state = outcome_of(round_.problem, moves)
-    in_use = ~free_nodes(round_.round.cluster, round_.round.mobility, state)
-    receiving_nodes = {node for _, _, node in round_.named(moves)}
+    # Each replacement changes the numbers of pods and nodes, so they are carried over by name.
+    first_cluster = round_.round.cluster
+    plan = _plan_after(round_, list(round_.greedy))
+    receiving_nodes = {node for _, _, node in round_.named(plan.moves)}
     round_after = lru_cache(maxsize=_CACHED_ROUNDS)(lambda counts: PurchaseRound(request, counts, listener))
 
-    def alternatives(name: str) -> Iterator[tuple[PurchaseRound, list[Move], State, Bools]]:
-        """Yield the rounds in which to try emptying a node: the current one, then each with a cheaper node.
-
-        Each comes with the moves so far, the state after them, and the nodes in use.
-        """
-        yield round_, moves, state, in_use.copy()
+    def alternatives(current: _PartialPlan, name: str) -> Iterator[_PartialPlan]:
+        """Yield the plans in which to try emptying a node: the current one, then each with a cheaper node."""
+        yield current
+        counts = current.purchase.counts
         for k, offer in sorted(enumerate(catalogue.offers), key=lambda item: item[1].price):
-            counts_with_offer = (*round_.counts[:k], round_.counts[k] + 1, *round_.counts[k + 1 :])
+            counts_with_offer = (*counts[:k], counts[k] + 1, *counts[k + 1 :])
             if offer.price >= request.price_of(name) or deadline.expired:
                 return
             if catalogue.allows(counts_with_offer):
-                other = round_after(counts_with_offer)
-                earlier_moves = other.numbered(round_.named(moves))
-                _, end = outcome_of(other.problem, earlier_moves)
-                yield other, earlier_moves, end, ~free_nodes(other.round.cluster, other.round.mobility, end)
+                larger = round_after(counts_with_offer)
+                yield _plan_after(larger, larger.numbered(current.purchase.named(current.moves)))
 
     for number, pods in candidates(round_.problem):
         name = first_cluster.node_names[number]
         if name in receiving_nodes:
             continue
-        for other, earlier_moves, before, destinations in alternatives(name):
-            cluster = other.round.cluster
-            if other.round.mobility.at_floor(cluster.node_index[name], destinations):
+        for purchase, moves, before, in_use in alternatives(plan, name):
+            cluster = purchase.round.cluster
+            destinations = in_use.copy()
+            if purchase.round.mobility.at_floor(cluster.node_index[name], destinations):
                 continue  # its node group is at the minimum size
             destinations[cluster.node_index[name]] = False
             evicted = [cluster.pod_index[first_cluster.pods[i].key] for i in pods]
-            after, steps = try_moving(other.problem, before, evicted, destinations, first)
+            after, steps = try_moving(purchase.problem, before, evicted, destinations, first)
             if steps is not None:
-                round_, state, in_use = other, after, destinations
-                moves = earlier_moves + steps
-                receiving_nodes.update(node for _, _, node in round_.named(steps))
+                plan = _PartialPlan(purchase, moves + steps, after, destinations)
+                receiving_nodes.update(node for _, _, node in purchase.named(steps))
                 break
-    return round_, moves
+    return plan.purchase, plan.moves

@@ -3,6 +3,10 @@
 The baseline (`one_by_one`) gives a first plan. Three methods then take turns under the solver's scheduler:
 the aggregate relaxation, a search for moves, and CP-SAT on the master problem. A *purchase* (`Counts`) is a
 number of new nodes for each offer. It is evaluated by searching for moves on the cluster with those nodes.
+
+A `tier` is an index into `state.names`, and the tiers *above* it are the more important ones. A tier is
+*closed* once the best plan attains its bound, and *open* until then; its entry in `state.gaps()` is the
+difference.
 """
 
 from __future__ import annotations
@@ -34,13 +38,13 @@ if TYPE_CHECKING:
     from ..provision.trial import Counts
     from .round import ConsolidationRequest
 
-# Shares of the remaining time: for the baseline, for one of several purchases, and for the relaxation.
+# Shares of the remaining time.
 _BASELINE_SHARE: Final = 0.1
-_PURCHASE_SHARE: Final = 0.4
+_PURCHASE_SHARE: Final = 0.4  # for one of several purchases
 _RELAXATION_SHARE: Final = 0.05
-# The minimum time for a purchase, and the time for the answer, as multiples of building one round.
-_SETUPS_PER_PURCHASE: Final = 3
-_SETUPS_FOR_ANSWER: Final = 4
+# Multiples of the *setup* time, which is the time to build the round after one purchase.
+_SETUPS_PER_PURCHASE: Final = 3  # the minimum for searching one purchase
+_SETUPS_FOR_ANSWER: Final = 4  # reserved for building the result document
 
 
 def search(
@@ -58,7 +62,7 @@ def search(
         estimate, _ = Estimator(provisioning, sample(provisioning), limits).order("price")
     start = monotonic()
     unchanged = PurchasePlan.of(PurchaseRound(request, limits.minimum, listener), ())
-    setup = monotonic() - start  # the seconds that building one round takes
+    setup = monotonic() - start
     deadline = deadline.reserving(min(_SETUPS_FOR_ANSWER * setup, deadline.remaining / 4))
     round_ = unchanged.round if estimate == limits.minimum else PurchaseRound(request, estimate, listener)
     baseline_deadline = deadline.fraction(_BASELINE_SHARE).reserving(setup)
@@ -109,6 +113,7 @@ class AggregateBounds(Method):
         state, provisioning = self.state, self.state.request.provisioning
         problem, nodes = state.sample
         cluster = problem.cluster
+        # Only pods with a feasible node can be placed, which tightens the bounds of the placement tiers.
         provisioning.expect_only(cluster.pods[i].key for c in problem.classes if c.mask.any() for i in c.pods)
         for name in map(tiers.scheduled, provisioning.levels):
             state.add_bound(name, state.trivial_bound(name), ())
@@ -126,7 +131,7 @@ class AggregateBounds(Method):
         return not self._bounded or not any(self.state.gaps()[:tier])
 
     def run(self, tier: int, deadline: Deadline) -> bool:
-        """Bound a tier."""
+        """Bound a tier; return False, since it is bounded only once for the same values above it."""
         state = self.state
         state.begin("aggregate relaxation bound")
         relaxation, _ = self._relaxation
@@ -156,13 +161,14 @@ class AggregateBounds(Method):
         equivalent: dict[tuple[str, int], list[int]] = defaultdict(list)
         for k, offer in enumerate(limits.catalogue.offers):
             equivalent[offer.group, offer.price].append(k)
-        purchases = [limits.minimum, limits.minimum]
+        rounded_down = rounded_up = limits.minimum
         for offers in equivalent.values():
             count = sum(sum(used.get(node, 0) for node in nodes[k]) - limits.minimum[k] for k in offers)
-            for position, rounded in enumerate((math.floor(count), math.ceil(count))):
-                for _ in range(rounded):
-                    purchases[position] = limits.with_one_node(offers, purchases[position])
-        return list(dict.fromkeys(purchases))
+            for _ in range(math.floor(count)):
+                rounded_down = limits.with_one_node(offers, rounded_down)
+            for _ in range(math.ceil(count)):
+                rounded_up = limits.with_one_node(offers, rounded_up)
+        return list(dict.fromkeys((rounded_down, rounded_up)))
 
 
 class PurchaseMoves(Method):
@@ -173,7 +179,8 @@ class PurchaseMoves(Method):
 
     def __init__(self, state: ConsolidationState, purchases: list[Counts], joint_model: JointModel) -> None:
         super().__init__(state)
-        self._purchases, self._joint_model = purchases, joint_model
+        self._purchases = purchases
+        self._joint_model = joint_model
 
     def applies(self, tier: int) -> bool:
         """Whether a purchase is left, and there is time for its round. It works on all tiers at once."""

@@ -2,6 +2,10 @@
 
 A `Packing` is a set of new nodes with a node for each pod; a pod without one is *absent*. Each candidate is
 packed by the local search of `solve`. A *level* is the tier of the placed pods of one priority.
+
+An *offer* is a kind of node that can be bought. `start_from` adds the nodes that `Covering` chooses for the
+absent pods. The base class `NodeExchange` then proposes exchanges, which *close* (drop) some new nodes and
+*open* (add) others. It reads the best packing through `layout`, and tries a proposal through `attempt`.
 """
 
 from __future__ import annotations
@@ -29,14 +33,17 @@ if TYPE_CHECKING:
 # Seconds of a first attempt to pack a purchase: a base, and more for each pod. Each failure doubles them.
 _FIRST_ATTEMPT: Final = 0.02
 _ATTEMPT_PER_POD: Final = 2e-5
-# Blocking pods for which nodes are added, for each pending pod that no offer can run.
+# A pod that no offer can run may fit on an existing node if other pending pods, which *block* it, go to new
+# nodes instead. New nodes are added for this many blocking pods per absent pod.
 _BLOCKING_PER_POD: Final = 4
-# A floor above every cost, so that a tier is not searched.
+# The search of a tier stops at its *floor*, a target cost. This one exceeds every cost, so it skips the tier.
 _NO_GOAL: Final = 2**62
+# The share of the remaining time for improving a level that is not the last.
+_LEVEL_SHARE: Final = 0.7
 
 
 class PurchaseSearch(NodeExchange):
-    """The best packing so far, with its `Supply.costs`. The tie cost is the number of new nodes."""
+    """The best packing so far, with its `Supply.costs`. Fewer new nodes break a tie in price."""
 
     def __init__(self, supply: Supply, covering: Covering, start: Packing, kernel: Kernel) -> None:
         model = base_model(supply.sample.problem)
@@ -44,7 +51,8 @@ class PurchaseSearch(NodeExchange):
         self._supply = supply
         self._covering = covering
         self.kernel = kernel
-        self.best, self.costs = start, supply.costs(start)
+        self.best = start
+        self.costs = supply.costs(start)
         self._n_levels = len(supply.levels)
         self._all_placed = tuple(-n for n in supply.provisioning.max_placed)  # as costs of the levels
         self._attempt_seconds = _FIRST_ATTEMPT + _ATTEMPT_PER_POD * len(supply.pod_class)
@@ -70,7 +78,7 @@ class PurchaseSearch(NodeExchange):
         If the new nodes of a zone leave most absent pods of a class absent, that class tries other zones. If
         no offer is left for the absent pods, nodes are added once for the pods that block or support them.
         """
-        supply, covering, levels = self._supply, self._covering, self._n_levels
+        supply, covering = self._supply, self._covering
         current = self._pack(hint, self._all_placed, deadline.remaining / 2)
         best = current
         zones = self.zones[supply.sample.nodes]  # by offer
@@ -94,7 +102,7 @@ class PurchaseSearch(NodeExchange):
             current = self._pack(supply.changed(current, (), added), self._all_placed, self._attempt_seconds)
             mostly_absent = 2 * supply.absent(current) > absent
             allowed[np.ix_(mostly_absent, np.isin(zones, zones[added]))] = False
-            if supply.costs(current)[:levels] < supply.costs(best)[:levels]:
+            if supply.costs(current)[: self._n_levels] < supply.costs(best)[: self._n_levels]:
                 best = current
                 has_gained = not deadline.expired
         return self._offer_trimmed(best)
@@ -117,6 +125,7 @@ class PurchaseSearch(NodeExchange):
         supporters_of: dict[int, list[int]] = defaultdict(list)
         for counter in self.model.counters:
             if counter.rule == Rule.AFFINITY:
+                # Carriers have the affinity term. Class numbers beyond `absent` are running pods.
                 purchasable = [
                     k for k in counter.matching if k < len(absent) and covering.pod_limits[k].any()
                 ]
@@ -182,7 +191,10 @@ class PurchaseSearch(NodeExchange):
     # -- packing --
 
     def _offer_trimmed(self, packing: Packing) -> bool:
-        """Offer a packing without its empty nodes, unless they help as domains or through their daemons."""
+        """Offer a packing, then repack it without its empty nodes; return whether the best improved.
+
+        Empty nodes can matter as topology domains, or through their DaemonSet pods.
+        """
         trimmed = self._supply.trimmed(packing)
         gained = self.offer(packing)
         if len(trimmed.offers) < len(packing.offers):
@@ -203,7 +215,7 @@ class PurchaseSearch(NodeExchange):
         local.construct(priced.assignment(hint.nodes, priced.choice.kept, cards=hint.cards), deadline)
         for tier, floor in enumerate(floors, start=1):
             if local.best is not None and local.best.costs[tier - 1] > floor and not deadline.expired:
-                local.improve(tier, deadline if tier == len(floors) else deadline.fraction(0.7))
+                local.improve(tier, deadline if tier == len(floors) else deadline.fraction(_LEVEL_SHARE))
         if local.best is None:
             return supply.empty(supply.counts(hint.offers))
         return supply.from_assignment(priced, local.best.assignment)

@@ -2,6 +2,13 @@
 
 Each is a `Method` of the solver's scheduler. The tiers are the placed pods of each priority (the *levels*),
 then `PRICE`, then `NODES`. The methods share the list `starts`: purchases that local search has yet to pack.
+
+A `tier` is an index into `state.names`, and the tiers *above* it are the more important ones. A tier is
+*closed* once the best plan attains its bound, and *open* until then; its entry in `state.gaps()` is the
+difference.
+
+A *packing* is a purchase of new nodes with a node for each pod. The best one becomes a plan once its round
+has been replayed; until then it is the state's *candidate*.
 """
 
 from __future__ import annotations
@@ -31,12 +38,15 @@ if TYPE_CHECKING:
 _LARGEST_SUPPLY: Final = 50_000
 # Pods up to which the first packing does not wait for the compiled kernel.
 _FEW_PODS: Final = 30
-# The share of the time limit for the first bound, and its minimum seconds.
-_FIRST_BOUND: Final = 0.15
+# The aggregate relaxation's first turn, as a share of the time limit, and its minimum for any turn.
+_FIRST_BOUND_SHARE: Final = 0.15
 _MIN_SECONDS: Final = 0.5
-# Shares of the rest of a turn: for the pods of one priority, and for the nodes while the price is open.
-_LEVEL_SHARE: Final = 0.4
-_NODES_SHARE: Final = 0.25
+# Shares of the rest of a turn.
+_LEVEL_SHARE: Final = 0.4  # for bounding the placed pods of one priority
+_NODES_SHARE: Final = 0.25  # for bounding `NODES` in the turn of a higher tier
+_PLACING_SHARE: Final = 0.6  # for local search to place more pods, before it lowers the price
+# A model that was built for a price limit is reused while that limit is within this factor of the best price.
+_REUSE_FACTOR: Final = 1.3
 
 
 class _PurchaseMethod(Method):
@@ -80,7 +90,7 @@ class AggregateBounds(_PurchaseMethod):
 
     def first_budget(self, tier: int) -> float:
         """Return a long first turn, because a turn does not continue the previous one."""
-        return max(_MIN_SECONDS, _FIRST_BOUND * self.state.options.time_limit)
+        return max(_MIN_SECONDS, _FIRST_BOUND_SHARE * self.state.options.time_limit)
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Bound all tiers, or the price of the best placement."""
@@ -92,12 +102,13 @@ class AggregateBounds(_PurchaseMethod):
             self._priced.add(state.costs[:tier])
             self._solve(PRICE, state.above(tier), deadline)
             return True
+        # Bound the price of placing all pods, and then the number of nodes at that price.
         placed = [(name, state.trivial_bound(name)) for name in state.supply.levels]
         price = self._solve(PRICE, placed, deadline)
         if price.used is None:  # not all pods fit
             placed = self._bound_placements(deadline)
             price = self._solve(PRICE, placed, deadline)
-        used = price.used
+        used = price.used  # the copies of each node in the solution
         if price.is_exact and price.bound is not None:
             share = 1.0 if state.names[tier] == NODES else _NODES_SHARE
             nodes = self._solve(NODES, [*placed, (PRICE, price.bound)], deadline.fraction(share))
@@ -124,6 +135,7 @@ class AggregateBounds(_PurchaseMethod):
         return bounds
 
     def _solve(self, name: str, above: Sequence[tuple[str, int]], deadline: Deadline) -> Optimum:
+        """Optimise a tier of the relaxation, given values of the tiers above, and record its bound."""
         optimum = self._relaxation.solve(name, above, self.state.options, deadline)
         if optimum.bound is not None:
             self.state.add_bound(name, optimum.bound, above)
@@ -171,9 +183,9 @@ class PurchaseLocalSearch(_PurchaseMethod):
         else:
             deadline = min(Deadline.after(budget), state.deadline)
             if not state.is_complete:
-                local.start_from(local.best, deadline.fraction(0.6))
-            floor = state.bound(PRICE, state.costs), state.bound(NODES, state.costs)
-            if not local.exchange_nodes(floor, deadline):
+                local.start_from(local.best, deadline.fraction(_PLACING_SHARE))
+            lower_bounds = state.bound(PRICE, state.costs), state.bound(NODES, state.costs)
+            if not local.exchange_nodes(lower_bounds, deadline):
                 self._stalled_at = min(local.costs, state.costs)
         state.credit_plan(local.costs < before)
         return True
@@ -213,7 +225,7 @@ class PricedPurchases(PricedSearch):
 
     def __init__(self, state: PurchaseState) -> None:
         super().__init__(state)
-        self._models: dict[int | None, PricedModel] = {}
+        self._models: dict[int | None, PricedModel] = {}  # by price limit
 
     def _max_price(self, tier: int) -> int | None:
         """Return the price limit of a tier's model, or None. An earlier limit is reused if it is close."""
@@ -221,7 +233,8 @@ class PricedPurchases(PricedSearch):
         if tier < levels:
             return None
         price = self.state.costs[levels]
-        return next((p for p in self._models if p is not None and price <= p <= 1.3 * price), price)
+        earlier_limits = (limit for limit in self._models if limit is not None)
+        return next((limit for limit in earlier_limits if price <= limit <= _REUSE_FACTOR * price), price)
 
     def describes(self, tier: int) -> bool:
         """Whether the model has few enough nodes. It is used for `NODES` only once the price is proven."""

@@ -21,7 +21,8 @@ from .daemon_nodes import nodes_for_daemons
 
 if TYPE_CHECKING:
     from ....encoders.problem import Problem
-    from ....framework.definitions.arrays import Ints
+    from ....encoders.topology_spread import SpreadGroup
+    from ....framework.definitions.arrays import Bools, Ints
     from .trial import Counts, ProvisioningProblem
 
 
@@ -59,25 +60,18 @@ class Sample:
         """
         problem = self.problem
         pods = [cls.pods if cls.mask.any() else () for cls in problem.classes]
-        offered = ~np.isin(np.arange(problem.cluster.n_nodes), self.existing)
+        is_new = ~np.isin(np.arange(problem.cluster.n_nodes), self.existing)
         for group in spread_groups(problem, hard_constraints):
             if group.constraint.topology_key == HOSTNAME:
                 continue
-            domains = [list(group.members(d)) for d in group.domains]
-            running = group.matching.fixed * ~offered
-            # The most matching pods on each node. A domain without offers cannot grow beyond its sum.
-            reachable = sum((cls.limit for cls in group.matching.classes), running)
-            minima = [reachable[nodes].sum() for nodes in domains if not offered[nodes].any()]
-            if minima or group.counts_from_zero:
-                ceiling = group.constraint.max_skew + (0 if group.counts_from_zero else min(minima))
-                space = 0
-                for nodes in domains:
-                    limit = ceiling if offered[nodes].any() else min(ceiling, reachable[nodes].sum())
-                    space += max(limit - running[nodes].sum(), 0)
-                for cls in group.counted_carriers:
-                    uncounted_nodes = cls.mask & ~group.eligible & (group.domain_of >= 0)
-                    if not uncounted_nodes.any():
-                        pods[cls.index] = pods[cls.index][:space]
+            max_pods = _max_new_pods(group, is_new)
+            if max_pods is None:
+                continue
+            # The limit applies to classes that have the constraint, match it, and count on all their nodes.
+            for cls in group.counted_carriers:
+                uncounted_nodes = cls.mask & ~group.eligible & (group.domain_of >= 0)
+                if not uncounted_nodes.any():
+                    pods[cls.index] = pods[cls.index][:max_pods]
         return pods
 
     def useful(self, minimum_nodes: int) -> Counts:
@@ -89,6 +83,27 @@ class Sample:
         return tuple(
             map(max, pods.tolist(), nodes_for_daemons(self.problem, self.nodes.tolist(), minimum_nodes))
         )
+
+
+def _max_new_pods(group: SpreadGroup, is_new: Bools) -> int | None:
+    """Return the most pods that a spread constraint admits after any purchase; None if there is no limit.
+
+    A domain without a new node cannot grow. It caps the minimum, and so every other domain too.
+    """
+    domains = [list(group.members(d)) for d in group.domains]  # the nodes of each
+    # By node: the matching pods that run now, and the most that it could hold.
+    running = group.matching.fixed * ~is_new
+    reachable = sum((cls.limit for cls in group.matching.classes), running)
+    caps_on_minimum = [reachable[nodes].sum() for nodes in domains if not is_new[nodes].any()]
+    if not caps_on_minimum and not group.counts_from_zero:
+        return None
+    highest_minimum = 0 if group.counts_from_zero else min(caps_on_minimum)
+    ceiling = highest_minimum + group.constraint.max_skew
+    max_pods = 0
+    for nodes in domains:
+        limit = ceiling if is_new[nodes].any() else min(ceiling, reachable[nodes].sum())
+        max_pods += max(limit - running[nodes].sum(), 0)
+    return max_pods
 
 
 def sample(provisioning: ProvisioningProblem) -> Sample:

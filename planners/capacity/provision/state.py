@@ -3,6 +3,10 @@
 The tiers are the placed pods of each priority, then `price` and `nodes`. A *purchase* (`Counts`) is a number
 of new nodes for each offer. A *trial* is a purchase whose round has been solved and replayed. That is slow,
 so the best packing of local search is first only a *candidate*, and is evaluated from time to time.
+
+A *packing* gives each pod a node without replaying the round. An *offer* is a kind of node that can be
+bought, and the *sample* is the cluster with two new nodes of each offer. `update` and `flush` are the hooks
+through which the solver's scheduler has a candidate evaluated.
 """
 
 from __future__ import annotations
@@ -34,7 +38,8 @@ if TYPE_CHECKING:
     from .supply import Packing, Supply
     from .trial import Counts, PurchaseEvaluation
 
-# The time until a candidate is evaluated, as a multiple of one evaluation. Each success multiplies it again.
+# A candidate waits this many times the duration of one evaluation before it is evaluated. Whenever the replay
+# confirms a candidate, the wait grows by the same factor.
 _TRIAL_INTERVAL: Final = 6
 # The least time for the search of a round.
 _ROUND_SECONDS: Final = 0.3
@@ -90,7 +95,7 @@ class PurchaseState(BuyingState):
 
     @cached_property
     def max_nodes(self) -> Counts:
-        """How many nodes of each offer can be of use."""
+        """The most nodes of each offer that can help a pod, within stock, group sizes and the price limit."""
         supply, catalogue = self.supply, self.supply.provisioning.catalogue
         useful = supply.sample.useful(sum(item.minimum for item in catalogue.limits))
         maxima = []
@@ -102,7 +107,7 @@ class PurchaseState(BuyingState):
         return self.nodes_within(supply.limits.budget, tuple(maxima))
 
     def nodes_within(self, price: int | None, max_nodes: Counts | None = None) -> Counts:
-        """Return how many nodes of each offer can be of use in a purchase of at most a price."""
+        """Return `max_nodes`, cut to the nodes of each offer that `price` can buy; None is no limit."""
         if max_nodes is None:
             max_nodes = self.max_nodes
         if price is None:
@@ -181,6 +186,7 @@ class PurchaseState(BuyingState):
             trial = self.try_purchase(counts, trial.plan.placed())
             if trial.placed <= before.placed:
                 return
+            # Try again without the new nodes that stayed empty.
             trimmed = supply.trimmed(supply.packing(counts, trial.plan.placed()))
             if len(trimmed.offers) < sum(counts):
                 smaller = self.try_purchase(supply.counts(trimmed.offers), supply.placed(trimmed))
@@ -209,7 +215,8 @@ class PurchaseState(BuyingState):
             self._evaluated = packing
             start = monotonic()
             trial = self.try_purchase(self.supply.counts(packing.offers), self.supply.placed(packing))
-            if self.local.costs < self.incumbent.valuation.costs:
+            is_rejected = self.local.costs < self.incumbent.valuation.costs  # the plan is worse than promised
+            if is_rejected:
                 self.top_up(trial)
                 self.local.restart(self.packing())
             else:

@@ -1,7 +1,9 @@
 """First-fit decreasing for the autoscaler's estimator (`estimate`).
 
 Running kube-scheduler's filters would need a new cluster for each added node. This packer uses the nodes of
-the `Sample` instead, and keeps its own counts of pods by topology domain.
+the `Sample` instead, which has nodes of each offer that stand for any number of copies. It keeps its own
+counts of pods by topology domain. In this module, `c` is a class of equivalent pending pods, `i` is a pod,
+`n` is a node of the sample, and a *carrier* is a pod that has a constraint in its spec.
 
 It handles capacities, static filters, topology spread, pod affinity and host ports. If pods have no other
 constraints, its result equals that of kube-scheduler's filters.
@@ -13,7 +15,7 @@ from collections import defaultdict
 from dataclasses import dataclass
 from functools import partial
 from itertools import groupby
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
@@ -59,27 +61,40 @@ class _Counter:
         return node if self.per_node else self.domains[node[0]]
 
 
+class _SkewLimit(NamedTuple):
+    """A pod may join a domain only if the domain's count is at most `skew` above the minimum count.
+
+    With fewer domains than `min_domains`, the minimum is 0. For anti-affinity and host ports that must always
+    be so, and `min_domains` is infinite.
+    """
+
+    counter: _Counter
+    skew: int
+    min_domains: float
+
+
 class FirstFitPacker:
     """Fills the nodes of one growing purchase. Each call of `place_on_nodes` continues from the last."""
 
     def __init__(self, provisioning: ProvisioningProblem, sample: Sample, limits: PurchaseLimits) -> None:
-        self._provisioning, self._sample, self._limits = provisioning, sample, limits
+        self._provisioning = provisioning
+        self._sample = sample
+        self._limits = limits
         problem, cluster = sample.problem, sample.problem.cluster
         self._capacity, self._demand = capacity_tables(problem)
         self._allowed = np.array([cls.mask for cls in problem.classes])
         self._class_of = {i: cls.index for cls in problem.classes for i in cls.pods}
         self._priorities = np.array([pod.priority for pod in cluster.pods])
-        # The next three are by class. First, the counters that count its pods.
+        # By class: the counters that count its pods.
         self._counted: dict[int, list[_Counter]] = defaultdict(list)
-        # Its limits: a counter, how far a domain may exceed the minimum, and minDomains. With fewer domains
-        # the minimum is 0, so anti-affinity and host ports have infinite minDomains.
-        self._checks: dict[int, list[tuple[_Counter, int, float]]] = defaultdict(list)
-        # The counters of a class's affinity terms, and whether it matches them itself.
+        self._skew_limits: dict[int, list[_SkewLimit]] = defaultdict(list)  # by class
+        # By class: the counters of its affinity terms, and whether it matches them itself.
         self._affinities: dict[int, tuple[list[_Counter], bool]] = {}
-        self._counts: dict[_Counter, dict[Hashable, int]] = {}
-        self._add_constraints()
+        self._counts: dict[_Counter, dict[Hashable, int]] = {}  # the pods in each domain
+        self._add_spread()
+        self._add_conflicts()
         self._add_affinities()
-        self._counts |= {counter: {} for checks in self._checks.values() for counter, _, _ in checks}
+        self._counts |= {limit.counter: {} for of_class in self._skew_limits.values() for limit in of_class}
         self._free: dict[Node, Ints] = {}
         self._existing = sample.existing
         without_quota = over_quota(
@@ -87,11 +102,11 @@ class FirstFitPacker:
         )
         self._pending = sorted(self._class_of.keys() - without_quota)
 
-    def _add_constraints(self) -> None:
-        """Add the counters of topology spread, anti-affinity and host ports."""
-        problem, cluster = self._sample.problem, self._sample.problem.cluster
-        for group in spread_groups(problem, hard_constraints):
-            rule, domains = group.constraint, np.where(group.eligible, group.domain_of, -1)
+    def _add_spread(self) -> None:
+        """Add the counters of hard topology spread."""
+        for group in spread_groups(self._sample.problem, hard_constraints):
+            rule = group.constraint
+            domains = np.where(group.eligible, group.domain_of, -1)
             counter = _Counter(domains.tolist(), group.matching.fixed.tolist(), rule.topology_key == HOSTNAME)
             for cls in group.matching.classes:
                 self._counted[cls.index].append(counter)
@@ -99,7 +114,12 @@ class FirstFitPacker:
                 self._allowed[cls.index] &= group.domain_of >= 0
                 counts_itself = cls.index in group.counting
                 skew = rule.max_skew - 1 if counts_itself else rule.max_skew
-                self._checks[cls.index].append((counter, skew, rule.min_domains))
+                self._skew_limits[cls.index].append(_SkewLimit(counter, skew, rule.min_domains))
+
+    def _add_conflicts(self) -> None:
+        """Add the counters of required anti-affinity and host ports."""
+        problem, cluster = self._sample.problem, self._sample.problem.cluster
+        # The masks of `conflicts` are by count class (`unit_of`): pods that selectors cannot tell apart.
         count_classes = cluster.unit_of[[c.pod for c in problem.classes]]
         running = np.array(problem.fixed_pods, dtype=int)
         for key, ids, carriers, matching in conflicts(problem):
@@ -112,7 +132,7 @@ class FirstFitPacker:
                     for c in np.flatnonzero(counted[count_classes]).tolist():
                         self._counted[c].append(counter)
                     for c in np.flatnonzero(avoiding[count_classes]).tolist():
-                        self._checks[c].append((counter, 0, np.inf))
+                        self._skew_limits[c].append(_SkewLimit(counter, skew=0, min_domains=np.inf))
 
     def _add_affinities(self) -> None:
         """Add the counters of required pod affinity."""
@@ -138,7 +158,7 @@ class FirstFitPacker:
             named.update((name, (n, copy)) for copy, name in enumerate(new))
         nodes = [named[name] for name in sorted(named)]
         position: dict[Hashable, int] = {node: k for k, node in enumerate(nodes)}
-        rows = [self._free[node] if node in self._free else self._add(node) for node in nodes]
+        rows = [self._free[node] if node in self._free else self._add_node(node) for node in nodes]
         free = np.array(rows).reshape(len(nodes), len(self._capacity))
         self._free = dict(zip(nodes, free, strict=True))  # views of the rows of `free`
         allowed = self._allowed[:, [n for n, _ in nodes]]
@@ -146,13 +166,13 @@ class FirstFitPacker:
         # First count the pods that the caller has placed since the last call.
         for i in self._pending:
             if (k := position.get(placed.get(cluster.pods[i].key))) is not None:
-                self._put(self._class_of[i], nodes[k], free[k])
+                self._place_pod(self._class_of[i], nodes[k], free[k])
         for c, run in self._runs([i for i in self._pending if cluster.pods[i].key not in placed], counts):
             for i in run:
                 fitting = np.flatnonzero(allowed[c] & (free >= self._demand[c]).all(axis=1)).tolist()
                 if (k := next((k for k in fitting if self._admits(c, nodes[k])), None)) is None:
                     break
-                self._put(c, nodes[k], free[k])
+                self._place_pod(c, nodes[k], free[k])
                 placements[cluster.pods[i].key] = nodes[k]
         self._pending = [i for i in self._pending if cluster.pods[i].key not in placements]
         return placements, [cluster.pods[i].key for i in self._pending]
@@ -162,7 +182,7 @@ class FirstFitPacker:
 
         The packer's state does not change. It already includes the earlier placements, `placed`.
         """
-        problem, cluster = self._sample.problem, self._sample.problem.cluster
+        cluster = self._sample.problem.cluster
         n = int(self._sample.nodes[offer])
         saved_counts = self._counts
         self._counts = {counter: dict(by_domain) for counter, by_domain in saved_counts.items()}
@@ -171,14 +191,14 @@ class FirstFitPacker:
         placements: dict[int, Node] = {}
         while pending and (larger := self._limits.with_one_node([offer], purchase)) != purchase:
             node = n, purchase[offer]
-            free = self._add(node)
+            free = self._add_node(node)
             placed_before = len(placements)
             fits = np.all(self._demand <= free, axis=1)  # by class
             for c, run in self._runs(pending, larger):
                 for i in run:
                     if not (fits[c] and self._admits(c, node)):
                         break
-                    self._put(c, node, free)
+                    self._place_pod(c, node, free)
                     placements[i] = node
                     fits = np.all(self._demand <= free, axis=1)
             if len(placements) == placed_before:
@@ -189,14 +209,19 @@ class FirstFitPacker:
         new_nodes = purchase[offer] - counts[offer]
         if not new_nodes:
             return None
-        # The first two resources are CPU and memory.
-        requested = new_nodes * problem.state.requested[:2, n] + cluster.usage[list(placements), :2].sum(
-            axis=0
-        )
-        allocatable = new_nodes * cluster.allocatable[:2, n]
-        waste = sum(1 - used / total for used, total in zip(requested, allocatable, strict=True) if total)
         pods = {cluster.pods[i].key: node for i, node in placements.items()}
-        return ExpansionOption(offer, purchase, new_nodes, pods, waste)
+        return ExpansionOption(offer, purchase, new_nodes, pods, self._waste(n, new_nodes, list(placements)))
+
+    def _waste(self, n: int, copies: int, pods: list[int]) -> float:
+        """Return the share of CPU plus that of memory that is unused on copies of node n with these pods."""
+        problem, cluster = self._sample.problem, self._sample.problem.cluster
+        # The first two resources are CPU and memory. A new node already runs its DaemonSet pods.
+        requested = copies * problem.state.requested[:2, n] + cluster.usage[pods, :2].sum(axis=0)
+        allocatable = copies * cluster.allocatable[:2, n]
+        waste: float = sum(
+            1 - used / total for used, total in zip(requested, allocatable, strict=True) if total
+        )
+        return waste
 
     def node_names(self, counts: Counts, placed: Placed) -> dict[str, str]:
         """Return the name of each placed pod's node."""
@@ -204,7 +229,7 @@ class FirstFitPacker:
         new = dict(zip(self._sample.nodes.tolist(), self._provisioning.names(counts), strict=True))
         return {pod: new[n][copy] if n in new else existing[n] for pod, (n, copy) in placed.items()}
 
-    def _add(self, node: Node) -> Ints:
+    def _add_node(self, node: Node) -> Ints:
         """Count the running pods of a node, and return its free capacity."""
         for counter, counts in self._counts.items():
             if counter.domains[node[0]] >= 0:
@@ -212,7 +237,7 @@ class FirstFitPacker:
                 counts[domain] = counts.get(domain, 0) + counter.running[node[0]]
         return self._capacity[:, node[0]].copy()
 
-    def _put(self, c: int, node: Node, free: Ints) -> None:
+    def _place_pod(self, c: int, node: Node, free: Ints) -> None:
         """Place a pod of class c: reduce the node's `free` capacity in place, and update the counts."""
         free -= self._demand[c]
         for counter in self._counted[c]:
@@ -221,7 +246,7 @@ class FirstFitPacker:
 
     def _admits(self, c: int, node: Node) -> bool:
         """Whether spread, anti-affinity, host ports and affinity allow a pod of class c on a node."""
-        for counter, skew, min_domains in self._checks[c]:
+        for counter, skew, min_domains in self._skew_limits[c]:
             counts = self._counts[counter]
             excess = counts.get(counter.domain(node), 0) - skew
             if excess > 0 and (len(counts) < min_domains or excess > min(counts.values())):
@@ -233,7 +258,7 @@ class FirstFitPacker:
         return self_matching and not any(any(self._counts[counter].values()) for counter in counters)
 
     def _runs(self, pods: Sequence[int], counts: Counts) -> Iterator[tuple[int, Iterator[int]]]:
-        """Yield the pods in the estimator's order, with consecutive pods of a class together."""
+        """Sort pods in the estimator's order; yield each run of pods of one class, as (class, pods)."""
         cluster, chosen = self._sample.problem.cluster, np.array(pods, dtype=np.int64)
         size = cluster.allocatable.astype(float)
         total = size[:, self._existing].sum(axis=1) + size[:, self._sample.nodes] @ counts

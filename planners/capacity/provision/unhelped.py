@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
@@ -23,6 +23,15 @@ if TYPE_CHECKING:
     from ....framework.definitions.arrays import Bools
     from .sample import Sample
     from .trial import Counts, ProvisioningProblem, PurchaseEvaluation
+
+
+class _ClassRejection(NamedTuple):
+    """Why the pods of one class would stay pending. An empty message means no objection."""
+
+    pod_keys: tuple[str, ...]
+    filter_messages: list[str]
+    """The filters' message for a new node of each offer."""
+    quota_message: str
 
 
 def offer_rejections(
@@ -45,19 +54,14 @@ def accepting_offers(provisioning: ProvisioningProblem, sample: Sample, trial: P
     cluster, classes = sample.problem.cluster, sample.problem.classes
     class_of = {cluster.pods[i].key: cls.index for cls in classes for i in cls.pods}
     accepted = np.zeros((len(classes), len(sample.nodes)), dtype=np.bool_)
-    for keys, rejections, _ in _rejections(provisioning, trial):
-        accepted[[class_of[key] for key in keys if key in class_of]] |= [not text for text in rejections]
+    for rejection in _rejections(provisioning, trial):
+        rows = [class_of[key] for key in rejection.pod_keys if key in class_of]
+        accepted[rows] |= [not message for message in rejection.filter_messages]
     return accepted
 
 
-def _rejections(
-    provisioning: ProvisioningProblem, trial: PurchaseEvaluation
-) -> Iterator[tuple[tuple[str, ...], list[str], str]]:
-    """Yield the reasons for each class of pods that stay pending.
-
-    The values are the pods' keys, the filters' message for a new node of each offer, and the message of any
-    exceeded quota. An empty message means no objection.
-    """
+def _rejections(provisioning: ProvisioningProblem, trial: PurchaseEvaluation) -> Iterator[_ClassRejection]:
+    """Yield the reasons for each class of pods that the plan of `trial` leaves pending."""
     placed = trial.plan.placed()
     if provisioning.pending.keys() <= placed.keys():
         return
@@ -78,7 +82,7 @@ def _rejections(
         statuses = (framework_for(cluster, members[0]).filter_node(state, members[0], n) for n in nodes)
         keys = tuple(cluster.pods[i].key for i in members)
         quota = "; ".join(cause.text for cause in quota_causes(cluster, state, members[0]))
-        yield keys, [", ".join(each.reasons) for each in statuses], quota
+        yield _ClassRejection(keys, [", ".join(status.reasons) for status in statuses], quota)
 
 
 def _limit(provisioning: ProvisioningProblem, counts: Counts, k: int, max_price: int | None) -> str:

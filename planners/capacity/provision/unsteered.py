@@ -2,6 +2,9 @@
 
 The best plan may need *steering*: its pods must go to the planned nodes. kube-scheduler ("greedy") places one
 pod at a time and prefers empty nodes, so left to itself it may need more nodes.
+
+A *purchase* (`Counts`) is a number of new nodes for each offer, and a *trial* is a purchase with its plan. A
+pod is *absent* if that plan leaves it pending, although some purchase may place it.
 """
 
 from __future__ import annotations
@@ -19,13 +22,16 @@ if TYPE_CHECKING:
     from .supply import Supply
     from .trial import Counts, PurchaseEvaluation
 
-# The most purchases that are tried. With time for fewer than `_MANY_TRIALS`, nodes are added faster.
+# The most purchases that are tried.
 _MAX_TRIALS: Final = 60
+# With time for fewer trials than this, nodes are added in larger steps.
 _MANY_TRIALS: Final = 8
-# Additions in a row that may place no further pod.
+# Adding nodes is given up after this many steps in a row that place no further pod.
 _PATIENCE: Final = 6
-# How often the whole purchase is doubled after that.
+# How often the whole purchase is then doubled.
 _DOUBLINGS: Final = 3
+# In choosing nodes to remove, the saving counts this many times if the best purchase has fewer of them.
+_EXTRA_NODE_WEIGHT: Final = 1e3
 
 
 class UnsteeredSearch:
@@ -84,7 +90,8 @@ class UnsteeredSearch:
             absent = supply.absent(supply.packing(trial.counts, trial.plan.placed()))
             hurried = self._deadline.remaining < _MANY_TRIALS * self._seconds
             factor *= 4 if hurried else 2
-            pods = absent * min(factor, 1 + len(supply.pod_class) // max(absent.sum(), 1))
+            max_factor = 1 + len(supply.pod_class) // max(absent.sum(), 1)  # enough for all pending pods
+            pods = absent * min(factor, max_factor)
             added = self._covering.additional_nodes(trial.counts, pods, allowed)
             if not added:
                 added = self._covering.additional_nodes(trial.counts, pods)
@@ -111,12 +118,13 @@ class UnsteeredSearch:
     def _remove_nodes(self, cheapest: PurchaseEvaluation) -> PurchaseEvaluation:
         """Remove nodes while greedy still places enough pods. An offer's step is halved when it fails."""
         supply, best = self._supply, self._best
+        # The nodes to remove at once, by offer: at first half of those beyond the best purchase.
         steps = np.maximum((np.array(cheapest.counts) - best.counts + 1) // 2, 1)
         while cheapest.price > best.price and self._has_time():
             steps = np.minimum(steps, cheapest.counts)
             # Try the largest saving first, and strongly prefer offers with more nodes than the best purchase.
             has_extra_nodes = np.greater(cheapest.counts, best.counts)
-            savings = steps * (supply.prices + 1) * np.where(has_extra_nodes, 1e3, 1)
+            savings = steps * (supply.prices + 1) * np.where(has_extra_nodes, _EXTRA_NODE_WEIGHT, 1)
             if not savings.any():
                 break
             k = int(savings.argmax())
