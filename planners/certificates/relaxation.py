@@ -1,7 +1,11 @@
 """The relaxation behind certificates of versions 1 and 2.
 
 Nodes are partitioned into at most `MAX_POOLS` pools, and variables count the placed and evicted pods in each
-pool. Every admissible plan satisfies the rows.
+pool. Every admissible plan satisfies the rows, which are the linear inequalities of a `Program`.
+
+A *victim* is a running pod that some pending pod could preempt. Its eviction is charged to a *level*, the
+priority of the pods that it serves (`framework.rules.victim_levels`). Its *guard* is the lowest priority that
+may violate its PodDisruptionBudget (PDB).
 
 This shares no code with the solver, so that an error in the solver cannot be in these rows too. Array shapes
 use N for nodes, P for pods and D for capacity dimensions.
@@ -110,6 +114,7 @@ class Relaxation(Program):
         by_key: dict[Hashable, PendingClass] = {}
         for i in cluster.pending:
             mask = framework_for(cluster, i).static_mask(i)
+            # `but_claims` is equal for pods that differ at most in their claims.
             pod_class = cluster.pods[i].but_claims, self._label_classes[i]
             key = (pod_class, weights.get(i), self.amounts[i].tobytes(), mask.tobytes())
             if key not in by_key:
@@ -160,7 +165,8 @@ class Relaxation(Program):
         cluster = self.cluster
         if cluster.n_nodes <= MAX_POOLS:
             return np.arange(cluster.n_nodes)
-        pods_by_partition: Counter[bytes] = Counter()  # a partition is a label for each node
+        # A partition is a label for each node, as bytes. Count the pods to which each partition matters.
+        pods_by_partition: Counter[bytes] = Counter()
         for cls in self.classes:
             spread = (cluster.domains(c.topology_key).ids for c in hard_constraints(cluster, cls.pod))
             for labels in (cls.limit > 0, *spread):
@@ -193,18 +199,23 @@ class Relaxation(Program):
             if weight := weights.get(cls.pod):
                 self.costs[tiers.weight(info.priority)].update(dict.fromkeys(variables, -weight))
 
-    def _add_evictions(self, victims: list[int]) -> None:
-        """Add variables for each set of equivalent victims.
-
-        One counts the evictions within the PodDisruptionBudgets, and a second counts those that violate them.
-        """
-        cluster, pods, all_budgets = self.cluster, self.cluster.pods, budgets(self.cluster)
+    def _exceedable_budgets(self, victims: list[int]) -> dict[int, list[int]]:
+        """Return the indices of each victim's PDBs, except those that allow evicting all their victims."""
+        cluster, all_budgets = self.cluster, budgets(self.cluster)
         charged = {
             v: [b.index for b in budgets_of(cluster, v) if b.charges(cluster, v)]
             for v in victims
-            if not pods[v].terminating
+            if not cluster.pods[v].terminating
         }
         victims_by_budget = Counter(b for indices in charged.values() for b in indices)
+        return {
+            v: [b for b in charged.get(v, ()) if victims_by_budget[b] > all_budgets[b].allowed]
+            for v in victims
+        }
+
+    def _equivalent_victims(self, victims: list[int], charged: dict[int, list[int]]) -> list[list[int]]:
+        """Group the victims that no row or cost can tell apart. `charged` has each victim's PDBs."""
+        cluster, pods = self.cluster, self.cluster.pods
         # Victims' labels matter only if pending pods with the same labels have topology constraints.
         coupled = {
             self._label_classes[k.pod]
@@ -214,13 +225,20 @@ class Relaxation(Program):
         equivalent: dict[Hashable, list[int]] = defaultdict(list)
         for v in victims:
             info = pods[v]
-            # A budget that allows the eviction of all its victims can be ignored.
-            charged[v] = [b for b in charged.get(v, ()) if victims_by_budget[b] > all_budgets[b].allowed]
             cost = (info.priority, info.guard, info.terminating, *charged[v])
             labels = self._label_classes[v] if self._label_classes[v] in coupled else None
             equivalent[self.pools[info.initial_node], labels, cost, self.amounts[v].tobytes()].append(v)
+        return list(equivalent.values())
+
+    def _add_evictions(self, victims: list[int]) -> None:
+        """Add variables for each set of equivalent victims, their costs, and the limits on evictions.
+
+        One variable counts the evictions within the PDBs, and a second counts those that violate them.
+        """
+        cluster, pods, all_budgets = self.cluster, self.cluster.pods, budgets(self.cluster)
+        charged = self._exceedable_budgets(victims)
         consumption: dict[str, Counter[int]] = defaultdict(Counter)  # the terms of each limit on evictions
-        for members in equivalent.values():
+        for members in self._equivalent_victims(victims, charged):
             info, size = pods[members[0]], len(members)
             member_budgets = [all_budgets[b] for b in charged[members[0]]]
             level = charged_level(cluster.levels, info.priority)
@@ -277,7 +295,8 @@ class Relaxation(Program):
     def _add_gangs(self) -> None:
         """Add rows that give each gang that has yet to start either minCount members or no new ones."""
         class_of = {i: cls for cls in self.classes for i in cls.pods}
-        counted = {gang.members[0]: gang.tier for gang in weights_of(self.cluster).gangs}
+        # The tier that counts a gang as a whole, if any, by the gang's first member.
+        gang_tiers = {gang.members[0]: gang.tier for gang in weights_of(self.cluster).gangs}
         for group in groups(self.cluster):
             members = [i for i in group.pending if i in class_of]
             if members and (needed := (group.min_count or 0) - len(group.running)) > 0:
@@ -285,5 +304,5 @@ class Relaxation(Program):
                 placed = self.placed(class_of[i] for i in members)
                 self.rows[f"minCount[{group.key}]"] = Row({starts: needed, **dict.fromkeys(placed, -1)}, 0)
                 self.rows[f"members[{group.key}]"] = Row({starts: -len(members), **placed}, 0)
-                if members[0] in counted:
-                    self.costs[counted[members[0]]][starts] = -1
+                if members[0] in gang_tiers:
+                    self.costs[gang_tiers[members[0]]][starts] = -1

@@ -1,7 +1,8 @@
 """Add anti-affinity and topology spread to the relaxation of certificate versions 1 and 2.
 
 The rows hold for the final placement, whatever the order of bindings. A *carrier* is a pending pod that has
-the constraint in its spec.
+the constraint in its spec. A *pool* is a set of nodes that share the relaxation's variables, and a class's
+`limit` is the most of its pods that each node can hold.
 """
 
 from __future__ import annotations
@@ -32,27 +33,39 @@ if TYPE_CHECKING:
     from ...models.kubernetes.label_selectors import CompiledSelector
 
 
-def add_topology_rows(model: Relaxation) -> None:
-    """Add rows for each constraint whose selector matches its own carriers."""
+def _anti_affinity_carriers(model: Relaxation) -> dict[AffinityTerm, list[PendingClass]]:
+    """Return each term's carriers that match it, and whose feasible nodes all have its topology key."""
     cluster = model.cluster
-    # Group the classes by the anti-affinity terms and spread constraints that they carry.
     terms: dict[AffinityTerm, list[PendingClass]] = defaultdict(list)
-    spreads: dict[Hashable, tuple[SpreadConstraint, list[PendingClass]]] = {}
     for cls in model.classes:
         pod = cls.pod
-        profile = cluster.profile(pod)
-        if profile.filters(names.INTER_POD_AFFINITY):
+        if cluster.profile(pod).filters(names.INTER_POD_AFFINITY):
             for term in required_anti_affinity(cluster, pod):
                 always_in_domain = cluster.domains(term.topology_key).present[cls.limit > 0].all()
                 if always_in_domain and matches_incoming(cluster, term, pod):
                     terms[term].append(cls)
-        if profile.filters(names.POD_TOPOLOGY_SPREAD):
+    return terms
+
+
+def _spread_carriers(model: Relaxation) -> list[tuple[SpreadConstraint, list[PendingClass]]]:
+    """Return each distinct constraint with its carriers that it counts on whichever node they are placed."""
+    cluster = model.cluster
+    spreads: dict[Hashable, tuple[SpreadConstraint, list[PendingClass]]] = {}
+    for cls in model.classes:
+        pod = cls.pod
+        if cluster.profile(pod).filters(names.POD_TOPOLOGY_SPREAD):
             for constraint in hard_constraints(cluster, pod):
                 usable = (cls.limit > 0) & cluster.domains(constraint.topology_key).present
                 always_counted = eligible_nodes(cluster, pod, constraint)[usable].all()
                 if always_counted and spread_matches(cluster, constraint, pod, pod):
                     _, carriers = spreads.setdefault(group_key(cluster, pod, constraint), (constraint, []))
                     carriers.append(cls)
+    return list(spreads.values())
+
+
+def add_topology_rows(model: Relaxation) -> None:
+    """Add rows for each constraint whose selector matches its own carriers."""
+    cluster = model.cluster
     # Index the running pods and one pod of each class by their labels, to evaluate selectors quickly.
     by_labels = defaultdict(list)
     class_of = {cls.pod: cls for cls in model.classes}
@@ -60,6 +73,7 @@ def add_topology_rows(model: Relaxation) -> None:
         by_labels[cluster.pods[i].label_cls].append(i)
 
     def select(selector: CompiledSelector | None, matches: Callable[[int], bool]) -> list[int]:
+        """Return the running pods and class representatives that the selector and `matches` accept."""
         labels = (
             list(by_labels)
             if selector is None
@@ -67,12 +81,12 @@ def add_topology_rows(model: Relaxation) -> None:
         )
         return [i for k in labels for i in by_labels.get(k, ()) if matches(i)]
 
-    for number, (term, classes) in enumerate(terms.items()):
+    for number, (term, classes) in enumerate(_anti_affinity_carriers(model).items()):
         running = [
             i for i in select(term.selector, partial(matches_incoming, cluster, term)) if i not in class_of
         ]
         _anti_affinity(model, f"{cluster.pods[classes[0].pod].key},{number}", term, classes, running)
-    for number, (constraint, classes) in enumerate(spreads.values()):
+    for number, (constraint, classes) in enumerate(_spread_carriers(model)):
         matching = select(constraint.selector, partial(spread_matches, cluster, constraint, classes[0].pod))
         running = [i for i in matching if i not in class_of and not cluster.pods[i].terminating]
         incoming = [class_of[i] for i in matching if i in class_of]
@@ -141,6 +155,8 @@ def _spread(
         inside = ids == domain
         touching = set(model.pools[inside].tolist())  # the pools with a node in the domain
         contained = touching - set(model.pools[~inside].tolist())
+        # Pools may span domains. To keep the rows valid, undercount the carriers, which they limit, and
+        # overcount the matching pods, which raise the minimum.
         placed = model.placed(carriers, contained)
         evictions = model.evictions_of(i for i in running if inside[model.initial_nodes[i]])
         model.rows[f"minimum[{label},domain={domain}]"] = Row(

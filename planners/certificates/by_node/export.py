@@ -1,7 +1,12 @@
 """Convert the dual values (prices) of the solver's node relaxation into certificates.
 
 The solver numbers its rows, and describes each block of them with a `RowLabel`. A certificate names its rows
-after pods, nodes and domains, so that the verifier can rebuild them.
+after pods, nodes and domains, so that the verifier can rebuild them. `lagrangian` and `gangs` define
+the rows of each kind. A label's `first` is the number of its first row, and its `subject` is the PDB, the
+classes or the constraint that the rows are about.
+
+A *cut* is a set of dual values that proves a bound. Tiers are numbered by *position* from 1, which is also
+the number of the row that fixes a tier. `forced` is a tier's cost from pods that have no feasible node.
 
 An error here cannot prove a false bound, because every certificate is verified before it is written.
 """
@@ -30,6 +35,8 @@ if TYPE_CHECKING:
 
 # Rounding the multipliers may use up about this share of the margin by which a cut proves its bound.
 _ROUNDING_SHARE: Final = 0.1
+# A multiplier that must outweigh a value exceeds it by this factor, so that it still does after rounding.
+_ROUNDING_MARGIN: Final = 1.001
 # The kinds of labels of the rows for anti-affinity and topology spread.
 _CEILING_ROWS: Final = ("total", "ceiling", "skew", "minimum", "lastStep")
 
@@ -87,7 +94,7 @@ class PriceNames:
             if given[position - 1] <= self._program.forced[position]:
                 gains = self._verifier.model.gains.get(name, Counter())
                 for cls, gain in gains.items():
-                    result[name] = max(result[name], 1.001 * values[cls] / gain)  # with a margin for rounding
+                    result[name] = max(result[name], _ROUNDING_MARGIN * values[cls] / gain)
         for pods, value in zip(self._verifier.model.classes, values, strict=True):
             result[f"pod[{self._cluster.pods[pods[0]].key}]"] = value
         return result
@@ -102,8 +109,9 @@ class PriceNames:
             yield f"pdb[{self._budgets[label.subject]}]", price
         elif label.kind in ("unit", "unitMember"):
             # Groups that are evicted whole. The verifier has one signed row for each member.
-            classes, sign = (label.subject, -1) if label.kind == "unit" else ([label.subject], 1)
-            for cls in classes:
+            classes = label.subject if label.kind == "unit" else [label.subject]
+            sign = -1 if label.kind == "unit" else 1
+            for cls in classes:  # victim classes, which are numbered after the pod classes
                 for pod in problem.victims[cls - len(problem.classes)].pods:
                     yield f"unit[{pods[pod].key}]", sign * price
         elif label.kind == "gang":

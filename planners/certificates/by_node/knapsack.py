@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 _BITS: Final = 30
 # How many states successive searches keep. One that drops none is exact; the others raise the best profit.
 _WIDTHS: Final = (2**8, 2**12, 2**18)
+# Dominated states are removed only if there are more states than this.
+_MIN_STATES_FOR_DOMINANCE: Final = _WIDTHS[0] // 4
 # The fixed work of one step, in states.
 _STEP_WORK: Final = 300
 
@@ -126,6 +128,7 @@ class Knapsack:
             self._upper = min(self._upper, max(best, dropped))
             if self._upper <= best:
                 break
+        # A bound that stays above the target is the optimum, or the best that the widest search can prove.
         self.finished = self._upper > target or target == 0
 
     def _surrogate(self, amounts: Ints) -> Ints:
@@ -198,6 +201,7 @@ class Knapsack:
         profits = np.array([min_copies @ self._profit[self._order]])
         demand = self._demand[self._order]
         free = states[2 * n_rules :, 0]
+        # The most further copies of each item that fit, if no other item is added.
         fitting = (free // np.maximum(demand, 1)).min(axis=1, where=demand > 0, initial=2**62)
         # Each step takes or skips one bundle of copies.
         items, counts = _bundles(self._order, np.minimum(max_copies - min_copies, fitting))
@@ -207,7 +211,7 @@ class Knapsack:
         rule_ends = ((uses[:, : 2 * n_rules] > 0) * np.arange(len(items))[:, None]).max(axis=0, initial=0)
         rule_ends = np.tile(np.maximum(rule_ends[:n_rules], rule_ends[n_rules:]), 2)
         best = max(best, int(profits[0]))
-        dropped = 0
+        dropped = 0  # the highest bound of a dropped state
         for step, gain in enumerate((self._profit[items] * counts).tolist()):
             spend(_STEP_WORK + len(profits) * (1 + len(states) // 8))
             extended = states - uses[step, :, None]
@@ -220,7 +224,7 @@ class Knapsack:
             best = max(best, int(profits.max()))
             bounds = profits + linear.from_item(step + 1, self._surrogate(states[2 * n_rules :].T))
             retained = np.flatnonzero(bounds > best)
-            if len(retained) > _WIDTHS[0] // 4:
+            if len(retained) > _MIN_STATES_FOR_DOMINANCE:
                 retained = retained[_undominated(states[:, retained], profits[retained])]
             if len(retained) > width:
                 retained = retained[np.argsort(-bounds[retained], kind="stable")]
@@ -233,7 +237,10 @@ class Knapsack:
 
 
 def _bundles(items: Ints, copies: Ints) -> tuple[Ints, Ints]:
-    """Split each item's copies into bundles of 1, 2, 4, … and a rest, whose subsets give every number."""
+    """Split each item's copies into bundles of 1, 2, 4, … and a rest, whose subsets give every number.
+
+    Return the item and the size of each bundle.
+    """
     powers = 2 ** np.arange(int(copies.max(initial=0)).bit_length())
     counts = np.clip(copies[:, None] - (powers - 1), 0, powers)
     return items[np.nonzero(counts)[0]], counts[counts > 0]
@@ -287,6 +294,7 @@ def dimension_weights(profit: Ints, shares: NDArray[np.float64], copies: Ints) -
     reduced = np.append(profit / profit.max(), np.zeros(dimensions))
     side = np.append(np.ones(items), np.zeros(dimensions))  # 1 at the upper bound, -1 at zero, 0 if basic
     for _ in range(_MAX_PIVOTS):
+        # The basic variable that is furthest outside its bounds leaves the basis.
         values = inverse @ (1 - matrix @ (upper * (side > 0)))
         violations = np.maximum(-values, values - upper[basis])
         row = int(violations.argmax())
@@ -295,6 +303,7 @@ def dimension_weights(profit: Ints, shares: NDArray[np.float64], copies: Ints) -
         candidates = np.flatnonzero(direction * side * entries > _TOLERANCE)
         if violations[row] <= _TOLERANCE or not len(candidates):
             break
+        # Ratio test: flip candidates to their other bound until one can repair the rest. That one enters.
         candidates = candidates[np.argsort(np.abs(reduced[candidates] / entries[candidates]), kind="stable")]
         repaired = np.cumsum(np.abs(entries[candidates]) * upper[candidates])
         flips = min(int(np.searchsorted(repaired, violations[row])), len(candidates) - 1)
@@ -303,6 +312,7 @@ def dimension_weights(profit: Ints, shares: NDArray[np.float64], copies: Ints) -
         side[basis[row]] = -direction
         side[entering] = 0
         basis[row] = entering
+        # Pivot: update the reduced costs and the inverse of the basis.
         reduced -= reduced[entering] / entries[entering] * entries
         pivot_row = inverse[row] / entries[entering]
         inverse -= np.outer(inverse @ matrix[:, entering], pivot_row)

@@ -8,6 +8,10 @@ The cost of a tier that is maximised is minus its value. For every plan that sat
 
 `scale` is the common denominator that makes the multipliers integers. A victim that remains has the profit
 of the eviction cost that it avoids. `ceilings` defines the terms *ceiling* and *carrier*.
+
+A *row* is a linear inequality that every plan satisfies, and a *victim* is a running pod that may be evicted.
+Each `_add_*` method adds one kind of row: its constant part goes to `constant`, and its coefficients change
+the profits of new pods and the costs of evictions. `nodes` then builds the knapsacks from those.
 """
 
 from __future__ import annotations
@@ -70,9 +74,10 @@ class Lagrangian:
         self._local_profit: dict[int, Ints] = defaultdict(lambda: np.zeros(len(model.free), np.int64))
         self._eviction_cost = np.zeros(len(model.initial_nodes), dtype=np.int64)
         limits = {**model.limits, **given}
+        # The multipliers of the tiers and of the limits on evictions.
         prices = {name: self._unused.pop(name, 0) for name in limits}
         self.constant = -sum(prices[name] * limit for name, limit in limits.items())
-        for ways, pods in evictions.items():
+        for ways, pods in evictions.items():  # a way lists the rows in which the eviction counts
             self._eviction_cost[pods] = min(sum(prices.get(row, 0) for row in way) for way in ways)
         self._add_pods(prices)
         self._add_gangs(prices)
@@ -93,6 +98,7 @@ class Lagrangian:
         first_pods = np.array([model.classes[cls][0] for cls in classes.tolist()], dtype=np.int64)
         victims = placements.victims[self._eviction_cost[placements.victims] > 0]
         victims = victims[np.argsort(model.initial_nodes[victims], kind="stable")]
+        # The victims of node n are `victims[starts[n] : starts[n + 1]]`.
         starts = np.searchsorted(model.initial_nodes[victims], np.arange(model.cluster.n_nodes + 1))
         for node, capacity in enumerate(placements.capacity):
             new = np.flatnonzero(copies[node])
@@ -105,7 +111,7 @@ class Lagrangian:
             items = Items(profit, model.amounts[pods], np.append(copies[node, new], np.ones_like(running)))
             yield Knapsack(items, capacity, partial(placements.rules, node, pods.tolist()))
 
-    def _take(self, kind: str, pod: int) -> int:
+    def _pop_multiplier(self, kind: str, pod: int) -> int:
         """Remove and return the multiplier of the row `kind[pod]`, or 0 if it is omitted."""
         return self._unused.pop(f"{kind}[{self._model.cluster.pods[pod].key}]", 0)
 
@@ -120,14 +126,14 @@ class Lagrangian:
             for cls, gain in model.gains.get(tier, {}).items():
                 gains[cls] += price * gain
         for cls, placeable in enumerate(self._placements.placeable.tolist()):
-            value = min(self._take("pod", model.classes[cls][0]), gains[cls])
+            value = min(self._pop_multiplier("pod", model.classes[cls][0]), gains[cls])
             self._class_profit[cls] = value
             self.constant -= (gains[cls] - value) * placeable
 
     def _add_gangs(self, prices: Mapping[str, int]) -> None:
         """Add the rows `needed·started − placed <= 0`, so that a gang counts only with its quorum."""
         for gang in weights_of(self._model.cluster).gangs:
-            multiplier = self._take("gang", gang.members[0])
+            multiplier = self._pop_multiplier("gang", gang.members[0])
             self._class_profit[list({self._model.class_of[pod] for pod in gang.members})] += multiplier
             self.constant += min(multiplier * gang.needed - prices.get(gang.tier, 0), 0)
 
@@ -142,7 +148,7 @@ class Lagrangian:
     def _add_units(self) -> None:
         """Add the rows of groups that are evicted as a whole: a member is evicted exactly if its group is."""
         for group in units(self._model.cluster):
-            multipliers = [self._take("unit", pod) for pod in group.unit]
+            multipliers = [self._pop_multiplier("unit", pod) for pod in group.unit]
             self._eviction_cost[list(group.unit)] += multipliers
             if self._placements.is_victim[group.unit[0]]:
                 self.constant += min(-sum(multipliers), 0)
