@@ -32,6 +32,11 @@ FORBIDDEN: Final = 0
 Cost: TypeAlias = tuple[tuple[int, int], ...]
 """Pairs of a tier's position and an amount."""
 
+_FORBIDDEN_COST: Final[Cost] = ((FORBIDDEN, 1),)
+
+_Levels: TypeAlias = dict[tuple[int, int | None], int | None]
+"""The level to which an eviction is charged, if any, by the keys of `_level_keys`."""
+
 
 @dataclass(frozen=True)
 class Allowance:
@@ -97,63 +102,85 @@ def _is_maximised(name: str) -> bool:
 
 def build_costs(problem: Problem, names: Sequence[str]) -> Costs:
     """Return the costs of a round whose tiers are `names`."""
-    cluster = problem.cluster
+    cluster, limits = problem.cluster, problem.cluster.snapshot.limits
     offset = len(problem.classes)  # the number of the first victim class
     names = names[: list(names).index(tiers.FALLBACK) + 1]
     position = {name: t for t, name in enumerate(names, start=1)}
-    weights, limits = weights_of(cluster), cluster.snapshot.limits
-    absence: list[Cost] = []
-    for cls in checked(problem.classes):
-        amounts = (
-            (tiers.KEPT, int(cls.pod in cluster.kept)),
-            (tiers.weight(cls.priority), weights.of_pod.get(cls.pod, 0)),
-            (tiers.scheduled(cls.priority), 1),
-        )
-        absence.append(tuple((position[name], amount) for name, amount in amounts if amount))
+    absence = _unscheduled_costs(problem, position)
     levels = {key: problem.belongs_to(*key) for v in problem.victims for key in _level_keys(v)}
-    for v in problem.victims:
-        level = levels[v.priority, None]
-        if v.free or level is None:
-            absence.append(())
-        else:
-            absence.append(((position[tiers.evicted(level, v.priority)], 1),))
+    absence += [_eviction_cost(v, levels, position) for v in problem.victims]
     violation: dict[int, Cost] = {}
     budgets = []
     for budget, victims in checked(violable_budgets(problem)):
         for v in victims:
-            if (level := levels[v.priority, v.guard]) is not None:
-                violation[offset + v.index] = ((position[tiers.violations(level)], 1),)
-                if level != levels[v.priority, None]:
-                    # A violation moves the eviction of a guarded victim to the level of its guard.
-                    old_tier, _ = absence[offset + v.index][0]
-                    level_change = ((position[tiers.evicted(level, v.priority)], 1), (old_tier, -1))
-                    violation[offset + v.index] += level_change
+            if cost := _violation_cost(v, absence[offset + v.index], levels, position):
+                violation[offset + v.index] = cost
         classes = [offset + v.index for v in victims]
         # Local search must not exceed this PDB if violations are limited, or if some victim may not violate.
         hard = limits.violations is not None or not all(k in violation for k in classes)
-        excess_cost = ((FORBIDDEN, 1),) if hard else min(violation[k] for k in classes)
+        excess_cost = _FORBIDDEN_COST if hard else min(violation[k] for k in classes)
         budgets.append(Allowance(max(budget.allowed, 0), classes, excess_cost))
-    costly = [offset + v.index for v in problem.victims if not v.free]
-    eviction_limits = (
-        [] if limits.evictions is None else [Allowance(limits.evictions, costly, ((FORBIDDEN, 1),))]
-    )
-    class_of = {pod: cls.index for cls in problem.classes for pod in cls.pods} if weights.gangs else {}
-    gang_tiers = [
-        (position[gang.tier], sorted({class_of[pod] for pod in gang.members}), gang.needed)
-        for gang in weights.gangs
-    ]
-    ideal, quotas = [trivial_bound(cluster, name) for name in names], quota_rows(problem)
+    eviction_limits = []
+    if limits.evictions is not None:
+        counted = [offset + v.index for v in problem.victims if not v.free]
+        eviction_limits.append(Allowance(limits.evictions, counted, _FORBIDDEN_COST))
     return Costs(
-        names,
-        ideal,
-        absence,
-        violation,
-        budgets,
-        eviction_limits,
-        limits.violations,
-        gang_tiers,
-        quotas=quotas,
+        names=names,
+        ideal=[trivial_bound(cluster, name) for name in names],
+        absence=absence,
+        violation=violation,
+        budgets=budgets,
+        limits=eviction_limits,
+        max_violations=limits.violations,
+        gang_tiers=_gang_tiers(problem, position),
+        quotas=quota_rows(problem),
     )
+
+
+def _unscheduled_costs(problem: Problem, position: Mapping[str, int]) -> list[Cost]:
+    """Return the cost of leaving one pod of each pod class unscheduled."""
+    weights = weights_of(problem.cluster)
+    costs: list[Cost] = []
+    for cls in checked(problem.classes):
+        amounts = (
+            (tiers.KEPT, int(cls.pod in problem.cluster.kept)),
+            (tiers.weight(cls.priority), weights.of_pod.get(cls.pod, 0)),
+            (tiers.scheduled(cls.priority), 1),
+        )
+        costs.append(tuple((position[name], amount) for name, amount in amounts if amount))
+    return costs
+
+
+def _eviction_cost(victim: VictimClass, levels: _Levels, position: Mapping[str, int]) -> Cost:
+    """Return the cost of one eviction within the PDBs. A `free` victim is already terminating."""
+    level = levels[victim.priority, None]
+    if victim.free or level is None:
+        return ()
+    return ((position[tiers.evicted(level, victim.priority)], 1),)
+
+
+def _violation_cost(
+    victim: VictimClass, eviction_cost: Cost, levels: _Levels, position: Mapping[str, int]
+) -> Cost:
+    """Return the additional cost if an eviction violates a PDB; empty if it never may."""
+    level = levels[victim.priority, victim.guard]
+    if level is None:
+        return ()
+    violation = (position[tiers.violations(level)], 1)
+    if level == levels[victim.priority, None]:
+        return (violation,)
+    # A violation moves the eviction of a guarded victim to the level of its guard.
+    old_tier, _ = eviction_cost[0]
+    return violation, (position[tiers.evicted(level, victim.priority)], 1), (old_tier, -1)
+
+
+def _gang_tiers(problem: Problem, position: Mapping[str, int]) -> list[tuple[int, list[int], int]]:
+    """Return the value of `Costs.gang_tiers`."""
+    gangs = weights_of(problem.cluster).gangs
+    class_of = {pod: cls.index for cls in problem.classes for pod in cls.pods} if gangs else {}
+    return [
+        (position[gang.tier], sorted({class_of[pod] for pod in gang.members}), gang.needed) for gang in gangs
+    ]
 
 
 def _level_keys(victim: VictimClass) -> tuple[tuple[int, int | None], ...]:
@@ -164,4 +191,13 @@ def _level_keys(victim: VictimClass) -> tuple[tuple[int, int | None], ...]:
 def move_costs(problem: Problem) -> Costs:
     """Return the costs of a problem in which pods only move. The only tier counts the moves."""
     absence: list[Cost] = [()] * (len(problem.classes) + len(problem.victims))
-    return Costs([tiers.MOVES], [0], absence, {}, [], [], None, [])
+    return Costs(
+        names=[tiers.MOVES],
+        ideal=[0],
+        absence=absence,
+        violation={},
+        budgets=[],
+        limits=[],
+        max_violations=None,
+        gang_tiers=[],
+    )

@@ -2,7 +2,8 @@
 
 A pod that has a constraint is its *carrier*, and a pod that the constraint selects is *matching*. A counter
 counts the matching pods in each domain, and restricts that count in every domain that contains a carrier.
-Classes are numbered as in the array model: pending classes first, then victim classes.
+Classes are numbered as in the array model: pending classes first, then victim classes. A *fixed*
+pod is a running pod that no plan evicts.
 """
 
 from __future__ import annotations
@@ -188,9 +189,16 @@ class _CounterBuilder:
             if repelled and (term in victims or term in fixed):
                 nodes = np.array(fixed.get(term, ()), dtype=np.int64)
                 yield DomainCounter(
-                    Rule.CEILING, key, 0, repelled, self._class_numbers((), victims[term]), nodes
+                    Rule.CEILING,
+                    key,
+                    limit=0,
+                    carriers=repelled,
+                    matching=self._class_numbers((), victims[term]),
+                    fixed_nodes=nodes,
                 )
-            matching, carriers = self._class_numbers(matched.classes, matched.victims), pending.get(term, ())
+            matching = self._class_numbers(matched.classes, matched.victims)
+            carriers = pending.get(term, ())
+            # It holds in every order of binding only if all pods on both sides are checked by the filter.
             necessary = len(repelled) == len(matched.classes) and filtered.issuperset(carriers)
             matching_set = set(matching)
             # A carrier that matches its own term counts itself, so its limit is 1 instead of 0.
@@ -215,6 +223,7 @@ class _CounterBuilder:
         problem, pods, filtered = self._problem, self._cluster.pods, self._filtered(names.NODE_PORTS)
         if not any(pods[c.pod].ports for c in problem.classes):
             return
+        # By port: the pod and victim classes that use it, and the nodes on which fixed pods do.
         users: dict[HostPort, list[int]] = defaultdict(list)
         fixed: dict[HostPort, list[int]] = defaultdict(list)
         for k, pod in enumerate((*(c.pod for c in problem.classes), *(v.pod for v in problem.victims))):
@@ -270,15 +279,21 @@ class _CounterBuilder:
                 by_terms[terms].append(cls)
         for terms, classes in by_terms.items():
             matched = self._select(partial(matches_all, cluster, terms), terms[0])
-            carriers, matching = (
-                self._class_numbers(classes),
-                self._class_numbers(matched.classes, matched.victims),
-            )
+            carriers = self._class_numbers(classes)
+            matching = self._class_numbers(matched.classes, matched.victims)
             others = sorted(set(matching).difference(carriers))
             for key in dict.fromkeys(self._key(term.topology_key) for term in terms):
                 if matching and not others and not len(matched.fixed_nodes):
-                    yield DomainCounter(Rule.COLOCATION, key, 0, (), carriers, _NO_NODES, necessary=False)
+                    yield DomainCounter(
+                        Rule.COLOCATION,
+                        key,
+                        limit=0,
+                        carriers=(),
+                        matching=carriers,
+                        fixed_nodes=_NO_NODES,
+                        necessary=False,
+                    )
                 else:
-                    necessary = len(others) == len(matching)
+                    necessary = len(others) == len(matching)  # no carrier can satisfy another
                     nodes = matched.fixed_nodes
                     yield DomainCounter(Rule.AFFINITY, key, 0, carriers, others, nodes, necessary=necessary)

@@ -1,6 +1,7 @@
 """The gangs of the array model: sets of pods that are placed or evicted together.
 
-A gang comes from a pending pod group, a tree of pod groups, or a running group that is evicted whole.
+A gang comes from a pending pod group, a tree of pod groups, or a running group that is evicted whole. A `key`
+is the number of a partition of the nodes into topology domains (`counters.TopologyKeys`).
 """
 
 from __future__ import annotations
@@ -67,7 +68,8 @@ def build_gangs(problem: Problem, keys: TopologyKeys) -> Gangs:
     result = Gangs()
     for victims in problem.units.values():  # the running groups that are evicted whole
         result.gangs.append(Gang(sum(v.size for v in victims), [Leaf([offset + v.index for v in victims])]))
-    # The topmost group above each group that has a rule to enforce.
+    # Take the root of each group that has a rule to enforce: a quorum or topology, a parent, a reason to
+    # wait, or eviction as a whole.
     trees = (
         tree_of(cluster, g) or g for g in groups(cluster) if g.constrained or g.parent or g.waits or g.unit
     )
@@ -90,21 +92,31 @@ def build_gangs(problem: Problem, keys: TopologyKeys) -> Gangs:
         colocated: dict[int, tuple[int, list[int]]] = {}  # group -> its key, and the classes below it
         for group in leaves_of(root):
             if classes := list(dict.fromkeys(class_of[pod] for pod in group.pending if pod in class_of)):
+                # The group and those of its ancestors that require one topology domain.
                 levels = [level for level in (group, *above(cluster, group)) if level.topology_keys]
                 masks = [nodes_in_domains(cluster, problem.state, level) for level in levels]
                 leaves.append(Leaf(classes, key_of(*levels), np.logical_and.reduce(masks) if masks else None))
                 for level in levels:
-                    colocated.setdefault(level.index, (key_of(level), []))[1].extend(classes)
+                    _, classes_below = colocated.setdefault(level.index, (key_of(level), []))
+                    classes_below.extend(classes)
         if not leaves:
             continue
         size = sum(problem.classes[c].size for leaf in leaves for c in leaf.classes)
         is_tree = next(leaves_of(root)) is not root
         quorum = size if is_tree else max(root.quorum - len(root.running), 1)
-        result.gangs.append(Gang(quorum, leaves, key_of(root), bool(root.waits), is_tree))
+        result.gangs.append(Gang(quorum, leaves, key_of(root), blocked=bool(root.waits), is_tree=is_tree))
         result.running_members.update(victim_of[pod] for pod in root.running if pod in victim_of)
         no_nodes = np.zeros(0, dtype=np.int64)
         for key, classes in colocated.values():
             result.counters.append(
-                DomainCounter(Rule.COLOCATION, key, 0, (), classes, no_nodes, necessary=False)
+                DomainCounter(
+                    Rule.COLOCATION,
+                    key,
+                    limit=0,
+                    carriers=(),
+                    matching=classes,
+                    fixed_nodes=no_nodes,
+                    necessary=False,
+                )
             )
     return result

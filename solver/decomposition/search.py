@@ -1,4 +1,7 @@
-"""A round solved by its independent parts: results and bounds add up exactly.
+"""Search a round, split into independent parts if possible, and add up their results and bounds.
+
+`search_round` is the entry point. If there are several parts, `_PartSearches` runs them on an engine and
+combines the results. *Greedy* is kube-scheduler's plan. The rest of this text shows why adding up is exact.
 
 Let X be the product of the parts' sets of admissible plans X_k (`solver.decomposition.components`), and v the
 vector of tiers as costs. Every tier is a sum over the parts, plus a constant c that is the empty
@@ -122,9 +125,9 @@ def search_round(
             search.valuation,
             search.proven(),
             *search.size,
-            search.interrupted,
-            search.points,
-            search.state.statistics(),
+            interrupted=search.interrupted,
+            points=search.points,
+            methods=search.state.statistics(),
         )
     return _PartSearches(problem, greedy, options, progress, start, warm_start).search(parts)
 
@@ -140,7 +143,9 @@ def _leaves_nothing_to_gain(problem: Problem, outcome: Outcome, prefer: str) -> 
 def round_unsearched(cluster: Cluster, greedy: Outcome, prefer: str, *, interrupted: bool) -> RoundResult:
     """Return the result of a round that there was no time to search."""
     result = unsearched(cluster, greedy, prefer)
-    return RoundResult(result.best, result.valuation, result.proven(), 0, 0, interrupted)
+    return RoundResult(
+        result.best, result.valuation, result.proven(), variables=0, constraints=0, interrupted=interrupted
+    )
 
 
 def bounds_of_parts(names: Iterable[str], results: Sequence[PartResult]) -> Iterator[list[int]]:
@@ -231,7 +236,10 @@ class _PartSearches:
     def _tasks(
         self, parts: Sequence[Part], slots: int, results: Mapping[int, PartResult]
     ) -> Iterator[PartTask]:
-        """Yield the parts, the smallest first: time that these do not need is left for the others."""
+        """Yield the parts, the smallest first: time that these do not need is left for the others.
+
+        The engine asks for a task when one of its `slots` is free. `results` grows meanwhile.
+        """
         workers = self._options.workers
         total = sum(part.weight + 1 for part in parts)
         weights = [sqrt(part.weight + 1) for part in parts]  # even a small part has fixed costs
@@ -265,6 +273,7 @@ class _PartSearches:
             self._progress(replace(progress, seconds=peek() - self._start))
 
     def _combine(self, results: Sequence[PartResult], interrupted: bool) -> RoundResult:
+        """Unite the parts' plans and add up their bounds. If a gap remains, try to bound the whole round."""
         best = unite([result.best for result in results])
         valuation = evaluate_outcome(self._cluster, best, self._options.prefer)
         incumbent = Incumbent(self._cluster, best, valuation)

@@ -89,20 +89,28 @@ class LargeNeighbourhoodSearch:
     ) -> bool:
         """Start from a plan's counts and evictions, to improve the adjacent tiers `names` as one sum.
 
-        The caller keeps that sum within `WEIGHT_LIMIT`. A step is accepted only if it leaves the tiers of
-        `vector` lexicographically no worse. Returns whether values for the auxiliary variables were found in
-        time.
+        Return whether values for the auxiliary variables were found in time.
+
+        Parameters
+        ----------
+        names : sequence of str
+            The caller keeps their weighted sum within `round_model.WEIGHT_LIMIT`.
+        counts, evictions : mapping
+            The new pods by (class, node), and the evicted pods by victim class.
+        vector : sequence of str
+            The tiers that a step must leave lexicographically no worse; by default `names`.
         """
         model = self._model
         if self._rows is not model.rows:
             self._rows = model.rows
             self._is_decision = np.zeros(len(self._rows.low), dtype=bool)
             self._is_decision[self.variable_index.decision_variables] = True
-            self._auxiliary = _columns(self._rows, ~self._is_decision)
+            self._auxiliary = _columns(self._rows, ~self._is_decision)  # the auxiliary variables of each row
             self._auxiliary_node = self._auxiliary_nodes(self._rows)
         self._cost = model.sum_of(names)
-        self._tiers = np.array([model.cost(name) for name in vector or names if name in model.goals])
+        self._tier_costs = np.array([model.cost(name) for name in vector or names if name in model.goals])
         below = vector[vector.index(names[-1]) + 1 :] if vector and names else ()
+        # Of the tiers below, only those that belong to a priority level (`OF_LEVEL`) break ties.
         self._lower_tier_costs = [
             model.cost(name) for name in below if name in model.goals and OF_LEVEL.fullmatch(name)
         ]
@@ -116,10 +124,12 @@ class LargeNeighbourhoodSearch:
         """Return the node of each auxiliary variable that rows link to a single node, else -1."""
         nodes = self.variable_index.node_of(rows.terms.column)
         has_node = nodes >= 0
-        lowest, highest = extremes(rows.terms.row[has_node], nodes[has_node], len(rows.floor))
+        # A row belongs to a single node if the lowest and highest node of its decision variables are equal.
+        row_lowest, row_highest = extremes(rows.terms.row[has_node], nodes[has_node], len(rows.floor))
         row = self._auxiliary.row
-        single = lowest[row] == highest[row]
-        lowest, highest = extremes(self._auxiliary.column[single], lowest[row[single]], len(rows.low))
+        single = row_lowest[row] == row_highest[row]
+        # Apply the same test to the nodes of such rows, for each auxiliary variable.
+        lowest, highest = extremes(self._auxiliary.column[single], row_lowest[row[single]], len(rows.low))
         return np.where(lowest == highest, lowest, -1)
 
     @property
@@ -169,7 +179,8 @@ class LargeNeighbourhoodSearch:
     def _step(self, operator: NeighbourhoodOperator, submodel: Submodel, seconds: float) -> _Step:
         base = self._submodels.x[submodel.variables]
         submodel.set_objective(self._objective(submodel))
-        if self._steps % self._params.unhinted_every:
+        is_hinted = self._steps % self._params.unhinted_every != 0
+        if is_hinted:
             submodel.model.proto.solution_hint.vars.extend(range(len(base)))
             submodel.model.proto.solution_hint.values.extend(base.tolist())
         solver = self._model.new_solver(min(self._neighbourhoods.step_time_limit, seconds))
@@ -196,7 +207,7 @@ class LargeNeighbourhoodSearch:
 
     def _worsens(self, variables: Ints, change: Ints) -> bool:
         """Whether a change makes the objective vector lexicographically worse."""
-        deltas = (int(cost[variables] @ change) for cost in self._tiers)
+        deltas = (int(cost[variables] @ change) for cost in self._tier_costs)
         first_change = next((delta for delta in deltas if delta), 0)
         return first_change > 0
 
@@ -209,14 +220,17 @@ class LargeNeighbourhoodSearch:
         """
         group_evictions, member_nodes = self.variable_index.unit_evictions(nodes)
         free = self.variable_index.variables_on(nodes)
-        free = frontier = np.concatenate((free, np.setdiff1d(group_evictions, free)))
-        is_freed = np.zeros(self.variable_index.problem.cluster.n_nodes + 1, dtype=bool)
-        is_freed[nodes] = is_freed[member_nodes] = True
-        is_freed[-1] = True  # variables that belong to no single node
+        free = np.concatenate((free, np.setdiff1d(group_evictions, free)))
+        is_free_node = np.zeros(self.variable_index.problem.cluster.n_nodes + 1, dtype=bool)
+        is_free_node[nodes] = True
+        is_free_node[member_nodes] = True
+        is_free_node[-1] = True  # for variables that belong to no single node
+        # Breadth-first search along shared rows.
+        frontier = free
         for _ in range(self._params.max_distance):
             positions, _ = entries(self._auxiliary.start, self._submodels.rows_with(frontier))
             frontier = np.setdiff1d(self._auxiliary.column[positions], free)
-            frontier = frontier[is_freed[self._auxiliary_node[frontier]]]
+            frontier = frontier[is_free_node[self._auxiliary_node[frontier]]]
             if len(frontier) == 0 or len(free) + len(frontier) > self._params.max_free:
                 break
             free = np.concatenate((free, frontier))

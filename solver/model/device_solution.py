@@ -4,12 +4,17 @@ The model decides only how many devices of each *kind* (a set of interchangeable
 get on a node. A *private* claim belongs to one pod, and a *common* claim is shared by several. Pods of a
 class have equal private claims, so any distribution of the counted devices satisfies every pod
 (`encoders.device_problem.may_merge`).
+
+`read_devices` reads the counts. `allocate_devices` then takes that many actual devices from a `_DevicePool`,
+and `_ClaimDevices` distributes them among the pods. A claim has *requests*, each with ranked *alternatives*,
+and a `Pick` is one device, or one share of it, for one alternative.
 """
 
 from __future__ import annotations
 
-from collections import deque
+from collections import Counter, deque
 from dataclasses import dataclass
+from itertools import chain
 from typing import TYPE_CHECKING, Any
 
 from ...encoders.terms import Terms
@@ -73,7 +78,7 @@ def read_devices(
 
     def read(choice: ClaimAssignment) -> ClaimSolution:
         pods = {key: value(terms) for key, terms in choice.alternatives.items()}
-        device_counts = tuple((t, n) for t in choice.device_counts if (n := value(t.count)))
+        device_counts = tuple((item, n) for item in choice.device_counts if (n := value(item.count)))
         return ClaimSolution(choice, {key: n for key, n in pods.items() if n}, device_counts)
 
     def holds(literal: cp_model.IntVar) -> bool:
@@ -135,15 +140,12 @@ def _deallocated(
 
     A claim needs none if no pod needs its devices, or if evicting its consumers deallocates it anyway.
     """
-    needed_claims = {
-        t.kind.holder
-        for solutions in solution.private.values()
-        for choice in solutions
-        for t, _ in choice.device_counts
-    }
-    needed_claims |= {t.kind.holder for choice in solution.common.values() for t, _ in choice.device_counts}
+    claim_solutions = chain(*solution.private.values(), solution.common.values())
+    # A kind's `holder` is the claim that has its devices before the round.
+    needed_claims = {count.kind.holder for claim in claim_solutions for count, _ in claim.device_counts}
     needed_claims |= set(solution.common)
-    has_shared = any(kind.shared for kind in devices.kinds) or any(k.device.counters for k in devices.kinds)
+    # With shared capacities or counters, a claim can be in the way of pods that get other devices.
+    has_shared = any(kind.shared or kind.device.counters for kind in devices.kinds)
     keys = claim_keys(problem.cluster)
     claim_indices = []
     for key in sorted(solution.released):
@@ -190,24 +192,27 @@ class _ClaimDevices:
         requests = range(len(self.solution.assignment.spec.requests))
         remaining = dict(self.solution.pods)
         for value in list(dict.fromkeys(value for value, _, _ in remaining)):
+            pods_by_request: Counter[int] = Counter()
+            for (key_value, request, _), pods in remaining.items():
+                if key_value == value:
+                    pods_by_request[request] += pods
             # Every pod takes one alternative of each request, so any one request gives the number of pods.
-            first = next(r for v, r, _ in remaining if v == value)
-            pods = sum(n for (v, r, _), n in remaining.items() if v == value and r == first)
-            for _ in range(pods):
+            for _ in range(next(iter(pods_by_request.values()))):
                 yield [pick for r in requests for pick in self._take_request(remaining, value, r)]
 
-    def _take_request(self, remaining: dict[_AlternativeKey, int], value: Any, r: int) -> list[Pick]:
+    def _take_request(self, remaining: dict[_AlternativeKey, int], value: Any, request: int) -> list[Pick]:
         """Give one pod the devices of a request, from the first alternative that still has pods to serve.
 
         A device's shares are consecutive. If a request may not use a device twice, the device has at most one
         share per pod, so with k pods left every k-th share is on a different device.
         """
-        key = next(k for k, n in remaining.items() if k[0] == value and k[1] == r and n > 0)
+        key = next(key for key, pods in remaining.items() if key[:2] == (value, request) and pods > 0)
+        pods_left = remaining[key]
         remaining[key] -= 1
         picks = self.devices[key]
         alternative = picks[0].alternative
-        number = len(picks) // (remaining[key] + 1) if alternative.all_devices else alternative.count
-        stride = remaining[key] + 1 if any(pick.device.shared for pick in picks) else 1
+        number = len(picks) // pods_left if alternative.all_devices else alternative.count
+        stride = pods_left if any(pick.device.shared for pick in picks) else 1
         selected = [picks[k * stride] for k in range(number)]
         for k in reversed(range(number)):
             del picks[k * stride]

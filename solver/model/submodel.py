@@ -3,6 +3,10 @@
 The fixed values come from the *point*, a current value for every variable. A row's *activity* is the value of
 its linear expression at the point. Activities are kept up to date, so the time to extract a submodel depends
 only on its own size. Variable bounds are propagated before CP-SAT runs.
+
+A row is `floor <= activity <= ceiling`, and is *enforced* only if all its enforcement literals hold
+(`backends.sparse_rows`). `entries(start, picked)` returns the positions of all entries in the picked rows of
+a sparse matrix, and for each its `owner`: the index in `picked` of its row.
 """
 
 from __future__ import annotations
@@ -48,9 +52,10 @@ class Submodels:
 
     def __init__(self, rows: Rows, x: Ints) -> None:
         self.rows = rows
+        # The transposes have a row for each variable, so their `column` is a row of the model.
         self.columns = rows.terms.transposed(len(rows.low))
         self.literals = rows.literals.transposed(len(rows.low))
-        self._free_index = np.full(len(rows.low), -1)
+        self._free_index = np.full(len(rows.low), -1)  # scratch space of `extract`; -1 between calls
         self.floor = np.maximum(rows.floor, -MAX_LIMIT)
         self.ceiling = np.minimum(rows.ceiling, MAX_LIMIT)
         self.move_to(x)
@@ -110,18 +115,18 @@ class Submodels:
         is_free = free_index >= 0
         conditions = Triplets(owner[is_free], free_index[is_free], polarity[is_free])
         conditional = np.bincount(conditions.row, minlength=len(touched)) > 0
-        bounds = propagated(
+        low, high = propagated(
             rows.low[free], rows.high[free], terms.in_rows(is_needed & ~conditional), floor, ceiling
         )
-        if (bounds[0] > bounds[1]).any():
+        if (low > high).any():
             return None
         # Drop the rows that the propagated bounds always satisfy.
-        lowest, highest = terms.activity_range(*bounds, len(touched))
+        lowest, highest = terms.activity_range(low, high, len(touched))
         is_needed &= (lowest < floor) | (highest > ceiling)
         model = _model(
-            *bounds, terms.in_rows(is_needed), conditions.in_rows(is_needed), floor, ceiling, is_needed
+            low, high, terms.in_rows(is_needed), conditions.in_rows(is_needed), floor, ceiling, is_needed
         )
-        return Submodel(model, free, *bounds)
+        return Submodel(model, free, low, high)
 
 
 @dataclass(frozen=True)
@@ -154,10 +159,9 @@ def propagated(low: Ints, high: Ints, terms: Triplets, floor: Ints, ceiling: Int
     is_positive, size = terms.value > 0, np.abs(terms.value)
     for _ in range(PROPAGATION_PASSES):
         lowest, highest = terms.activity_range(low, high, len(floor))
-        slack_to_ceiling, slack_to_floor = (
-            (ceiling - lowest)[terms.row] // size,
-            (highest - floor)[terms.row] // size,
-        )
+        # How far each term's variable may move from its most favourable bound before its row is violated.
+        slack_to_ceiling = (ceiling - lowest)[terms.row] // size
+        slack_to_floor = (highest - floor)[terms.row] // size
         narrow_low, narrow_high = low.copy(), high.copy()
         np.minimum.at(
             narrow_high,
@@ -196,10 +200,11 @@ def _model(
     rows = np.flatnonzero(is_needed)
     first = np.searchsorted(terms.row[order], rows).tolist()
     end = np.searchsorted(terms.row[order], rows, side="right").tolist()
-    enforcement: dict[int, list[int]] = {}
+    enforcement: dict[int, list[int]] = {}  # by row; CP-SAT writes the negation of x as -x - 1
     literals = (conditions.row.tolist(), conditions.column.tolist(), conditions.value.tolist())
     for r, variable, polarity in zip(*literals, strict=True):
         enforcement.setdefault(r, []).append(variable if polarity else -variable - 1)
+    # A limit near `MAX_LIMIT` was infinite before it was clipped and shifted.
     lowest = np.where(floor[rows] < -MAX_LIMIT // 2, LOWEST, floor[rows]).tolist()
     highest = np.where(ceiling[rows] > MAX_LIMIT // 2, HIGHEST, ceiling[rows]).tolist()
     for k, r in enumerate(rows.tolist()):

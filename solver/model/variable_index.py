@@ -45,10 +45,12 @@ class VariableIndex:
         self.victim_node = np.array([victims[v].node for v in self.victim.tolist()], dtype=np.int64)
         self.evictions = _indices(context.evictions)
         units = [victims[v].unit for v in self.victim.tolist()]
+        # The evictions (as positions in `evictions`) of groups that are evicted whole, and the group of each.
         self._in_unit = np.array([k for k, unit in enumerate(units) if unit is not None], dtype=np.int64)
         self._unit = np.array([unit for unit in units if unit is not None], dtype=np.int64)
         self.decision_variables = np.concatenate((self.counts, self.evictions))
         variable_nodes = np.concatenate((self.node, self.victim_node))
+        # The variables of node n are `_by_node[_start[n] : _start[n + 1]]`.
         order = np.argsort(variable_nodes, kind="stable")
         self._start = np.searchsorted(variable_nodes[order], np.arange(self.problem.cluster.n_nodes + 1))
         self._by_node = self.decision_variables[order]
@@ -61,6 +63,7 @@ class VariableIndex:
         )
         # The encoder creates the count variables class by class, so `cls` is sorted.
         self._first = np.searchsorted(self.cls, np.arange(len(self.problem.classes) + 1))
+        # The linear expression of each tier: its variables, coefficients and constant.
         self._goals = {
             goal.name: (
                 np.array([v.index for v in goal.terms.variables], dtype=np.int64),
@@ -81,13 +84,13 @@ class VariableIndex:
         return self.evictions[positions], self.victim_node[positions]
 
     def nodes_with(self, cls: int, x: Ints) -> Ints:
-        """Nodes with newly scheduled pods of a class."""
+        """Return the nodes on which the variable values `x` place pods of a class."""
         positions = slice(self._first[cls], self._first[cls + 1])
         return self.node[positions][x[self.counts[positions]] > 0]
 
     def node_of(self, variables: Ints) -> Ints:
         """Return the node of each count or eviction variable, and -1 for other variables."""
-        nodes = np.append(self._node_of, -1)
+        nodes = np.append(self._node_of, -1)  # the last entry is for variables that were added later
         return nodes[np.minimum(variables, len(self._node_of))]
 
     def class_of(self, variables: Ints) -> Ints:

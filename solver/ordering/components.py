@@ -2,9 +2,9 @@
 
 A pod whose filters depend on other pods, as with topology spread or affinity, is a *carrier*. A carrier and
 the pods and victims that it depends on form an order-sensitive *component*. Components are independent, so
-each can be ordered separately, and a nogood involves few variables. Pods outside all components can be bound
-last, and victims outside them can leave first. Each encoder declares its dependencies
-(`encoders.family.Family.order_sensitive`).
+each can be ordered separately, and a *nogood*, the constraint that excludes a solution without an order,
+involves few variables. Pods outside all components can be bound last, and victims outside them can leave
+first. Each encoder declares its dependencies (`encoders.family.Family.order_sensitive`).
 
 Source: kube-scheduler 1.34.1: only PodTopologySpread and InterPodAffinity read other pods' labels; volumes
 and devices have rules of their own.
@@ -36,7 +36,8 @@ class Relations:
         self._n_classes = len(problem.classes)
         self._sets = DisjointSets(self._n_classes + len(problem.victims))
         self._related: dict[int, None] = {}  # the elements in any relation, as an ordered set
-        self._joined: dict[tuple[int, int, bool], Relation] = {}  # the first relation with each pair of lists
+        # The first relation with each identity of `classes` and `victims`, and value of `supporting`.
+        self._joined: dict[tuple[int, int, bool], Relation] = {}
         self._carriers: set[int] = set()
         self._supporting: set[int] = set()  # victim classes that a filter may need while they run
         self._device_carriers: set[int] = set()  # carriers whose filter also depends on the choice of devices
@@ -57,6 +58,7 @@ class Relations:
         return victim.index in self._supporting
 
     def _relate(self, relation: Relation) -> None:
+        """Join a carrier with the classes and victims on which its filter depends."""
         carrier = relation.carrier.index
         self._carriers.add(carrier)
         self._related[carrier] = None

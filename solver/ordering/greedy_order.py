@@ -1,4 +1,9 @@
-"""Order an assignment's steps greedily: bind each pod when it fits, and evict victims as late as possible."""
+"""Order an assignment's steps greedily: bind each pod when it fits, and evict victims as late as possible.
+
+Each victim needs a *preemptor*: a pod that may preempt it, bound after it has left (`plans.preemptors`).
+So the last such pod waits for the eviction. A *component* is a set of pods whose filters depend on each
+other, and a *carrier* is a pod that has such a filter (`components`).
+"""
 
 from __future__ import annotations
 
@@ -18,6 +23,7 @@ if TYPE_CHECKING:
     from .components import Relations
     from .context import OrderContext
 
+# A blocked batch waits for an *event*: ("node", node), ("component", component), or this one.
 _ANY_CHANGE: Final = "any change"
 
 # The phases of pods, in order of binding: pods with order-sensitive rules, pods that those rules count, all
@@ -28,7 +34,7 @@ _CARRIERS, _COUNTED, _INDEPENDENT, _LAST = range(4)
 class GreedyOrder:
     """Binds pods with order-sensitive rules first, and evicts a victim only if no pod can be bound.
 
-    Pods of one class and node form a `_Group`. If the filters reject a group, it is retried after a change to
+    Pods of one class and node form a `_Batch`. If the filters reject a batch, it is retried after a change to
     its node or component, or after any change if it needs devices. If it must wait for a victim, it is
     retried when that victim's node changes.
     """
@@ -43,30 +49,30 @@ class GreedyOrder:
         for v in sorted(assignment.victims, key=lambda v: (pods[v].priority, -pods[v].start.timestamp(), v)):
             for n in context.nodes_of_preemptors[v]:
                 self._victims.setdefault(n, []).append(v)
-        groups: dict[tuple[int, int], deque[int]] = {}
+        batches: dict[tuple[int, int], deque[int]] = {}
         for i in sorted(assignment.placed, key=context.rank.__getitem__):
-            groups.setdefault((context.class_of[i].index, assignment.placed[i]), deque()).append(i)
+            batches.setdefault((context.class_of[i].index, assignment.placed[i]), deque()).append(i)
         self._gangs = GangTracker(context.cluster, assignment.placed)
         relations, problem = context.relations, context.problem
-        self._groups = [
-            _Group(
+        self._batches = [
+            _Batch(
                 number=number,
                 node=node,
                 phase=_phase(relations, problem.classes[c]),
                 component=relations.component_of_class.get(c),
                 pods=members,
             )
-            for number, ((c, node), members) in enumerate(groups.items())
+            for number, ((c, node), members) in enumerate(batches.items())
         ]
-        self._on_node: dict[int, list[_Group]] = {}
-        for group in self._groups:
-            self._on_node.setdefault(group.node, []).append(group)
+        self._on_node: dict[int, list[_Batch]] = {}
+        for batch in self._batches:
+            self._on_node.setdefault(batch.node, []).append(batch)
         self._n_unbound = len(assignment.placed)
-        self._n_unbound_last = sum(len(group.pods) for group in self._groups if group.phase == _LAST)
-        # For each phase, a heap of the numbers of the groups to try; other groups wait for an event.
+        self._n_unbound_last = sum(len(batch.pods) for batch in self._batches if batch.phase == _LAST)
+        # For each phase, a heap of the numbers of the batches to try; other batches wait for an event.
         self._to_try: tuple[list[int], ...] = ([], [], [], [])
-        self._blocked: dict[Hashable, dict[int, _Group]] = {}
-        self._try_again(self._groups)
+        self._blocked: dict[Hashable, dict[int, _Batch]] = {}  # by event and batch number
+        self._try_again(self._batches)
         # A heap of the nodes with victims, by the queue position of their first unbound pod.
         firsts = ((self._first_rank(node), node) for node in self._victims)
         self._victim_nodes = [(first, node) for first, node in firsts if first is not None]
@@ -74,7 +80,7 @@ class GreedyOrder:
 
     def run(self) -> bool:
         """Fill `moves`; return False if the order gets stuck."""
-        retried_all = False
+        retried_all = False  # whether every batch has been queued again since the last step
         while True:
             if (
                 self._bind_phase(_CARRIERS, once=False)
@@ -91,65 +97,67 @@ class GreedyOrder:
                 return False
             else:
                 retried_all = True
-                self._try_again(self._groups)
+                self._try_again(self._batches)
 
     def _earlier_phases_remain(self) -> bool:
         return self._n_unbound > self._n_unbound_last
 
     def _bind_phase(self, phase: int, *, once: bool) -> bool:
-        """Bind one pod of each group that fits, or just one pod if `once`; return whether any was bound."""
+        """Bind one pod of each batch that fits, or just one pod if `once`; return whether any was bound."""
         bound = False
-        to_try, next_round = self._to_try[phase], []
+        to_try = self._to_try[phase]
+        unfinished = []  # the batches that had a pod bound and have more
         if once:
             candidates = to_try
-        else:  # take a snapshot, so that groups that are queued meanwhile wait for the next call
+        else:  # take a snapshot, so that batches that are queued meanwhile wait for the next call
             candidates = sorted(to_try)
             to_try.clear()
         while candidates and not (once and bound):
-            group = self._groups[heappop(candidates)]
-            if events := self._awaited_events(group):
-                group.queued = False
+            batch = self._batches[heappop(candidates)]
+            if events := self._awaited_events(batch):
+                batch.queued = False
                 for event in events:
-                    self._blocked.setdefault(event, {})[group.number] = group
+                    self._blocked.setdefault(event, {})[batch.number] = batch
                 continue
-            move = Bind(group.pods.popleft(), group.node)
+            move = Bind(batch.pods.popleft(), batch.node)
             self._n_unbound -= 1
             if phase == _LAST:
                 self._n_unbound_last -= 1
-            if group.pods:
-                next_round.append(group.number)
+            if batch.pods:
+                unfinished.append(batch.number)
             self._gangs.record_binding(move.pod)
             self._context.apply(self._state, [move], self._assignment)
             self.moves.append(move)
-            self._changed((group.node,), group.component)
+            self._changed((batch.node,), batch.component)
             bound = True
-        for number in next_round:
+        for number in unfinished:
             heappush(to_try, number)
         return bound
 
-    def _awaited_events(self, group: _Group) -> list[Hashable]:
-        """Return the events that may let a group's next pod bind; none if it can be bound now."""
-        pod, node = group.pods[0], group.node
+    def _awaited_events(self, batch: _Batch) -> list[Hashable]:
+        """Return the events that may let a batch's next pod bind; none if it can be bound now."""
+        pod, node = batch.pods[0], batch.node
         if self._is_last_preemptor(pod, node):
             return [("node", n) for n in self._gangs.affected_nodes(pod, node)]
         if self._context.fits(self._state, pod, node, self._assignment):
             return []
         devices = self._context.problem.devices
+        # `follows`: the pod needs claims that another pod must allocate first.
         if devices is not None and (devices.index.needs_devices(pod) or devices.index.follows(pod)):
             return [_ANY_CHANGE]
-        return [("node", node), *([] if group.component is None else [("component", group.component)])]
+        return [("node", node), *([] if batch.component is None else [("component", batch.component)])]
 
     def _changed(self, nodes: Iterable[int], component: int | None) -> None:
-        """Retry the groups that wait for a binding or eviction on these nodes or in this component."""
+        """Retry the batches that wait for a binding or eviction on these nodes or in this component."""
         for event in (*(("node", n) for n in nodes), ("component", component), _ANY_CHANGE):
             if event in self._blocked:
                 self._try_again(self._blocked.pop(event).values())
 
-    def _try_again(self, groups: Iterable[_Group]) -> None:
-        for group in groups:
-            if group.pods and not group.queued:
-                group.queued = True
-                heappush(self._to_try[group.phase], group.number)
+    def _try_again(self, batches: Iterable[_Batch]) -> None:
+        for batch in batches:
+            if batch.pods and not batch.queued:
+                batch.queued = True
+                heappush(self._to_try[batch.phase], batch.number)
 
     def _is_last_preemptor(self, pod: int, node: int) -> bool:
         """Whether binding the pod now would leave a running victim without a preemptor."""
@@ -161,13 +169,13 @@ class GreedyOrder:
     def _has_preemptor(self, victim: int, excluded: int | None = None) -> bool:
         """Whether an unbound pod, other than `excluded` and its gang, could be the victim's preemptor."""
         return any(
-            (g.pods[0] != excluded or len(g.pods) > 1)
-            and self._context.may_preempt(g.pods[0], victim)
-            and not self._gangs.has_started(g.pods[0])
-            and not self._gangs.same_gang(g.pods[0], excluded)
+            (batch.pods[0] != excluded or len(batch.pods) > 1)
+            and self._context.may_preempt(batch.pods[0], victim)
+            and not self._gangs.has_started(batch.pods[0])
+            and not self._gangs.same_gang(batch.pods[0], excluded)
             for n in self._context.nodes_of_preemptors[victim]
-            for g in self._on_node.get(n, ())
-            if g.pods
+            for batch in self._on_node.get(n, ())
+            if batch.pods
         )
 
     def _evict_one(self) -> bool:
@@ -202,7 +210,7 @@ class GreedyOrder:
 
     def _first_rank(self, node: int) -> int | None:
         """Return the queue position of the first unbound pod that is assigned to a node, or None."""
-        ranks = (self._context.rank[g.pods[0]] for g in self._on_node.get(node, ()) if g.pods)
+        ranks = (self._context.rank[batch.pods[0]] for batch in self._on_node.get(node, ()) if batch.pods)
         return min(ranks, default=None)
 
 
@@ -215,7 +223,7 @@ def _phase(relations: Relations, cls: PodClass) -> int:
 
 
 @dataclass
-class _Group:
+class _Batch:
     """The unbound pods of one class and node, in queue order. `queued` is set while it is in `_to_try`."""
 
     number: int

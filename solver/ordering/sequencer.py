@@ -1,7 +1,8 @@
 """Put a set of bindings and evictions in an order in which every step passes the framework's filters.
 
 If the greedy order gets stuck, a depth-first search over the order-sensitive components finds an order,
-proves a conflict, or stops at its limit. Source: docs/model.md.
+proves a conflict, or stops at its limit. A *component* is a set of pods and victims whose filters depend on
+each other (`components`). A *conflict* is a component whose steps have no valid order. Source: docs/model.md.
 """
 
 from __future__ import annotations
@@ -51,7 +52,7 @@ class OrderResult:
 
 
 class Sequencer:
-    """Finds orders for assignments of one problem."""
+    """Finds orders for assignments of one problem. One depth-first search expands at most `limit` states."""
 
     def __init__(self, problem: Problem, *, limit: int = 20_000) -> None:
         self._problem = problem
@@ -63,6 +64,7 @@ class Sequencer:
         greedy = GreedyOrder(self.context, assignment)
         if greedy.run():
             return OrderResult(tuple(greedy.moves))
+        # Evict the victims outside all components, order each component, and bind the other pods last.
         base, moves = self.context.start(assignment)
         independent_victims = [v for v in sorted(assignment.victims) if self._victim_component(v) is None]
         for v in independent_victims:
@@ -100,6 +102,7 @@ class Sequencer:
         if result.verdict is Verdict.FOUND:
             return OrderResult(result.moves)
         if problem.devices is not None and not problem.devices.distinct_devices:
+            # The solution only counts devices, so another choice of them might have an order.
             return OrderResult(None, partial=partial)
         return self._failure(result.verdict, everything, assignment, partial)
 
@@ -186,6 +189,7 @@ class Sequencer:
     def _merged(self, assignment: Assignment) -> list[Component]:
         """Return the assignment's components, merged if a victim of one makes way for a pod of another."""
         sets = DisjointSets(len(self.context.relations.components))
+        # By node: the components of the victims that are evicted for it, and of the pods that it affects.
         components_on: dict[int, set[int]] = {}
         used: set[int] = set()
         for v in assignment.victims:

@@ -2,6 +2,10 @@
 
 Values come from placements, evictions and the framework's rules, independently of the solver. Source:
 docs/model.md.
+
+The tiers repeat for each *level*, a priority of pending pods, and every eviction is charged to one level. If
+a plan exceeds a PodDisruptionBudget (PDB), `budget_violations` chooses which victims count as *violating*. A
+victim's *guard* is the lowest priority that may violate its PDB (KEP-4664).
 """
 
 from __future__ import annotations
@@ -98,12 +102,35 @@ def evaluate_outcome(
     violating = violating_victims(charges, allowed, cluster.snapshot.limits.violations)
     within_limits = violating is not None and not any(True for _ in broken_limits(cluster, evicted, 0))
     if violating is None:
-        # The outcome is invalid. Evaluate it anyway: without the guards and, if necessary, without the limit.
-        unguarded = [c.unguarded() for c in charges]
-        violating = violating_victims(unguarded, allowed, cluster.snapshot.limits.violations)
-        violating = violating_victims(unguarded, allowed) if violating is None else violating
-        assert violating is not None  # every victim may violate
+        violating = _violating_if_invalid(charges, allowed, cluster.snapshot.limits.violations)
+    values = _level_tiers(cluster, outcome, evicted, violating)
+    values += _preference_tiers(cluster, outcome, end_state(cluster, outcome) if end is None else end, prefer)
+    refused = {c.pod for c, refusing in simulate_evictions(charges, allowed) if refusing}
+    return ObjectiveVector(
+        tiers=tuple(values),
+        violates=_violates(cluster, charges, allowed, violating),
+        within_limits=within_limits,
+        api_order_matches=refused == violating,
+    )
 
+
+def _violating_if_invalid(
+    charges: Sequence[Charge], allowed: Sequence[int], max_violations: int | None
+) -> frozenset[int]:
+    """Choose the violating victims of an invalid outcome: ignore the guards and, if necessary, the limit."""
+    unguarded = [c.unguarded() for c in charges]
+    violating = violating_victims(unguarded, allowed, max_violations)
+    if violating is None:
+        violating = violating_victims(unguarded, allowed)
+    assert violating is not None  # every victim may violate
+    return violating
+
+
+def _level_tiers(
+    cluster: Cluster, outcome: Outcome, evicted: Sequence[int], violating: frozenset[int]
+) -> list[TierValue]:
+    """Return the tiers that count placed pods, violations and evictions."""
+    pods = cluster.pods
     placed = Counter(pods[i].priority for i in outcome.placed)
     costs: Counter[str] = Counter()
     for v in evicted:
@@ -119,10 +146,12 @@ def evaluate_outcome(
             values.append(TierValue(tiers.weight(level), "max", weights[tiers.weight(level)]))
         values.append(TierValue(tiers.scheduled(level), "max", placed[level]))
         values += [TierValue(name, "min", costs[name]) for name in _tiers_of_victims(level, victims)]
-    end = end_state(cluster, outcome) if end is None else end
-    values.append(
-        TierValue(tiers.FALLBACK, "min", excess(cluster, end, outcome.placed, fallen_back_constraints))
-    )
+    return values
+
+
+def _preference_tiers(cluster: Cluster, outcome: Outcome, end: State, prefer: str) -> list[TierValue]:
+    """Return the tiers below the levels, which measure soft constraints in the final state `end`."""
+    values = [TierValue(tiers.FALLBACK, "min", excess(cluster, end, outcome.placed, fallen_back_constraints))]
     ranks = first_available_ranks(cluster, outcome.allocations)
     values.append(TierValue(tiers.FIRST_AVAILABLE, "min", ranks))
     shortfall = desired_count_shortfall(cluster, end, outcome.placed)
@@ -133,14 +162,7 @@ def evaluate_outcome(
     if prefer != "none":
         sense, value_of = PREFERENCE_VALUES[prefer]
         values.append(TierValue(prefer, sense, value_of(cluster, end, outcome.placed)))
-
-    refused = {c.pod for c, refusing in simulate_evictions(charges, allowed) if refusing}
-    return ObjectiveVector(
-        tiers=tuple(values),
-        violates=_violates(cluster, charges, allowed, violating),
-        within_limits=within_limits,
-        api_order_matches=refused == violating,
-    )
+    return values
 
 
 @cached(Dependency.STRUCTURE)
@@ -170,6 +192,7 @@ def _charges(cluster: Cluster, outcome: Outcome, evicted: Sequence[int]) -> list
         for level, priorities in victim_priorities(cluster).items()
         for n in _tiers_of_victims(level, priorities)
     ]
+    # By priority and guard: how a violation changes each tier in `names`.
     costs: dict[tuple[int, int | None], tuple[int, ...]] = {}
     charges = []
     for v in sorted(evicted, key=mark_position.__getitem__):

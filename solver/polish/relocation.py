@@ -68,6 +68,7 @@ def relocate(plan: Candidate, baseline: Mapping[int, int], deadline: Deadline) -
     search.run(deadline.fraction(_SEARCH_SHARE))
 
     def apply(edits: Sequence[Edit]) -> bool:
+        """Revise the plan with these edits; return whether that was accepted."""
         nodes = {pod: node for edit in edits for pod, node in edit.items()}
         stale = {key for pod in nodes for key in search.claims.get(pod, ())}
         old = plan.outcome
@@ -95,7 +96,7 @@ class _Relocation:
         self._placed = plan.outcome.placed
         self.edits: list[Edit] = []
         self.claims: dict[int, list[str]] = {}
-        self._victims: dict[int, list[int]] = {}
+        self._victims: dict[int, list[int]] = {}  # by the node of their preemptor
         for victim, preemptor in plan.outcome.victims.items():
             node = preemptor_nodes(cluster, victim)[0] if preemptor is None else self._placed[preemptor]
             self._victims.setdefault(node, []).append(victim)
@@ -105,10 +106,12 @@ class _Relocation:
             if len(consumers) == 1 and isinstance(pod := next(iter(consumers)), int):
                 self.claims.setdefault(pod, []).append(key)
         self._movable = list(self._without_shared_claims())
-        self._pods = np.array(self._movable, dtype=np.int64)
-        self._class = np.array([info.cls for info in cluster.pods])
-        self._soft = np.zeros(len(cluster.pods), dtype=np.bool_)
-        self._soft[self._pods] = [has_soft_constraints(cluster, pod) for pod in self._movable]
+        self._movable_array = np.array(self._movable, dtype=np.int64)
+        self._class_of = np.array([info.cls for info in cluster.pods])
+        self._has_soft_constraints = np.zeros(len(cluster.pods), dtype=np.bool_)
+        self._has_soft_constraints[self._movable_array] = [
+            has_soft_constraints(cluster, pod) for pod in self._movable
+        ]
 
     def _without_shared_claims(self) -> Iterable[int]:
         """Yield the new pods that share no claim; a shared claim pins its pods to its location."""
@@ -137,8 +140,11 @@ class _Relocation:
         self._permute_equivalent()
         # A step is repeated for a pod only if there has been an edit since it was last tried.
         edits_when_tried: dict[object, int] = {}
-        is_soft = self._soft[self._pods]
-        with_soft, without_soft = self._pods[is_soft].tolist(), self._pods[~is_soft].tolist()
+        is_soft = self._has_soft_constraints[self._movable_array]
+        with_soft, without_soft = (
+            self._movable_array[is_soft].tolist(),
+            self._movable_array[~is_soft].tolist(),
+        )
         # The scores of soft constraints depend on other pods' nodes, so those pods get several passes.
         for pods in (with_soft, with_soft, without_soft, with_soft):
             for step in (self._move_to_baseline, self._move_by_score):
@@ -160,6 +166,7 @@ class _Relocation:
             if pod not in self.claims and self._baseline.get(pod) != self._node(pod):
                 classes.setdefault(self._cluster.pods[pod].cls, []).append(pod)
         for pods in classes.values():
+            # The class keeps its number of pods on each node. Pods without their baseline node get the rest.
             slots = Counter(map(self._node, pods))
             edit: Edit = {}
             for pod in pods:
@@ -181,24 +188,26 @@ class _Relocation:
         if node is None or self._move({pod: node}):
             return
         current = self._node(pod)
-        for other in self._partners(pod, self._pods[self._state.node_of[self._pods] == node]):
-            indifferent = self._baseline.get(other) == current or not self._soft[other]
+        for other in self._partners(
+            pod, self._movable_array[self._state.node_of[self._movable_array] == node]
+        ):
+            indifferent = self._baseline.get(other) == current or not self._has_soft_constraints[other]
             if indifferent and self._baseline.get(other) != node and self._move({pod: node, other: current}):
                 return
 
     def _move_by_score(self, pod: int) -> None:
         """Move a pod to the best feasible node, then try a swap that suits the soft constraints better."""
         current, framework = self._node(pod), framework_for(self._cluster, pod)
-        nodes, scores = self._scores(pod, None)
+        nodes, scores = self._scores(pod, among=None)
         if scores.max() > scores[nodes == current][0]:
             self._move({pod: int(nodes[scores.argmax()])})
-        if not self._soft[pod]:
+        if not self._has_soft_constraints[pod]:
             return
         current = self._node(pod)
         nodes, scores = self._scores(pod, framework.static_mask(pod))
         gains = np.zeros(self._cluster.n_nodes, dtype=np.int64)
         gains[nodes] = scores - scores[nodes == current][0]
-        others = self._pods[gains[self._state.node_of[self._pods]] > 0]
+        others = self._movable_array[gains[self._state.node_of[self._movable_array]] > 0]
         for other in self._partners(pod, others, gains):
             target = self._node(other)
             if self._loss(other, current) < gains[target] and self._move({pod: target, other: current}):
@@ -206,13 +215,17 @@ class _Relocation:
 
     def _loss(self, pod: int, node: int) -> int:
         """Return how much the pod's score for soft constraints drops if it moves to a node."""
-        if not self._soft[pod]:
+        if not self._has_soft_constraints[pod]:
             return 0
         nodes, scores = self._scores(pod, framework_for(self._cluster, pod).static_mask(pod))
         return int(scores[nodes == self._node(pod)].sum() - scores[nodes == node].sum())
 
     def _scores(self, pod: int, among: Bools | None) -> tuple[Ints, Ints]:
-        """Score the feasible nodes by all plugins, or the nodes in `among` by soft constraints only."""
+        """Return the nodes to which a pod may move, including its current node, and the score of each.
+
+        With `among` at None, these are the feasible nodes, scored by all plugins. Otherwise they are the
+        nodes in that mask, even full ones, scored by soft constraints only.
+        """
         state, current = self._state, self._node(pod)
         framework, devices = framework_for(self._cluster, pod), self._devices(pod)
         state.take_back(pod)
@@ -229,19 +242,23 @@ class _Relocation:
         return nodes, total
 
     def _devices(self, pod: int) -> dict[str, Allocation]:
+        """Return the current allocations of the claims that only this pod uses."""
         allocations = {} if self._state.claims is None else self._state.claims.allocations
         return {key: allocations[key] for key in self.claims.get(pod, ()) if key in allocations}
 
     def _partners(self, pod: int, others: Ints, gains: Ints | None = None) -> list[int]:
-        """Return a few of `others` that have the resources to swap with a pod, best `gains` first."""
+        """Return a few of `others` that have the resources to swap with a pod.
+
+        `gains` is how much the pod's score would rise on each node; partners on the best nodes come first.
+        """
         cluster, state, current = self._cluster, self._state, self._node(pod)
         free = np.maximum(cluster.allocatable - state.requested, 0)
-        others = others[self._class[others] != self._class[pod]]
+        others = others[self._class_of[others] != self._class_of[pod]]
         for r, usage in enumerate(cluster.usage.T):
             growth = usage[others] - usage[pod]
             others = others[(growth <= free[r, current]) & (-growth <= free[r, state.node_of[others]])]
         if gains is not None:
-            others = others[np.lexsort((self._soft[others], -gains[state.node_of[others]]))]
+            others = others[np.lexsort((self._has_soft_constraints[others], -gains[state.node_of[others]]))]
         return list(others[:_SWAP_PARTNERS].tolist())
 
     def _allowed(self, pod: int, origin: int) -> Bools:
@@ -263,7 +280,10 @@ class _Relocation:
         return allowed
 
     def _move(self, edit: Edit) -> bool:
-        """Apply an edit if the filters pass, device choices are no worse, and victims keep a preemptor."""
+        """Apply an edit if it is valid; return whether it was applied.
+
+        The filters must pass, device choices must be no worse, and every victim must keep a preemptor.
+        """
         cluster, state = self._cluster, self._state
         before = {pod: (self._node(pod), self._devices(pod)) for pod in edit}
         for pod in edit:

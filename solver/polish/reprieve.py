@@ -37,6 +37,8 @@ Unit = tuple[int, ...]
 
 # For plans of up to this many steps, other orders of the steps are searched as well.
 _FEW_STEPS: Final = 40
+# The most states that such a search expands.
+_ORDER_STATES: Final = 1_000
 
 
 def reprieve(plan: Candidate) -> None:
@@ -50,8 +52,9 @@ def drop_needless_waits(plan: Candidate) -> None:
 
 
 def _reprieve(plan: Candidate, *, terminating: bool) -> None:
-    trial = _Reprieves(plan)
-    needed: set[Unit] = set()
+    """Undo evictions, or waits for `terminating` pods, until every remaining one is needed."""
+    reprieves = _Reprieves(plan)
+    needed: set[Unit] = set()  # the units that the current plan cannot do without
     while units := [unit for unit in _units(plan, terminating=terminating) if unit not in needed]:
         check = _NodeCheck(plan.cluster, plan.outcome)
         if len(plan.outcome.moves) > _FEW_STEPS:
@@ -60,7 +63,7 @@ def _reprieve(plan: Candidate, *, terminating: bool) -> None:
             units = [unit for unit in units if all(map(check.has_capacity, unit))]
         if not units:
             return
-        rejected = apply_by_bisection(units, trial.try_without)
+        rejected = apply_by_bisection(units, reprieves.try_without)
         # A pod that stays can raise a spread minimum, so after a success all units are tried again.
         needed = needed.union(rejected) if len(rejected) == len(units) else set()
 
@@ -83,7 +86,7 @@ class _Reprieves:
 
     @cached_property
     def _sequencer(self) -> Sequencer:
-        return Sequencer(build_problem(self._plan.cluster), limit=1_000)
+        return Sequencer(build_problem(self._plan.cluster), limit=_ORDER_STATES)
 
     def try_without(self, units: Sequence[Unit]) -> bool:
         """Remove these evictions if the plan stays admissible, if necessary with new devices or order."""
@@ -113,19 +116,19 @@ class _NodeCheck:
     def __init__(self, cluster: Cluster, outcome: Outcome) -> None:
         self._cluster, self._outcome = cluster, outcome
         self._state = State.initial(cluster)
-        self._devices: dict[int, dict[str, Allocation]] = {}
+        self._devices: dict[int, dict[str, Allocation]] = {}  # the initial allocations, by pod and claim
         if (claims := self._state.claims) is not None:
             for key, allocation in claims.allocations.items():
                 for pod in claims.reserved.get(key, ()):
                     if isinstance(pod, int):
                         self._devices.setdefault(pod, {})[key] = allocation
         apply_moves(cluster, self._state, (move for move in outcome.moves if not isinstance(move, Bind)))
-        self._new: dict[int, list[int]] = {}
+        self._new: dict[int, list[int]] = {}  # the newly placed pods of each node
         for pod, node in outcome.placed.items():
             self._new.setdefault(node, []).append(pod)
 
     def put_back(self, unit: Unit) -> bool:
-        """Put victims back unless that makes a filter reject a new pod on their nodes."""
+        """Put victims back unless that makes a filter reject a new pod there; return whether they stay."""
         if not all(map(self.has_capacity, unit)):
             return False
         state, pods = self._state, self._cluster.pods
@@ -146,6 +149,7 @@ class _NodeCheck:
         """Whether the victim's node has the resources for it and for the new pods."""
         cluster, node = self._cluster, self._cluster.pods[victim].initial_node
         free = cluster.allocatable[:, node] - self._state.requested[:, node] - cluster.usage[victim]
+        # Skip pods whose extended resources may come from devices, and those whose profile checks none.
         demands = (resource_demand(cluster, i) for i in self._new.get(node, ()) if not requested(cluster, i))
         totals = map(sum, zip(*filter(None, demands), strict=True))  # by resource
         return all(
