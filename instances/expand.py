@@ -74,6 +74,7 @@ def unexpanded_notes(objects: Objects, existing: Iterable[Pod]) -> list[str]:
     workloads = (*objects.of(Deployment), *objects.of(StatefulSet), *objects.of(ReplicaSet), *objects.of(Job))
     if not workloads:
         return []
+    # The controllers that have pods. Pods come first, so that a ReplicaSet with pods adds its Deployment.
     owners: set[tuple[str, str, str]] = set()
     for item in (*existing, *objects.of(ReplicaSet)):
         owner = item.metadata.controller
@@ -114,7 +115,10 @@ def _expansion(objects: Objects, pods: "_PodCounts", item: KubeObject) -> "_Expa
 
 @dataclass(frozen=True)
 class _Expansion:
-    """How many pods a controller lacks, and the function that makes them."""
+    """How many pods a controller lacks, and the function that adds that number of pods to the input.
+
+    `missing` is negative if there is a surplus. `file` and `field` locate the replica count, for errors.
+    """
 
     file: str
     owner: KubeObject
@@ -195,6 +199,7 @@ class _PodCounts:
 
 
 def _of_replica_set(objects: Objects, pods: _PodCounts, file: str, item: ReplicaSet) -> _Expansion:
+    """Count a ReplicaSet's missing pods; none if its controller is in the input and counts them itself."""
     owner = item.metadata.controller
     owned = owner is not None and objects.has(owner.kind, f"{item.namespace}/{owner.name}")
     missing = 0 if owned else item.spec.replicas - pods.active(item, item.spec.selector)
@@ -213,7 +218,7 @@ def _of_deployment(objects: Objects, pods: _PodCounts, file: str, deployment: De
     missing -= sum(pods.active(item, None) for item in owned)
     missing -= pods.active(deployment, deployment.spec.selector)
     in_rollout = sum(item.spec.replicas > 0 for item in owned) > 1
-    if in_rollout:  # surge pods come on top
+    if in_rollout:  # the newest ReplicaSet gets all its replicas, even beyond the Deployment's count
         current = max(owned, key=_revision)
         missing = max(missing, current.spec.replicas - pods.active(current, None))
 
@@ -244,6 +249,7 @@ def _revision(item: ReplicaSet) -> int:
 
 
 def _of_stateful_set(objects: Objects, file: str, stateful_set: StatefulSet) -> _Expansion:
+    """Count the ordinals of a StatefulSet that have no pod."""
     spec, prefix = stateful_set.spec, f"{stateful_set.key}-"
     start = spec.ordinals.start if spec.ordinals is not None else 0
     ordinals = range(start, start + spec.replicas)
@@ -270,6 +276,7 @@ def _include_ordinal(objects: Objects, file: str, stateful_set: StatefulSet, ord
 
 
 def _of_job(objects: Objects, pods: _PodCounts, file: str, job: Job) -> _Expansion:
+    """Count the pods that a Job would start; an Indexed Job's get the free completion indexes."""
     labels = job_labels(job)
 
     def create(number: int) -> None:

@@ -87,9 +87,11 @@ class CelSelector:
         return "".join(parts)
 
     def _token(self, position: int) -> str:
+        """Return the text of the token at a position; empty beyond either end."""
         return self._tokens[self._significant[position]][1] if 0 <= position < len(self._significant) else ""
 
     def _unsafe_call(self, position: int) -> bool:
+        """Whether the token at a position calls a function that may depend on a string's spelling."""
         name = self._token(position)
         is_word = self._tokens[self._significant[position]][0] == "word"
         return is_word and name != "in" and self._token(position + 1) == "(" and name not in _SAFE_CALLS
@@ -126,23 +128,25 @@ class CelSelector:
         if self._token(start + 3) != "[":
             return _DOMAIN  # "…" in device.attributes
         # In device.attributes["domain"] the string is an attribute's name; in one attribute, it is a value.
-        return _VALUE if self._token(start + 6) in (".", "[") else _KEEP
+        after_domain = self._token(start + 6)  # the token after the six of `device . attributes [ "…" ]`
+        return _VALUE if after_domain in (".", "[") else _KEEP
 
     def _element_role(self, position: int) -> str:
         """Return the role of a string in a list or among arguments."""
+        # Walk back to the bracket that encloses the string. The token before it is an operator or a function.
         depth = 0
         while position >= 0:
             position -= 1
-            sign = self._token(position)
-            if sign in ("]", ")", "}"):
+            token = self._token(position)
+            if token in ("]", ")", "}"):
                 depth += 1
-            elif sign in ("[", "(", "{"):
+            elif token in ("[", "(", "{"):
                 if depth == 0:
                     break
                 depth -= 1
-        opener, owner = self._token(position), self._token(position - 1)
+        opener, before_opener = self._token(position), self._token(position - 1)
         if opener == "[":
-            return _VALUE if owner in ("in", "==", "!=") else _OPAQUE
-        if owner in _PARSED:
+            return _VALUE if before_opener in ("in", "==", "!=") else _OPAQUE
+        if before_opener in _PARSED:
             return _KEEP
-        return _VALUE if owner == "orValue" else _OPAQUE
+        return _VALUE if before_opener == "orValue" else _OPAQUE

@@ -52,6 +52,7 @@ _PRESERVED: Final = frozenset(
         *("0.0.0.0", "::", "rbd"),
     )
 )
+"""Strings that are always kept: defaults and wildcards that Kubernetes knows by their spelling."""
 
 
 class Pseudonyms:
@@ -66,10 +67,10 @@ class Pseudonyms:
     def __init__(self) -> None:
         self.ambiguous: set[str] = set()
         self._preserved = set(_PRESERVED)
-        self._category: dict[str, str] = {}
+        self._category: dict[str, str] = {}  # by string, the first of its shared categories
         self._device_strings: set[str] = set()
         self._separate: dict[str, set[str]] = {category: set() for category in _SEPARATE_CATEGORIES}
-        self._components: dict[str, tuple[str, str, str]] = {}
+        self._components: dict[str, tuple[str, str, str]] = {}  # a composite's head, separator and tail
         # By (category, string), with "" for all shared categories; None until `assign` is called.
         self._pseudonyms: dict[tuple[str, str], str] | None = None
 
@@ -99,7 +100,7 @@ class Pseudonyms:
         return [text for text, text_category in self._category.items() if text_category == category]
 
     def device_strings(self) -> set[str]:
-        """Return the strings collected both as drivers or attribute values and in another category."""
+        """Return the collected driver names and attribute values that are not preserved yet."""
         return self._device_strings - self._preserved
 
     def get(self, category: str, text: str) -> str:
@@ -146,6 +147,7 @@ class Pseudonyms:
             digits += 1
 
     def _compose(self, text: str, pseudonyms: dict[str, str]) -> str:
+        """Return a string's pseudonym. A composite's is built from its parts, and put in `pseudonyms`."""
         if text in self._preserved:
             return text
         if text not in pseudonyms:

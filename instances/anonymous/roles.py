@@ -1,7 +1,13 @@
 """The role of each string field, by model: it decides how the anonymiser rewrites the string.
 
-A role is a category of pseudonyms (`pseudonyms.CATEGORIES`), `keep`, `drop`, or one of the special rules in
-`strings.StringRewriter`. The table has entries of the form `field=role`.
+`_ROLES` maps the class name of a pydantic model to entries of the form `field=role`. A role is one of:
+
+- a category of pseudonyms (`pseudonyms.CATEGORIES`), such as `name` or `node`;
+- `keep` or `drop`;
+- a rule for a map: `labels`, `annotations`, `amounts` (by resource), `quotas`, `flavors`, `named` (by object
+  name) or `qualified` (by device attribute name);
+- `values` or `tolerated`, for the label or taint values that belong to the `key` field beside them;
+- another rule of `strings.StringRewriter`, such as `enum`, which keeps only the API's own values.
 
 A string field without a role here is omitted from an anonymous snapshot, so that a new field is never
 disclosed by accident. Numbers, times, quantities and enumerations need none. A test checks that every string

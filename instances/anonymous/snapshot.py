@@ -48,11 +48,18 @@ class Anonymiser:
         model = model_of(raw)
         if model is None:
             return
-        rewritten(self._rewriter, model, raw)
+        rewritten(self._rewriter, model, raw)  # in this pass, rewriting only collects the strings
         self._record_composite_names(raw)
 
     def finish_collection(self) -> None:
         """End the collection pass, and assign the pseudonyms."""
+        self._define_stateful_set_names()
+        self._define_replica_set_names()
+        self._note_preserved_names()
+        self._pseudonyms.assign()
+
+    def _define_stateful_set_names(self) -> None:
+        """Derive the pseudonyms of StatefulSets' pods and claims from the sets and claim templates."""
         names = self._pseudonyms.of("name")
         set_names = {name for name, _ in self._stateful_sets}
         claims = {
@@ -67,11 +74,17 @@ class Anonymiser:
                 self._pseudonyms.define_composite(name, head, f"-{number}", "")
         for joined, (claim, name) in claims.items():
             self._pseudonyms.define_composite(joined, claim, "-", name)
-        for name in sorted(self._replica_sets):  # named <deployment>-<hash>
+
+    def _define_replica_set_names(self) -> None:
+        """Derive the pseudonyms of ReplicaSets, named `<deployment>-<hash>`, from their Deployments'."""
+        for name in sorted(self._replica_sets):
             head, _, last = name.rpartition("-")
             if head in self._deployments:
-                self._pseudonyms.get("suffix", last)
+                self._pseudonyms.get("suffix", last)  # collects the hash
                 self._pseudonyms.define_composite(name, head, "-", last)
+
+    def _note_preserved_names(self) -> None:
+        """Keep the strings whose spelling a device selector inspects, and report all names that stay."""
         if self._rewriter.opaque:
             preserved = self._pseudonyms.device_strings()
             self._pseudonyms.preserve(preserved)
@@ -86,7 +99,6 @@ class Anonymiser:
                 f"{len(self._pseudonyms.ambiguous)} claim names, and their pod and volume names, are not "
                 f"anonymised, because they are ambiguous: {shown}"
             )
-        self._pseudonyms.assign()
 
     def rewritten(self, raw: Mapping[str, Any]) -> dict[str, Any] | None:
         """Return an object with new names, or None if its kind does not affect scheduling."""

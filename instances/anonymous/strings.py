@@ -1,6 +1,11 @@
-"""Rewrite a string according to its role (`roles`), such as a label key, a resource or a driver.
+"""Rewrite a string according to its role, such as a label key, a resource or a driver.
 
-The same code runs twice. The first pass only collects the strings, and the second returns their pseudonyms.
+`roles` assigns a role to each field. A role either has a rule in `StringRewriter`, or is directly a category
+of `Pseudonyms`, such as "node". The rules keep public names and the structure that scheduling depends on, and
+replace the rest with `Pseudonyms.get(category, text)`.
+
+The same code runs twice. In the first pass, `get` only collects the strings. In the second, when
+`Pseudonyms.assigned` is true, it returns their pseudonyms.
 """
 
 from __future__ import annotations
@@ -114,7 +119,7 @@ class StringRewriter:
         self.numeric: set[str] = {gpu_sharing.CARD_MEMORY}
         self.opaque: dict[str, None] = {}
         self._pseudonyms = pseudonyms
-        self._selected: set[str] = set()  # attribute names that CEL mentions have to stay
+        self._words_in_selectors: set[str] = set()  # attribute names that CEL mentions have to stay
         self._string_rewriters: dict[str, Callable[[str], str]] = {
             "enum": lambda text: (
                 text if re.fullmatch(public.API_VALUES, text) else pseudonyms.get("kind", text)
@@ -130,7 +135,7 @@ class StringRewriter:
             "request": lambda text: "/".join(self._pseudonyms.get("name", part) for part in text.split("/")),
             "resource": self._resource,
             "driver": self._driver,
-            "attribute_name": self._qualified,
+            "attribute_name": self._qualified_name,
             "expression": self._expression,
             "ebs": self._ebs,
             "consumer": lambda text: text if text in ("pods", "podgroups") else pseudonyms.get("name", text),
@@ -142,7 +147,7 @@ class StringRewriter:
             "flavors": lambda name, flavor: (self._resource(name), pseudonyms.get("name", flavor or "")),
             "quotas": lambda name, amount: (self._quota(name), amount),
             "named": lambda name, value: (self._pseudonyms.get("name", name), value),
-            "qualified": lambda name, value: (self._qualified(name), value),
+            "qualified": lambda name, value: (self._qualified_name(name), value),
         }
 
     def rewritten(self, role: str, value: Any) -> Any:
@@ -221,6 +226,7 @@ class StringRewriter:
         return f"^({'|'.join(self._pseudonyms.get('node', name) for name in names)})$"
 
     def _slice_layers(self, text: str) -> str:
+        """Anonymise the label keys in Kueue's JSON annotation of topology slices; empty if it is invalid."""
         try:
             layers = [SliceLayer.model_validate(item) for item in orjson.loads(text)]
         except (ValueError, TypeError):
@@ -230,6 +236,7 @@ class StringRewriter:
         ).decode()
 
     def _resource(self, name: str) -> str:
+        """Anonymise a resource name, unless it is a public one such as cpu."""
         if name.startswith(_CLASS_RESOURCE):
             return _CLASS_RESOURCE + self._pseudonyms.get("name", name.removeprefix(_CLASS_RESOURCE))
         if re.fullmatch(public.RESOURCES, name):
@@ -266,16 +273,17 @@ class StringRewriter:
         is_public = text in KNOWN_DRIVERS or text in public.PROVISIONERS
         return text if is_public else self._pseudonyms.get("driver", text)
 
-    def _qualified(self, name: str) -> str:
+    def _qualified_name(self, name: str) -> str:
         """Anonymise the name of a device attribute or capacity, and its driver's domain if it has one."""
         domain, slash, local_name = name.rpartition("/")
-        if not self.opaque and local_name not in self._selected and domain != STANDARD_ATTRIBUTES:
+        if not self.opaque and local_name not in self._words_in_selectors and domain != STANDARD_ATTRIBUTES:
             local_name = self._pseudonyms.get("identifier", local_name)
         return f"{self._driver(domain)}/{local_name}" if slash else local_name
 
     def _expression(self, text: str) -> str:
+        """Anonymise a CEL device selector, and record the words in it, whose attributes keep their names."""
         selector = CelSelector(text)
-        self._selected.update(re.findall(r"\w+", text), re.findall(r"[\w-]+", text))
+        self._words_in_selectors.update(re.findall(r"\w+", text), re.findall(r"[\w-]+", text))
         if selector.opaque and not self._pseudonyms.assigned:
             self.opaque[text] = None
         return selector.rewritten(self._driver, lambda literal: self._pseudonyms.get("attribute", literal))
@@ -302,6 +310,7 @@ class StringRewriter:
         for plugin in gpu_sharing.PLUGINS:
             if key == plugin.allocated:
                 holdings = gpu_sharing.read_holdings(text)
+                # The plugin's format is `id,vendor,memory,cores:` for each card; the vendor is omitted.
                 return "".join(
                     f"{self._pseudonyms.get('uid', card)},,{memory},{cores}:"
                     for card, memory, cores in holdings
@@ -317,6 +326,7 @@ class StringRewriter:
         return None
 
     def _annotation(self, key: str, text: Any) -> Any:
+        """Return the new value of an annotation. A value that could be free text becomes empty."""
         if not isinstance(text, str):
             return text
         if (shared := self._gpu_annotation(key, text)) is not None:

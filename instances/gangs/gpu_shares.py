@@ -1,10 +1,12 @@
 """Translate requests for GPU fractions into ResourceClaims for shared devices.
 
-A running pod's claim is allocated to the cards that its annotations or labels name, or else to the first with
-enough memory. A share of an unhealthy card is charged to no card.
+A *card* is one physical GPU, and a *system* is the software that shares it: KAI, HAMi or Volcano. A `Share`
+is a pod's request for part of one or more cards. A *holding* is a share of a card that a device plugin has
+recorded in a pod's annotation.
 
-A *card* is one physical GPU, and a *system* is the software that shares it: KAI, HAMi or Volcano. A *holding*
-is a share of a card that a device plugin has recorded in a pod's annotation.
+Each card becomes a DRA device (`gpu_cards`), and each share a request in the pod's claim. A running pod's
+claim is allocated to the cards that its annotations or labels name, or else to the first with enough memory.
+A share of an unhealthy card is charged to no card.
 """
 
 from __future__ import annotations
@@ -77,7 +79,8 @@ class _ClaimBuilder:
         self, translation: Translation, cards: dict[str, tuple[str, list[Card]]], systems: set[str]
     ) -> None:
         self._translation, self._cards, self._systems = translation, cards, systems
-        self._sizes = {
+        # By system, the distinct memory sizes of its cards.
+        self._card_sizes = {
             system: sorted(
                 {card.memory for name, node_cards in cards.values() if name == system for card in node_cards}
             )
@@ -95,15 +98,17 @@ class _ClaimBuilder:
         self.templates: dict[tuple[object, ...], ResourceClaimTemplate] = {}
         self.claims: list[ResourceClaim] = []
 
-    def _demand(self, pod: Pod) -> tuple[str, list[Share]]:
+    def _system_and_shares(self, pod: Pod) -> tuple[str, list[Share]]:
         """Return the system that serves a pod, and its shares."""
         if fraction := kai_fraction(self._translation, pod):
             return KAI, [fraction]
         if VOLCANO.name in self._systems and (shares := plugin_shares(VOLCANO, pod)):
             return VOLCANO.name, shares
         if HAMI.name in self._systems and (shares := plugin_shares(HAMI, pod)):
+            # HAMi and KAI both read nvidia.com/gpu, so a request for whole cards could be for either.
             if pod.spec.node_name:
-                is_hami = self._cards.get(pod.spec.node_name, ("", []))[0] == HAMI.name
+                node_system, _ = self._cards.get(pod.spec.node_name, ("", []))
+                is_hami = node_system == HAMI.name
             else:
                 is_whole = all(share == Share(share.cards) for share in shares)
                 is_hami = (
@@ -113,19 +118,25 @@ class _ClaimBuilder:
                 )
             if is_hami:
                 return HAMI.name, shares
-        is_reservation = bool(_card_names(pod))  # it holds a whole GPU for the pods that share it
-        return KAI, whole_cards(pod) if KAI in self._systems and not is_reservation else []
+        # A pod that names a card but requests no fraction is KAI's reservation pod. It only holds that card
+        # for the pods that share it, so it must not be charged too.
+        is_reservation = bool(_card_names(pod))
+        if KAI not in self._systems or is_reservation:
+            return KAI, []
+        return KAI, whole_cards(pod)
 
     def add(self, pod: Pod) -> None:
-        system, shares = self._demand(pod)
+        """Give a pod a claim for its shares, if it has any; a running pod's claim is allocated."""
+        system, shares = self._system_and_shares(pod)
         if not shares:
             return
-        translation, template = self._translation, self._template(pod.namespace, system, tuple(shares))
+        translation = self._translation
+        template = self._template(pod.namespace, system, tuple(shares))
         claim = device_claim(pod, CLAIM, template.spec.spec, ObjectMeta())
         node_system, node_cards = self._cards.get(pod.spec.node_name or "", ("", []))
         if node_system == system and node_cards:
             claim = ResourceClaim.model_validate(
-                claim.to_manifest() | {"status": self._status(pod, system, shares)}
+                claim.to_manifest() | {"status": self._claim_status(pod, system, shares)}
             )
         self.claims.append(claim)
         entry = PodResourceClaim(name=CLAIM, resource_claim_template_name=template.name)
@@ -136,6 +147,7 @@ class _ClaimBuilder:
             translation.caveat("not modelled: the MIG geometries of shared GPUs", [pod])
 
     def _template(self, namespace: str, system: str, shares: tuple[Share, ...]) -> ResourceClaimTemplate:
+        """Return the claim template for some shares, which pods with equal shares have in common."""
         if (namespace, system, shares) not in self.templates:
             requests = [self._request(f"share-{k}", system, share) for k, share in enumerate(shares)]
             name = f"{CLAIM}-{stable_uid(system, namespace, str(requests))[:8]}"
@@ -149,9 +161,11 @@ class _ClaimBuilder:
 
     def _depends_on_size(self, system: str, share: Share) -> bool:
         """Whether a share's amount depends on the card, so that each size needs an alternative."""
-        return not share.memory and share.fraction < 1 and len(self._sizes[system]) > 1
+        return not share.memory and share.fraction < 1 and len(self._card_sizes[system]) > 1
 
     def _request(self, name: str, system: str, share: Share) -> dict[str, Any]:
+        """Return the DRA request for a share, with one alternative per card size if the size matters."""
+
         def exactly(size: int) -> dict[str, Any]:
             amounts = _amounts(system, share, size)
             if not share.memory and share.fraction == 1:  # a capacity that is not requested is taken whole
@@ -160,43 +174,48 @@ class _ClaimBuilder:
             request = {"deviceClassName": driver_of(system), "count": share.cards}
             return request | {"capacity": capacity} if amounts else request
 
-        sizes = self._sizes[system] or [100]
+        sizes = self._card_sizes[system] or [100]  # without cards, any size will do
         if not self._depends_on_size(system, share):
             return {"name": name, "exactly": exactly(sizes[0])}
-        test = f'device.attributes["{driver_of(system)}"].size == '
+        has_size = f'device.attributes["{driver_of(system)}"].size == '
         alternatives = [
-            {"name": f"size-{size}", "selectors": [{"cel": {"expression": f"{test}{size}"}}], **exactly(size)}
+            {
+                "name": f"size-{size}",
+                "selectors": [{"cel": {"expression": f"{has_size}{size}"}}],
+                **exactly(size),
+            }
             for size in sizes
         ]
         return {"name": name, "firstAvailable": alternatives}
 
-    def _status(self, pod: Pod, system: str, shares: list[Share]) -> dict[str, Any]:
+    def _claim_status(self, pod: Pod, system: str, shares: list[Share]) -> dict[str, Any]:
         """Return the allocation of a running pod."""
         node = pod.spec.node_name or ""
         _, cards = self._cards[node]
         card_names = _card_names(pod)
+        # Both list the pod's cards in the order of its shares.
         names, holdings = iter(card_names), iter(_holdings(pod))
         results: list[dict[str, Any]] = []
         for k, share in enumerate(shares):
             used_cards: list[int] = []
             for _ in range(min(share.cards, len(cards) + len(card_names))):
                 name, holding = next(names, ""), next(holdings, None)
-                is_unusable = holding and system != KAI and name not in self._card_indexes[node]
-                if is_unusable or len(used_cards) == len(cards):
+                is_unhealthy_or_unknown = holding and system != KAI and name not in self._card_indexes[node]
+                if is_unhealthy_or_unknown or len(used_cards) == len(cards):
                     continue
-                number = self._card_of(node, system, name, share, used_cards)
-                amounts = _amounts(system, share, cards[number].memory)
+                card_index = self._card_of(node, system, name, share, used_cards)
+                amounts = _amounts(system, share, cards[card_index].memory)
                 if holding:
                     amounts |= {"memory": holding.memory or amounts["memory"], "cores": holding.cores}
-                self._used[node, number] += amounts["memory"]
-                used_cards.append(number)
-                size = f"/size-{cards[number].memory}" if self._depends_on_size(system, share) else ""
+                self._used[node, card_index] += amounts["memory"]
+                used_cards.append(card_index)
+                size = f"/size-{cards[card_index].memory}" if self._depends_on_size(system, share) else ""
                 results.append(
                     {
                         "request": f"share-{k}{size}",
                         "driver": driver_of(system),
                         "pool": node,
-                        "device": f"card-{number}",
+                        "device": f"card-{card_index}",
                         "shareID": stable_uid("Share", pod.key, str(len(results))),
                         "consumedCapacity": {key: str(amount) for key, amount in amounts.items()},
                     }
@@ -212,16 +231,17 @@ class _ClaimBuilder:
 
         KAI's card names are arbitrary, so each new one gets the next index.
         """
-        cards = self._cards[node][1]
+        _, cards = self._cards[node]
         if name and system == KAI:
             numbers = self._kai_card_indexes.setdefault(node, {})
             return numbers.setdefault(name, len(numbers) % len(cards))
         if name in self._card_indexes[node]:
             return self._card_indexes[node][name]
-        return min(
-            (k for k in range(len(cards)) if k not in used_cards),
-            key=lambda k: self._used[node, k] + share.memory_of(cards[k].memory) > cards[k].memory,
-        )
+        candidates = [k for k in range(len(cards)) if k not in used_cards]
+        for k in candidates:
+            if self._used[node, k] + share.memory_of(cards[k].memory) <= cards[k].memory:
+                return k
+        return candidates[0]  # no card has enough memory, so the first is overcommitted
 
 
 def _amounts(system: str, share: Share, card_memory: int) -> dict[str, int]:

@@ -1,6 +1,7 @@
 """Translate the KAI scheduler's PodGroups, their subgroups, and annotated Jobs into gangs.
 
-This is one of the adapters that `translate` runs; `Translation` explains its methods.
+This is one of the adapters that `translate` runs; `Translation` explains its methods. Quotas and preemption
+are left to `kai_queues`. KAI can divide the nodes into *node pools* by a label, and a group runs in one pool.
 """
 
 from collections.abc import Iterator, Mapping
@@ -46,13 +47,7 @@ def translate(translation: Translation) -> None:
         if not preemptible:
             translation.protect(pods)
         for pod in pods:
-            pool = annotation_or_label(group, kai.NODE_POOL) or annotation_or_label(pod, kai.NODE_POOL)
-            if pool:
-                translation.edit(pod, node_selector={kai.NODE_POOL: pool} | pod.spec.node_selector)
-            elif has_pools and kai.NODE_POOL not in pod.spec.node_selector:  # the default shard
-                translation.edit(
-                    pod, affinity=with_required_terms(pod.spec.affinity or Affinity(), [[_NO_POOL]])
-                )
+            _restrict_to_pool(translation, group, pod, has_pools=has_pools)
         gang = replace(_tree(translation, spec, pods, topologies), name=group.name)
         translation.add("KAI", gang)
         translation.record_waiting_reason(group, group.status.scheduling_conditions, pods)
@@ -67,6 +62,15 @@ def translate(translation: Translation) -> None:
     translate_queues(translation, jobs)
 
 
+def _restrict_to_pool(translation: Translation, group: kai.KaiPodGroup, pod: Pod, *, has_pools: bool) -> None:
+    """Restrict a pod to the node pool that it or its group names, or else to the nodes outside all pools."""
+    pool = annotation_or_label(group, kai.NODE_POOL) or annotation_or_label(pod, kai.NODE_POOL)
+    if pool:
+        translation.edit(pod, node_selector={kai.NODE_POOL: pool} | pod.spec.node_selector)
+    elif has_pools and kai.NODE_POOL not in pod.spec.node_selector:
+        translation.edit(pod, affinity=with_required_terms(pod.spec.affinity or Affinity(), [[_NO_POOL]]))
+
+
 def _groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Pod]]]:
     """Yield each PodGroup with its pods, including the groups that KAI has yet to create."""
     groups = translation.objects(kai.KaiPodGroup)
@@ -77,7 +81,14 @@ def _groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Po
             translation.hold(
                 "the input lacks the gang's PodGroup; add podgroups.scheduling.run.ai", pods, certain=False
             )
-    # KAI will create a group for each Job or StatefulSet that has one of its annotations or labels.
+    yield from _future_groups(translation)
+
+
+def _future_groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Pod]]]:
+    """Yield the groups that KAI would create, each with its pods.
+
+    It creates one for each Job or StatefulSet that has one of KAI's annotations or labels.
+    """
     table = KindTable(translation.snapshot.custom_resources)
     keys = (kai.QUEUE, kai.MIN_MEMBER, kai.REQUIRED, kai.PREFERRED)
     owners: list[Job | StatefulSet] = [*translation.snapshot.jobs, *translation.snapshot.stateful_sets]
@@ -112,12 +123,11 @@ def _groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Po
     # Every other pod that names a queue is a group of its own.
     for pod in (pod for pods in owned.values() for pod in pods if annotation_or_label(pod, kai.QUEUE)):
         spec = kai.KaiGroupSpec(priority_class_name=annotation_or_label(pod, kai.PRIORITY_CLASS))
+        # If the pod belongs to an operator's workload that starts together, `operators` adds its gang.
         unit = table.unit_of(pod)
-        if (
-            pod.metadata.controller
-            and pod.metadata.controller.kind != "ReplicaSet"
-            and not (unit and unit[0].starts_together)
-        ):
+        has_operator_gang = unit and unit[0].starts_together
+        owner = pod.metadata.controller
+        if owner and owner.kind != "ReplicaSet" and not has_operator_gang:
             translation.caveat("not modelled: the gang of pods that have no KAI PodGroup yet", [pod])
         yield kai.KaiPodGroup(metadata=pod.metadata, spec=spec), [pod]
 
@@ -128,7 +138,8 @@ def _tree(
     """Build the gang of a PodGroup, with a child for each subgroup."""
     members = grouped(pods, lambda pod: annotation_or_label(pod, kai.SUBGROUP) if spec.sub_groups else "")
 
-    def keys(topology: str, level: str) -> tuple[str, ...]:
+    def label_keys(topology: str, level: str) -> tuple[str, ...]:
+        """Return the node labels that identify a domain of a level, from the top of the Topology down."""
         labels = topologies[topology].down_to(level) if topology in topologies else ()
         if level and not labels:
             translation.caveat(
@@ -137,17 +148,19 @@ def _tree(
             return (level,)
         return labels
 
-    def build(name: str, node: kai.KaiGroup) -> Gang:
+    def build(name: str, subgroup: kai.KaiGroup) -> Gang:
         children = [build(child.name, child) for child in spec.sub_groups if child.parent == name]
         if not children:
-            gang = Gang(name, 1 if node.min_member is None else node.min_member, members.pop(name, []))
-        elif node.min_sub_group in (None, len(children)):
+            gang = Gang(
+                name, 1 if subgroup.min_member is None else subgroup.min_member, members.pop(name, [])
+            )
+        elif subgroup.min_sub_group in (None, len(children)):
             gang = translation.all_of(name, children)
         else:
-            gang = Gang(name, node.min_sub_group or 0, children=children)
-        levels = node.topology_constraint
-        gang.required = keys(levels.topology, levels.required_topology_level)
-        gang.preferred = keys(levels.topology, levels.preferred_topology_level)
+            gang = Gang(name, subgroup.min_sub_group or 0, children=children)
+        levels = subgroup.topology_constraint
+        gang.required = label_keys(levels.topology, levels.required_topology_level)
+        gang.preferred = label_keys(levels.topology, levels.preferred_topology_level)
         return gang
 
     root = build("", spec)

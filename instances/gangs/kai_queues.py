@@ -1,9 +1,15 @@
 """Translate KAI's Queues: their limits, the quota for non-preemptible groups, and in-queue preemption.
 
+A Queue has two quotas for each resource: `limit` for all its groups, and `quota` for the non-preemptible
+ones. A pod's *charge* is the amount that it uses of each. A *card* is one physical GPU.
+
+A *caveat* warns that an unmodelled rule could overturn a pod's outcome, "placed" or "pending". `Translation`
+explains its other methods.
+
 Source: KAI-Scheduler pkg/scheduler/plugins/proportion/capacity_policy and pkg/scheduler/actions/preempt.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from fractions import Fraction
 from math import ceil
@@ -23,6 +29,7 @@ UNITS: Final = {"cpu": 1, "memory": 10**6, "gpu": 1000}
 """The factor from a Queue's fields to quota amounts. GPUs are counted in thousandths."""
 _GUARANTEED: Final = "non-preemptible"
 """The flavor name of a queue's second quota, which only non-preemptible groups are charged to."""
+_UNKNOWN_CARD_MEMORY: Final = 100  # MiB, which KAI assumes for a card without a memory label
 
 
 @dataclass(eq=False)
@@ -38,38 +45,53 @@ def translate_queues(translation: Translation, jobs: list[KaiJob]) -> None:
     queues = translation.objects(KaiQueue)
     parents = queue_parents(translation, queues, lambda item: item.spec.parent_queue, "spec.parentQueue")
     translation.quotas += [quota for item in queues.values() for quota in _quotas(item, parents[item.name])]
-    cards = (cards_of(node, translation.snapshot.name)[1] for node in translation.snapshot.nodes if queues)
-    min_card_memory = min(
-        (node_cards[0].memory for node_cards in cards if node_cards and node_cards[0].memory), default=100
-    )
-    equivalent: dict[tuple[str, int], list[KaiJob]] = {}  # pending jobs by queue and priority
-    victims: dict[str, list[QueuedJob]] = {}  # by queue
-    elastic = set()  # the queues in which some victim is only the spare pods of a group
+    card_memory = _smallest_card_memory(translation) if queues else _UNKNOWN_CARD_MEMORY
     for job in jobs:
-        translation.set_queueing(job.pending, evicts_below=NO_PRIORITY)
+        translation.set_queueing(job.pending, evicts_below=NO_PRIORITY)  # no preemption by kube-scheduler
         translation.prioritise(job.pending, job.priority)
         if job.queue in queues:
             for pod in job.pods:
-                amounts = _amounts(job, pod, kai_fraction(translation, pod), min_card_memory)
-                translation.set_queueing([pod], charges=((Charge((), amounts),),))
+                amounts = _amounts(job, pod, kai_fraction(translation, pod), card_memory)
+                translation.set_queueing([pod], charges=((Charge(node_labels=(), amounts=amounts),),))
         elif queues and job.queue:
             translation.hold(f"Queue {job.queue} does not exist", job.pending)
         else:
             translation.caveat("not modelled: KAI's quota, as the input lacks the Queue", job.pending)
+    _add_preemption(translation, jobs, queues)
+
+
+def _smallest_card_memory(translation: Translation) -> int:
+    """Return the MiB of the smallest card, by which a request for GPU memory becomes a fraction of a GPU."""
+    sizes = []
+    for node in translation.snapshot.nodes:
+        _, cards = cards_of(node, translation.snapshot.name)
+        if cards and cards[0].memory:
+            sizes.append(cards[0].memory)
+    return min(sizes, default=_UNKNOWN_CARD_MEMORY)
+
+
+def _add_preemption(translation: Translation, jobs: list[KaiJob], queues: Mapping[str, KaiQueue]) -> None:
+    """Let pending jobs preempt the preemptible jobs of lower priority in their own queue."""
+    equivalent: dict[tuple[str, int], list[KaiJob]] = {}  # pending jobs by queue and priority
+    victims: dict[str, list[QueuedJob]] = {}  # by queue
+    elastic = set()  # the queues in which some victim is only the spare pods of a group
+    for job in jobs:
         if job.pending:
             equivalent.setdefault((job.queue, job.priority), []).append(job)
         if job.preemptible and job.running:
-            spare = QueuedJob(job.queue, job.priority, job.running[-job.spare :])
-            victims.setdefault(job.queue, []).append(spare if job.spare else job)
+            victim: QueuedJob = job
             if job.spare:
+                victim = QueuedJob(job.queue, job.priority, job.running[-job.spare :])
                 elastic.add(job.queue)
+            victims.setdefault(job.queue, []).append(victim)
     preemption_rules = [
         (preemptors, [victim for victim in victims.get(queue, ()) if victim.priority < priority])
         for (queue, priority), preemptors in equivalent.items()
     ]
     allow_preemption(translation, "KAI", preemption_rules)
     for preemptors, possible_victims in preemption_rules:
-        queue, pods = preemptors[0].queue, [pod for job in preemptors for pod in job.pending]
+        queue = preemptors[0].queue
+        pods = [pod for job in preemptors for pod in job.pending]
         if victims.keys() - {queue}:
             translation.caveat("not modelled: KAI's reclaiming from other queues", pods, "pending")
         if possible_victims and queue in elastic:
@@ -79,6 +101,7 @@ def translate_queues(translation: Translation, jobs: list[KaiJob]) -> None:
 
 
 def _quotas(queue: KaiQueue, parent: str) -> Iterator[Quota]:
+    """Yield a Queue's two quotas for each resource. A negative value means no limit."""
     for resource, unit in UNITS.items():
         settings = getattr(queue.spec.resources, resource)
         for flavor, field in (("", "limit"), (_GUARANTEED, "quota")):

@@ -1,7 +1,11 @@
 """Translate Kueue Workloads into gangs: one group per pod set, with a child for each topology slice.
 
-A *slice* is a fixed number of a pod set's pods that must share one topology domain. This is one of the
-adapters that `translate` runs; `Translation` explains its methods.
+A Workload is Kueue's record of a job, and consists of *pod sets* of equal pods. A *flavor* is a kind of node
+that a pod set may use. A *domain* is a rack, block or other unit of the topology, identified by the values of
+some node labels. A *slice* is a fixed number of a pod set's pods that must share one domain.
+
+This is one of the adapters that `translate` runs; `Translation` explains its methods. Quotas and preemption
+are left to `kueue_admission`.
 """
 
 from collections.abc import Sequence
@@ -31,6 +35,8 @@ def _index_order(pod: Pod) -> list[tuple[int, str]]:
 
 
 class _Adapter:
+    """Builds the gang of each Workload, and collects the Workloads in `admission`."""
+
     def __init__(self, translation: Translation) -> None:
         self._translation = translation
         self._flavors = Flavors(translation)
@@ -43,14 +49,16 @@ class _Adapter:
     def gang(self, workload: kueue.KueueWorkload, members: Members) -> Gang:
         """Return the gang of a Workload, and register the Workload for admission."""
         children: list[Gang] = []
-        parents: dict[str, Gang] = {}
+        pod_set_groups: dict[str, Gang] = {}
         sets = []
         started = workload.status.admission or any(
             pod.spec.node_name for pods in members.values() for pod in pods
         )
         for pod_set in workload.spec.pod_sets:
             pods, desired = members[pod_set.name], desired_pod_count(workload, pod_set)
-            minimum = min(pod_set.min_count or desired, desired, len(pods) if started else desired)
+            minimum = min(pod_set.min_count or desired, desired)
+            if started:  # a started job is not held back for pods that it does not have
+                minimum = min(minimum, len(pods))
             request = pod_set.topology_request or request_of(self._translation, workload, pod_set.template)
             choices = self._flavors.choices(workload, pod_set.name, request, pods) if pods else []
             sets.append(QueuedSet(pod_set, pods, choices))
@@ -58,18 +66,20 @@ class _Adapter:
                 continue
             gang = Gang(pod_set.name, max(minimum, 1), pods)
             if pods:
-                self._assign(workload, pod_set, pods)
+                self._pin_to_assigned_domains(workload, pod_set, pods)
                 self._constrain(gang, choices, pod_set, request)
             if name := request.pod_set_group_name:  # pod sets of one group share their topology domain
-                parent = parents.setdefault(name, Gang(name, 0))
+                parent = pod_set_groups.setdefault(name, Gang(name, 0))
                 parent.minimum += 1
                 parent.children.append(gang)
-                parent.required, gang.required = parent.required + gang.required, ()
-                parent.preferred, gang.preferred = parent.preferred + gang.preferred, ()
+                parent.required += gang.required
+                parent.preferred += gang.preferred
+                gang.required = ()
+                gang.preferred = ()
             else:
                 children.append(gang)
         self.admission.add(workload, sets)
-        return self._translation.all_of(workload.name, [*parents.values(), *children])
+        return self._translation.all_of(workload.name, [*pod_set_groups.values(), *children])
 
     def _domain(self, pod: Pod, keys: Sequence[str]) -> tuple[str, ...]:
         """Return the domain that a pod runs in or selects; empty if it has none yet."""
@@ -77,7 +87,9 @@ class _Adapter:
         labels = self._labels.get(pod.spec.node_name or selector.get(HOSTNAME, ""), selector)
         return tuple(labels[key] for key in keys) if labels.keys() >= set(keys) else ()
 
-    def _assign(self, workload: kueue.KueueWorkload, pod_set: kueue.PodSet, pods: list[Pod]) -> None:
+    def _pin_to_assigned_domains(
+        self, workload: kueue.KueueWorkload, pod_set: kueue.PodSet, pods: list[Pod]
+    ) -> None:
         """Pin pending pods to the domains that Kueue assigned, filling the places that are not yet used."""
         sets = workload.status.admission.pod_set_assignments if workload.status.admission else ()
         if assignment := next((item.topology_assignment for item in sets if item.name == pod_set.name), None):
@@ -96,7 +108,7 @@ class _Adapter:
         """Give a pod set's gang its flavor and topology constraints, and remove Kueue's own gates."""
         pods = gang.pods
         flavors = [flavor.spec for choice in choices for flavor in choice.flavors]
-        assigned: set[str] = set()
+        assigned: set[str] = set()  # the node selector keys that Kueue set, not the template or a flavor
         if request.levels or any(flavor.topology_name for flavor in flavors):
             demanded = (pod_set.template.spec.node_selector, *(flavor.node_labels for flavor in flavors))
             assigned = self._flavors.assigned_labels().union(request.levels).difference(*demanded)
@@ -111,13 +123,19 @@ class _Adapter:
                 self._translation.edit_at_admission(pod, scheduling_gates=gates)
         if request.pod_set_slice_required_topology and not request.layers and len(pods) > 1:
             self._translation.hold(f"a slice topology has no size; set {kueue.SLICE_SIZE}", pods)
-        keys = partial(self._flavors.keys, choices, pods)
+        keys_of_level = partial(self._flavors.keys, choices, pods)
         same_flavor = tuple(key for choice in choices for key in self._flavors.restrict(choice, pods))
-        gang.required, gang.preferred = same_flavor + keys(request.required), keys(request.preferred)
-        self._slice(gang, [(layer.size, keys(layer.topology)) for layer in request.layers if layer.size > 1])
+        gang.required = same_flavor + keys_of_level(request.required)
+        gang.preferred = keys_of_level(request.preferred)
+        layers = [(layer.size, keys_of_level(layer.topology)) for layer in request.layers if layer.size > 1]
+        self._split_into_slices(gang, layers)
 
-    def _slice(self, gang: Gang, layers: Sequence[tuple[int, tuple[str, ...]]]) -> None:
-        """Split a gang into slices. Pods that already have a domain are sliced with others in that domain."""
+    def _split_into_slices(self, gang: Gang, layers: Sequence[tuple[int, tuple[str, ...]]]) -> None:
+        """Replace a gang's pods by one child gang per slice.
+
+        `layers` has the slice size and the domain's label keys for each level of slicing, outermost first.
+        Pods that already have a domain are sliced with others in that domain.
+        """
         if not layers or len(gang.pods) < gang.minimum:
             return
         size, keys = layers[0]
@@ -128,8 +146,9 @@ class _Adapter:
             pods.extend(islice(unassigned, size - len(pods)))
         while rest := list(islice(unassigned, size)):
             slices.append(rest)
-        gang.minimum = len(slices) - (len(gang.pods) - gang.minimum) // size
+        optional_slices = (len(gang.pods) - gang.minimum) // size
+        gang.minimum = len(slices) - optional_slices
         gang.pods = []
         gang.children = [Gang(str(k), len(pods), pods, required=keys) for k, pods in enumerate(slices)]
         for child in gang.children:
-            self._slice(child, layers[1:])
+            self._split_into_slices(child, layers[1:])

@@ -1,6 +1,12 @@
 """Translate Kueue's admission: eligibility, the quota that each pod uses, priorities and preemption.
 
-Rules that are not modelled become *caveats* on the pods whose outcome they could change.
+Kueue *admits* a Workload (a job) by reserving quota for it in a ClusterQueue. A Workload consists of *pod
+sets* of equal pods, and each pod set takes its resources from a *flavor* (a kind of node). A queue owns its
+*nominal* quota, and may *borrow* more from its *cohort* (a group of queues).
+
+The results go into each pod's `spec.queueing` (see `Queueing`). A pod's *charge* is the amount that it uses
+of each quota. Rules that are not modelled become *caveats*: warnings on the pods whose outcome they could
+change. The last argument of `caveat`, "placed" or "pending", is the outcome that may be wrong.
 """
 
 from __future__ import annotations
@@ -30,6 +36,7 @@ if TYPE_CHECKING:
     from .translation import Translation
 
 _MAX_FLAVOR_COMBINATIONS: Final = 64
+"""The most alternative requests of one Workload for which victims are sought."""
 
 
 class QueuedSet(NamedTuple):
@@ -41,6 +48,8 @@ class QueuedSet(NamedTuple):
 
 
 class _QueueEntry(NamedTuple):
+    """A Workload in a queue that has quotas; `job` is its summary for the preemption rules."""
+
     workload: kueue.KueueWorkload
     sets: Sequence[QueuedSet]
     queue: ClusterQueue
@@ -64,7 +73,8 @@ class KueueAdmission:
 
     def add(self, workload: kueue.KueueWorkload, sets: Sequence[QueuedSet]) -> None:
         """Add an active Workload."""
-        translation, pods = self._translation, [pod for item in sets for pod in item.pods]
+        translation = self._translation
+        pods = [pod for item in sets for pod in item.pods]
         admitted = bool(workload.status.admission) or any(pod.spec.node_name for pod in pods)
         translation.record_waiting_reason(workload, workload.status.conditions, pods)
         queue = self._flavors.queue_of(workload)
@@ -141,6 +151,7 @@ class KueueAdmission:
         return f"{title} has no quota for {', '.join(sorted(uncovered))}"
 
     def _add_caveats(self, workload: kueue.KueueWorkload, queue: ClusterQueue, job: KueueJob) -> None:
+        """Report the unmodelled features of a queue, if the Workload still awaits admission."""
         caveat, spec = self._translation.caveat, queue.spec
         if (
             any(c.type == "Admitted" and c.status == "True" for c in workload.status.conditions)
@@ -163,6 +174,14 @@ class KueueAdmission:
                 self._reserve(entry, item)
             self._usage.charge(entry.job.usage.items())
         self._pending.sort(key=lambda entry: (-entry.job.priority, entry.job.created))
+        self._charge_pending()
+        self._prioritise_admitted()
+        self._warn_borrowers()
+        self._allow_preemption()
+        self._add_quotas()
+
+    def _charge_pending(self) -> None:
+        """Set the charges of all pending Workloads, in queue order."""
         expected = self._usage.copy()
         heads: dict[str, str] = {}  # the first pending Workload of each queue
         for entry in self._pending:
@@ -171,14 +190,19 @@ class KueueAdmission:
             if entry.queue.spec.queueing_strategy == "StrictFIFO" and head != entry.workload.key:
                 text = f"not modelled: StrictFIFO, by which {entry.job.queue} admits {head} first"
                 self._translation.caveat(text, entry.job.pods, "placed")
-        if self._pending:  # an admitted Workload keeps its nodes
-            above_pending = min(self._pending[0].job.priority + 1, ALL_PRIORITIES - 1)
-            for entry in self._admitted:
-                self._translation.prioritise(entry.job.pending, max(entry.job.priority, above_pending))
-        self._warn_borrowers()
-        self._allow_preemption()
-        # Running pods that may be preempted carry their own charges, so those leave the quotas' base usage.
+
+    def _prioritise_admitted(self) -> None:
+        """Rank the pending pods of admitted Workloads above those of all Workloads that are not admitted."""
+        if not self._pending:
+            return
+        above_pending = min(self._pending[0].job.priority + 1, ALL_PRIORITIES - 1)
+        for entry in self._admitted:
+            self._translation.prioritise(entry.job.pending, max(entry.job.priority, above_pending))
+
+    def _add_quotas(self) -> None:
+        """Add the quotas to the translation, each with the usage that admitted Workloads have reserved."""
         used = sum((entry.job.usage for entry in self._admitted), Counter[str]())
+        # Running pods that may be preempted carry their own charges, which must not count twice.
         for pod in (self._translation.current(pod) for entry in self._admitted for pod in entry.job.running):
             if (queueing := pod.spec.queueing) and not queueing.reserved:
                 used.subtract(dict(pair for [charge] in queueing.charges for pair in charge.amounts))
@@ -187,7 +211,7 @@ class KueueAdmission:
         ]
 
     def _amounts(self, queue: str, flavors: Mapping[str, str], requests: Mapping[str, int]) -> Counter[str]:
-        """Return requests by the quota of the flavor that serves each."""
+        """Return a pod's requests by quota name. `flavors` has the flavor of each resource."""
         amounts = {quota_name(queue, name, flavors[name]): requests.get(name, 0) for name in flavors}
         return Counter({name: n for name, n in amounts.items() if n and name in self._usage.quotas})
 
@@ -228,49 +252,27 @@ class KueueAdmission:
             self._translation.set_queueing(added, charges=((Charge((), tuple(amounts.items())),),))
 
     def _charge(self, entry: _QueueEntry, expected: QuotaUsage) -> None:
-        """Set the quota charges of a pending Workload.
+        """Set the quota charges of a pending Workload's pods, and its alternative total requests.
 
         `expected` is the usage if Workloads are admitted in queue order; this updates it.
         """
         job = entry.job
         demands: list[list[Counter[str]]] = []  # the alternative demands of each pod set and resource group
-        for item in (item for item in entry.sets if item.pods):
-            requests, charges = _requests(item.pods[0]), []
+        for item in entry.sets:
+            if not item.pods:
+                continue
+            requests = _requests(item.pods[0])
+            charges = []
             for choice in item.choices:
-                # By flavor, the charges of one pod and of the whole pod set.
-                options = {
-                    flavor.name: self._amounts(
-                        job.queue, dict.fromkeys(choice.resources, flavor.name), requests
-                    )
-                    for flavor in choice.flavors
-                }
-                totals = {
-                    name: Counter({quota: len(item.pods) * n for quota, n in amounts.items()})
-                    for name, amounts in options.items()
-                }
-                # Kueue takes the first flavor that has enough quota left.
-                flavors = sorted(
-                    choice.flavors, key=lambda f: bool(expected.exceeded(totals[f.name].items()))
-                )
-                if not expected.exceeded(totals[flavors[0].name].items()):
-                    expected.charge(totals[flavors[0].name].items())
-                if any(self._flavors.overlap(*pair) for pair in combinations(choice.flavors, 2)):
-                    text = (
-                        "approximated: of Kueue flavors that share a node, the first with free quota is used"
-                    )
-                    self._translation.caveat(text, item.pods)
-                else:
-                    flavors = choice.flavors
-                charges.append(
-                    tuple(
-                        Charge(tuple(f.spec.node_labels.items()), tuple(options[f.name].items()))
-                        for f in flavors
-                    )
-                )
+                pod_amounts: dict[str, Counter[str]] = {}  # by flavor, the quota that one pod would use
+                for flavor in choice.flavors:
+                    flavor_by_resource = dict.fromkeys(choice.resources, flavor.name)
+                    pod_amounts[flavor.name] = self._amounts(job.queue, flavor_by_resource, requests)
+                charges.append(self._alternative_charges(item.pods, choice, pod_amounts, expected))
                 demands.append(
                     [
-                        Counter({name: size * amount for name, amount in amounts.items()})
-                        for amounts in options.values()
+                        _times(amounts, size)
+                        for amounts in pod_amounts.values()
                         for size in self._sizes(item, amounts)
                     ]
                 )
@@ -278,8 +280,40 @@ class KueueAdmission:
         combined = islice(product(*demands), _MAX_FLAVOR_COMBINATIONS)
         job.requests = [total for parts in combined if (total := sum(parts, Counter[str]()))]
 
+    def _alternative_charges(
+        self,
+        pods: list[Pod],
+        choice: FlavorChoice,
+        pod_amounts: Mapping[str, Counter[str]],
+        expected: QuotaUsage,
+    ) -> tuple[Charge, ...]:
+        """Return a charge for each flavor of a choice, and add the likeliest flavor's total to `expected`.
+
+        A pod pays the first charge whose labels match its node, so the order matters if flavors share nodes.
+        """
+        totals = {name: _times(amounts, len(pods)).items() for name, amounts in pod_amounts.items()}
+        # Kueue takes the first flavor that has enough quota left.
+        fitting_first = sorted(
+            choice.flavors, key=lambda flavor: bool(expected.exceeded(totals[flavor.name]))
+        )
+        likeliest_total = totals[fitting_first[0].name]
+        if not expected.exceeded(likeliest_total):
+            expected.charge(likeliest_total)
+        flavors = choice.flavors
+        if any(self._flavors.overlap(*pair) for pair in combinations(choice.flavors, 2)):
+            text = "approximated: of Kueue flavors that share a node, the first with free quota is used"
+            self._translation.caveat(text, pods)
+            flavors = fitting_first
+        return tuple(
+            Charge(tuple(flavor.spec.node_labels.items()), tuple(pod_amounts[flavor.name].items()))
+            for flavor in flavors
+        )
+
     def _sizes(self, item: QueuedSet, amounts: Counter[str]) -> list[int]:
-        """Return the full size of a pod set, its largest within the nominal quota, and its smallest."""
+        """Return the pod counts with which a pod set may be admitted; `amounts` are those of one pod.
+
+        They are the full count, the largest within the nominal quota, and the minimum.
+        """
         full = len(item.pods)
         smallest = min(item.pod_set.min_count or full, full)
         nominal = min([full, *(self._usage.quotas[name].nominal // n for name, n in amounts.items())])
@@ -300,9 +334,9 @@ class KueueAdmission:
             return all(n <= usage.quotas[name].nominal for name, n in request.items())
 
         # The queues for which Kueue may keep quota free, each with its root cohort.
-        owed = {
+        waiting_cohorts = {
             job.queue: self._tree.path(job.queue)[-1]
-            for _, _, queue, job in self._pending
+            for _workload, _sets, queue, job in self._pending
             if queue.spec.preemption.reclaim_within_cohort != "Any"
             and all(usage.exceeded(request.items()) for request in job.requests)
             and (
@@ -310,9 +344,11 @@ class KueueAdmission:
                 or any(map(could_preempt, job.requests))
             )
         }
-        for *_, job in self._pending:
+        for job in (entry.job for entry in self._pending):
             root = self._tree.path(job.queue)[-1]
-            lenders = (name for name in owed if owed[name] == root and name != job.queue)
+            lenders = (
+                name for name in waiting_cohorts if waiting_cohorts[name] == root and name != job.queue
+            )
             if (lender := next(lenders, None)) and any(map(borrows, job.requests)):
                 text = f"not modelled: the quota that Kueue keeps free for a Workload of {lender}"
                 self._translation.caveat(text, job.pods, "placed")
@@ -333,8 +369,9 @@ class KueueAdmission:
         for entry in self._pending:
             job = entry.job
             by_age = entry.queue.spec.preemption.within_cluster_queue.startswith("LowerOr")
+            created = job.created if by_age else None  # only LowerOrNewerEqualPriority compares ages
             requests = tuple(tuple(request.items()) for request in job.requests)
-            key = (job.queue, job.priority, requests, job.uses_topology, by_age and job.created)
+            key = (job.queue, job.priority, requests, job.uses_topology, created)
             equivalent.setdefault(key, []).append(entry)
         preemption_rules = []
         reclaiming: dict[str, list[KueueJob]] = {}
@@ -350,6 +387,11 @@ class KueueAdmission:
                 self._translation.caveat(text, (pod for job in jobs for pod in job.pods), "pending")
             if any(victim.queue != jobs[0].queue for victim in victims):
                 reclaiming.setdefault(jobs[0].queue, []).extend(jobs)
+        self._warn_joint_reclaiming(reclaiming)
+        allow_preemption(self._translation, "Kueue", preemption_rules)
+
+    def _warn_joint_reclaiming(self, reclaiming: Mapping[str, list[KueueJob]]) -> None:
+        """Add a caveat if a queue's Workloads that preempt in others together exceed its nominal quota."""
         for queue, jobs in reclaiming.items():
             demand = sum((job.requests[0] for job in jobs), Counter[str]())
             usage = self._usage
@@ -358,7 +400,10 @@ class KueueAdmission:
             ):
                 text = f"approximated: each Workload of {queue} reclaims quota as if it were the only one"
                 self._translation.caveat(text, (pod for job in jobs for pod in job.pods), "placed")
-        allow_preemption(self._translation, "Kueue", preemption_rules)
+
+
+def _times(amounts: Counter[str], factor: int) -> Counter[str]:
+    return Counter({name: factor * amount for name, amount in amounts.items()})
 
 
 def _requests(pod: Pod) -> dict[str, int]:

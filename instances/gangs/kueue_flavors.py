@@ -1,4 +1,13 @@
-"""Translate Kueue's ResourceFlavors into the node requirements and topology keys of a pod set."""
+"""Translate Kueue's ResourceFlavors into the node requirements and topology keys of a pod set.
+
+A *flavor* is a kind of node, described by labels and taints. A ClusterQueue divides its resources into
+*resource groups*, each with a list of flavors. A *pod set* (the equal pods of a Workload) takes one flavor
+from each group that it uses. A flavor may name a Topology, whose *levels* are node labels such as block and
+rack.
+
+`Flavors.choices` finds the eligible flavors, `restrict` limits the pods to their nodes, and `keys` resolves a
+level. `Translation` explains `hold`, `caveat` and `edit`.
+"""
 
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
@@ -86,13 +95,17 @@ class Flavors:
     def choices(
         self, workload: kueue.KueueWorkload, name: str, request: kueue.TopologyRequest, pods: list[Pod]
     ) -> list[FlavorChoice]:
-        """Return the eligible flavors of a pod set, for each resource group that it uses."""
+        """Return the eligible flavors of the pod set `name`, for each resource group that it uses.
+
+        An admitted pod set keeps its assigned flavors. The result is empty if its pods run without an
+        admission, or if some group has no eligible flavor; the pods are then kept pending.
+        """
         if admission := workload.status.admission:
             assigned = {
-                f
+                flavor
                 for item in admission.pod_set_assignments
                 if item.name == name
-                for f in item.flavors.values()
+                for flavor in item.flavors.values()
             }
             return [
                 FlavorChoice([self._flavors[flavor]]) for flavor in sorted(assigned & self._flavors.keys())
@@ -108,7 +121,9 @@ class Flavors:
             only_topologies = all(
                 flavor.spec.topology_name for choice in offered for flavor in choice.flavors
             )
-            without_topology = not (only_topologies or request.levels or request.unconstrained is not None)
+            wants_topology = bool(request.levels) or request.unconstrained is not None
+            # A pod set that asks for no topology gets a flavor with one only if the queue has no other.
+            without_topology = not (only_topologies or wants_topology)
             requested = {"pods", *(resource for resource, amount in pod_requests(pods[0]).items() if amount)}
             offered = [choice for choice in offered if requested.intersection(choice.resources)]
         else:
@@ -135,26 +150,30 @@ class Flavors:
     def _is_compatible(self, flavor: kueue.ResourceFlavorSpec, levels: Sequence[str], pod: Pod) -> bool:
         """Whether a flavor has the topology levels, matches the pod's selector, and has tolerated taints."""
         topology = self._topologies.get(flavor.topology_name)
-        tolerations = (*pod.spec.tolerations, *flavor.tolerations)
-        return (
-            all(topology.down_to(level) if topology else flavor.topology_name for level in levels)
-            and all(
-                pod.spec.node_selector.get(key, value) == value for key, value in flavor.node_labels.items()
-            )
-            and all(
-                any(
-                    t.key in ("", taint.key)
-                    and t.effect in ("", taint.effect)
-                    and (t.operator == "Exists" or t.value == taint.value)
-                    for t in tolerations
-                )
-                for taint in flavor.node_taints
-                if taint.effect != "PreferNoSchedule"
-            )
+        # If the input lacks the Topology that the flavor names, it is assumed to have every level.
+        has_levels = all(topology.down_to(level) if topology else flavor.topology_name for level in levels)
+        matches_selector = all(
+            pod.spec.node_selector.get(key, value) == value for key, value in flavor.node_labels.items()
         )
+        tolerations = (*pod.spec.tolerations, *flavor.tolerations)
+        tolerates_taints = all(
+            any(
+                toleration.key in ("", taint.key)
+                and toleration.effect in ("", taint.effect)
+                and (toleration.operator == "Exists" or toleration.value == taint.value)
+                for toleration in tolerations
+            )
+            for taint in flavor.node_taints
+            if taint.effect != "PreferNoSchedule"
+        )
+        return has_levels and matches_selector and tolerates_taints
 
     def keys(self, choices: Sequence[FlavorChoice], pods: list[Pod], level: str) -> tuple[str, ...]:
-        """Return the node labels that identify a domain of a level."""
+        """Return the node labels that identify a domain of a level: those of the level and the levels above.
+
+        If the flavors' Topologies disagree, only the labels that they share are returned, with a caveat on
+        `pods`.
+        """
         if level in ("", HOSTNAME):
             return (level,) if level else ()
         flavor_topologies = {flavor.spec.topology_name for choice in choices for flavor in choice.flavors}
@@ -176,17 +195,17 @@ class Flavors:
 
         Return the label keys that distinguish the flavors. A gang that agrees on them uses a single flavor.
         """
-        choice = [flavor.spec for flavor in offered.flavors]
-        first = choice[0]
-        common = [key for key in first.node_labels if all(key in flavor.node_labels for flavor in choice)]
-        differing = tuple(key for key in common if len({flavor.node_labels[key] for flavor in choice}) > 1)
-        if len({tuple(flavor.node_labels[key] for key in differing) for flavor in choice}) < len(choice):
+        specs = [flavor.spec for flavor in offered.flavors]
+        first = specs[0]
+        common = [key for key in first.node_labels if all(key in flavor.node_labels for flavor in specs)]
+        differing = tuple(key for key in common if len({flavor.node_labels[key] for flavor in specs}) > 1)
+        if len({tuple(flavor.node_labels[key] for key in differing) for flavor in specs}) < len(specs):
             self._translation.caveat(
                 "approximated: a pod set may mix Kueue flavors that no common label separates", pods
             )
         selector = {key: first.node_labels[key] for key in common if key not in differing}
-        terms = [self._requirements(flavor, selector) for flavor in choice]
-        tolerations = [item for flavor in choice for item in flavor.tolerations]
+        terms = [self._requirements(flavor, selector) for flavor in specs]
+        tolerations = [item for flavor in specs for item in flavor.tolerations]
         for pod in map(self._translation.current, pods):
             if not pod.spec.node_name:
                 self._translation.edit(

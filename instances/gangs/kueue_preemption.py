@@ -1,7 +1,12 @@
 """Find the Workloads that a pending Kueue Workload may preempt, without fair sharing.
 
-In other queues, Kueue takes candidates in a fixed order until their queue no longer borrows. Only those are
-returned, so that every subset of them is a legal set of victims.
+Quotas form trees (`models.quota_tree`): the leaves belong to queues, and the inner nodes to *cohorts*, which
+are groups of queues. A quota is identified by its name, and its `owner` is the queue or cohort. Usage above
+the *nominal* quota is *borrowed*. A *request* maps quota names to amounts.
+
+Victims in the Workload's own queue depend only on the queue's policy. In other queues, Kueue takes candidates
+in a fixed order until their queue no longer borrows. Only those are returned, so that every subset of them is
+a legal set of victims.
 
 Source: kueue pkg/scheduler/preemption/classical.
 """
@@ -24,7 +29,17 @@ if TYPE_CHECKING:
 
 @dataclass(eq=False, kw_only=True)
 class KueueJob(QueuedJob):
-    """A Workload. A pending one has `requests`: its whole demand in each flavor that it could take."""
+    """A Workload, as the preemption rules see it.
+
+    Attributes
+    ----------
+    created, reserved_at : datetime
+        When it was created, and when it got its quota.
+    requests : list of Counter
+        If it is pending, its total request for each choice of flavors (kinds of node) and pod count.
+    uses_topology : bool
+        Whether topology-aware scheduling applies, in which Kueue also checks the capacity of nodes.
+    """
 
     created: datetime
     reserved_at: datetime
@@ -38,25 +53,27 @@ class PreemptionCandidates:
     def __init__(self, admitted: Sequence[KueueJob], usage: QuotaUsage) -> None:
         self._usage = usage
         self._users: dict[str, list[KueueJob]] = {}
-        self._order = {
-            job: rank
-            for rank, job in enumerate(
-                sorted(admitted, key=lambda job: (job.priority, -job.reserved_at.timestamp()))
-            )
-        }
+        # Kueue preempts the lowest priority first, and then the most recently admitted.
+        in_victim_order = sorted(admitted, key=lambda job: (job.priority, -job.reserved_at.timestamp()))
+        self._order = {job: rank for rank, job in enumerate(in_victim_order)}
         for job in admitted:
             for name in job.usage:
                 self._users.setdefault(self._root(name), []).append(job)
 
     def _root(self, name: str) -> str:
+        """Return the root of a quota's tree; an unknown quota is its own root."""
         return [name, *self._usage.path(name)][-1]
 
     def of(self, job: KueueJob, policy: QueuePreemption) -> list[KueueJob]:
         """Return the possible victims of a pending Workload."""
-        victims = (victim for request in job.requests for victim in self._in_flavor(job, policy, request))
+        victims = (
+            victim for request in job.requests for victim in self._victims_for_request(job, policy, request)
+        )
         return list(dict.fromkeys(victims))
 
-    def _in_flavor(self, job: KueueJob, policy: QueuePreemption, request: Counter[str]) -> list[KueueJob]:
+    def _victims_for_request(
+        self, job: KueueJob, policy: QueuePreemption, request: Counter[str]
+    ) -> list[KueueJob]:
         """Return the possible victims if the Workload makes one of its alternative requests."""
         usage = self._usage
         if not all(self._may_preempt_for(name, amount, policy) for name, amount in request.items()):
@@ -79,10 +96,12 @@ class PreemptionCandidates:
         )
         advantaged = self._cohorts_with_advantage(request)
         ancestors = {usage.quotas[step].owner for name in request for step in usage.path(name)}
-        remaining, others = usage.copy(), []
+        usage_after = usage.copy()  # without the victims that are chosen in other queues
+        other_queues = []
         for victim in users:
             if victim.queue == job.queue or not _allows(policy.reclaim_within_cohort, job, victim):
                 continue
+            # For each of the victim's quotas in a contested tree, the quotas from there up to the root.
             paths = [
                 list(usage.path(name))
                 for root in contested
@@ -93,7 +112,7 @@ class PreemptionCandidates:
             # The victim's queue must be borrowing at every level below its common ancestor with the job's.
             depth = next(k for k, owner in enumerate(owners) if owner in ancestors)
             borrows = all(
-                any(remaining.usage[path[k]] > usage.quotas[path[k]].nominal for path in paths)
+                any(usage_after.usage[path[k]] > usage.quotas[path[k]].nominal for path in paths)
                 for k in range(depth)
             )
             if borrows and (
@@ -101,9 +120,9 @@ class PreemptionCandidates:
                 or stays_within_nominal
                 or _preempts_while_borrowing(policy, job, victim)
             ):
-                others.append(victim)
-                remaining.charge(victim.usage.items(), -1)
-        return [*same_queue, *others]
+                other_queues.append(victim)
+                usage_after.charge(victim.usage.items(), times=-1)
+        return [*same_queue, *other_queues]
 
     def _may_preempt_for(self, name: str, amount: int, policy: QueuePreemption) -> bool:
         """Whether a request fits now, or is small enough for its queue to preempt."""
@@ -113,18 +132,22 @@ class PreemptionCandidates:
             not usage.exceeded([(name, amount)])
             or policy.borrow_within_cohort.policy != "Never"
             or amount <= usage.quotas[name].nominal
-            or any(self._fits(Counter({name: amount}))[: len(below_root)])
+            or any(self._fits_by_level(Counter({name: amount}))[: len(below_root)])
         )
 
-    def _fits(self, request: Counter[str]) -> list[bool]:
+    def _fits_by_level(self, request: Counter[str]) -> list[bool]:
         """Return, from the queue up, whether a request fits the nominal quota at each level."""
-        usage, levels = self._usage, []
+        usage = self._usage
+        levels = []
         for name, amount in request.items():
-            fits, remaining = [], amount
+            fits = []
+            remaining = amount
             for step in usage.path(name):
                 quota = usage.quotas[step]
                 fits.append(usage.usage[step] + remaining <= quota.nominal)
-                remaining = max(remaining - max(quota.retained - usage.usage[step], 0), 0)
+                # Free quota that this level never lends covers part of the request; the parent sees the rest.
+                free_retained = max(quota.retained - usage.usage[step], 0)
+                remaining = max(remaining - free_retained, 0)
             levels.append(fits)
         return list(map(all, zip(*levels, strict=True)))
 
@@ -133,7 +156,7 @@ class PreemptionCandidates:
 
         These are the cohorts above the lowest level at which it fits the nominal quota.
         """
-        fits = self._fits(request)
+        fits = self._fits_by_level(request)
         path = [self._usage.quotas[step].owner for step in self._usage.path(next(iter(request)))]
         return set(path[fits.index(True) + 1 :]) if any(fits) else set()
 
@@ -146,6 +169,7 @@ def _allows(policy: str, job: KueueJob, victim: KueueJob) -> bool:
 
 
 def _preempts_while_borrowing(policy: QueuePreemption, job: KueueJob, victim: KueueJob) -> bool:
+    """Whether `borrowWithinCohort` lets a job that must itself borrow preempt a victim."""
     threshold = policy.borrow_within_cohort.max_priority_threshold
     return _allows(policy.borrow_within_cohort.policy, job, victim) and (
         threshold is None or victim.priority <= threshold

@@ -1,4 +1,8 @@
-"""Translate Kueue's ClusterQueues and Cohorts into a quota tree.
+"""Translate Kueue's ClusterQueues and Cohorts (groups of queues) into a quota tree.
+
+There is one `Quota` for each resource and *flavor* (kind of node). Its *nominal* amount is its own plus what
+its children lend to it. It may borrow from its parent up to its `limit`, and never lends its `retained`
+amount.
 
 Source: kueue pkg/cache/scheduler/resource_node.go.
 """
@@ -68,7 +72,9 @@ class QueueTree:
             declared_quota, field = declared[title, resource, flavor_name] or (None, "")
             nominal = lent[quota_name(title, resource, flavor_name)]
             nominal += amount(resource, declared_quota.nominal_quota) if declared_quota else 0
-            parent, limit, retained = "", None, 0
+            parent = ""
+            limit = None
+            retained = 0
             if title in self._parents:
                 parent = quota_name(self._parents[title], resource, flavor_name)
                 if declared_quota and declared_quota.borrowing_limit is not None:

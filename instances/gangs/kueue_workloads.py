@@ -1,4 +1,9 @@
-"""Find Kueue's Workloads and their pods, and derive Workloads for Jobs and plain pods that have none."""
+"""Find Kueue's Workloads and their pods, and derive Workloads for Jobs and plain pods that have none.
+
+A *Workload* is Kueue's record of a job, and consists of *pod sets* of equal pods. An *elastic* job can be
+resized, and gets a new Workload (a *slice*) for each size. `workloads_with_pods` is the entry point;
+`Translation` explains `create`, `hold` and `caveat`.
+"""
 
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
@@ -29,7 +34,7 @@ def workloads_with_pods(translation: Translation) -> Iterator[tuple[KueueWorkloa
     """Yield each active Workload with its pods, creating those of queued jobs."""
     index = _WorkloadIndex(translation)
     if not index.workloads:
-        yield from _of_plain_pods(translation, translation.pods)
+        yield from _workloads_of_plain_pods(translation, translation.pods)
         return
     active = {key: item for key, item in index.workloads.items() if _is_active(item)}
     pods = grouped(translation.pods, index.workload_of)
@@ -38,12 +43,12 @@ def workloads_with_pods(translation: Translation) -> Iterator[tuple[KueueWorkloa
     )
     pods = grouped(translation.pods, index.workload_of)  # again, with the new pods; "" has all others
     for key, item in active.items():
-        members = _by_set(item, pods[key])
+        members = _pods_by_set(item, pods[key])
         translation.caveat(
             "not modelled: the gang of pods that match no pod set of their Kueue Workload", members[""]
         )
         yield item, members
-    yield from _of_plain_pods(translation, pods[""])
+    yield from _workloads_of_plain_pods(translation, pods[""])
 
 
 def desired_pod_count(workload: KueueWorkload, pod_set: PodSet) -> int:
@@ -96,6 +101,7 @@ def _is_queued(job: Job, pods: list[Pod]) -> bool:
 
 
 def _is_active(item: KueueWorkload) -> bool:
+    """Whether a Workload is enabled, unfinished, not being deleted, and not sent to another cluster."""
     return item.spec.active and not (
         _is_finished(item) or item.status.cluster_name or item.metadata.deletion_timestamp
     )
@@ -106,20 +112,21 @@ def _merged_slices(workloads: list[KueueWorkload]) -> tuple[dict[str, KueueWorkl
 
     The result has the newest size and the current admission. Also return a map from old keys to merged ones.
     """
-    merged, aliases = dict[str, KueueWorkload](), dict[str, str]()
+    merged: dict[str, KueueWorkload] = {}
+    aliases: dict[str, str] = {}
     slices: dict[str, list[KueueWorkload]] = {}
     for item in workloads:
         slices.setdefault(
             f"{item.namespace}/{annotation_or_label(item, kueue.SLICE_NAME) or item.name}", []
         ).append(item)
-    for first, items in slices.items():
+    for first_slice_key, items in slices.items():
         active = list(filter(_is_active, items)) or items
         newest = max(
             active, key=lambda item: (not item.status.admission, item.metadata.creation_timestamp or _EPOCH)
         )
         admitted = next((item for item in (newest, *active) if item.status.admission), newest)
         merged[newest.key] = newest.model_copy(update={"status": admitted.status})
-        aliases |= dict.fromkeys((first, *(item.key for item in items)), newest.key)
+        aliases |= dict.fromkeys((first_slice_key, *(item.key for item in items)), newest.key)
     return merged, aliases
 
 
@@ -128,6 +135,7 @@ class _WorkloadIndex:
 
     def __init__(self, translation: Translation) -> None:
         self._translation = translation
+        # MultiKueue runs these Jobs in other clusters.
         remote_jobs = {
             ("Job", job.key) for job in translation.snapshot.jobs if job.spec.managed_by == kueue.MULTI_KUEUE
         }
@@ -135,12 +143,13 @@ class _WorkloadIndex:
             item for item in translation.objects(KueueWorkload).values() if owner_key(item) not in remote_jobs
         ]
         self.workloads, self._merged_keys = _merged_slices(stored)
+        # Active Workloads are sorted last, so that they win if an owner has several.
         self._workload_by_owner = {
             (owner.kind, f"{item.namespace}/{owner.name}"): item.key
             for item in sorted(self.workloads.values(), key=_is_active)
             for owner in item.metadata.owner_references
         }
-        self._jobs: dict[str, Job] = {}
+        self._jobs: dict[str, Job] = {}  # by Workload key, the Job that directly owns the Workload's pods
         for job in translation.snapshot.jobs:
             if ("Job", job.key) in remote_jobs:
                 continue
@@ -151,7 +160,7 @@ class _WorkloadIndex:
                 and not _is_finished(job)
             ):
                 key = f"Job {job.key}"
-                self.workloads[key] = self._of_job(job)
+                self.workloads[key] = self._workload_of_job(job)
             if key:
                 self._workload_by_owner["Job", job.key] = key
                 if owner_key(job) not in self._workload_by_owner:
@@ -168,7 +177,8 @@ class _WorkloadIndex:
             owner_key(item), ""
         )
 
-    def _of_job(self, job: Job) -> KueueWorkload:
+    def _workload_of_job(self, job: Job) -> KueueWorkload:
+        """Return the Workload that Kueue would create for a Job."""
         count = 1 if job.spec.parallelism is None else job.spec.parallelism
         if job.spec.completions is not None:
             count = max(min(count, job.spec.completions - job.status.succeeded), 0)
@@ -188,8 +198,9 @@ class _WorkloadIndex:
         if (workload.status.admission and pods) or (job and not stored and not _is_queued(job, pods)):
             return  # the job's controller has started
         if any(owner.kind == "Pod" for owner in workload.metadata.owner_references) and pods:
-            return
-        members, owner = _by_set(workload, pods), job or workload
+            return  # it consists of plain pods, which no controller adds to
+        members = _pods_by_set(workload, pods)
+        owner = job or workload
         for item in workload.spec.pod_sets:
             prefix = owner.name if len(workload.spec.pod_sets) == 1 else f"{owner.name}-{item.name}"
             labels = {kueue.POD_SET: item.name} | (job_labels(job) if job else {})
@@ -204,7 +215,7 @@ class _WorkloadIndex:
             )
 
 
-def _by_set(workload: KueueWorkload, pods: list[Pod]) -> Members:
+def _pods_by_set(workload: KueueWorkload, pods: list[Pod]) -> Members:
     """Group a Workload's pods by pod set; those that match none are under the empty name."""
     names = [item.name for item in workload.spec.pod_sets]
 
@@ -215,15 +226,19 @@ def _by_set(workload: KueueWorkload, pods: list[Pod]) -> Members:
     return grouped(pods, pod_set)
 
 
-def _of_plain_pods(translation: Translation, pods: list[Pod]) -> Iterator[tuple[KueueWorkload, Members]]:
+def _workloads_of_plain_pods(
+    translation: Translation, pods: list[Pod]
+) -> Iterator[tuple[KueueWorkload, Members]]:
     """Derive Workloads for pods that have none, from their labels and annotations."""
 
     def gang_of(pod: Pod) -> tuple[str, str]:
+        """Return the namespace and name of the Workload that a pod belongs in."""
         owner = pod.metadata.controller
         job = owner.name if owner and owner.kind != "ReplicaSet" else pod.name
         return pod.namespace, annotation_or_label(pod, kueue.GROUP_NAME, kueue.WORKLOAD) or job
 
     def role_of(pod: Pod) -> tuple[object, ...]:
+        """Return a key that is equal for the pods of one pod set."""
         role = annotation_or_label(pod, *kueue.POD_SET_LABELS, kueue.ROLE_HASH) or frozenset(
             pod_requests(pod).items()
         )
@@ -231,21 +246,21 @@ def _of_plain_pods(translation: Translation, pods: list[Pod]) -> Iterator[tuple[
 
     marks = frozenset((*_MARKS, kueue.GROUP_NAME, kueue.WORKLOAD))
     snapshot = translation.snapshot
-    workloads_name_queues = any(
+    owners_name_queues = any(
         annotation_or_label(item, kueue.QUEUE) for item in (*snapshot.deployments, *snapshot.stateful_sets)
     )
-    owners = Owners(snapshot) if workloads_name_queues else None
+    owners = Owners(snapshot) if owners_name_queues else None
 
     def inherited(pod: Pod, key: str) -> str:
-        """Return a pod's label, or the one that Kueue's webhook copies from its workload."""
+        """Return a pod's label, or the one that Kueue's webhook copies from its top-level owner."""
         owner = owners.of(pod) if owners and not annotation_or_label(pod, key) else None
         return annotation_or_label((owners.of(owner) or owner) if owners and owner else pod, key)
 
     managed = (
-        p
-        for p in pods
-        if not (marks.isdisjoint(p.metadata.labels) and marks.isdisjoint(p.metadata.annotations))
-        or (workloads_name_queues and inherited(p, kueue.QUEUE))
+        pod
+        for pod in pods
+        if not (marks.isdisjoint(pod.metadata.labels) and marks.isdisjoint(pod.metadata.annotations))
+        or (owners_name_queues and inherited(pod, kueue.QUEUE))
     )
     for (_, name), members in grouped(managed, gang_of).items():
         first = members[0]

@@ -46,9 +46,10 @@ def translate(translation: Translation) -> None:
         ungrouped = not any(map(translation.is_grouped, pods))
         waiting = [pod for pod in pods if not pod.spec.node_name]
         if unit.row.starts_together and ungrouped and waiting and len(pods) > 1:
+            # `add` records the pods' scheduler as one that is modelled. An operator does not imply that.
             schedulers = set(translation.schedulers)
             translation.add("Job", Gang(unit.name, len(pods), pods))
-            translation.schedulers = schedulers  # the operator says nothing about the scheduler
+            translation.schedulers = schedulers
             translation.note(f"the pods of a {unit.row.kind} are placed together or not at all", waiting)
 
 
@@ -60,6 +61,7 @@ def _is_waiting(item: CustomWorkload) -> bool:
 
 
 def _demands(translation: Translation, item: CustomWorkload, table: KindTable) -> Iterator[PodDemand]:
+    """Yield the pods to create for a workload, one demand for each unit and set of equal pods."""
     row = table.row(item.kind, item.api_version)
     pod_sets = [pod_set for pod_set in item.spec.reduced_pod_sets if pod_set.count]
     if row is None or not pod_sets:
@@ -72,7 +74,7 @@ def _demands(translation: Translation, item: CustomWorkload, table: KindTable) -
         unit = f"{item.name}-{number}" if row.units else item.name
         for pod_set in pod_sets:
             labels = inherited | {row.name_label: item.name, row.unit_label: str(number)}
-            labels.pop("", None)
+            labels.pop("", None)  # a row's label is empty if the kind has no such label
             annotations = {}
             if kueue.QUEUE in inherited:
                 labels |= {kueue.GROUP_NAME: unit, kueue.POD_SET: pod_set.name}

@@ -1,6 +1,8 @@
 """Jobs in queues, and the translation of their preemption rules into victim classes and priorities.
 
-A *victim class* names the running pods that the same set of pending jobs may preempt (`Queueing`).
+The adapters for Kueue, Volcano and KAI share this module. Running jobs that the same pending jobs may preempt
+form a *victim class*. Its name is stored in their pods' `Queueing.victim_class`, and in the preemptors'
+`Queueing.preempts`.
 """
 
 from __future__ import annotations
@@ -54,29 +56,28 @@ def allow_preemption(translation: Translation, system: str, rules: Iterable[Pree
     """
     rules = [(preemptors, victims) for preemptors, victims in rules if victims]
     rules_by_victim: dict[QueuedJob, list[int]] = {}
-    for number, (_, victims) in enumerate(rules):
+    for rule_index, (_, victims) in enumerate(rules):
         for victim in victims:
-            rules_by_victim.setdefault(victim, []).append(number)
-    lowest = [min(job.priority for job in preemptors) for preemptors, _ in rules]
-    classes: dict[tuple[int, ...], str] = {}
+            rules_by_victim.setdefault(victim, []).append(rule_index)
+    lowest_preemptor = [min(job.priority for job in preemptors) for preemptors, _ in rules]
+    class_by_rules: dict[tuple[int, ...], str] = {}
     victim_priorities = []
-    for victim, numbers in rules_by_victim.items():
-        name = classes.setdefault(tuple(numbers), f"{system}-{len(classes)}")
+    for victim, rule_indices in rules_by_victim.items():
+        name = class_by_rules.setdefault(tuple(rule_indices), f"{system}-{len(class_by_rules)}")
         victim_priorities += [pod.priority for pod in victim.running]
         translation.set_queueing(victim.running, victim_class=name, reserved=False)
-        priority = min(victim.priority, *(lowest[number] - 1 for number in numbers))
+        priority = min(victim.priority, *(lowest_preemptor[rule_index] - 1 for rule_index in rule_indices))
         translation.prioritise(victim.running, max(priority, NO_PRIORITY))
-    for number, (preemptors, _) in enumerate(rules):
-        names = tuple(name for numbers, name in classes.items() if number in numbers)
+    for rule_index, (preemptors, _) in enumerate(rules):
+        names = tuple(name for rule_indices, name in class_by_rules.items() if rule_index in rule_indices)
         translation.set_queueing((pod for job in preemptors for pod in job.pending), preempts=names)
     if victim_priorities:
-        weakest = min(victim_priorities)
+        lowest_victim_priority = min(victim_priorities)
 
         def outranks_a_victim(pod: Pod) -> bool:
             queueing = translation.current(pod).spec.queueing or UNQUEUED
-            return pod.spec.preemption_policy != "Never" and weakest < min(
-                pod.priority, queueing.evicts_below
-            )
+            evicts_below = min(pod.priority, queueing.evicts_below)
+            return pod.spec.preemption_policy != "Never" and lowest_victim_priority < evicts_below
 
         translation.caveat(
             f"not modelled: kube-scheduler's preemption of pods that {system} may preempt too",
@@ -88,7 +89,10 @@ def allow_preemption(translation: Translation, system: str, rules: Iterable[Pree
 def queue_parents(
     translation: Translation, queues: Mapping[str, _Queue], parent_of: Callable[[_Queue], str], path: str
 ) -> dict[str, str]:
-    """Return each queue's parent, empty if the input lacks it; raise InputError for a cycle."""
+    """Return each queue's parent, empty if the input lacks it; raise InputError for a cycle.
+
+    `path` is the field that names the parent, for the error.
+    """
     parents = {name: parent_of(item) if parent_of(item) in queues else "" for name, item in queues.items()}
     for name, item in queues.items():
         ancestor = name

@@ -1,4 +1,9 @@
-"""Raise queue quotas by editing the Kueue, Volcano or KAI objects that define them, for `suggest`."""
+"""Raise queue quotas by editing the Kueue, Volcano or KAI objects that define them, for `suggest`.
+
+`increases_for` finds the quotas that block a demand, and `with_increases` edits them. Quotas form trees
+(`models.quota_tree`). A quota's *headroom* is the most that can still be taken from it, and Kueue's *nominal*
+quota is what a queue owns, as opposed to borrows.
+"""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
@@ -27,7 +32,7 @@ class Increase(NamedTuple):
 
 
 def increases_for(usage: QuotaUsage, demand: Mapping[str, int]) -> list[Increase]:
-    """Return the increases after which a demand fits.
+    """Return the increases after which a demand, given as amounts by quota name, fits.
 
     Raising a nominal quota also raises all limits above it. Any other limit must be raised separately.
     """
@@ -70,6 +75,7 @@ def with_increases(increases: Iterable[Increase], snapshot: Snapshot) -> Snapsho
 
 
 def _owner(item: CustomResource) -> str:
+    """Return the `Quota.owner` of the quotas that an object defines."""
     if isinstance(item, ClusterQueue):
         return queue_title(item.name)
     if isinstance(item, VolcanoQueue):

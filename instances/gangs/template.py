@@ -1,4 +1,9 @@
-"""Build the template that `fit` copies from a gang of another system, such as a Kueue or Volcano job."""
+"""Build the template that `fit` copies from a gang of another system, such as a Kueue or Volcano job.
+
+`fit` counts how many copies of a `Template` fit. `new_gang_template` builds one from a job's manifests, and
+`gang_template` from a gang in the cluster. To *translate* is to turn such jobs into native PodGroups
+(`translate`).
+"""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -26,34 +31,18 @@ from .translation import Translation, grouped
 def new_gang_template(
     snapshot: Snapshot, sources: Sequence[KubeObject], pods: Sequence[Pod], custom: Sequence[CustomResource]
 ) -> Template | None:
-    """Translate a job that is not in the cluster yet, given one pod per source; None if nothing applies."""
-    if len(pods) == 1 and (total := Translation(snapshot).read_count(pods[0], GROUP_TOTAL)):
-        pods = [renamed_pod(pods[0], f"{pods[0].name}-{k}") for k in range(total)]
-    settings = (
-        item
-        for item in snapshot.custom_resources
-        if not isinstance(item, KueueWorkload | VolcanoJob | CustomWorkload)
-    )
-    custom = [_one_new_unit(item) if isinstance(item, CustomWorkload) else item for item in custom]
-    queued = (
-        job.model_copy(update={"spec": job.spec.model_copy(update={"suspend": True})})
-        for job in sources
-        if isinstance(job, Job)
-    )
-    # Translate the job alone, in a cluster with the same nodes and queues.
-    job_snapshot = translated(
-        replace(
-            snapshot,
-            pods=tuple(map(unqueued, pods)),
-            jobs=tuple(queued),
-            custom_resources=(*settings, *custom),
-            pod_groups=(),
-            composite_pod_groups=(),
-            resource_quotas=(),
-            resource_claim_templates=(),  # each copy gets its own claims later
-            notes=(),
-        )
-    )
+    """Return the template of a job that is not in the cluster yet; None if no gang system affects it.
+
+    Parameters
+    ----------
+    sources : sequence of KubeObject
+        The job's Pods or native workloads.
+    pods : sequence of Pod
+        One new pod for each source.
+    custom : sequence of CustomResource
+        The job's custom resources, such as a Volcano Job.
+    """
+    job_snapshot = _translated_alone(snapshot, sources, pods, custom)
     if not job_snapshot.pods:
         return None
     has_effect = (
@@ -99,6 +88,39 @@ def new_gang_template(
     )
 
 
+def _translated_alone(
+    snapshot: Snapshot, sources: Sequence[KubeObject], pods: Sequence[Pod], custom: Sequence[CustomResource]
+) -> Snapshot:
+    """Translate a new job in a cluster that has the snapshot's nodes and queues, but no other jobs."""
+    # A pod that states the size of its Kueue group stands for all the members.
+    if len(pods) == 1 and (total := Translation(snapshot).read_count(pods[0], GROUP_TOTAL)):
+        pods = [renamed_pod(pods[0], f"{pods[0].name}-{k}") for k in range(total)]
+    settings = (
+        item
+        for item in snapshot.custom_resources
+        if not isinstance(item, KueueWorkload | VolcanoJob | CustomWorkload)
+    )
+    custom = [_one_new_unit(item) if isinstance(item, CustomWorkload) else item for item in custom]
+    queued = (
+        job.model_copy(update={"spec": job.spec.model_copy(update={"suspend": True})})
+        for job in sources
+        if isinstance(job, Job)
+    )
+    return translated(
+        replace(
+            snapshot,
+            pods=tuple(map(unqueued, pods)),
+            jobs=tuple(queued),
+            custom_resources=(*settings, *custom),
+            pod_groups=(),
+            composite_pod_groups=(),
+            resource_quotas=(),
+            resource_claim_templates=(),  # each copy gets its own claims later
+            notes=(),
+        )
+    )
+
+
 def _one_new_unit(item: CustomWorkload) -> CustomWorkload:
     """Return an operator's workload as a new, unsuspended one with a single copy of its pods."""
     metadata = item.metadata.model_copy(update={"uid": "", "owner_references": ()})
@@ -119,14 +141,16 @@ def gang_template(snapshot: Snapshot, member: Pod) -> Template | None:
     while parent := root.spec.parent_composite_pod_group_name:
         root = groups[parent]
     members = grouped((pod for pod in snapshot.pods if pod.namespace == member.namespace), _group_name)
-    factory, tree, pods = PodFactory(snapshot), [root], []
+    factory = PodFactory(snapshot)
+    tree = [root]
+    pods = []
     for group in tree:  # breadth first: the list grows by the children that each group needs
         gang = group.spec.scheduling_policy.gang
         needed = (gang.min_count or gang.min_group_count or 1) if gang else 1
         if isinstance(group, CompositePodGroup):
             children = [g for g in groups.values() if g.spec.parent_composite_pod_group_name == group.name]
             tree += children[:needed]
-        elif group_pods := members[group.name]:
+        elif group_pods := members[group.name]:  # its pods are repeated if it has too few
             pods += [group_pods[k % len(group_pods)] for k in range(min(needed, MAX_PODS))]
         else:
             raise InputError(snapshot.name, title(group), "", "has no pod to copy; add one for each subgroup")
@@ -138,7 +162,7 @@ def gang_template(snapshot: Snapshot, member: Pod) -> Template | None:
 
 
 def as_new_job(pod: Pod) -> Pod:
-    """Return a pod without its existing quota reservation, so that its copies are charged."""
+    """Return a pod without its job's quota reservation, so that each of its copies uses quota itself."""
     if (queueing := pod.spec.queueing) is None:
         return pod
     return with_spec(pod, queueing=queueing.model_copy(update={"reserved": False, "victim_class": ""}))

@@ -1,7 +1,11 @@
 """`Translation`: the snapshot that the adapters edit while they translate other systems' gangs.
 
-Adapters use it to create and edit pods, add gangs, and report unmodelled features. A *note* is a warning for
-the user. A *caveat* is a note that also marks the result for some pods as conditional.
+An *adapter* translates the objects of one system, such as Kueue or Volcano. It creates and edits pods, adds
+gangs, and reports unmodelled features. `result` then applies the edits and turns the gangs into PodGroups. A
+pod's quota charges and preemption rights are stored in `spec.queueing`, a field of kubestow's own.
+
+A *note* is a warning for the user. A *caveat* is a note that also marks the result for some pods as
+conditional.
 """
 
 from __future__ import annotations
@@ -76,7 +80,7 @@ def grouped(pods: Iterable[Pod], key: Callable[[Pod], _Key]) -> defaultdict[_Key
 
 
 class PodDemand(NamedTuple):
-    """Pods that a queued job does not have yet."""
+    """`replicas` pods that a queued job does not have yet. They are named `<prefix>-<number>`."""
 
     owner: KubeObject
     prefix: str
@@ -170,9 +174,10 @@ class Translation:
             self.set_queueing((pod for pod in pods if not pod.spec.node_name), status=status)
 
     def set_queueing(self, pods: Iterable[Pod], **fields: Hashable) -> None:
-        """Replace fields of the pods' `queueing`."""
+        """Replace fields of the pods' `queueing`. Equal results share one object, to save time and memory."""
         for pod in map(self.current, pods):
             old = pod.spec.queueing or UNQUEUED
+            # A shared object stays alive, so its id is a cheap substitute for hashing its fields.
             key = (id(old) if id(old) in self._shared else old, *fields.items())
             if key not in self._queueings:
                 self._queueings[key] = old.model_copy(update=fields)
@@ -193,8 +198,21 @@ class Translation:
         return bool(pod.key in self._grouped or spec.scheduling_group or spec.workload_ref)
 
     def create(self, demands: Iterable[PodDemand]) -> None:
-        """Create pending pods, with admission and claims."""
-        accepted, total = [], 0
+        """Add the demanded pods as pending pods, with the API server's admission and their claims."""
+        accepted = self._accepted_demands(demands)
+        if not accepted:
+            return
+        classes = PriorityClasses(self.snapshot.priority_classes)
+        pods = [self._with_fallback_priority(pod, classes) for pod in self._new_pods(accepted)]
+        snapshot, rejections = with_new_pods(self.snapshot, pods)
+        self.snapshot = replace(snapshot, notes=(*snapshot.notes, *rejections))
+        self.pods = _live(snapshot)
+        self._metadata_keys = _metadata_keys(self.pods)
+
+    def _accepted_demands(self, demands: Iterable[PodDemand]) -> list[PodDemand]:
+        """Return the non-empty demands of the jobs in `creating`; raise InputError for too many pods."""
+        accepted = []
+        total = 0
         for demand in (item for item in demands if item.replicas > 0):
             if self._creating is not None and demand.owner not in self._creating:
                 continue
@@ -204,31 +222,28 @@ class Translation:
                 raise self.error(
                     demand.owner, "spec", f"brings the queued pods to {total}; the limit is {MAX_PODS}"
                 )
-        if not accepted:
-            return
-        used_keys, pods = {pod.key for pod in self.snapshot.pods}, []
-        numbers: dict[tuple[str, str], Iterator[int]] = defaultdict(count)
-        for owner, prefix, template, replicas, labels, extra_annotations in accepted:
+        return accepted
+
+    def _new_pods(self, demands: Iterable[PodDemand]) -> Iterator[Pod]:
+        """Yield the pods of some demands, with names that no other pod has."""
+        used_keys = {pod.key for pod in self.snapshot.pods}
+        counters: dict[tuple[str, str], Iterator[int]] = defaultdict(count)  # by namespace and prefix
+        for owner, prefix, template, replicas, labels, extra_annotations in demands:
             for _ in range(replicas):
-                name = _reserve_name(
-                    used_keys, owner.namespace, (f"{prefix}-{k}" for k in numbers[owner.namespace, prefix])
+                names = (f"{prefix}-{k}" for k in counters[owner.namespace, prefix])
+                name = _reserve_name(used_keys, owner.namespace, names)
+                yield from_template(
+                    owner, template, name, labels, {**extra_annotations, NEEDS_ADMISSION: "true"}
                 )
-                pods.append(
-                    from_template(
-                        owner, template, name, labels, {**extra_annotations, NEEDS_ADMISSION: "true"}
-                    )
-                )
-        classes = PriorityClasses(self.snapshot.priority_classes)
-        for k, pod in enumerate(pods):  # one queued job must not keep a whole cluster from loading
-            class_name = pod.spec.priority_class_name
-            if class_name and not classes.get(class_name) and pod.spec.priority is None:
-                text = f"the input lacks PriorityClass {class_name}; using priority 0"
-                self.note(text, [pod])
-                pods[k] = with_spec(pod, priority=0, queueing=Queueing(caveats=(Caveat(text),)))
-        snapshot, rejections = with_new_pods(self.snapshot, pods)
-        self.snapshot = replace(snapshot, notes=(*snapshot.notes, *rejections))
-        self.pods = _live(snapshot)
-        self._metadata_keys = _metadata_keys(self.pods)
+
+    def _with_fallback_priority(self, pod: Pod, classes: PriorityClasses) -> Pod:
+        """Give a pod priority 0 if its PriorityClass is missing, so that the input still loads."""
+        class_name = pod.spec.priority_class_name
+        if not class_name or classes.get(class_name) or pod.spec.priority is not None:
+            return pod
+        text = f"the input lacks PriorityClass {class_name}; using priority 0"
+        self.note(text, [pod])
+        return with_spec(pod, priority=0, queueing=Queueing(caveats=(Caveat(text),)))
 
     def current(self, pod: Pod) -> Pod:
         """Return a pod with the edits so far."""
@@ -270,7 +285,10 @@ class Translation:
                     self.edit(pod, priority=priority_class.value)
 
     def hold(self, reason: str, pods: Iterable[Pod], *, certain: bool = True) -> None:
-        """Keep pending pods unscheduled, and report why; `certain` if their system would do the same."""
+        """Keep the pending ones among some pods unscheduled, and report why.
+
+        Unset `certain` if their own system might schedule them; the outcome then gets a caveat.
+        """
         for pod in map(self.current, pods):
             if not pod.spec.node_name:
                 self.edit(pod, scheduling_gates=tuple(dict.fromkeys((*pod.spec.scheduling_gates, HELD))))
@@ -315,18 +333,19 @@ class Translation:
         self._gangs.append((system, gang, atomic))
 
     def _emit_tree(self, system: str, gang: Gang, atomic: bool) -> None:
+        """Create the groups of a gang that `add` recorded, with the settings that all its levels share."""
         members = list(map(self.current, gang.members))
-        victims = [
+        running_are_preemptible = [
             bool((pod.spec.queueing or UNQUEUED).victim_class) for pod in members if pod.spec.node_name
         ]
-        atomic |= len(victims) > 1 and all(victims)
+        atomic |= len(running_are_preemptible) > 1 and all(running_are_preemptible)
         priorities = {pod.priority for pod in members}
         common = {
             "translatedFrom": system,
             "disruptionMode": "all" if atomic else "single",
             "priority": min(priorities) if len(priorities) == 1 else None,
         }
-        self._emit(gang, members[0].metadata, common, None)
+        self._emit(gang, members[0].metadata, common, parent=None)
 
     def _emit(
         self, gang: Gang, member_meta: ObjectMeta, common: Mapping[str, Any], parent: str | None

@@ -1,7 +1,11 @@
 """Translate Volcano's PodGroups and Jobs into gangs.
 
-This is one of the adapters that `translate` runs; `Translation` explains its methods. Here a *tier* is a
-level of Volcano's network hierarchy (`hypernodes`).
+A Job has *tasks*, which are sets of equal pods, and a task may be divided into *partitions* of a fixed size.
+A PodGroup expresses these as minimums per task and as *subgroup policies*; both become child gangs. Here a
+*tier* is a level of Volcano's network hierarchy (`hypernodes`).
+
+This is one of the adapters that `translate` runs; `Translation` explains its methods. Quotas are left to
+`volcano_queues`.
 """
 
 from collections import Counter
@@ -24,16 +28,17 @@ from .volcano_queues import translate_queues
 def translate(translation: Translation) -> None:
     """Add a gang for each PodGroup that has pods, and for each pending Job."""
     translation.snapshot = with_tier_labels(translation.snapshot)
-    specs = _specs(translation)
+    specs = _group_specs(translation)
     members = translation.pods_by_reference(*volcano.GROUP_NAMES)
-    _add_annotated(translation, specs, members)
+    _add_annotated_groups(translation, specs, members)
     succeeded = Counter(
         f"{pod.namespace}/{annotation_or_label(pod, *volcano.GROUP_NAMES)}"
         for pod in translation.snapshot.pods
         if pod.status.phase == "Succeeded"
     )
     tiers = [item.spec for item in translation.objects(volcano.HyperNode).values()]
-    groups, jobs = translation.objects(volcano.VolcanoPodGroup), []
+    groups = translation.objects(volcano.VolcanoPodGroup)
+    jobs = []
     for key, pods in members.items():
         if (spec := specs.get(key)) is None:
             translation.hold(
@@ -48,11 +53,12 @@ def translate(translation: Translation) -> None:
             for pod in pods
             if annotation_or_label(pod, volcano.PREEMPTABLE) not in volcano.PREEMPTABLE_VALUES
         )
-        gang = Gang(key.partition("/")[2], max(spec.min_member - succeeded[key], 0), pods)
+        _, _, group_name = key.partition("/")
+        gang = Gang(group_name, max(spec.min_member - succeeded[key], 0), pods)
         if len(pods) >= gang.minimum and (spec.sub_group_policy or spec.min_task_member):
             gang = _split_gang(translation, gang, spec, tiers)
         translation.add("Volcano", _with_topology(translation, gang, spec.network_topology, tiers))
-        jobs.append(_queued(translation, spec.queue, pods))
+        jobs.append(_queued_job(translation, spec.queue, pods))
         if group := groups.get(key):
             translation.record_waiting_reason(group, group.status.conditions, pods)
         if any(
@@ -61,59 +67,72 @@ def translate(translation: Translation) -> None:
             if name in pod_requests(pods[0])
         ):
             translation.caveat("not modelled: minResources above the pods' requests", pods, "placed")
+    jobs += _jobs_of_ungrouped_pods(translation, members)
+    translate_queues(translation, jobs)
+
+
+def _jobs_of_ungrouped_pods(translation: Translation, members: dict[str, list[Pod]]) -> list[QueuedJob]:
+    """Return a job for each pod of Volcano's scheduler that is in no group, as Volcano would create one."""
+    jobs = []
     in_groups = {pod.key for pods in members.values() for pod in pods}
     has_objects = bool(members or translation.objects(volcano.VolcanoQueue))
-    for pod in translation.pods:  # Volcano gives each of these a group with a minimum of 1
+    for pod in translation.pods:
         if pod.spec.scheduler_name != volcano.SCHEDULER or pod.key in in_groups:
             continue
         # Without any other sign of Volcano, this is a pod of an unknown scheduler.
         names = (*pod_requests(pod), *pod.metadata.annotations, *pod.metadata.labels)
         if has_objects or any("volcano.sh/" in name for name in names):
             translation.schedulers.add(volcano.SCHEDULER)
-            jobs.append(_queued(translation, "", [pod]))
-    translate_queues(translation, jobs)
+            jobs.append(_queued_job(translation, "", [pod]))
+    return jobs
 
 
-def _queued(translation: Translation, queue: str, pods: list[Pod]) -> QueuedJob:
+def _queued_job(translation: Translation, queue: str, pods: list[Pod]) -> QueuedJob:
     name = queue or annotation_or_label(pods[0], volcano.QUEUE) or volcano.DEFAULT_QUEUE
     return QueuedJob(name, max(translation.current(pod).priority for pod in pods), pods)
 
 
-def _specs(translation: Translation) -> dict[str, volcano.VolcanoGroupSpec]:
+def _group_specs(translation: Translation) -> dict[str, volcano.VolcanoGroupSpec]:
     """Return PodGroups by key, after creating the groups and pods that pending Jobs lack."""
     groups = translation.objects(volcano.VolcanoPodGroup)
     specs = {key: group.spec for key, group in groups.items()}
     if jobs := translation.objects(volcano.VolcanoJob):
-        names = {owner_key(group): group.name for group in groups.values()}
-        started = {
+        group_by_owner = {owner_key(group): group.name for group in groups.values()}
+        group_of_existing_pods = {
             owner_key(pod): annotation_or_label(pod, *volcano.GROUP_NAMES)
             for pod in translation.snapshot.pods
         }
-        queued = []
+        pod_demands = []
         for key, job in jobs.items():
-            name = started.get(("Job", key)) or names.get(("Job", key), job.name)
+            name = group_of_existing_pods.get(("Job", key)) or group_by_owner.get(("Job", key), job.name)
             specs.setdefault(f"{job.namespace}/{name}", _group_of(job.spec))
-            if not started.get(("Job", key)) and job.status.state.phase in ("", "Pending"):
-                queued.append(_demands(job, name))
-        translation.create(demand for demands in queued for demand in demands)
-        unnamed = {
+            if not group_of_existing_pods.get(("Job", key)) and job.status.state.phase in ("", "Pending"):
+                pod_demands.append(_demands(job, name))
+        translation.create(demand for demands in pod_demands for demand in demands)
+        with_generated_claims = {
             ("Job", key)
             for key, job in jobs.items()
             if not all(v.volume_claim_name for v in job.spec.volumes)
         }
         translation.caveat(
             "not modelled: the claims that Volcano creates for a Job",
-            (pod for pod in translation.pods if owner_key(pod) in unnamed and not pod.spec.node_name),
+            (
+                pod
+                for pod in translation.pods
+                if owner_key(pod) in with_generated_claims and not pod.spec.node_name
+            ),
         )
-        ordered = {("Job", key) for key, job in jobs.items() if any(t.depends_on for t in job.spec.tasks)}
+        with_dependencies = {
+            ("Job", key) for key, job in jobs.items() if any(t.depends_on for t in job.spec.tasks)
+        }
         translation.caveat(
             "not modelled: dependsOn of Volcano tasks; the tasks of a queued Job start together",
-            (pod for pod in translation.pods if owner_key(pod) in ordered),
+            (pod for pod in translation.pods if owner_key(pod) in with_dependencies),
         )
     return specs
 
 
-def _add_annotated(
+def _add_annotated_groups(
     translation: Translation, specs: dict[str, volcano.VolcanoGroupSpec], members: dict[str, list[Pod]]
 ) -> None:
     """Add the groups that Volcano would create for workloads with a minimum size annotation."""
@@ -164,6 +183,7 @@ def _group_of(job: volcano.VolcanoJobSpec) -> volcano.VolcanoGroupSpec:
 
 
 def _demands(job: volcano.VolcanoJob, group: str) -> Iterator[PodDemand]:
+    """Yield the pods to create for a Job, one demand per task or partition, as members of `group`."""
     claims = dict.fromkeys(item.volume_claim_name for item in job.spec.volumes if item.volume_claim_name)
     volumes = [
         Volume.model_validate(
@@ -222,20 +242,24 @@ def _split_gang(
         children.append(Gang(policy.name or "subgroups", policy.min_sub_groups, children=subgroups))
     # Volcano ignores task minimums that add up to more than minMember.
     minimums = spec.min_task_member if sum(spec.min_task_member.values()) <= gang.minimum else {}
-    split = {annotation_or_label(pod, volcano.TASK) for child in children for pod in child.members}
+    tasks_in_subgroups = {
+        annotation_or_label(pod, volcano.TASK) for child in children for pod in child.members
+    }
     tasks = grouped(rest, lambda pod: annotation_or_label(pod, volcano.TASK))
     children += [
-        Gang(name, n, tasks.pop(name, [])) for name, n in minimums.items() if n and name not in split
+        Gang(name, n, tasks.pop(name, []))
+        for name, n in minimums.items()
+        if n and name not in tasks_in_subgroups
     ]
     children.append(Gang("rest", 0, [pod for pods in tasks.values() for pod in pods]))
     children = [child for child in children if child.minimum or child.members]
     tree = Gang(gang.name, len(children), children=children)
-    elastic = sum(child.min_pods < len(child.members) for child in children)
-    if tree.min_pods < gang.minimum < len(gang.pods) and elastic > 1:
+    children_with_optional_pods = sum(child.min_pods < len(child.members) for child in children)
+    if tree.min_pods < gang.minimum < len(gang.pods) and children_with_optional_pods > 1:
         translation.caveat(
             "approximated: a minMember above the task minimums is taken from the first tasks", gang.pods
         )
-    tree.require_pods(gang.minimum)
+    tree.require_pods(gang.minimum)  # raises the minimums of `children` in place
     return translation.all_of(gang.name, children)
 
 
@@ -245,12 +269,12 @@ def _with_topology(
     network: volcano.NetworkTopology | None,
     tiers: Sequence[volcano.HyperNodeSpec],
 ) -> Gang:
-    """Apply a network topology constraint to a gang."""
+    """Set a gang's required or preferred tier labels from a network topology constraint; return the gang."""
     if network is None:
         return gang
     numbers = sorted({item.tier for item in tiers})
     highest = network.highest_tier_allowed
-    if network.highest_tier_name:
+    if network.highest_tier_name:  # an unknown name becomes -1, which is below every tier
         highest = next((item.tier for item in tiers if item.tier_name == network.highest_tier_name), -1)
     if network.mode == "soft":
         gang.preferred = tuple(map(tier_label, reversed(numbers)))

@@ -1,6 +1,8 @@
-"""Translate Volcano's Queues into quotas, using the `capability` at each level.
+"""Translate Volcano's Queues into quotas, using the `capability` (the limit) at each level.
 
-Volcano's default configuration never evicts, so its pods do not preempt.
+Volcano's default configuration never evicts, so its pods do not preempt. A pod's *charge* is the amount that
+it uses of each quota. A *caveat* warns that an unmodelled rule could overturn a pod's outcome, "placed" or
+"pending". `Translation` explains its other methods.
 
 Source: volcano pkg/scheduler/plugins/{capacity,proportion}.
 """
@@ -29,10 +31,10 @@ def translate_queues(translation: Translation, jobs: list[QueuedJob]) -> None:
         for name, item in queues.items()
         for resource in resources
     ]
-    lowest: dict[str, int] = {}  # by queue, the lowest priority of a running job
+    lowest_running: dict[str, int] = {}  # by queue, the lowest priority of a running job
     for job in (job for job in jobs if job.running):
-        lowest[job.queue] = min(job.priority, lowest.get(job.queue, job.priority))
-    active = {job.queue for job in jobs}
+        lowest_running[job.queue] = min(job.priority, lowest_running.get(job.queue, job.priority))
+    active_queues = {job.queue for job in jobs}
     guaranteed = {name for name, item in queues.items() if item.spec.guarantee.resource}
     for job in jobs:
         pending, queue = job.pending, queues.get(job.queue)
@@ -41,23 +43,23 @@ def translate_queues(translation: Translation, jobs: list[QueuedJob]) -> None:
             for pod in job.pods:
                 requests = pod_requests(pod) | {"pods": 1}
                 amounts = (
-                    (quota_name(volcano_title(job.queue), r), requests[r])
-                    for r in resources
-                    if requests.get(r)
+                    (quota_name(volcano_title(job.queue), resource), requests[resource])
+                    for resource in resources
+                    if requests.get(resource)
                 )
-                translation.set_queueing([pod], charges=((Charge((), tuple(amounts)),),))
+                translation.set_queueing([pod], charges=((Charge(node_labels=(), amounts=tuple(amounts)),),))
         if queue and queue.status.state in ("Closed", "Closing"):
             translation.hold(f"Queue {job.queue} is closed", pending)
         elif queue is None and job.queue != DEFAULT_QUEUE:
             translation.caveat(
                 "not modelled: Volcano's quota, as the input lacks the Queue", pending, "placed"
             )
-        if (active | guaranteed) - {job.queue}:
+        if (active_queues | guaranteed) - {job.queue}:
             text = "not modelled: the shares of Volcano's queues by weight and guarantee"
             translation.caveat(text, pending, "placed")
         if queue and queue.spec.affinity:
             translation.caveat("not modelled: the affinity of Volcano Queues", pending, "placed")
-        if lowest.keys() - {job.queue} or lowest.get(job.queue, job.priority) < job.priority:
+        if lowest_running.keys() - {job.queue} or lowest_running.get(job.queue, job.priority) < job.priority:
             text = "not modelled: Volcano's actions preempt and reclaim, which are off by default"
             translation.caveat(text, pending, "pending")
 

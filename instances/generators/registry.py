@@ -1,4 +1,9 @@
-"""The registry of generator families, and `generate`."""
+"""The registry of generator families, and `generate`.
+
+A *family* is a seeded generator of one kind of synthetic cluster. Its entry in `FAMILIES` names the function
+that makes the manifests, and declares the parameters with their defaults and ranges. The small wrappers
+before it give every such function the form `make(seed, **parameters)`.
+"""
 
 from __future__ import annotations
 
@@ -476,6 +481,7 @@ def parameters_of(family: GeneratorFamily, parameters: dict[str, Value]) -> dict
     """Complete parameters with the defaults; raise KubestowError if they are invalid, alone or together."""
     values = {parameter.name: parameter.default for parameter in family.parameters}
     values |= {name: family.parameter(name).check(value) for name, value in parameters.items()}
+    # Limit the number of nodes (with "", which is no parameter), and then that of each object per node.
     for per_node in ("", "pods_per_node", "devices", "volumes_per_node"):
         factors = {name: int(values[name]) for name in ("racks", "nodes", per_node) if name in values}
         if (total := math.prod(factors.values())) > _MAX_OBJECTS:

@@ -3,6 +3,9 @@
 It models a training job whose replicas need racks in one block, and is synthetic. Racks are partly used by
 pods that cannot be preempted. PodGroups are sized to the free capacity in the racks of one block, so that
 little is left over; some rounds need one more PodGroup than fits.
+
+The tree's leaves are PodGroups, and its inner nodes are CompositePodGroups. A leaf's *size* is a pair of its
+pod count and the CPUs of each pod.
 """
 
 from __future__ import annotations
@@ -15,6 +18,7 @@ if TYPE_CHECKING:
 
 RACK = "topology.kubernetes.io/rack"
 BLOCK = "topology.kubernetes.io/block"
+_MAX_LEAVES = 150
 
 
 def tree(seed: int, *, nodes: int = 200) -> list[Manifest]:
@@ -54,11 +58,11 @@ class _TreeGenerator:
                 objects.append(_pod(f"job-{name}", used, node=name))
         block = rng.choice(sorted(set(self._racks.values())))
         racks = [rack for rack, rack_block in self._racks.items() if rack_block == block]
-        parts = [part for rack in racks for part in self._divide_rack(rack)]
-        rng.shuffle(parts)
-        if self._overfull and parts:
-            parts.append(rng.choice(parts))
-        return [*objects, *self._build_tree(parts[:150])]
+        leaf_sizes = [part for rack in racks for part in self._divide_rack(rack)]
+        rng.shuffle(leaf_sizes)
+        if self._overfull and leaf_sizes:
+            leaf_sizes.append(rng.choice(leaf_sizes))
+        return [*objects, *self._build_tree(leaf_sizes[:_MAX_LEAVES])]
 
     def _node(self, name: str, cpu: int) -> Manifest:
         rack = name.partition("-")[0]
@@ -75,52 +79,52 @@ class _TreeGenerator:
         """Divide a rack's free capacity into groups of equal pods: (pods, cpu of each)."""
         rng = self._rng
         free = {name: cpu for name, cpu in self._free.items() if name.startswith(f"{rack}-")}
-        parts = []
+        leaf_sizes = []
         for _ in range(rng.choice([1, 1, 2, 3])):
             cpu = rng.choice([1, 1, 2, 2, 3])
             max_pods = sum(free_cpu // cpu for free_cpu in free.values())
             if not max_pods:
                 break
             pods = max_pods if rng.random() < 0.5 else rng.randint(1, max_pods)
-            parts.append((pods, cpu))
+            leaf_sizes.append((pods, cpu))
             for name in sorted(free, key=free.__getitem__, reverse=True):
                 on_node = min(pods, free[name] // cpu)
                 free[name] -= on_node * cpu
                 pods -= on_node
-        return parts
+        return leaf_sizes
 
-    def _build_tree(self, parts: list[tuple[int, int]]) -> list[Manifest]:
+    def _build_tree(self, leaf_sizes: list[tuple[int, int]]) -> list[Manifest]:
         """Put groups of pods below one root, with up to two levels between."""
         rng = self._rng
         levels = rng.choice([0, 1, 1, 2])
         objects: list[Manifest] = []
         parents = ["root"]
-        children = {"root": 0}
-        keys = {"root": BLOCK if rng.random() < 0.8 else None}
+        child_counts = {"root": 0}
+        topology_keys = {"root": BLOCK if rng.random() < 0.8 else None}
         for level in range(levels):
             names = [f"part-{level}-{k}" for k in range(rng.randint(1, 4) * len(parents))]
             for name in names:
                 parent = rng.choice(parents)
-                children[parent] += 1
-                children[name] = 0
-                keys[name] = BLOCK if rng.random() < 0.2 else None
-                objects.append(self._composite(name, parent, keys[name]))
+                child_counts[parent] += 1
+                child_counts[name] = 0
+                topology_keys[name] = BLOCK if rng.random() < 0.2 else None
+                objects.append(self._composite(name, parent, topology_keys[name]))
             parents = names
-        for k, (pods, cpu) in enumerate(parts):
+        for k, (pods, cpu) in enumerate(leaf_sizes):
             parent = rng.choice(parents)
-            children[parent] += 1
+            child_counts[parent] += 1
             objects += self._pod_group(f"group-{k:03d}", parent, pods, cpu)
-        objects.insert(0, self._composite("root", None, keys["root"]))
-        # a childless group is never satisfied
-        objects = [item for item in objects if children.get(item["metadata"]["name"], 1)]
+        objects.insert(0, self._composite("root", None, topology_keys["root"]))
+        # Drop the composite groups without children, which could never be satisfied.
+        objects = [item for item in objects if child_counts.get(item["metadata"]["name"]) != 0]
         for item in objects:
             if item["kind"] == "CompositePodGroup":
-                count = children[item["metadata"]["name"]]
+                count = child_counts[item["metadata"]["name"]]
                 min_count = count if rng.random() < 0.8 else max(1, count - 1)
                 item["spec"]["schedulingPolicy"] = {"gang": {"minGroupCount": min_count}}
         return objects
 
-    def _created(self) -> str:
+    def _next_timestamp(self) -> str:
         self._object_count += 1
         seconds = self._object_count
         return f"2026-01-01T{seconds // 3600:02d}:{seconds // 60 % 60:02d}:{seconds % 60:02d}Z"
@@ -129,7 +133,7 @@ class _TreeGenerator:
         return {
             "apiVersion": "scheduling.k8s.io/v1alpha3",
             "kind": "CompositePodGroup",
-            "metadata": {"name": name, "namespace": "default", "creationTimestamp": self._created()},
+            "metadata": {"name": name, "namespace": "default", "creationTimestamp": self._next_timestamp()},
             "spec": {
                 "workloadRef": {"workloadName": "train", "templateName": "part"},
                 **({"parentCompositePodGroupName": parent} if parent else {}),
@@ -144,7 +148,7 @@ class _TreeGenerator:
         group: Manifest = {
             "apiVersion": "scheduling.k8s.io/v1beta1",
             "kind": "PodGroup",
-            "metadata": {"name": name, "namespace": "default", "creationTimestamp": self._created()},
+            "metadata": {"name": name, "namespace": "default", "creationTimestamp": self._next_timestamp()},
             "spec": {
                 "workloadRef": {"workloadName": "train", "templateName": "workers"},
                 "parentCompositePodGroupName": parent,

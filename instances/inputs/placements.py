@@ -53,16 +53,16 @@ def parse_placements(
 def named_placements(snapshot: Snapshot, source: str, pairs: Iterable[tuple[str, str | None]]) -> Placements:
     """Resolve pairs of pod and node. A running pod without a node is evicted."""
     pods = {pod.key: pod for pod in snapshot.pods}
-    keys: dict[str, list[str]] = {key: [key] for key in pods}
+    keys_by_name: dict[str, list[str]] = {key: [key] for key in pods}
     for pod in snapshot.pods:
-        keys.setdefault(pod.name, []).append(pod.key)
+        keys_by_name.setdefault(pod.name, []).append(pod.key)
     node_names = {node.name for node in snapshot.nodes}
     assignments: dict[str, str] = {}
     for name, node in pairs:
-        if len(keys.get(name, ())) != 1:
-            problem = "is ambiguous" if name in keys else f"is not in {snapshot.name}"
+        if len(keys_by_name.get(name, ())) != 1:
+            problem = "is ambiguous" if name in keys_by_name else f"is not in {snapshot.name}"
             raise InputError(source, f"pod {name!r}", "", f"{problem}; name a pod as NAMESPACE/NAME")
-        [key] = keys[name]
+        [key] = keys_by_name[name]
         initial_node = pods[key].spec.node_name
         if node and node != initial_node and (not isinstance(node, str) or node not in node_names):
             raise InputError(source, f"pod {key}", "node", f"{node!r} is not a node of {snapshot.name}")
@@ -78,20 +78,25 @@ def named_placements(snapshot: Snapshot, source: str, pairs: Iterable[tuple[str,
 
 
 def observed_placements(before: Snapshot, after: Snapshot) -> Placements:
-    """Compare a snapshot with a later one. A new nomination counts as a placement."""
-    later, node_names = {pod.key: pod for pod in after.pods}, {node.name for node in before.nodes}
+    """Return the placements and evictions that turn a snapshot into a later one.
+
+    A new nomination counts as a placement. A running pod counts as evicted if it is gone, finished,
+    terminating or on another node.
+    """
+    later_pods, node_names = {pod.key: pod for pod in after.pods}, {node.name for node in before.nodes}
     pods = [pod for pod in before.pods if not pod.is_terminal]
-    if (after.pods or after.nodes) and not any(pod.key in later for pod in pods):
+    if (after.pods or after.nodes) and not any(pod.key in later_pods for pod in pods):
         raise InputError(
             after.name, "", "", f"has no pod of {before.name}; give a later dump of that cluster"
         )
-    nodes, evicted = {}, set()
+    nodes = {}  # by pending pod, its new node
+    evicted = set()
     # A dump with neither nodes nor earlier running pods may list only the new pods, so it shows no evictions.
-    complete = bool(after.nodes)
+    shows_evictions = bool(after.nodes)
     for pod in pods:
-        later_pod = later.get(pod.key)
+        later_pod = later_pods.get(pod.key)
         if pod.spec.node_name:
-            complete |= later_pod is not None
+            shows_evictions |= later_pod is not None
             if (
                 later_pod is None
                 or later_pod.is_terminal
@@ -105,13 +110,13 @@ def observed_placements(before: Snapshot, after: Snapshot) -> Placements:
             if node := later_pod.spec.node_name or new_nomination:
                 nodes[pod.key] = node
     ignored = {
-        "pods": len(later.keys() - {pod.key for pod in before.pods}),
+        "pods": len(later_pods.keys() - {pod.key for pod in before.pods}),
         "placements on nodes": sum(node not in node_names for node in nodes.values()),
     }
     return Placements(
         after.name,
         {key: node for key, node in nodes.items() if node in node_names},
-        frozenset(evicted) if complete else None,
+        frozenset(evicted) if shows_evictions else None,
         observed=True,
         allocations=tuple(_allocations(before, after, nodes)),
         notes=tuple(

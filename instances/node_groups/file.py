@@ -44,7 +44,8 @@ def load_catalogue(paths: Sequence[str | Path]) -> Catalogue:
     """
     offers: list[Offer] = []
     limits: list[GroupLimits] = []
-    objects, notes = Objects(), list[str]()
+    objects = Objects()  # the NodePools, which may be in files of their own
+    notes: list[str] = []
     for path in paths:
         file, content = read_file(locate(str(path)), "node groups")
         if b"NodePool" in content and all(map(_is_kubernetes_object, read_documents(file, content))):
@@ -55,8 +56,8 @@ def load_catalogue(paths: Sequence[str | Path]) -> Catalogue:
             ("node groups", {item.name for item in catalogue.limits}, {item.name for item in limits}),
             ("nodes", {item.name for item in catalogue.offers}, {item.name for item in offers}),
         ):
-            for name in sorted(new & existing):
-                raise InputError(file, "", "nodeGroups", f"two {kind} are called {name!r}")
+            if duplicates := new & existing:
+                raise InputError(file, "", "nodeGroups", f"two {kind} are called {min(duplicates)!r}")
         offers += catalogue.offers
         limits += catalogue.limits
         notes += catalogue.notes
@@ -114,7 +115,7 @@ def read_catalogue(file: str, document: Any) -> Catalogue:
 
 
 class _GroupReader:
-    """One group of a file."""
+    """Reads one node group of a file into its `limits` and its `offers`, one for each zone."""
 
     def __init__(self, section: Section) -> None:
         self._section = section
@@ -126,7 +127,8 @@ class _GroupReader:
         if not self._allocatable:
             raise template.error("allocatable", "required")
         self._price = section.parsed("price", in_millionths, in_millionths(1))
-        self._labels, self._name = {**({ZONE: zone} if zone else {}), **labels}, name
+        self._name = name
+        self._labels = {**({ZONE: zone} if zone else {}), **labels}
         minimum, maximum = section.integer("min", 0), section.parsed("max", non_negative_integer, None)
         if maximum is not None and minimum > maximum:
             raise section.error("min", f"must be between 0 and max, not {minimum}")

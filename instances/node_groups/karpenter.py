@@ -27,12 +27,12 @@ if TYPE_CHECKING:
 
 CAPACITY_TYPE: Final = "karpenter.sh/capacity-type"
 
-_OVERHEAD: Final = {"cpu": "100m", "memory": "10Mi"}
-_NO_PRICE: Final = -1
+_OVERHEAD: Final = {"cpu": "100m", "memory": "10Mi"}  # for an instance type that states none
+_NO_PRICE: Final = -1  # marks an offering without a price until `offers_of` has seen them all
 
 
 def offers_of(file: str, raw: Sequence[Any]) -> Catalogue:
-    """Read a catalogue.
+    """Return a `Catalogue` with an `Offer`, priced in millionths, for each available offering.
 
     Raises
     ------
@@ -44,7 +44,8 @@ def offers_of(file: str, raw: Sequence[Any]) -> Catalogue:
         for index, item in enumerate(raw)
         for offer in _instance_type_offers(Section(file, f"[{index}]", item))
     ]
-    unpriced, notes = [offer.name for offer in offers if offer.price == _NO_PRICE], []
+    unpriced = [offer.name for offer in offers if offer.price == _NO_PRICE]
+    notes = []
     if unpriced and len(unpriced) == len(offers):
         offers = [replace(offer, price=MILLION) for offer in offers]
         notes.append(f"{file} has no prices, so every node counts 1")
@@ -82,9 +83,10 @@ def _instance_type_offers(section: Section) -> Iterator[Offer]:
         offering.close()
         if available:
             group = "-".join(filter(None, (name, offering_labels.get(CAPACITY_TYPE))))
-            names.append(node_name("-".join(filter(None, (group, offering_labels.get(ZONE))))))
-            repeats = names.count(names[-1])  # more than one if a zone has several reservations
-            offer_name = names[-1] + (f"-{repeats}" if repeats > 1 else "")
+            base_name = node_name("-".join(filter(None, (group, offering_labels.get(ZONE)))))
+            names.append(base_name)
+            repeats = names.count(base_name)  # more than one if a zone has several reservations
+            offer_name = f"{base_name}-{repeats}" if repeats > 1 else base_name
             node = {
                 "apiVersion": "v1",
                 "kind": "Node",
@@ -121,6 +123,7 @@ def _subtract_overhead(
     file: str, name: str, capacity: Mapping[str, Any], overhead: Mapping[str, Any]
 ) -> dict[str, Any]:
     """Return the allocatable resources of an instance type."""
+    # The two maps pass through a dummy Node only to have their quantities parsed and validated.
     status = {"capacity": dict(capacity), "allocatable": dict(overhead)}
     amounts = read(Node, {"metadata": {"name": node_name(name)}, "status": status}, file).status
     return dict(capacity) | {

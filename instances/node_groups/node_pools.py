@@ -1,7 +1,9 @@
 """Combine Karpenter NodePools with a catalogue of instance types (docs/node-pools.md).
 
-An *offer* is one kind of node that can be bought; its first object is the Node. A pool turns each offer that
-meets its requirements into *variants*, one for each combination of the labels that the pool may assign.
+An *offer* is one kind of node that can be bought; its first object is the Node, and its *stock* is how many
+the provider has. A pool turns each offer that meets its requirements into *variants*, one for each
+combination of the labels that the pool may assign. `with_node_pools` does so for all pools, and then applies
+their `minValues` and resource limits. A `SharedLimit` bounds a weighted sum of new nodes over several offers.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -25,6 +27,7 @@ from ..parsing.objects import first_few
 from .labels import INSTANCE_TYPE, derived_labels, describes_hardware, labels_of, selected_values
 
 _MAX_VARIANTS: Final = 256
+_INT64_DIGITS: Final = 18  # the most digits that always fit an int64
 
 
 def with_node_pools(catalogue: Catalogue, snapshot: Snapshot) -> tuple[Catalogue, list[str]]:
@@ -37,20 +40,22 @@ def with_node_pools(catalogue: Catalogue, snapshot: Snapshot) -> tuple[Catalogue
     if not pools:
         return catalogue, list(catalogue.notes)
     selected = selected_values(snapshot.pods)
-    catalogued = {key for offer in catalogue.offers for key in _labels(offer)}
-    launchers = {name: _Launcher(pool, selected, catalogued) for name, pool in pools.items()}
+    catalogue_keys = {key for offer in catalogue.offers for key in _labels(offer)}
+    launchers = {name: _Launcher(pool, selected, catalogue_keys) for name, pool in pools.items()}
     limits = {item.name: item for item in catalogue.limits}
     offers: list[Offer] = []
-    stocks: list[tuple[Offer, range]] = []
+    stocks: list[tuple[Offer, range]] = []  # each original offer, and the indices of its variants
     for offer in catalogue.offers:
-        labels, first = _labels(offer), len(offers)
+        labels = _labels(offer)
+        first = len(offers)
         if offer.copies:  # a copy of an existing node, which needs no pool
             offers.append(offer)
         elif launcher := launchers.get(labels.get(NODE_POOL, "")):
-            offers += launcher.variants(offer, "")
+            offers += launcher.variants(offer, prefix="")  # the offer names its pool
         elif NODE_POOL not in labels and (catalogue.pools or INSTANCE_TYPE in labels):
-            offers += (item for name, each in launchers.items() for item in each.variants(offer, f"{name}-"))
-        else:
+            for name, launcher in launchers.items():  # an instance type, which any pool may launch
+                offers += launcher.variants(offer, prefix=f"{name}-")
+        else:  # a node group outside the pools
             offers.append(offer)
         for item in offers[first:]:
             limits.setdefault(item.group, replace(limits[offer.group], name=item.group))
@@ -62,8 +67,8 @@ def with_node_pools(catalogue: Catalogue, snapshot: Snapshot) -> tuple[Catalogue
     ]
     notes = {note for launcher in launchers.values() for note in launcher.notes}
     for pool in pools.values():
-        offers = _with_min_values(pool, offers, catalogued, notes)
-        shared += _limits(pool, offers, snapshot.nodes)
+        offers = _with_min_values(pool, offers, catalogue_keys, notes)
+        shared += _resource_limits(pool, offers, snapshot.nodes)
         notes.update(_notes(pool, offers))
     groups = tuple(limits[name] for name in dict.fromkeys(offer.group for offer in offers))
     pending = pending_pods(snapshot)
@@ -96,12 +101,12 @@ class _Launcher:
     ----------
     selected : mapping
         The labels that pods read, with the values that they ask for.
-    catalogued : set of str
+    catalogue_keys : set of str
         The labels that some instance type has.
     """
 
-    def __init__(self, pool: NodePool, selected: Mapping[str, set[str]], catalogued: set[str]) -> None:
-        self._pool, self._selected, self._catalogued = pool, selected, catalogued
+    def __init__(self, pool: NodePool, selected: Mapping[str, set[str]], catalogue_keys: set[str]) -> None:
+        self._pool, self._selected, self._catalogued = pool, selected, catalogue_keys
         self._requirements: dict[str, list[PoolRequirement]] = {}
         for item in pool.spec.template.spec.requirements:
             self._requirements.setdefault(item.key, []).append(item)
@@ -109,7 +114,9 @@ class _Launcher:
 
     def variants(self, offer: Offer, prefix: str) -> Iterator[Offer]:
         """Yield an offer as the pool launches it, once for each value of the labels that the pool assigns."""
-        pool, template, offer_labels = self._pool, self._pool.spec.template, _labels(offer)
+        pool = self._pool
+        template = pool.spec.template
+        offer_labels = _labels(offer)
         if INSTANCE_TYPE in self._requirements:
             offer_labels.setdefault(INSTANCE_TYPE, offer.group)
         read_keys = self._requirements.keys() | self._selected.keys() | template.metadata.labels.keys()
@@ -118,9 +125,9 @@ class _Launcher:
         if any(offer_labels.get(key, value) != value for key, value in template.metadata.labels.items()):
             return
         labels = offer_labels | template.metadata.labels | {NODE_POOL: pool.name}
-        choices = {key: self._values(key, labels) for key in self._requirements}
-        variants = prod(map(len, choices.values()))
-        if variants > _MAX_VARIANTS:
+        choices = {key: self._label_values(key, labels) for key in self._requirements}
+        variant_count = prod(map(len, choices.values()))
+        if variant_count > _MAX_VARIANTS:
             message = f"allow more than {_MAX_VARIANTS} label combinations; set these labels in the catalogue"
             raise InputError("", f"NodePool {pool.name}", "spec.template.spec.requirements", message)
         node, *devices = offer.objects
@@ -130,7 +137,7 @@ class _Launcher:
         }
         for k, values in enumerate(product(*choices.values())):
             chosen = labels | {key: v for key, v in zip(choices, values, strict=True) if v is not None}
-            name = prefix + offer.name + (f"-v{k}" if variants > 1 else "")
+            name = prefix + offer.name + (f"-v{k}" if variant_count > 1 else "")
             launched = {
                 **node,
                 "metadata": {"name": name, "labels": chosen},
@@ -141,7 +148,7 @@ class _Launcher:
                 offer, name=name, group=prefix + offer.group, zone=chosen.get(ZONE, ""), objects=objects
             )
 
-    def _values(self, key: str, labels: Mapping[str, str]) -> list[str | None]:
+    def _label_values(self, key: str, labels: Mapping[str, str]) -> list[str | None]:
         """Return the values of a required label that a node may have; None is no label."""
         items = self._requirements[key]
 
@@ -159,41 +166,48 @@ class _Launcher:
         if listed := [value for item in items if item.operator == "In" for value in item.values]:
             return allowed(listed)
         # Karpenter sets the value that the pods select, and otherwise any number.
-        limits = [int(v) for item in items for v in item.values if v.isdecimal() and len(v) < 19]
-        others = allowed([None, "0", *(str(n + step) for n in limits for step in (0, 1, -1) if n + step > 0)])
-        return allowed([*sorted(self._selected.get(key, ())), *others[:1]])
+        # One such fallback is enough. For operators such as Gt and Lt, a number next to a bound passes.
+        operands = (value for item in items for value in item.values)
+        bounds = [int(value) for value in operands if value.isdecimal() and len(value) <= _INT64_DIGITS]
+        near_bounds = (str(bound + step) for bound in bounds for step in (0, 1, -1) if bound + step > 0)
+        fallbacks = allowed([None, "0", *near_bounds])
+        return allowed([*sorted(self._selected.get(key, ())), *fallbacks[:1]])
 
 
 def _with_min_values(
-    pool: NodePool, offers: Sequence[Offer], catalogued: set[str], notes: set[str]
+    pool: NodePool, offers: Sequence[Offer], catalogue_keys: set[str], notes: set[str]
 ) -> list[Offer]:
-    """Set the stock to 0 for offers with too few label values among the offers that are at least as large.
+    """Return the offers, with stock 0 for those that fail a pool's `minValues`; add the reasons to `notes`.
 
-    Karpenter launches a node only if its pods fit instance types with `minValues` different values.
+    Karpenter launches a node only if its pods fit instance types with `minValues` different values of a
+    label. So an offer fails if the offers that are at least as large have too few values of that label.
     """
     result = list(offers)
-    pool_offers = [k for k, o in enumerate(offers) if _labels(o).get(NODE_POOL) == pool.name and not o.copies]
-    required = [item for item in pool.spec.template.spec.requirements if item.min_values and pool_offers]
-    nodes = [read(Node, dict(offers[k].objects[0]), "node groups") for k in pool_offers if required]
+    pool_indices = [
+        k for k, offer in enumerate(offers) if _labels(offer).get(NODE_POOL) == pool.name and not offer.copies
+    ]
+    required = [item for item in pool.spec.template.spec.requirements if item.min_values and pool_indices]
+    nodes = [read(Node, dict(offers[k].objects[0]), "node groups") for k in pool_indices if required]
     resources = sorted({name for node in nodes for name in node.status.allocatable})
+    # A row for each of the pool's offers, and a column for each resource.
     sizes = np.array([[float(node.status.allocatable.get(r, 0)) for r in resources] for node in nodes])
     for item in required:
         derivable = describes_hardware(item.key) or item.key == INSTANCE_TYPE
         values = np.array([node.metadata.labels.get(item.key, "") for node in nodes])
-        if not (derivable or item.key in catalogued) or not any(values):
+        if not (derivable or item.key in catalogue_keys) or not any(values):
             notes.add(f"not modelled: minValues of NodePool {pool.name}")
             continue
-        distinct, size_of = np.unique(sizes, axis=0, return_inverse=True)
+        distinct, size_indices = np.unique(sizes, axis=0, return_inverse=True)
         # For each distinct size, the number of label values among the offers that are at least as large.
         counts = np.array([len(set(values[(sizes >= size).all(axis=1)]) - {""}) for size in distinct])
-        short = np.array(pool_offers)[counts[size_of.ravel()] < item.min_values].tolist()
-        if short:
-            groups = first_few(list(dict.fromkeys(offers[k].group for k in short)))
+        failing = np.array(pool_indices)[counts[size_indices.ravel()] < item.min_values].tolist()
+        if failing:
+            groups = first_few(list(dict.fromkeys(offers[k].group for k in failing)))
             notes.add(
                 f"NodePool {pool.name} does not launch {groups}: fewer than minValues {item.min_values} "
                 f"values of {item.key} are at least as large"
             )
-        for k in short:
+        for k in failing:
             result[k] = replace(offers[k], stock=0)
     return result
 
@@ -210,7 +224,7 @@ def _on_node(item: Mapping[str, Any], node: str) -> Mapping[str, Any]:
     return {**item, "metadata": meta, "spec": {**spec, "nodeName": node, "pool": pool}}
 
 
-def _limits(pool: NodePool, offers: Sequence[Offer], nodes: Sequence[Node]) -> Iterator[SharedLimit]:
+def _resource_limits(pool: NodePool, offers: Sequence[Offer], nodes: Sequence[Node]) -> Iterator[SharedLimit]:
     """Yield a pool's resource limits, minus the capacity of its existing nodes."""
     limits = dict(pool.spec.limits)
     if pool.spec.replicas is not None:
@@ -218,21 +232,21 @@ def _limits(pool: NodePool, offers: Sequence[Offer], nodes: Sequence[Node]) -> I
     if not pool.launches_nodes:
         limits["nodes"] = Fraction(0)
     existing = [
-        n
-        for n in nodes
-        if n.metadata.labels.get(NODE_POOL) == pool.name and not n.metadata.deletion_timestamp
+        node
+        for node in nodes
+        if node.metadata.labels.get(NODE_POOL) == pool.name and not node.metadata.deletion_timestamp
     ]
     new = {
-        k: read(Node, dict(o.objects[0]), "node groups")
-        for k, o in enumerate(offers)
-        if _labels(o).get(NODE_POOL) == pool.name
+        k: read(Node, dict(offer.objects[0]), "node groups")
+        for k, offer in enumerate(offers)
+        if _labels(offer).get(NODE_POOL) == pool.name
     }
     for resource, limit in limits.items():
         remaining = amount(resource, limit) - sum(_capacity(node, resource) for node in existing)
         sizes = {k: _capacity(node, resource) for k, node in new.items()}
         weights = {k: size for k, size in sizes.items() if size}
         if weights:
-            unit = gcd(*weights.values())
+            unit = gcd(*weights.values())  # keeps the solver's coefficients small
             name = f"the {resource} limit of NodePool {pool.name}"
             yield SharedLimit(
                 name, {k: size // unit for k, size in weights.items()}, max(remaining, 0) // unit

@@ -28,14 +28,17 @@ def linux_by_default(
 ) -> tuple[Catalogue, Snapshot, list[str]]:
     """Reserve Windows instance types for pods that select them, in pools that also have other types.
 
-    With `moving`, running pods need nodes too. Unneeded offers lose their stock but stay in the catalogue,
-    because they price existing nodes.
+    If no pod selects Windows, those offers go out of stock; they stay in the catalogue because they price
+    existing nodes. Otherwise, pods without an OS selector get a node affinity against Windows, if that is
+    safe. With `moving`, running pods need nodes too.
+
+    Returns the catalogue and the snapshot with these changes, and notes on them.
     """
     labels = [offer.objects[0]["metadata"].get("labels", {}) for offer in catalogue.offers]
-    others = [item for item in labels if item.get(_OS) != _WINDOWS]
-    mixed_pools = {item.get(NODE_POOL) for item in others}
+    non_windows_labels = [item for item in labels if item.get(_OS) != _WINDOWS]
+    mixed_pools = {item.get(NODE_POOL) for item in non_windows_labels}
     required_groups = {item.name for item in catalogue.limits if item.minimum}
-    windows = {
+    windows_offers = {
         k
         for k, item in enumerate(labels)
         if item.get(_OS) == _WINDOWS
@@ -43,7 +46,7 @@ def linux_by_default(
         and item.get(NODE_POOL) in mixed_pools
         and catalogue.offers[k].group not in required_groups
     }
-    if not windows:
+    if not windows_offers:
         return catalogue, snapshot, []
     all_labels = [*labels, *(node.metadata.labels for node in snapshot.nodes)]
     # The labels that only Windows nodes have. A pod that selects none of them is an ordinary one.
@@ -53,20 +56,23 @@ def linux_by_default(
     pods = [pod for pod in snapshot.pods if not pod.is_terminal and (moving or not pod.spec.node_name)]
     ordinary = [pod for pod in pods if exclusive.isdisjoint(_selected(pod))]
     if len(ordinary) == len(pods):
-        offers = (replace(item, stock=0) if k in windows else item for k, item in enumerate(catalogue.offers))
+        offers = (
+            replace(item, stock=0) if k in windows_offers else item for k, item in enumerate(catalogue.offers)
+        )
         note = f"Windows instance types count as out of stock: no pod selects {_OS}={_WINDOWS}"
         return replace(catalogue, offers=tuple(offers)), snapshot, [note]
-    unset = [pod for pod in ordinary if all(key != _OS for key, _ in _selected(pod))]
-    # A node affinity would change a pod's spread domains, and replacements come from templates.
+    without_os_selector = [pod for pod in ordinary if all(key != _OS for key, _ in _selected(pod))]
+    # The affinity is unsafe for a pod with a hard spread constraint, because it would change the spread
+    # domains. It is useless for a pod that moves, because its replacement comes from the unedited template.
     edited = {
         pod.key: with_spec(
             pod, affinity=with_required_terms(pod.spec.affinity or Affinity(), [[_NOT_WINDOWS]])
         )
-        for pod in unset
+        for pod in without_os_selector
         if not moving
         and all(item.when_unsatisfiable != "DoNotSchedule" for item in pod.spec.topology_spread_constraints)
     }
-    counts = {"are kept off": len(edited), "may be placed on": len(unset) - len(edited)}
+    counts = {"are kept off": len(edited), "may be placed on": len(without_os_selector) - len(edited)}
     notes = [
         with_pod_count(f"pods without a {_OS} selector {effect} Windows nodes in this plan; add one", number)
         for effect, number in counts.items()

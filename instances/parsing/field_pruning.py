@@ -54,6 +54,11 @@ def keep_stored(raw: Mapping[str, Any], reduced: dict[str, Any]) -> dict[str, An
 def _prune(
     model: type[BaseModel], raw: Any, drop: FieldFilter | None, annotations: Collection[str] = ()
 ) -> Any:
+    """Return the pruned copy of a value that `model` reads: an object or a list of objects.
+
+    `annotations` are kept in addition to those that scheduling reads. `Shape` describes a model's fields, and
+    its `parts` are those that hold nested objects.
+    """
     if isinstance(raw, list):
         return [_prune(model, item, drop, annotations) for item in raw]
     if not isinstance(raw, dict):
@@ -80,12 +85,12 @@ def _prune(
                 result[field] = _prune(part.shape.model, value, drop, annotations)
         elif model is PluginConfig and field == "args":
             arguments = ARGUMENTS.get(str(raw.get("name")))
-            result[field] = _prune(arguments, value, drop) if arguments else {}
+            result[field] = _prune(arguments, value, drop) if arguments else {}  # by the plugin's own model
         elif model is ObjectMeta and field == "annotations" and isinstance(value, dict):
             result[field] = {
                 key: text for key, text in value.items() if key in READ_ANNOTATIONS or key in annotations
             }
-        elif isinstance(value, dict):
+        elif isinstance(value, dict):  # a plain map, such as labels: only scalar values are kept
             result[field] = {
                 key: {} if isinstance(item, (dict, list)) else item for key, item in value.items()
             }

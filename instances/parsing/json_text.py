@@ -14,9 +14,9 @@ from ...models.errors import InputError
 from .json_keys import may_have_lost_a_key, repeated_key
 from .json_lists import MIN_SLICED_BYTES, read_long_list
 
-_WORD: Final = re.compile(r"-?(?:NaN|Infinity|nan|inf)\b")
+_NON_FINITE: Final = re.compile(r"-?(?:NaN|Infinity|nan|inf)\b")
 _NUMBER: Final = re.compile(r"-?[0-9][0-9.eE+-]*")
-_SHOWN: Final = 24
+_SHOWN: Final = 24  # the most characters of a number that an error quotes
 _SPACE: Final = re.compile(r"[ \t\r\n]*")
 # Finds the end of a document while building as little of its content as possible.
 _SCANNER: Final = json.JSONDecoder(
@@ -46,9 +46,10 @@ def read_json_documents(file: str, content: bytes, *, in_slices: bool = False) -
         return [read_json(file, content)]
     except InputError:
         text = content.decode()
-        ends = list(_ends(text))
+        ends = list(_document_ends(text))
         if not ends or not text[ends[0] :].strip():
             raise
+    # Text after the last complete document is read as one more, so that its error is reported.
     starts = [0, *ends] if text[ends[-1] :].strip() else [0, *ends[:-1]]
     return [
         _read(file, "", text, start, text[start:end].encode())
@@ -76,7 +77,7 @@ def _read_part(file: str, content: bytes, start: int, end: int, in_slices: bool)
     return read_json(file, content[start:end])
 
 
-def _ends(text: str) -> Iterator[int]:
+def _document_ends(text: str) -> Iterator[int]:
     """Yield where each document ends, as long as there is one."""
     start = _after_space(text, 0)
     while start < len(text):
@@ -114,7 +115,11 @@ def read_json(file: str, content: bytes, place: str = "") -> Any:
 
 
 def _read(file: str, place: str, full_text: str | None, start: int, content: bytes) -> Any:
-    """Read the document at an offset in the whole text; without a whole text, the document is all of it."""
+    """Parse one document, `content`, and reject duplicate keys.
+
+    If it is one of several, `full_text` is the whole file and `start` its offset there, so that errors give
+    positions in the file. Otherwise they are None and 0.
+    """
     try:
         value = orjson.loads(content)
     except orjson.JSONDecodeError as error:
@@ -141,7 +146,7 @@ def _reason(error: orjson.JSONDecodeError) -> str:
     """Describe the problem and its remedy, if the parser's own message is insufficient."""
     text, position = error.doc, error.pos
     is_signed = text[position - 1 : position] == "-"  # the parser is already past the sign
-    word = _WORD.match(text, position - 1 if is_signed else position)
+    word = _NON_FINITE.match(text, position - 1 if is_signed else position)
     if word:
         return f"{word[0]} is not a JSON number; write null or a finite number"
     number = _NUMBER.match(text, position)

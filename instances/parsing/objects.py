@@ -2,8 +2,10 @@
 
 It flattens lists, recognises kinds, reports errors with their location, and rejects conflicting duplicates.
 
-An object is *stored* if it has fields that only an API server sets; the rules for creating objects do not
-apply to it. A *row* is a kind's entry in the table of operators' workload kinds.
+A *raw* object is a parsed dictionary, and its *place* is its position in a file, such as "document 2". An
+object is *stored* if it has fields that only an API server sets; the rules for creating objects do not apply
+to it. A *row* is a kind's entry in the table of operators' workload kinds, which the input can extend with
+WorkloadKind objects. A CronJob or workflow is replaced by the objects that it would *submit* first.
 """
 
 from collections import Counter
@@ -82,7 +84,7 @@ class Objects:
         self._resubmit = resubmit
         self._job_templates: dict[str, dict[str, Any]] = {}
         self._flows: list[tuple[str, str, dict[str, Any]]] = []  # Volcano JobFlows that await a template
-        self._submitters: list[str] = []
+        self._submitters: list[str] = []  # the CronJobs and workflows that were replaced
         self._listener = listener
         self._on_object = on_object
         self.ignored: Counter[str] = Counter()
@@ -90,12 +92,12 @@ class Objects:
         self.timestamps = NewestTimestamp()
         self._parse_cache = ParseCache()
         self._specs = ValidSpecs(self._parse_cache)
-        self._items: dict[type, dict[str, tuple[str, Any]]] = {}
-        self._versions: dict[tuple[str, str], int] = {}
-        self._changed: set[tuple[str, str]] = set()
+        self._items: dict[type, dict[str, tuple[str, Any]]] = {}  # model -> "kind key" -> file, object
+        self._versions: dict[tuple[str, str], int] = {}  # (kind, key) -> highest resourceVersion
+        self._changed: set[tuple[str, str]] = set()  # the objects that occur in several versions
         self.skipped: list[str] = []
         self._by_key: dict[tuple[str, str], tuple[str, str, Any]] = {}  # (kind, key) -> file, place, object
-        self._generated: Counter[tuple[str, str]] = Counter()
+        self._generated: Counter[tuple[str, str]] = Counter()  # (kind, generateName) -> names so far
         self._table = KindTable()
         # Objects of unknown kinds that have containers, by kind and version, in case a WorkloadKind follows.
         self._undeclared: dict[tuple[str, str], list[tuple[str, str, dict[str, Any]]]] = {}
@@ -181,6 +183,7 @@ class Objects:
             raise InputError(file, where, "", "is nested too deeply") from None
 
     def _add(self, file: str, place: str, kind: str, version: str, raw: dict[str, Any]) -> None:
+        """Add one raw object, or count it as ignored if its kind is not read."""
         model = find_kind(kind, version)
         if model is None and (row := self._table.row(kind, version)):
             if row.submits and self._submit(file, place, row, {**raw, "apiVersion": version, "kind": kind}):
@@ -200,9 +203,16 @@ class Objects:
                 raw = reduced(raw, self._table)
             except PathError as error:
                 raise InputError(file, f"{kind} in {place}", *error.args) from None
-        if is_bundle_file(file) and is_stored(raw):
+        if is_bundle_file(file) and is_stored(raw):  # Rancher's support bundles write "null" for empty values
             raw = restore_nulls(model, raw, strings=True)
+        self._validate_and_store(file, place, kind, version, model, raw)
+
+    def _validate_and_store(
+        self, file: str, place: str, kind: str, version: str, model: type[AnyObject], raw: dict[str, Any]
+    ) -> None:
+        """Parse a raw object with its model, apply the API server's defaults and checks, and keep it."""
         stored = is_stored(raw)
+        # Fast path: a pod whose spec equals that of an earlier pod reuses the validated spec.
         key = spec_key(raw, stored=stored) if model is Pod else None
         if (pod := self._specs.read(key, raw, stored=stored)) is not None:
             self._inspect(file, pod, {**raw, "spec": None})
@@ -221,8 +231,9 @@ class Objects:
         if isinstance(item, Pod):
             item = default_pod(item)
         check(item, file, stored=stored)
-        # Unknown fields are counted in every object.
-        if not self._inspect(file, item, raw) and key is not None and isinstance(item, Pod):
+        # The fast path would not count a spec's unknown fields, so such a spec is not reused.
+        has_unknown_fields = self._inspect(file, item, raw)
+        if not has_unknown_fields and key is not None and isinstance(item, Pod):
             self._specs.add(key, item.spec)
         self._store(file, place, item, raw)
         if isinstance(item, WorkloadKind):
@@ -246,6 +257,7 @@ class Objects:
         return bool(children)
 
     def _add_job_template(self, raw: dict[str, Any]) -> None:
+        """Record a Volcano JobTemplate, and retry the JobFlows that lacked a template."""
         key = f"{value_at(raw, 'metadata.namespace') or 'default'}/{value_at(raw, 'metadata.name')}"
         self._job_templates[key] = raw
         flows, self._flows = self._flows, []

@@ -30,23 +30,23 @@ _KEYWORDS: Final[Mapping[str, Any]] = {
     **dict.fromkeys((".nan", ".NaN", ".NAN"), float("nan")),
 }
 # The first characters of all scalars that may be something other than a string.
-_NOT_TEXT: Final = frozenset("yYnNtTfFoO~.+-0123456789")
+_NON_STRING_STARTS: Final = frozenset("yYnNtTfFoO~.+-0123456789")
 # The library has a second pass for binary numbers, which also accepts a sign after `0b`.
 _INTEGER: Final = re.compile(
-    r"(?P<sign>[-+]?)(?:0[bB](?P<binary>[01]+)|0(?P<octal>[0-7]+)|0[oO](?P<marked>[0-7]+)"
+    r"(?P<sign>[-+]?)(?:0[bB](?P<binary>[01]+)|0(?P<octal>[0-7]+)|0[oO](?P<octal_o>[0-7]+)"
     r"|0[xX](?P<hexadecimal>[0-9a-fA-F]+)|(?P<decimal>0|[1-9][0-9]*))"
-    r"|0b(?P<inner>[-+])(?P<late>[01]+)"
+    r"|0b(?P<inner_sign>[-+])(?P<signed_binary>[01]+)"
 )
-_BASES: Final = {"decimal": 10, "binary": 2, "late": 2, "octal": 8, "marked": 8, "hexadecimal": 16}
+_BASES: Final = {"decimal": 10, "binary": 2, "signed_binary": 2, "octal": 8, "octal_o": 8, "hexadecimal": 16}
 _FLOAT: Final = re.compile(r"[-+]?(?:\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:[eE][-+]?[0-9]+)?")
 _POINT_FIRST: Final = re.compile(r"\.[0-9]+(?:_[0-9]+)*(?:[eE][-+]?[0-9]+(?:_[0-9]+)*)?")
 _MAX_BY_SIGN: Final = {"": 2**64 - 1, "+": 2**63 - 1, "-": 2**63}
 # Longer integers are out of range in every base, and Python refuses to parse very long ones.
-_LONGEST: Final = 2048
-_EXACT_FLOAT: Final = 2**53
-_LARGEST_SINGLE: Final = (2 - 2**-23) * 2.0**127
-_MIN_EXPONENT: Final = 6
-_SHOWN: Final = 40
+_MAX_INTEGER_LENGTH: Final = 2048
+_EXACT_FLOAT: Final = 2**53  # a double represents every integer below this
+_LARGEST_SINGLE: Final = (2 - 2**-23) * 2.0**127  # the largest float32
+_MIN_EXPONENT: Final = 6  # from this power of ten on, a float key is written with an exponent
+_SHOWN: Final = 40  # the most characters of a scalar that an error quotes
 _TAG: Final = "tag:yaml.org,2002:"
 _TYPES: Final[Mapping[str, tuple[str, tuple[type, ...]]]] = {
     "int": ("an integer", (int,)),
@@ -59,7 +59,7 @@ _TYPES: Final[Mapping[str, tuple[str, tuple[type, ...]]]] = {
 
 def plain(text: str) -> Any:
     """Return the JSON value of an unquoted scalar; a string if it has no other type."""
-    return _json_value(text) if not text or text[0] in _NOT_TEXT else text
+    return _json_value(text) if not text or text[0] in _NON_STRING_STARTS else text
 
 
 def tagged(tag: str, text: str) -> Any:
@@ -134,9 +134,9 @@ def _resolve(text: str) -> Any:
 def _parse_integer(text: str) -> int | None:
     """Parse a 64-bit integer in Go's spellings; None if the text is not one."""
     match = _INTEGER.fullmatch(text)
-    if match is None or len(text) > _LONGEST:
+    if match is None or len(text) > _MAX_INTEGER_LENGTH:
         return None
-    sign = match["sign"] or match["inner"] or ""
+    sign = match["sign"] or match["inner_sign"] or ""
     base, digits = next((base, match[name]) for name, base in _BASES.items() if match[name])
     number = int(digits, base)
     if number > _MAX_BY_SIGN[sign]:
@@ -151,6 +151,7 @@ def _format_float32(value: float) -> str:
     if abs(value) > _LARGEST_SINGLE:
         return ".inf" if value > 0 else "-.inf"
     single = _to_float32(value)
+    # Find the fewest digits that read back as the same float32; nine always suffice.
     candidates = (f"{single:.{digits}e}" for digits in range(9))
     mantissa, exponent = next(text for text in candidates if _to_float32(float(text)) == single).split("e")
     if not -4 <= int(exponent) < _MIN_EXPONENT:

@@ -24,7 +24,11 @@ _VARIABLE: Final = re.compile(r"\{\{\s*([^{}\s]*)\s*\}\}")
 
 
 def submitted_by(raw: Raw, row: WorkloadKindSpec, job_templates: Mapping[str, Raw]) -> list[Raw]:
-    """Return the objects of the next run, or none if they are unknown; raise PathError."""
+    """Return the raw objects of the next run, or none if they are unknown; raise PathError.
+
+    `row.submits` selects the rule: Argo's steps, Volcano's flows, or else a CronJob's Job template.
+    `job_templates` are Volcano's JobTemplates by `namespace/name`.
+    """
     name = value_at(raw, "metadata.name")
     if row.submits == "argo-steps":
         workflow = _Workflow(raw)
@@ -78,7 +82,8 @@ class _Workflow:
     """An Argo Workflow. Steps that use other objects, or values known only at run time, are omitted."""
 
     def __init__(self, raw: Raw) -> None:
-        self._raw, self._steps = raw, 0
+        self._raw = raw
+        self._steps = 0  # the templates visited so far, to stop a workflow that explodes
         self._templates = {
             str(value_at(item, "name")): item for _, _, item in entries_at(raw, "spec.templates")
         }
@@ -93,6 +98,7 @@ class _Workflow:
         template = self._templates.get(str(name))
         defaults = _parameters(template, "inputs.parameters", "inputs.parameters")
         template = _substituted(template, defaults | self._globals | dict(arguments))
+        # `steps` is a list of stages that run in sequence, each a list of parallel steps.
         stages = islice(entries_at(template, "steps"), 1)
         steps = [step for _, _, stage in stages for _, _, step in entries_at(stage, "")]
         steps += [
@@ -106,7 +112,8 @@ class _Workflow:
                 yield from self.first_objects(value_at(step, "template"), step_arguments, depth + 1)
         if value_at(template, "container|script"):
             pod = self._pod(template)
-            yield from () if "{{" in str(pod) else (pod,)
+            if "{{" not in str(pod):  # otherwise it has a variable that is known only at run time
+                yield pod
         elif value_at(template, "resource.action") in ("create", "apply"):
             yield from _manifest(str(value_at(template, "resource.manifest")))
 
@@ -146,6 +153,7 @@ def _integer(value: object) -> int | None:
 
 
 def _manifest(text: str) -> Iterator[Raw]:
+    """Yield the objects in a step's inline manifest, with `x` for each unresolved variable."""
     try:
         documents = list(read_documents("manifest", _VARIABLE.sub("x", text).encode()))
     except InputError:

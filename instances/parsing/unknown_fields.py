@@ -21,9 +21,9 @@ from ...models.kubernetes.upstream_fields import UNMODELLED_FIELDS, UNREAD_FIELD
 _MAX_NOTES: Final = 5
 _MISSPELT: Final = 0.85  # similarity from which an unread field of a custom resource is reported
 # Parts of earlier versions, which the models read in the shape of the newest one.
-_EARLIER: Final[Mapping[tuple[str, str], type[BaseModel]]] = {("Device", "basic"): Device}
+_EARLIER_PARTS: Final[Mapping[tuple[str, str], type[BaseModel]]] = {("Device", "basic"): Device}
 # The content of these has a different kind for each plugin.
-_OPEN: Final = frozenset((("PluginConfig", "args"),))
+_UNCHECKED_PARTS: Final = frozenset((("PluginConfig", "args"),))
 _MOUNTS: Final = "volumeMounts"  # numerous and almost unread, so not checked
 _INDEX: Final = re.compile(r"\[[^]]*\]")
 
@@ -79,16 +79,17 @@ def with_misspelling_hint(error: InputError, model: type[BaseModel], raw: Mappin
     """Return a "required" error with the misspelt field that was probably meant, if there is one."""
     if error.message != "required":
         return error
-    where = error.field.rpartition(".")
+    parent, _, required_name = error.field.rpartition(".")
     for unknown_field in unknown_fields(model, raw):
-        path_parts = unknown_field.path.rpartition(".")
-        if path_parts[0] == where[0] and unknown_field.nearest == where[2]:
-            message = f"required; found the unknown field {path_parts[2]}"
+        unknown_parent, _, unknown_name = unknown_field.path.rpartition(".")
+        if unknown_parent == parent and unknown_field.nearest == required_name:
+            message = f"required; found the unknown field {unknown_name}"
             return InputError(error.file, error.object, error.field, message)
     return error
 
 
 def _unknown(shape: "Shape", raw: Mapping[str, Any], path: str) -> Iterator[UnknownField]:
+    """Yield the unknown fields of one part and of the parts nested in it; `path` is their prefix."""
     names = tuple(raw)
     nested = shape.checked.get(names)
     if nested is None:
@@ -157,11 +158,11 @@ class Shape:
         }
         self.known |= frozenset(annotations)
         annotations.update(
-            {name: part for (model, name), part in _EARLIER.items() if model == self.model.__name__}
+            {name: part for (model, name), part in _EARLIER_PARTS.items() if model == self.model.__name__}
         )
         for name, annotation in annotations.items():
             part_model = next(_models(annotation), None)
-            if part_model is not None and (self.model.__name__, name) not in _OPEN:
+            if part_model is not None and (self.model.__name__, name) not in _UNCHECKED_PARTS:
                 self.parts[name] = Part(shape_of(part_model), _is_map(annotation))
 
 

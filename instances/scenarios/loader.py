@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ...models.snapshot import Snapshot
 
     ClusterLoader = Callable[[FeatureGates], Snapshot]
-    """Reads a cluster for a scheduler with these gates off."""
+    """Reads a cluster, given the scheduler's feature gates."""
 
 # By default a scenario with a trace runs this long after the trace's last event.
 _AFTER_A_TRACE: Final = 60 * SECOND
@@ -67,6 +67,8 @@ def load_scenario(
 
 
 class _Loader:
+    """Reads one scenario. A `Section` is a map of the document, whose `close` rejects unread fields."""
+
     def __init__(
         self,
         file: str,
@@ -79,7 +81,7 @@ class _Loader:
         self._folder = folder
         self._locate = locate
         self._gates = feature_gates
-        self._other_cluster = cluster
+        self._replacement_cluster = cluster
 
     def scenario(self, raw: Any) -> Scenario:
         """Read the whole document."""
@@ -96,12 +98,12 @@ class _Loader:
             raise top.error("duration", "must be longer than 0s")
         scheduler = top.section("scheduler")
         gates = self._feature_gates(scheduler)
-        cluster_section = top.section("cluster", required=self._other_cluster is None)
-        if self._other_cluster is None:
+        cluster_section = top.section("cluster", required=self._replacement_cluster is None)
+        if self._replacement_cluster is None:
             snapshot = self._cluster(cluster_section, start, gates)
         else:
-            snapshot = self._other_cluster(gates)
-        # Simulated controllers create their own pods.
+            snapshot = self._replacement_cluster(gates)
+        # Simulated controllers create their own pods, so the advice to use --expand does not apply.
         snapshot = replace(snapshot, notes=tuple(n for n in snapshot.notes if not n.endswith(EXPAND_HINT)))
         check_pod_limit(snapshot, self._file)
         configuration = _configuration(scheduler)
@@ -115,7 +117,7 @@ class _Loader:
         events = [read_event(section, groups) for section in sections]
         check_event_targets(sections, events, snapshot, autoscaler)
         if trace is not None:
-            if not (self._other_cluster or snapshot.nodes or autoscaler or sections):
+            if not (self._replacement_cluster or snapshot.nodes or autoscaler or sections):
                 raise cluster_section.error(
                     "nodes", "no nodes: a trace has no nodes of its own, so specify them here"
                 )
@@ -170,20 +172,21 @@ def _configuration(section: Section) -> KubeSchedulerConfiguration | None:
     return configuration
 
 
-def _delays(scheduler: Section, optimal: Section, section: Section) -> Delays:
+def _delays(scheduler: Section, optimal: Section, pace: Section) -> Delays:
+    """Read the simulated delays from the sections `scheduler`, `scheduler.optimal` and `pace`."""
     defaults = Delays()
     delays = Delays(
         cycle=scheduler.duration("cycle", defaults.cycle),
         api=scheduler.duration("preemptionDelay", defaults.api),
-        start=section.duration("start", defaults.start),
-        stop=section.duration("stop", defaults.stop),
-        retry=section.duration("drainRetry", defaults.retry),
-        unreachable_toleration=section.duration("evictAfter", defaults.unreachable_toleration),
-        driver=section.duration("driver", defaults.driver),
+        start=pace.duration("start", defaults.start),
+        stop=pace.duration("stop", defaults.stop),
+        retry=pace.duration("drainRetry", defaults.retry),
+        unreachable_toleration=pace.duration("evictAfter", defaults.unreachable_toleration),
+        driver=pace.duration("driver", defaults.driver),
         optimal=optimal.duration("every", defaults.optimal),
         budget=optimal.duration("budget", round(defaults.budget * SECOND)) / SECOND,
     )
-    section.close()
+    pace.close()
     if delays.optimal <= 0:
         raise optimal.error("every", "must be longer than 0s")
     if delays.budget <= 0:

@@ -105,13 +105,14 @@ def objects_at(path: Path, offset: int | None, content: bytes | None = None) -> 
             for item in moment.applied:
                 key = _key(item, str(path))
                 since = live[key].since if key in live else moment.offset
-                live[key] = _LiveObject(item, since)
+                _, raw = item
+                live[key] = _LiveObject(raw, since)
             if offset is not None:
                 for item in moment.deleted:
                     live.pop(_key(item, str(path)), None)
         digest = hashed.digest()
     objects = [
-        each.item[1]
+        each.raw
         for key, each in live.items()
         if offset is None or not _has_finished(reader, key, each, offset)
     ]
@@ -151,7 +152,7 @@ def round_of(
 class _LiveObject(NamedTuple):
     """An existing object, and its creation time (nanoseconds)."""
 
-    item: TraceObject
+    raw: dict[str, Any]
     since: int
 
 
@@ -175,6 +176,7 @@ class _HashingReader:
 
 
 def _key(item: TraceObject, file: str) -> tuple[str, str]:
+    """Return an object's kind and its key: `namespace/name`, or the name if it is cluster-scoped."""
     model, raw = item
     match raw.get("metadata"):
         case {"name": str(name), **meta} if name:
@@ -192,6 +194,7 @@ def _has_finished(reader: TraceReader, key: tuple[str, str], live: _LiveObject, 
 
 
 def _ends(lifecycles: Any) -> Iterator[int]:
+    """Yield the Unix time at which each of a pod's recorded runs finished."""
     for lifecycle in lifecycles:
         if isinstance(lifecycle, list):
             for each in lifecycle:

@@ -58,17 +58,17 @@ def set_field(changed: ChangedCluster, change: SetField) -> ChangedCluster:
     """Give one field of an object a value."""
     old = find(changed.snapshot, change.target)
     raw = old.to_manifest()
-    _put(raw, path_of(change.path), change.value, change.path)
-    return _replaced(changed, old, raw)
+    _set_at_path(raw, path_of(change.path), change.value, change.path)
+    return _with_manifest(changed, old, raw)
 
 
 def patch(changed: ChangedCluster, change: Patch) -> ChangedCluster:
     """Patch an object."""
     old = find(changed.snapshot, change.target)
-    return _replaced(changed, old, _merged(old.to_manifest(), change.merge))
+    return _with_manifest(changed, old, _merged(old.to_manifest(), change.merge))
 
 
-def _put(raw: Any, path: list[str | int], value: Any, label: str) -> None:
+def _set_at_path(raw: Any, path: list[str | int], value: Any, label: str) -> None:
     """Set a value at a path, creating maps as needed; null deletes the existing value."""
     container = raw
     for step, after in itertools.pairwise(path):
@@ -89,6 +89,10 @@ def _put(raw: Any, path: list[str | int], value: Any, label: str) -> None:
 
 
 def _child(container: Any, step: str | int, empty: Any, label: str) -> Any:
+    """Return the item at one step of a path, storing `empty` there first if it is missing.
+
+    An index may be one past the end of a list, which appends. `label` is the whole path, for errors.
+    """
     if isinstance(step, int):
         if not isinstance(container, list) or step > len(container):
             raise KubestowError(f"{label}: there is no item [{step}]")
@@ -115,7 +119,7 @@ def _merged(raw: Any, merge: Any) -> Any:
     return merged
 
 
-def _replaced(changed: ChangedCluster, old: Any, raw: Mapping[str, Any]) -> ChangedCluster:
+def _with_manifest(changed: ChangedCluster, old: Any, raw: Mapping[str, Any]) -> ChangedCluster:
     """Replace an object with the one parsed from a raw manifest."""
     for unknown in unknown_fields(type(old), raw):
         hint = f"; did you mean {unknown.nearest}?" if unknown.nearest else ""
@@ -129,7 +133,8 @@ def _replaced(changed: ChangedCluster, old: Any, raw: Mapping[str, Any]) -> Chan
     if isinstance(new, (Pod, PodGroup, CompositePodGroup)):
         new = _admitted(changed, old, new)
     notes = list(changed.notes)
-    # A field that the model drops, such as an annotation, starts a rollout too.
+    # An edited template starts a rollout, for which the first original is kept. The raw templates are
+    # compared, because a field that the model drops, such as an annotation, starts one too.
     if old.kind in _TEMPLATED and _template(raw) != _template(old.to_manifest()):
         originals = {(old.kind, old.key): old.spec.template, **changed.snapshot.original_templates}
         changed = replace(changed, snapshot=replace(changed.snapshot, original_templates=originals))

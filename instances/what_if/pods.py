@@ -21,13 +21,18 @@ if TYPE_CHECKING:
 def delete(changed: ChangedCluster, change: DeletePod) -> ChangedCluster:
     """Delete a pod; it is recreated if it has a controller."""
     pod: Pod = find(changed.snapshot, change.pod, ("Pod",))
-    fate, keys = fate_of(pod, Owners(changed.snapshot)), frozenset({pod.key})
+    fate = fate_of(pod, Owners(changed.snapshot))
     if fate == "again" and (reason := not_replaced(changed.snapshot, [pod]).get(pod.key)):
         fate = "lost"
         changed = replace(changed, notes=(*changed.notes, f"{pod.key} is lost: {reason}"))
-    removed = frozenset[str]() if fate == "again" else keys
-    new = tuple(key for key in changed.new_pods if key not in removed)
-    changed = replace(changed, snapshot=without_pods(changed.snapshot, removed, keys - removed), new_pods=new)
+    keys = frozenset({pod.key})
+    recreated = keys if fate == "again" else frozenset[str]()
+    removed = keys - recreated
+    changed = replace(
+        changed,
+        snapshot=without_pods(changed.snapshot, removed, recreated),
+        new_pods=tuple(key for key in changed.new_pods if key not in removed),
+    )
     match fate:
         case "again":
             return replace(changed, recreated={**changed.recreated, pod.key: pod.spec.node_name or ""})

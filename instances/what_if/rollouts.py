@@ -19,7 +19,11 @@ if TYPE_CHECKING:
 
 
 def with_started_rollouts(before: Snapshot, changed: ChangedCluster) -> ChangedCluster:
-    """Record the rollouts to simulate, and add a note for each edit that starts none."""
+    """Return `changed` with the rollouts to simulate, and with a note for each edit that starts none.
+
+    `before` is the unchanged cluster. A rollout starts if a workload's template was edited. It resumes if the
+    update strategy was edited and the new one replaces a pod that does not match the template.
+    """
     after, notes = changed.snapshot, list(changed.notes)
     originals = {(item.kind, item.key): item for item in rolling_workloads(before)}
     rollouts: dict[tuple[str, str], frozenset[str]] = {}  # by workload, the pods that are up to date
@@ -32,11 +36,12 @@ def with_started_rollouts(before: Snapshot, changed: ChangedCluster) -> ChangedC
             pods = active_pods(before, original)
             # Whether the new strategy updates pods that the old one held back, as below a partition.
             released = any(updates_pod(item, pod) and not updates_pod(original, pod) for pod in pods)
-            if not released and len(set(map(revision_of, pods))) < 2:
+            is_mid_rollout = len(set(map(revision_of, pods))) > 1
+            if not released and not is_mid_rollout:
                 continue
-            current = {pod.key for pod in up_to_date_pods(Owners(before), item.spec.template, pods)}
-            if any(updates_pod(item, pod) and pod.key not in current for pod in pods):
-                rollouts[key] = frozenset(current)
+            up_to_date = {pod.key for pod in up_to_date_pods(Owners(before), item.spec.template, pods)}
+            if any(updates_pod(item, pod) and pod.key not in up_to_date for pod in pods):
+                rollouts[key] = frozenset(up_to_date)
             elif released:
                 notes.append(
                     f"{title(item)}: no rollout is played, as its pods match the template in the fields that "

@@ -41,7 +41,9 @@ class FleetBuilder:
         """Add a node with its DaemonSet pods. Part of its capacity is reserved for the system."""
         name = f"{pool}-{len(self.nodes):04}"
         labels = {HOSTNAME: name, ZONE: zone, POOL: pool} | ({RACK: rack} if rack else {})
-        cpu, memory = cpus * 1000 - 60 - 5 * cpus, int(gib * 1024 * 0.925) - 600
+        # The reservation has a fixed part and one that grows with the node.
+        cpu = cpus * 1000 - 60 - 5 * cpus
+        memory = int(gib * 1024 * 0.925) - 600
         status = {
             "allocatable": {"cpu": f"{cpu}m", "memory": f"{memory}Mi", "pods": str(PODS_PER_NODE)},
             "nodeInfo": dict(_NODE_INFO),
@@ -52,9 +54,11 @@ class FleetBuilder:
         node = Node(name, labels, cpu, memory, taint, manifest)
         self.nodes.append(node)
         for daemon_name in ("cni", "logs"):
-            daemon = Workload("kube-system", daemon_name, "DaemonSet", "system-node-critical", 80, 160)
+            daemon = Workload(
+                "kube-system", daemon_name, "DaemonSet", "system-node-critical", cpu=80, memory=160
+            )
             daemon.toleration = taint
-            daemon.pod_count = len(self.nodes)
+            daemon.pod_count = len(self.nodes)  # the pod's name ends with this number
             add_pod(self.objects, daemon, node)
         return node
 

@@ -1,6 +1,9 @@
 """The node pools, workloads and placements of the `production` generator, before they become manifests.
 
-Running pods satisfy all their hard constraints.
+`ClusterLayout` adds the nodes and fills them with running pods, which satisfy all their hard constraints. It
+then applies a *situation*, such as a surge, that leaves pods pending. An app's *features* name the
+constraints that `pod_spec` and `manifests` write for it. The numbers in the random draws describe a plausible
+cluster; changing any draw changes the cluster of every seed.
 """
 
 from __future__ import annotations
@@ -71,6 +74,7 @@ _FEATURES: Final = {
     "budget": 4.0,
 }
 _GPU_FEATURES: Final = {"first-available": 1.0, "half-gpu": 2.0}
+# Proposed features: spread fallback (KEP-3990), PDB guards (KEP-4664) and CompositePodGroups.
 _EXPERIMENTAL: Final = ("fallback", "guard", "composite")
 
 
@@ -156,13 +160,15 @@ class ClusterLayout:
         self.rng = rng = random.Random(f"production/{nodes}/{seed}")
         self.sharing = rng.choices(SHARING, (1, density, density))[0]
         # The probability that an app has each feature.
-        self._mix = {name: density * k * rng.uniform(0, 2) for name, k in (_FEATURES | _GPU_FEATURES).items()}
-        self._mix |= dict.fromkeys(_EXPERIMENTAL, experimental)
+        self._feature_probability = {
+            name: density * k * rng.uniform(0, 2) for name, k in (_FEATURES | _GPU_FEATURES).items()
+        }
+        self._feature_probability |= dict.fromkeys(_EXPERIMENTAL, experimental)
         self.nodes: list[Node] = []
         self.apps: list[App] = []
         self._add_nodes(nodes, density / 4)
         for role, kind in (("apps", "ReplicaSet"), ("data", "StatefulSet"), ("spot", "Job")):
-            self._fill(role, kind, SITUATIONS[situation])
+            self._add_running_apps(role, kind, SITUATIONS[situation])
         self._fill_gpus(min(0.6, SITUATIONS[situation]))
         match situation:
             case "steady":
@@ -178,8 +184,8 @@ class ClusterLayout:
     def _nodes_of(self, role: str) -> list[Node]:
         return [node for node in self.nodes if node.pool.role == role]
 
-    def _draw(self, *features: str) -> set[str]:
-        return {name for name in features if self.rng.random() < self._mix[name]}
+    def _draw_features(self, *features: str) -> set[str]:
+        return {name for name in features if self.rng.random() < self._feature_probability[name]}
 
     def _add_nodes(self, count: int, tainted: float) -> None:
         sizes = [max(1, int(pool.share * count)) for pool in POOLS]
@@ -196,7 +202,7 @@ class ClusterLayout:
             for node in self.nodes:
                 self.apps[-1].bind(node)
 
-    def _service(self, role: str, kind: str, number: int) -> App:
+    def _draw_service(self, role: str, kind: str, number: int) -> App:
         rng = self.rng
         cpu = rng.choices((50, 100, 200, 250, 500, 1000, 2000, 4000), (12, 24, 16, 16, 18, 9, 4, 1))[0]
         memory = 64 * max(1, cpu * rng.choice((1, 2, 2, 4, 4, 6)) // 64)
@@ -207,7 +213,7 @@ class ClusterLayout:
         elif role == "spot":
             memory, priority = memory // 2, "batch"
         app = App(f"{role}-{number}", f"team-{number % 20}", kind, role, priority, cpu, memory)
-        app.features = self._draw(*_FEATURES, *_EXPERIMENTAL)
+        app.features = self._draw_features(*_FEATURES, *_EXPERIMENTAL)
         if "node-affinity" in app.features:
             app.zones = tuple(sorted(rng.sample(ZONES, 2)))
         if "pod-affinity" in app.features:
@@ -216,23 +222,27 @@ class ClusterLayout:
             app.port = 9000 + rng.randrange(4)
         return app
 
-    def _fill(self, role: str, kind: str, utilisation: float) -> None:
+    def _add_running_apps(self, role: str, kind: str, utilisation: float) -> None:
         """Add running workloads.
 
         Replicas rotate through the zones, each going to the emptier of two nodes.
         """
         rng, nodes = self.rng, self._nodes_of(role)
         by_zone = {zone: [node for node in nodes if node.zone == zone] for zone in ZONES}
+        # The millicores that are still to be requested.
         remaining = sum(node.free_cpu - (1 - utilisation) * node.pool.cpu for node in nodes)
         for number in range(20 * len(nodes)):
-            app = self._service(role, kind, number)
+            app = self._draw_service(role, kind, number)
             size = rng.choice((3, 3, 6, 9)) if role == "data" else 1 + int(rng.lognormvariate(2.3, 1.3))
-            reachable = {node.zone for node, _ in app.partner.replicas if node} if app.partner else set(ZONES)
+            affinity_zones = (
+                {node.zone for node, _ in app.partner.replicas if node} if app.partner else set(ZONES)
+            )
+            # No app dominates: it has at most two replicas, and about one CPU, per node.
             for k in range(min(size, 2 * len(nodes), 1 + 1000 * len(nodes) // app.cpu)):
                 zone = app.zones[(number + k) % len(app.zones)]
                 sample = rng.sample(by_zone[zone], min(_CANDIDATES, len(by_zone[zone])))
                 feasible = [node for node in sample if app.fits(node)][:2]
-                if not feasible or zone not in reachable or remaining <= 0:
+                if not feasible or zone not in affinity_zones or remaining <= 0:
                     break
                 app.bind(max(feasible, key=lambda node: node.free_cpu / node.pool.cpu))
                 remaining -= app.cpu
@@ -283,6 +293,6 @@ class ClusterLayout:
         remaining = sum(node.pool.gpus for node in self.nodes) // 2
         while remaining > 0:
             size, gpus = self.rng.choice(((2, 1), (4, 1), (2, 2), (4, 2), (2, 4), (2, 8)))
-            features = {"gang"} | self._draw(*_GPU_FEATURES, "composite")
+            features = {"gang"} | self._draw_features(*_GPU_FEATURES, "composite")
             self.apps.append(self._gpu_job(("normal", "high"), gpus, features).scale_up(size))
             remaining -= size * gpus
