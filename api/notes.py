@@ -52,7 +52,8 @@ def conditions_on(
 ) -> tuple[VerdictCondition, ...]:
     """Return the conditions on the pods with these keys, by default the pending ones.
 
-    `placed` is the verdict that they share: whether they are placed, or None if either may hold.
+    `placed` is the result's verdict on all of them: True if they are placed, False if they stay pending, and
+    None if it varies or is unknown.
     """
     if keys is None:
         pods = [pod for pod in snapshot.pods if not pod.spec.node_name and not pod.is_terminal]
@@ -67,7 +68,7 @@ def conditions_in(document: DocumentModel, snapshot: Snapshot) -> tuple[VerdictC
     for part in _parts(document):
         if type(part).__name__ in ("UnmovedPod", "Unmovable"):  # pods that the answer leaves where they are
             continue
-        for field in ("pod", "pods", "waiting"):
+        for field in ("pod", "pods", "waiting"):  # the fields in which result models name pods
             value = vars(part).get(field)
             if isinstance(value, tuple):
                 keys.update(value)

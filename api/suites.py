@@ -1,6 +1,8 @@
 """Create, solve and judge the regression suites of `kubestow regress`.
 
-A suite lists instances, and stores the best-known tier values and bounds of each.
+A suite lists instances, and stores the best-known tier values and bounds of each. A *round* is one loaded
+instance. To *judge* a suite is to compare its new results with the stored ones. `first_run` serves `regress
+init`, and `judged_suite` serves `run` and `check`; nothing is written until `JudgedSuite.record`.
 """
 
 from collections.abc import Mapping, Sequence
@@ -135,20 +137,20 @@ def judged_suite(
     if only:
         suite = replace(suite, instances=tuple(each for each in suite.instances if each.name in only))
     scheduler = scheduler or scheduler_in(suite, cli_options.get("timeout_override"))
-    other: Installed | ExternalScheduler | None = None
+    timing_baseline: Installed | ExternalScheduler | None = None
     if against is not None:
-        other = other_kubestow(against)
+        timing_baseline = other_kubestow(against)
     elif against_scheduler is not None:
-        other = earlier_scheduler(scheduler, against_scheduler)
+        timing_baseline = earlier_scheduler(scheduler, against_scheduler)
     rounds = load_rounds(suite, progress)
     judged = solved_suite(
         argument, suite, rounds, known, whole=not only, scheduler=scheduler, progress=progress
     )
-    if other is None or judged.regression.interrupted:
+    if timing_baseline is None or judged.regression.interrupted:
         return judged
     updates: dict[str, Any]
     try:
-        updates = {"timing": _time_rounds(judged, other, cli_options, progress)}
+        updates = {"timing": _time_rounds(judged, timing_baseline, cli_options, progress)}
     except KeyboardInterrupt:
         updates = {"interrupted": True}
     return replace(judged, regression=judged.regression.model_copy(update=updates))
@@ -203,11 +205,11 @@ def known_after(judged: JudgedSuite, *, accept_worse: bool) -> dict[str, KnownIn
 
 def _time_rounds(
     judged: JudgedSuite,
-    other: Installed | ExternalScheduler,
+    baseline: Installed | ExternalScheduler,
     cli_options: Mapping[str, Any],
     progress: Observer,
 ) -> Timing:
-    """Time the rounds that were solved."""
+    """Time the solved rounds against a baseline: another kubestow installation, or another scheduler."""
 
     def announce_row(row: TimedInstance) -> None:
         progress.announce(f"timed {row.instance}: {row.error or f'{row.ratio} times'}")
@@ -218,16 +220,16 @@ def _time_rounds(
         "watch": announce_row,
     }
     suite, solved = judged.suite, judged.solved
-    if isinstance(other, Installed):
+    if isinstance(baseline, Installed):
         calls = {
             each.name: _solve_arguments(suite, each)
             for each in suite.instances
             if each.name in solved.results
         }
-        return time_installations(this_kubestow(_VERSION), other, calls, **settings)
+        return time_installations(this_kubestow(_VERSION), baseline, calls, **settings)
     assert judged.scheduler is not None
     snapshots = {each.name: each.snapshot for each in solved.rounds if each.snapshot is not None}
-    return time_schedulers(judged.scheduler, other, snapshots, **settings)
+    return time_schedulers(judged.scheduler, baseline, snapshots, **settings)
 
 
 def _solve_arguments(suite: Suite, instance: SuiteInstance) -> list[str]:
