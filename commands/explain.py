@@ -93,8 +93,6 @@ def explain(
     queue. For each node, the output lists the rejecting filters, the shortfall and the preemption victims.
     With --why, the answer covers all possible plans and includes a proof.
     """
-    from ..api import rounds
-
     # click always assigns the last argument to POD, even if only an INSTANCE was given.
     if pod is not None and _is_input(pod, instances, cli_options):
         instances, pod = (*instances, pod), None
@@ -114,22 +112,44 @@ def explain(
     if why:
         if alone:
             raise click.UsageError("--why and --alone cannot be combined")
-        search = search_keywords(cli_options)
-        [(cluster, _)] = clusters(instances, cli_options)
-        in_namespace = printing.namespace is not None and "/" not in pod
-        name = f"{printing.namespace}/{pod}" if in_namespace else pod
-        with delayed_status() as announce, observed(announce=announce) as progress:
-            result = rounds.why(
-                cluster, name, headline=headline, cores=cores or 1, progress=progress, **search
-            )
-        nodes = sorted(set(result.document.get("placed", {}).values()))
-        printing.show(result, cluster, (f"node/{node}" for node in nodes))
-        if result.document.get("interrupted"):
-            exit_with(INTERRUPTED, "interrupted; this was the best answer so far")
+        _prove(instances, pod, printing, cli_options, headline=headline, cores=cores or 1)
         return
     for option, used in (("--headline", headline), ("--cores", cores)):
         if used:
             raise click.UsageError(f"{option} requires --why")
+    _explain_pod(instances, pod, printing, cli_options, alone=alone)
+
+
+def _prove(
+    instances: tuple[str, ...],
+    pod: str,
+    printing: Printing,
+    cli_options: dict[str, Any],
+    *,
+    headline: bool,
+    cores: int,
+) -> None:
+    """Prove whether any plan places a pod or group, which is the command's mode with --why."""
+    from ..api import rounds
+
+    search = search_keywords(cli_options)
+    [(cluster, _)] = clusters(instances, cli_options)
+    in_namespace = printing.namespace is not None and "/" not in pod
+    name = f"{printing.namespace}/{pod}" if in_namespace else pod
+    with delayed_status() as announce, observed(announce=announce) as progress:
+        result = rounds.why(cluster, name, headline=headline, cores=cores, progress=progress, **search)
+    nodes = sorted(set(result.document.get("placed", {}).values()))
+    printing.show(result, cluster, (f"node/{node}" for node in nodes))
+    if result.document.get("interrupted"):
+        exit_with(INTERRUPTED, "interrupted; this was the best answer so far")
+
+
+def _explain_pod(
+    instances: tuple[str, ...], pod: str, printing: Printing, cli_options: dict[str, Any], *, alone: bool
+) -> None:
+    """Show kube-scheduler's verdict on every node for one pod, which is the command's mode without --why."""
+    from ..api import rounds
+
     limits = limits_of(cli_options)
     for name in _SEARCH_OPTIONS:
         if click.get_current_context().get_parameter_source(name) is ParameterSource.COMMANDLINE:

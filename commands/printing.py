@@ -1,6 +1,9 @@
 """Output options, and the code that writes results.
 
-Filters, grouping and wide columns apply to tables and names. Documents are always complete.
+The decorator `printing` adds options such as `-o` to a command, and passes it their values as a `Printing`.
+That writes a result as a *report* (tables for people), a *document* (JSON or YAML) or a list of names.
+
+A `View` holds the filters and wide columns, which apply to reports and names. Documents are always complete.
 """
 
 from __future__ import annotations
@@ -328,6 +331,7 @@ def input_arguments(instances: Sequence[str]) -> str:
     context = click.get_current_context(silent=True)
     if context is None or ARGUMENTS not in context.meta:
         return "INSTANCE"
+    # Parse again without conversions or defaults, to get only the options that were typed, as strings.
     typed, _, _ = context.command.make_parser(context).parse_args(list(context.meta[ARGUMENTS]))
     if not instances and is_plugin() and "live" not in typed:
         instances = ["--live"]
