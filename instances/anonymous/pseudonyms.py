@@ -10,6 +10,7 @@ several of them has one pseudonym. Each *separate* category has its own pseudony
 
 import re
 from collections.abc import Callable, Iterable
+from itertools import islice
 from typing import Final
 
 CATEGORIES: Final[dict[str, Callable[[str], str]]] = {
@@ -136,13 +137,16 @@ class Pseudonyms:
                 self._pseudonyms[category, text] = pseudonym
 
     def _numbered(self, category: str, texts: Iterable[str]) -> dict[str, str]:
-        """Number the strings in sorted order, with enough digits that no pseudonym is a preserved string."""
+        """Number the strings in sorted order, skipping the numbers whose pseudonym is a preserved string."""
         template = CATEGORIES[category]
         others = sorted(set(texts) - self._preserved)
         digits = max(_MIN_DIGITS, len(str(len(others))))
         while True:
-            pseudonyms = [template(str(number).zfill(digits)) for number in range(1, len(others) + 1)]
-            if self._preserved.isdisjoint(pseudonyms):
+            candidates = (template(str(number).zfill(digits)) for number in range(1, 10**digits))
+            pseudonyms = list(
+                islice((text for text in candidates if text not in self._preserved), len(others))
+            )
+            if len(pseudonyms) == len(others):
                 return dict(zip(others, pseudonyms, strict=True))
             digits += 1
 

@@ -183,6 +183,14 @@ def test_anonymised_random_round_has_same_optimum(make, seed):
 
 
 @pytest.mark.slow
+def test_pseudonym_of_an_address_avoids_a_preserved_address():
+    pseudonyms = Pseudonyms()
+    pseudonyms.preserve(["10.0.0.1"])
+    pseudonyms.get("ip", "192.0.2.7")
+    pseudonyms.assign()
+    assert pseudonyms.get("ip", "192.0.2.7") == "10.0.0.2"
+
+
 @settings(max_examples=40)
 @given(st.dictionaries(st.text(min_size=1, max_size=8), st.sampled_from(sorted(CATEGORIES)), max_size=40))
 def test_pseudonyms_are_unique_and_preserve_order(category_of):
