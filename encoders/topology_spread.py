@@ -3,18 +3,19 @@
 A *carrier* is a pending pod that has the constraint. Carriers form one group K if they have equal namespace,
 key, effective selector, maxSkew, minDomains and eligible nodes. For each group:
 
-    remaining(d) + stricter(d) − lowest <= maxSkew      for every domain d that receives a carrier
+    remaining(d) + bound_by(d) − lowest <= maxSkew      for every domain d that receives a carrier
     lowest <= running(d') + new_matching(d')            for every domain d'
     lowest  = 0                                         with fewer domains than minDomains
 
 All counts cover matching, non-terminating pods on eligible nodes. `running` are those in the input, and
-`remaining` those that are not evicted. `stricter` are the new ones that carry the same constraint with K's
-maxSkew or less (and a minimum of 0 if K's is 0).
+`remaining` those that are not evicted. `bound_by(d)` are the new ones whose own filter enforces K's limit:
+the carriers of K, and those of any group that counts the same pods and is at least as strict (`covers`).
 
 The left side excludes other new pods and evicted victims, while `lowest` includes both, because a matching
-pod without the constraint may be bound later, and a victim may be evicted later. Every valid order satisfies
-the row: the last pod of `stricter(d)` to be bound saw at least the left side and at most this minimum, and
-its own maxSkew is no larger.
+pod without the constraint may be bound later, and a victim may be evicted later.
+
+To see that every valid order satisfies the row, take the last pod of `bound_by(d)` to be bound. Its filter
+counted at least the left side in d, and a minimum of at most `lowest`. Its maxSkew is at most K's.
 
 Special cases:
 
@@ -96,7 +97,7 @@ class SpreadGroup:
     def covers(self, other: SpreadGroup) -> bool:
         """Whether the other constraint counts the same pods and is at least as strict as this one.
 
-        Its carriers then satisfy this constraint too, and belong to this group's `stricter`.
+        Its carriers then satisfy this constraint too, and belong to this group's `bound_by`.
         """
         own, stricter = self.constraint, other.constraint
         minimum_is_no_higher = (
@@ -218,7 +219,8 @@ def _collect_carriers(
             carriers = by_key[key]
             if not carriers.classes or carriers.classes[-1] is not cls:  # a pod may repeat a constraint
                 carriers.classes.append(cls)
-            # An empty selector matches the pod only at its own step, so such a carrier is not counted.
+            # Upstream, a pod with an empty selector counts itself in its own filter, but no pod that is
+            # already bound. So that carrier does not count as matching.
             if spread_matches(cluster, constraint, cls.pod, cls.pod):
                 carriers.counting.add(cls.index)
     return list(by_key.values())
@@ -248,7 +250,7 @@ def _build_groups(
                 eligible=eligible,
                 domains=domains,
                 n_existing=n_existing,
-                matching=_counted(problem, constraint, carriers.classes[0].pod, terminating=False),
+                matching=_matching_pods(problem, constraint, carriers.classes[0].pod, terminating=False),
             )
         )
     return tuple(groups)
@@ -264,7 +266,9 @@ def _eligible_domains(
     return (*existing.tolist(), *purchasable.tolist()), len(existing)
 
 
-def _counted(problem: Problem, constraint: SpreadConstraint, pod: int, *, terminating: bool) -> Matching:
+def _matching_pods(
+    problem: Problem, constraint: SpreadConstraint, pod: int, *, terminating: bool
+) -> Matching:
     """Return the pods that a pod's constraint counts; shared by equal selectors."""
     return problem.memo(
         ("counted by spread", constraint.namespace, constraint.selector, terminating),
@@ -296,7 +300,7 @@ def add_skews(ctx: Context, constraints_of: Callable[[Cluster, int], Sequence[Sp
         by_selector.setdefault((group.constraint.namespace, group.constraint.selector), []).append(group)
     for number, group in enumerate(groups):
         same_selector = by_selector[group.constraint.namespace, group.constraint.selector]
-        stricter = [other for other in same_selector if other is not group and group.covers(other)]
+        covering = [other for other in same_selector if other is not group and group.covers(other)]
         label = f"{problem.cluster.pods[group.carriers[0].pod].key}/{group.constraint.topology_key}/{number}"
         unlabelled = np.flatnonzero(group.domain_of < 0).tolist()
         for variable in ctx.placed(group.carriers, unlabelled).variables:
@@ -304,8 +308,8 @@ def add_skews(ctx: Context, constraints_of: Callable[[Cluster, int], Sequence[Sp
         min_count = Terms() if group.counts_from_zero else _add_min_count(ctx, group, label)
         reachable = {int(d) for c in group.carriers for d in np.unique(group.domain_of[c.mask]) if d >= 0}
         for domain in sorted(reachable):
-            counted = group.carriers_in(ctx, domain, stricter)
-            _skew_rows(ctx, group, domain, counted, min_count, f"skew[{label}/{domain}]")
+            new_carriers = group.carriers_in(ctx, domain, covering)
+            _skew_rows(ctx, group, domain, new_carriers, min_count, f"skew[{label}/{domain}]")
 
 
 def _add_min_count(ctx: Context, group: SpreadGroup, label: str) -> Terms:
@@ -318,7 +322,7 @@ def _add_min_count(ctx: Context, group: SpreadGroup, label: str) -> Terms:
     min_count = Terms()
     if not upper:
         return min_count
-    min_count.add(ctx.model.new_int_var(0, upper, f"lowest[{label}]"), upper)
+    min_count.add(ctx.model.new_int_var(0, upper, f"lowest[{label}]"), upper=upper)
     purchases = [ctx.any_bought(group.members(d)) for d in group.domains[group.n_existing :]]
     conditions = [None] * group.n_existing + purchases  # None: the domain always counts
     for total, is_bought in zip(totals, conditions, strict=True):
@@ -326,11 +330,11 @@ def _add_min_count(ctx: Context, group: SpreadGroup, label: str) -> Terms:
             ctx.at_most(Terms().extend(min_count).extend(total, -1), 0, when=is_bought)
     if group.may_count_from_zero:  # `lowest` is 0 unless enough domains are bought to reach minDomains
         enough = ctx.model.new_bool_var(f"enough[{label}]")
-        ctx.at_most(Terms().extend(min_count).add(enough, 1, -upper), 0)
+        ctx.at_most(Terms().extend(min_count).add(enough, upper=1, coefficient=-upper), 0)
         missing = Terms(constant=group.constraint.min_domains - group.n_existing)
         for is_bought in purchases:
             assert is_bought is not None
-            missing.add(is_bought, 1, -1)
+            missing.add(is_bought, upper=1, coefficient=-1)
         ctx.at_most(missing, 0, when=enough)
     return min_count
 
@@ -378,7 +382,7 @@ def order_sensitive(problem: Problem) -> Iterator[Relation]:
     """Relate each carrier of a hard constraint to the pods that it counts."""
     for cls in problem.classes:
         for constraint in hard_constraints(problem.cluster, cls.pod):
-            counted = _counted(problem, constraint, cls.pod, terminating=True)
+            counted = _matching_pods(problem, constraint, cls.pod, terminating=True)
             yield Relation(cls, counted.classes, counted.victims)
 
 

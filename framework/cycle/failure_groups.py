@@ -5,7 +5,10 @@ these groups, one dry run per group is enough to write that message.
 
 Nodes are grouped by an integer *key* that packs the rejecting filter, its *verdict* (0 passes, any other
 value is a reason) and the details that its message depends on. Pod i is the preemptor, and a pod is
-*relevant* if it matters to a filter other than NodeResourcesFit.
+*relevant* if it matters to a filter other than NodeResourcesFit. From its lowest byte up, a key holds the
+filter's number, the verdict and the details. For NodeResourcesFit, a mask of shortages follows the number.
+
+Arrays of capacity have a row for each resource that pod i requests, and a last row for pod slots.
 """
 
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -32,6 +35,7 @@ _MAX_RESOURCES = 30
 _BYTE: Final = 256
 """Multiplying a key by this frees its lowest byte for one more value."""
 
+_POD_SLOTS: Final = -1
 _NO_VICTIMS_KEY: Final = 0
 _UNKNOWN: Final = -1
 
@@ -56,7 +60,7 @@ def failure_keys(
     pdb_tracker: "PdbTracker",
     nodes: Ints,
 ) -> Ints:
-    """Return a key for each failed node (in ascending order), such that equal keys mean equal statuses.
+    """Return a key for each of the sorted `nodes` that rejected the pod. Equal keys mean equal statuses.
 
     A dry run removes all lower-priority pods and runs the filters, first with the nominated pods and then
     without them. Its status is that of the first filter that rejects the preemptor. If that filter cannot be
@@ -67,11 +71,12 @@ def failure_keys(
     if requests is None or len(requests.rows) > _MAX_RESOURCES:
         return keys
     attempt = Attempt(state, i, pdb_tracker, requests, framework.potential_victims.of(state, i, pdb_tracker))
+    # If a group's pods can only be evicted together, their nodes keep their unique keys.
     has_atomic_group = nodes_with_atomic_groups(state.cluster, state)
     undecided: Bools = (
         np.ones(len(nodes), dtype=np.bool_) if has_atomic_group is None else ~has_atomic_group[nodes]
     )
-    no_victims = undecided & (attempt.victims.usage[-1, nodes] == 0)
+    no_victims = undecided & (attempt.victims.usage[_POD_SLOTS, nodes] == 0)
     keys[no_victims] = _NO_VICTIMS_KEY
     undecided &= ~no_victims
     relevant = framework.relevant_pods(result.cycle)
@@ -104,7 +109,7 @@ def _shortages(attempt: Attempt, nodes: Ints, *, nominated: bool) -> Ints:
     requests = attempt.requests
     short = spare_capacity(attempt, attempt.victims.usage, nodes, nominated=nominated) < 0
     allocatable = attempt.state.cluster.allocatable[requests.row_index][:, nodes]
-    oversized = (short[:-1] & (requests.demand > allocatable)).any(axis=0)
+    oversized = (short[:_POD_SLOTS] & (requests.demand > allocatable)).any(axis=0)
     # Bit 0: a request exceeds the node's allocatable. The other bits: each resource, then the pod slots.
     bits: Ints = (2 << np.arange(len(short))) @ short + oversized
     return bits
@@ -112,7 +117,7 @@ def _shortages(attempt: Attempt, nodes: Ints, *, nominated: bool) -> Ints:
 
 def _reasons(attempt: Attempt, plugin: "FilterPlugin", data: Any, nodes: Ints, changes: _PodChanges) -> Ints:
     """Return a key for one filter's status on each node after the changes: 0 if it passes, or `_UNKNOWN`."""
-    # None if nothing changes, or if the filter cannot evaluate changes on many nodes at once.
+    # The verdicts after the changes; None if there are none, or the filter cannot evaluate them all at once.
     after = plugin.judge_after(data, nodes, *changes) if changes.pods.size else None
     verdicts = plugin.filter_all(data, attempt.state, attempt.i)[nodes] if after is None else after
     reasons: Ints = verdicts.astype(np.int64)

@@ -3,16 +3,16 @@
 Only matching slices of a pool's highest generation count. Completeness and error handling depend on the
 release:
 
-- `VisiblePools` (1.34) counts the slices that match the node. A pool with separate counter slices is counted
-  over all nodes, as in the releases that support this layout.
+- `VisiblePools` (1.34) counts the slices that match the node. That release has no separate counter slices;
+  if a pool has them anyway, its slices are counted over all nodes, as from 1.35.
 - `WholePools` (from 1.35) counts the slices of all nodes if the node sees too few. A pool with missing slices
   or references to unpublished counters offers no devices. One that is being replaced on other nodes is
   skipped.
 
 Source: k8s.io/dynamic-resource-allocation/structured (pools_stable.go, pools_incubating.go).
 
-A *counter slice* has counters but no devices. A class is `tolerant` if the allocator skips an invalid pool,
-instead of ending with an error.
+A *counter slice* has counters but no devices. The attribute `tolerant` of both classes says whether that
+release's allocator skips an invalid pool, instead of ending with an error.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ class VisiblePools:
     Parameters
     ----------
     numbers : mapping
-        The pools' numbers.
+        The index of each pool, which becomes `Pool.number`.
     slices : sequence of Slice
         Those with devices.
     counter_slices : sequence of ResourceSliceSpec
@@ -98,6 +98,7 @@ class VisiblePools:
             ] + current_counter_slices
         invalid = _duplicate_name_error(current)
         if self._partitions and not invalid:
+            # `scope.sets` are the counter sets that the devices of a slice may consume.
             errors = (counter_error(s.scope.sets, s.spec.devices) for s in current)
             invalid = next(filter(None, errors), "")
         return Pool(
@@ -116,7 +117,7 @@ class WholePools:
     Parameters
     ----------
     numbers : mapping
-        The pools' numbers.
+        The index of each pool, which becomes `Pool.number`.
     counter_slices : sequence of ResourceSliceSpec
         The slices that only have counters.
     all_slices : sequence of ResourceSliceSpec
@@ -138,7 +139,7 @@ class WholePools:
         self._numbers = numbers
         self._all_slices = by_pool(all_slices)
         self._partitions = partitions
-        # Slices with counters count wherever the node selection does not name another node.
+        # By node name. A counter slice without one is listed under "", and every node sees it.
         self._counter_slices: dict[str, list[api.ResourceSliceSpec]] = {}
         for spec in counter_slices:
             self._counter_slices.setdefault(spec.node_name or "", []).append(spec)

@@ -1,6 +1,7 @@
-"""The group cycle of the `Proposal` and 1.37 variants: try the promising placements, and bind in the best.
+"""Schedule a pod group: try the promising placements, and bind its pods in the best one.
 
-Either enough members fit in one placement, or none is placed.
+Either enough members fit in one placement, or none is placed. This is the group cycle of Kubernetes 1.37, and
+of KEP-5732 as it was first proposed (`proposal`).
 
 A group's pods are its *members*. A *placement* is a candidate set of nodes for the group, such as one rack,
 and the *variant* is the version of the group algorithm (`variants`). `place_group` generates the placements,
@@ -65,7 +66,9 @@ class PlacedCycle(GroupCycle):
     def members(self, state: "State", pdb_tracker: "PdbTracker") -> Iterator[Member]:
         """Yield the outcome for each pod, in the order in which they were tried.
 
-        The attempt is replayed, because a pod's reasons can only be read from the state at its turn.
+        The attempt is replayed, because a pod's reasons can only be read from the state at its turn: `assume`
+        reserves the placement, `walk` schedules the members one by one, and `complete` adds the verdict and
+        score of every node to a member's cycle.
         """
         n_tried = 0
         if self.attempt is not None:
@@ -95,9 +98,13 @@ class PlacedCycle(GroupCycle):
         return [Cycle(i) for i in self.info.pods]
 
     def document(self, state: "State", pdb_tracker: "PdbTracker") -> dict[str, Any] | None:
-        """Describe the placement of the members' cycles; the other placements' outcomes are not kept."""
+        """Return the cycle as a JSON object, with the details of the one placement in `attempt`.
+
+        Return None for a group that no cluster state admits, if its cycle failed before trying a placement.
+        """
         cluster, chosen = self.variant.cluster, self.attempt
-        if self.error and chosen is None and self.info.group.waits is not None:
+        is_never_schedulable = self.info.group.waits is not None
+        if self.error and chosen is None and is_never_schedulable:
             return None
         document: dict[str, Any] = {
             "podGroup": self.info.group.key,
@@ -211,7 +218,7 @@ def feasible_attempts(
     placements: Sequence[Placement],
     pdb_tracker: "PdbTracker",
 ) -> list[PlacementAttempt]:
-    """Return the feasible attempts that can win, by placement name; after an error, only that attempt.
+    """Return the feasible attempts that can win, in the order of `placements`; after an error, only it.
 
     Placements are tried in descending order of an upper bound on their rank (higher is better). One whose
     bound cannot beat the best rank so far is skipped, as is one with too little free capacity.
@@ -271,6 +278,7 @@ def preempt_for_group(
     everywhere = Placement("", np.ones(variant.cluster.n_nodes, dtype=np.bool_))
 
     def place(emptied: "State") -> Assignment:
+        # The placements are those of the real state. Only the attempts see it without the victims.
         placements = generate(variant, state, info, everywhere)
         attempts = (
             []

@@ -21,8 +21,9 @@ def initial_state(cluster: "Cluster") -> State:
     """Return the state at the start of a pass, in which queued pods keep their input nominations."""
     state = State.initial(cluster, nominations=True)
     for group in groups(cluster):
-        # In some releases, members that PreEnqueue keeps out of the queue do not hold their nominated nodes.
-        if not (group.enqueued or group.cycle.gated_nominate):
+        # In some releases, members lose their nominations while PreEnqueue keeps them out of the queue.
+        keeps_nominations = group.enqueued or group.cycle.gated_nominate
+        if not keeps_nominations:
             for i in group.pending:
                 state.withdraw(i)
     return state
@@ -34,15 +35,18 @@ def group_in_cycle(cluster: "Cluster", i: int) -> Group | None:
     tree = tree_of(cluster, group) if group is not None else None
     if tree is not None:
         return tree
-    if group is None or (group.waits is None and not variant_for(cluster, i).applies(group)):
+    if group is None:
         return None
-    return group
+    # A group that cannot be placed in any state is rejected as a unit, even if it has no group cycle.
+    is_blocked = group.waits is not None
+    return group if is_blocked or variant_for(cluster, i).applies(group) else None
 
 
 def units(cluster: "Cluster", pods: Iterable[int], *, first: bool = True) -> Iterator[int | Group]:
     """Return the scheduling units in order, given pending pods in queue order.
 
-    Members of a group whose object or whose pods are still missing are not in the active queue.
+    A group is skipped if PreEnqueue keeps it out of the active queue: its PodGroup object does not exist yet,
+    or it has too few pods.
 
     Parameters
     ----------

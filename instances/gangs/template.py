@@ -38,7 +38,7 @@ def new_gang_template(
     sources : sequence of KubeObject
         The job's Pods or native workloads.
     pods : sequence of Pod
-        One new pod for each source.
+        One new pod for each source. Both are empty if the job consists of custom resources alone.
     custom : sequence of CustomResource
         The job's custom resources, such as a Volcano Job.
     """
@@ -95,13 +95,14 @@ def _translated_alone(
     # A pod that states the size of its Kueue group stands for all the members.
     if len(pods) == 1 and (total := Translation(snapshot).read_count(pods[0], GROUP_TOTAL)):
         pods = [renamed_pod(pods[0], f"{pods[0].name}-{k}") for k in range(total)]
-    settings = (
+    queues_and_settings = (
         item
         for item in snapshot.custom_resources
         if not isinstance(item, KueueWorkload | VolcanoJob | CustomWorkload)
     )
     custom = [_one_new_unit(item) if isinstance(item, CustomWorkload) else item for item in custom]
-    queued = (
+    # A suspended Job is one that waits for admission, which is how the translation must see the new job.
+    suspended_jobs = (
         job.model_copy(update={"spec": job.spec.model_copy(update={"suspend": True})})
         for job in sources
         if isinstance(job, Job)
@@ -109,9 +110,9 @@ def _translated_alone(
     return translated(
         replace(
             snapshot,
-            pods=tuple(map(unqueued, pods)),
-            jobs=tuple(queued),
-            custom_resources=(*settings, *custom),
+            pods=tuple(map(unqueued, pods)),  # undoes any earlier translation
+            jobs=tuple(suspended_jobs),
+            custom_resources=(*queues_and_settings, *custom),
             pod_groups=(),
             composite_pod_groups=(),
             resource_quotas=(),
@@ -122,7 +123,11 @@ def _translated_alone(
 
 
 def _one_new_unit(item: CustomWorkload) -> CustomWorkload:
-    """Return an operator's workload as a new, unsuspended one with a single copy of its pods."""
+    """Return an operator's workload as a manifest that is about to be submitted, with one copy of its pods.
+
+    Without a UID it counts as never submitted. It must not be suspended, nor `dormant` (finished, or running
+    in another cluster), because it would then have no pods.
+    """
     metadata = item.metadata.model_copy(update={"uid": "", "owner_references": ()})
     spec = item.spec.model_copy(update={"units": 1, "suspend": False, "dormant": False})
     return item.model_copy(update={"metadata": metadata, "spec": spec})
@@ -162,7 +167,7 @@ def gang_template(snapshot: Snapshot, member: Pod) -> Template | None:
 
 
 def as_new_job(pod: Pod) -> Pod:
-    """Return a pod without its job's quota reservation, so that each of its copies uses quota itself."""
+    """Return a pod as if its job were new: without a quota reservation, so that each copy uses quota."""
     if (queueing := pod.spec.queueing) is None:
         return pod
     return with_spec(pod, queueing=queueing.model_copy(update={"reserved": False, "victim_class": ""}))

@@ -31,11 +31,14 @@ class SuggestedStep(PlanModel):
 class Suggestion(PlanModel):
     """A set of steps that together let the pods run.
 
-    `cheapest` is true if no helpful set of candidate steps costs less. For an alternative, only sets that are
-    cheaper than every earlier suggestion in some kind of step count. `proven` is true if `placed` comes from
-    a proven optimum of the changed round. `left_out` and `evicted` are pods that the previous best plan
-    placed or kept running. `changes` is a `kubestow what-if` file, and `kubectl` lists shell commands.
-    `also_placed` are similar pods that the plan also places.
+    `cheapest` is true if no helpful set of candidate steps costs less. Suggestions after the first are
+    alternatives: each must spend less than every earlier one on some kind of step, and is compared only with
+    sets that do so too.
+
+    `proven` is true if `placed` comes from a proven optimum of the changed round. `also_placed` are similar
+    pods that the plan also places. It leaves the pods `left_out` pending and evicts the pods `evicted`,
+    unlike the best plan of the unchanged round. `changes` is a `kubestow what-if` file, and `kubectl` lists
+    shell commands.
     """
 
     cost: int
@@ -74,7 +77,8 @@ class Suggestions(PlanModel):
 class SuggestDocument(DocumentModel):
     """The result of `kubestow suggest`.
 
-    `status` refers to the best plan of the unchanged round. `others_may_wait` records that option.
+    `status` refers to the best plan of the unchanged round. `others_may_wait` is true if a suggestion was
+    allowed to evict other pods or leave them pending.
     """
 
     instance: str

@@ -19,6 +19,7 @@ from .search_state import (
     LOGGED,
     MAX_FOOTPRINT,
     MOVES,
+    NEW_PODS,
     NONE,
     OLD_CARDS,
     OLD_NODE,
@@ -29,6 +30,7 @@ from .search_state import (
     PRESENT,
     QUORUM,
     SEED,
+    STAYING_VICTIMS,
     WEIGHTED,
     SearchArrays,
 )
@@ -41,13 +43,13 @@ def draw(s: SearchArrays, count: int) -> int:
 
 
 def class_on(s: SearchArrays, item: int, node: int) -> int:
-    """Return the class of an item on a node."""
+    """Return the class of an item on a node. A pod that moves is recreated, possibly with another spec."""
     return int(s.item_class[item] if node == s.home[item] else s.away_class[item])
 
 
-def list_head(s: SearchArrays, node: int, victims: int) -> int:
-    """Return the entry of `next` that heads a node's list; `victims` is `NEW_PODS` or `STAYING_VICTIMS`."""
-    return len(s.node) + 2 * node + victims
+def list_head(s: SearchArrays, node: int, kind: int) -> int:
+    """Return the entry of `next` that heads a node's items of a `kind`: `NEW_PODS` or `STAYING_VICTIMS`."""
+    return len(s.node) + 2 * node + kind
 
 
 def choose_cards(s: SearchArrays, node: int, cls: int, leaving: int) -> float:
@@ -97,15 +99,21 @@ def is_allowed(s: SearchArrays, item: int, node: int) -> bool:
 
 
 def admits(s: SearchArrays, item: int, node: int, leaving: int) -> bool:
-    """Whether static filters and hard counters may allow an item on a node that another item leaves."""
+    """Whether an item passes a node's static filters and hard counters, ignoring capacity.
+
+    The item `leaving`, unless it is `NONE`, is about to leave that node, so its counters are not tested.
+    """
     if not is_allowed(s, item, node):
         return False
     other = NONE if leaving == NONE else class_on(s, leaving, node)
-    return blocking_counter(s, class_on(s, item, node), s.node[item], node, other, 0) == NONE
+    return blocking_counter(s, class_on(s, item, node), s.node[item], node, other, HARD) == NONE
 
 
-def node_list(s: SearchArrays, item: int) -> int:
-    """Return a list that contains an item's possible nodes: its gang's domain, if the gang has one."""
+def node_list_index(s: SearchArrays, item: int) -> int:
+    """Return the index in `node_lists` of the nodes to try for an item.
+
+    Those are its gang's topology domain if a member is already placed, and otherwise the item's region.
+    """
     leaf = s.leaf[item]
     if leaf != NONE and s.leaves[leaf, GANG_KEY] and s.leaves[leaf, PRESENT]:
         for k in range(s.leaf_items.start[leaf], s.leaf_items.start[leaf + 1]):
@@ -124,22 +132,23 @@ def is_independent(s: SearchArrays, item: int) -> bool:
     return bool(present >= s.gangs[gang, QUORUM] or s.gangs[gang, QUORUM] == 1)
 
 
-def account(s: SearchArrays, item: int, sign: int) -> None:
-    """Add the cost of an item's absence (1), or take it back (-1)."""
+def add_absence_cost(s: SearchArrays, item: int, sign: int) -> None:
+    """Add the cost of an item's absence (1), or take it back (-1). That includes exceeded budgets."""
     cls = s.item_class[item]
     for k in range(s.costs.start[cls], s.costs.start[cls + 1]):
         s.cost[s.costs.values[k, 0]] += sign * s.costs.values[k, 1]
     for k in range(s.budgets.start[cls], s.budgets.start[cls + 1]):
         budget, used = s.budgets.values[k, 0], sign * s.budgets.values[k, 1]
-        excess = max(used - s.budget_left[budget], 0) - max(-s.budget_left[budget], 0)
+        excess_before = max(-s.budget_left[budget], 0)
         s.budget_left[budget] -= used
+        added_excess = max(-s.budget_left[budget], 0) - excess_before
         for j in range(s.budget_costs.start[budget], s.budget_costs.start[budget + 1]):
-            s.cost[s.budget_costs.values[j, 0]] += excess * s.budget_costs.values[j, 1]
+            s.cost[s.budget_costs.values[j, 0]] += added_excess * s.budget_costs.values[j, 1]
 
 
 def _set_absent(s: SearchArrays, item: int, sign: int) -> None:
     """Update costs, peer groups and gangs when an item becomes absent (1) or present (-1)."""
-    account(s, item, sign)
+    add_absence_cost(s, item, sign)
     # Swap the item to the border between the absent and the present items of its group.
     group = s.peer_group[item]
     border = s.peer_start[group] + s.absent[group] - int(sign < 0)
@@ -151,11 +160,11 @@ def _set_absent(s: SearchArrays, item: int, sign: int) -> None:
         s.evictions[s.home[item]] += sign
     leaf = s.leaf[item]
     if leaf != NONE:
-        present = s.leaves[leaf, PRESENT]
+        was_empty = s.leaves[leaf, PRESENT] == 0
         s.leaves[leaf, PRESENT] -= sign
         s.gangs[s.leaves[leaf, PARENT], PRESENT] -= sign
         if s.leaves[leaf, GANG_TIER]:  # a tier counts the gang as a whole: it costs 1 if no pod is present
-            s.cost[s.leaves[leaf, GANG_TIER]] += int(present == sign) - int(present == 0)
+            s.cost[s.leaves[leaf, GANG_TIER]] += int(s.leaves[leaf, PRESENT] == 0) - int(was_empty)
 
 
 def _add_load(s: SearchArrays, item: int, node: int, sign: int) -> None:
@@ -202,7 +211,7 @@ def set_node(s: SearchArrays, item: int, node: int, cards: int) -> None:
         for d in range(s.first_card, s.free.shape[1]):
             s.load[item, d] = s.demand[cls, d] + s.share[cls] * (cards >> (d - s.first_card) & 1)
         _add_load(s, item, node, 1)
-        head = list_head(s, node, int(s.away_class[item] == NONE))
+        head = list_head(s, node, STAYING_VICTIMS if s.away_class[item] == NONE else NEW_PODS)
         s.previous[item], s.next[item] = head, s.next[head]
         s.previous[s.next[head]] = item
         s.next[head] = item
@@ -270,7 +279,7 @@ def set_limit(s: SearchArrays) -> None:
 
 
 def is_no_worse(s: SearchArrays, tier: int) -> bool:
-    """Whether the cost is below its limit down to a tier, or equal with the footprint within its limit."""
+    """Whether tiers 1 to `tier` cost less than their limits, or the same without a larger footprint."""
     if not within_limit(s, tier):
         return False
     for t in range(1, tier + 1):

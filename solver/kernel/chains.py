@@ -20,7 +20,7 @@ from .assignment import (
     is_no_worse,
     list_head,
     move,
-    node_list,
+    node_list_index,
     set_limit,
     undo,
     within_limit,
@@ -398,7 +398,7 @@ def place(s: SearchArrays, item: int, eject: bool, tier: int) -> bool:
         return _return_victim(s, item, eject)
     if not is_independent(s, item):
         return _place_gang(s, item, eject)
-    return _place_pod(s, item, node_list(s, item), eject, tier)
+    return _place_pod(s, item, node_list_index(s, item), eject, tier)
 
 
 def _refill(s: SearchArrays, node: int, tier: int) -> None:

@@ -17,7 +17,7 @@ from __future__ import annotations
 from typing import Final
 
 from .assignment import (
-    account,
+    add_absence_cost,
     admits,
     class_on,
     draw,
@@ -27,7 +27,7 @@ from .assignment import (
     is_no_worse,
     list_head,
     move,
-    node_list,
+    node_list_index,
     overload_change,
     set_limit,
     undo,
@@ -75,13 +75,13 @@ def _is_mobile(s: SearchArrays, item: int) -> bool:
 
 def _may_exchange(s: SearchArrays, item: int, other: int, tier: int) -> bool:
     """Whether the cost stays within its limit if an item leaves the plan and another, or none, enters."""
-    account(s, item, 1)
+    add_absence_cost(s, item, 1)
     if other != NONE:
-        account(s, other, -1)
+        add_absence_cost(s, other, -1)
     affordable = within_limit(s, tier)
     if other != NONE:
-        account(s, other, 1)
-    account(s, item, -1)
+        add_absence_cost(s, other, 1)
+    add_absence_cost(s, item, -1)
     return affordable
 
 
@@ -116,7 +116,7 @@ def least_overloaded_node(s: SearchArrays, item: int) -> int:
     """Return the admitting node that an absent item overloads least, among a sample; or `NONE`."""
     if s.away_class[item] == NONE:
         return int(s.home[item]) if admits(s, item, s.home[item], NONE) else NONE
-    nodes = node_list(s, item)
+    nodes = node_list_index(s, item)
     first = s.node_lists.start[nodes]
     count = s.node_lists.start[nodes + 1] - first
     best, best_change, start, candidates = NONE, 1e300, draw(s, count), 0
@@ -137,7 +137,7 @@ def _cheapest_node(s: SearchArrays, item: int) -> int:
     """Return the admitting node on which an absent item has the least footprint, among a sample."""
     if s.away_class[item] == NONE:
         return least_overloaded_node(s, item)
-    nodes, cls, best, best_price = node_list(s, item), s.item_class[item], NONE, 1e300
+    nodes, cls, best, best_price = node_list_index(s, item), s.item_class[item], NONE, 1e300
     for _ in range(_TARGETS):
         node = _draw_target(s, nodes, draw(s, s.first_card))
         price = 0.01 * overload_change(s, node, cls, NONE)
@@ -190,7 +190,7 @@ def _draw_item(s: SearchArrays, node: int, d: int) -> int:
 
 def _best_relocation(s: SearchArrays, item: int, d: int, relief: float) -> tuple[float, int, int]:
     """Return the best change among some relocations and swaps, its node, and the other item of a swap."""
-    source, nodes = s.node[item], node_list(s, item)
+    source, nodes = s.node[item], node_list_index(s, item)
     best, best_node, best_other = 1e-9 * relief, NONE, NONE
     if d >= s.first_card:  # another card of the same node may do
         change = overload_change(s, source, s.away_class[item], item)
@@ -266,7 +266,9 @@ def _best_exchange(
             continue
         node = s.home[peer]
         if node == NONE:
-            node = source if draw(s, 2) else _draw_target(s, node_list(s, peer), min(d, s.first_card - 1))
+            node = (
+                source if draw(s, 2) else _draw_target(s, node_list_index(s, peer), min(d, s.first_card - 1))
+            )
         if node == source:
             change = overload_change(s, source, s.item_class[peer], item)
         else:
@@ -318,7 +320,7 @@ def _repartition(s: SearchArrays, source: int, d: int, tier: int) -> bool:
     item = _draw_item(s, source, d)
     if item == NONE or s.away_class[item] == NONE or d >= s.first_card:
         return False
-    target = _draw_target(s, node_list(s, item), d)
+    target = _draw_target(s, node_list_index(s, item), d)
     if target == source:
         return False
     middle = _sample_items(s, source, target, 0, len(s.subset) // 2)

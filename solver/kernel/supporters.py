@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from .assignment import draw, fits, is_allowed, is_independent, node_list
+from .assignment import draw, fits, is_allowed, is_independent, node_list_index
 from .counters import find_cell
 from .search_state import AFFINITY, DOMAINS, KEY, MATCHING, NONE, RULE, SearchArrays
 
@@ -53,7 +53,7 @@ def node_for_supporter(s: SearchArrays, item: int, counter: int, node: int) -> i
     """Return a node for a supporter in the domain of `node`, if possible one that it fits; else `NONE`."""
     if s.counters[counter, DOMAINS] >= len(s.free):  # each node is a domain
         return node if is_allowed(s, item, node) else NONE
-    key, nodes = s.counters[counter, KEY], node_list(s, item)
+    key, nodes = s.counters[counter, KEY], node_list_index(s, item)
     first = s.node_lists.start[nodes]
     count = s.node_lists.start[nodes + 1] - first
     start, full_node = draw(s, count), node if is_allowed(s, item, node) else NONE

@@ -79,7 +79,7 @@ class BooleanModel:
 
     def placed(self, pods: Iterable[int], nodes: Iterable[int] | None = None) -> Linear:
         """Count the pods that are bound, on some nodes or on any."""
-        candidates = range(self.cluster.n_nodes) if nodes is None else nodes
+        candidates = range(self.cluster.n_nodes) if nodes is None else list(nodes)
         return sum(self.placement[i, n] for i in pods for n in candidates if (i, n) in self.placement)
 
     def nodes_of(self, i: int) -> list[int]:

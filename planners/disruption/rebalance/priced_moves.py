@@ -1,8 +1,9 @@
 """Apply the node relaxation to rebalancing, for bounds and placements of large rounds.
 
 The *node relaxation* is the solver's column generation over the packings of single nodes. It works on a
-`PricedModel`; `packing.priced_model` describes how that models moves and freed nodes. A *tier* is one term of
-the lexicographic objective, given here by its position.
+`PricedModel`, in which keeping a node in use has a cost, its *price*. That model represents an unused node by
+a *placeholder* pod that fills it, and a move by an eviction and a new pod (`packing.priced_model`). A *tier*
+is one term of the lexicographic objective, given here by its position.
 """
 
 from __future__ import annotations
@@ -41,7 +42,11 @@ class PricedMoves(PricedSearch):
         return PricedModel(self.state.problem, move_choice(self.state.problem, self.state.names))
 
     def describes(self, tier: int) -> bool:
-        """Whether the tier is modelled, and the round is too large for CP-SAT but not huge."""
+        """Whether the relaxation should work on a tier.
+
+        It must model the tier, and the round must be too large for CP-SAT to go first (`state.large`), but
+        have at most `_LARGEST_MODEL` placement and eviction variables (`state.decisions`).
+        """
         state, mobility = self.state, self.state.problem.mobility
         assert mobility is not None
         name = state.names[tier]
@@ -66,9 +71,10 @@ class PricedMoves(PricedSearch):
         return self._model.assignment(nodes, self.state.nodes_in_use(), best.victims)
 
     def adopt(self, tier: int, hint: Assignment, deadline: Deadline) -> None:
-        """Order the moves of a solution of the relaxation, and offer the plan."""
-        model = self._model
-        n_pods = model.model.first_item[len(self.state.problem.classes)]  # without placeholders and victims
-        pairs = zip(model.model.item_class[:n_pods].tolist(), hint.nodes[:n_pods].tolist(), strict=True)
+        """Order the moves of the relaxation's solution `hint`, and offer the plan."""
+        arrays = self._model.model
+        # The pods to place come first in an assignment, before the placeholders and the victims.
+        n_pods = arrays.first_item[len(self.state.problem.classes)]
+        pairs = zip(arrays.item_class[:n_pods].tolist(), hint.nodes[:n_pods].tolist(), strict=True)
         counts = Counter((cls, node) for cls, node in pairs if node != OUT)
-        self.state.offer_placement(model.evictions(hint), counts, deadline)
+        self.state.offer_placement(self._model.evictions(hint), counts, deadline)

@@ -2,6 +2,9 @@
 
 Its rows are sums of the rows of single nodes, so its optimum bounds every plan. It ignores pod affinity,
 groups and the order of steps.
+
+A `NodeChoice` states the decision: which *optional* nodes to use, and the tiers that judge the result.
+An existing node is used or not. An *offer* is a node that can be bought several times, each time one *copy*.
 """
 
 from __future__ import annotations
@@ -38,6 +41,8 @@ if TYPE_CHECKING:
 
     TierValues = Iterable[tuple[str, int]]
 
+# The tier of `--prefer pack`, which counts existing and new nodes.
+_NODES_IN_USE: Final = "pack"
 # Seconds that the linear relaxation gets even after the deadline: a base, and more for each variable.
 _LP_SECONDS: Final = 1.0
 _LP_SECONDS_PER_VARIABLE: Final = 1e-4
@@ -53,7 +58,7 @@ class Optimum(NamedTuple):
     used : dict or None
         The copies in use of each optional node in the best solution, if one was found.
     is_exact : bool
-        Whether the integer program was solved to optimality or proven infeasible.
+        Whether the integer program was solved to optimality. With `bound` None, it was proven infeasible.
     """
 
     bound: int | None = None
@@ -62,7 +67,7 @@ class Optimum(NamedTuple):
 
 
 class AggregateRelaxation:
-    """The relaxation of one choice of nodes.
+    """Bounds the tiers of a `NodeChoice`, and proposes the nodes to use.
 
     Parameters
     ----------
@@ -91,7 +96,8 @@ class AggregateRelaxation:
         coverage = Coverage(problem, variables)
         for dimension in *capacity_dimensions(problem), *counting_dimensions(problem, variables.existing):
             coverage.add_rows(dimension)
-        if problem.mobility is None:  # with moves, the pools would need a variable for each running pod
+        # Assign pending pods to pools of similar nodes. With moves, running pods would need variables too.
+        if problem.mobility is None:
             add_pool_rows(problem, variables)
         for weights, limit in choice.limits:
             by_node = np.zeros(len(variables.copies), dtype=np.int64)
@@ -103,9 +109,9 @@ class AggregateRelaxation:
         variables, problem = self.variables, self.problem
         if name == tiers.PRICE:
             terms = variables.node_terms(self.choice.prices)
-        elif name == NODES:  # the new nodes
+        elif name == NODES:  # only the new nodes
             terms = variables.node_terms((~variables.existing).astype(np.int64))
-        elif name == "pack":  # all nodes in use
+        elif name == _NODES_IN_USE:
             terms = variables.node_terms(np.ones(len(variables.copies), dtype=np.int64))
         elif name == tiers.FREE_NODES:
             terms = self._unused_terms(np.ones_like(variables.copies))
@@ -115,7 +121,7 @@ class AggregateRelaxation:
         else:
             classes = [c for c in variables.placed if tiers.scheduled(problem.classes[c].priority) == name]
             terms = variables.placed_terms(np.array(classes, dtype=np.int64), np.ones(len(classes), np.int64))
-        is_cost = name in (tiers.PRICE, NODES, "pack", tiers.MOVES)
+        is_cost = name in (tiers.PRICE, NODES, _NODES_IN_USE, tiers.MOVES)
         return Goal(name, "min" if is_cost else "max", terms, terms.low, terms.high)
 
     def _unused_terms(self, weights: Ints) -> Terms:
@@ -124,7 +130,7 @@ class AggregateRelaxation:
         return total.extend(self.variables.node_terms(weights), -1)
 
     def solve(self, name: str, above: TierValues, options: SolveOptions, deadline: Deadline) -> Optimum:
-        """Optimise a tier over the plans that are no worse than some values of other tiers.
+        """Optimise a tier over the plans that are no worse than the values `above` in the higher tiers.
 
         The linear relaxation comes first, since CP-SAT may find nothing in time. Its solution is rounded up.
         """
