@@ -147,6 +147,7 @@ class Master:
         self.rounds = 0
         self.violation = math.inf
         self.hidden = 0.0
+        self._refining_work = 0
         self._free_cost = 0.0  # the free variables' part of the bound
         self._slack = np.zeros(len(self.limit))
         self._arrays = self._allocate(seed)
@@ -155,6 +156,11 @@ class Master:
     def block_costs(self) -> FloatVector:
         """A lower bound on the reduced cost of each block's columns, as of the last pricing."""
         return self._arrays.block_cost
+
+    @property
+    def refining_share(self) -> float:
+        """The share of the kernel's work so far that went into `refine`."""
+        return self._refining_work / max(int(self._arrays.scalars[WORK]), 1)
 
     def set_given(self, given: Sequence[int]) -> None:
         """Limit the tiers above; the `tight` ones must keep their costs."""
@@ -261,10 +267,12 @@ class Master:
     def refine(self, effort: int, deadline: Deadline) -> Cut:
         """Search the knapsacks that the last `price` left unsolved again; return the new bound."""
         m = self._arrays
+        work_before = int(m.scalars[WORK])
         for block in np.flatnonzero(m.block_gap * self.multiplicity)[:, None]:  # arrays of one block
             if not deadline.expired:
                 m.block_cost[block] += m.block_gap[block]
                 self._generate(block, effort, NEVER)
+        self._refining_work += int(m.scalars[WORK]) - work_before
         return self._cut()
 
     def reduced_costs(self, columns: Columns) -> FloatVector:

@@ -43,8 +43,8 @@ _SEQUENTIAL_PASSES: Final = 2
 # Work on one knapsack: in every round, and at most when the bound is worth refining.
 _QUICK_EFFORT: Final = 10_000
 _MAX_EFFORT: Final = 30_000_000
-# Rounds between two refinements while the master is far from converging.
-_REFINE_EVERY: Final = 8
+# The share of a master's work that refinements may take while it is far from converging.
+_REFINING_SHARE: Final = 0.25
 # A master whose rows are violated by less than this, in units of the tier, counts as feasible.
 _FEASIBLE: Final = 0.05
 # The share of its value by which a tier's first bound may fall short of the linear form's optimum.
@@ -68,8 +68,8 @@ class _TierSearch:
 
     Attributes
     ----------
-    rounds, refined, idle : int
-        The rounds of the current form, the last round that refined the bound, and the rounds since progress.
+    rounds, idle : int
+        The rounds of the current form, and the rounds since progress.
     dives, dived_at : int
         The position of the next style in `_DIVES`, and the plan's cost at the last dive.
     estimate : float
@@ -81,7 +81,6 @@ class _TierSearch:
     linear: Master
     patterns: Master | None = None
     rounds: int = 0
-    refined: int = 0
     idle: int = 0
     dives: int = 0
     dived_at: int = 0
@@ -247,7 +246,7 @@ class NodeRelaxation:
         search.estimate = max(search.estimate, estimate)
         self._keep(cut, master.given)
         gain = estimate - self.bound(master.given)
-        if gain > 0 and (gain > 2 * search.distance or search.rounds >= search.refined + _REFINE_EVERY):
+        if gain > 0 and (gain > 2 * search.distance or master.refining_share < _REFINING_SHARE):
             self._refine(search, gain, deadline)
 
     def _refine(self, search: _TierSearch, gain: float, deadline: Deadline) -> None:
@@ -256,13 +255,14 @@ class NodeRelaxation:
         effort = _QUICK_EFFORT
         while master.hidden > _FEASIBLE and gain > 0 and effort < _MAX_EFFORT and not deadline.expired:
             effort *= 8
-            search.refined = search.rounds
             hidden_before = master.hidden
             cut = self._keep(master.refine(effort, deadline), master.given)
             estimate = cut.value(master.given) + master.hidden
             gain = estimate - self.bound(master.given)
             search.estimate = max(estimate, self.bound(master.given) - 1)
-            # Stop if the master's own distance matters more, or if more effort reveals little.
+            if master.refining_share < _REFINING_SHARE:
+                continue
+            # Beyond that share, stop if the master's own distance matters more, or if effort reveals little.
             is_minor = master.hidden < 0.25 * search.distance
             if is_minor or (master.hidden > 0.8 * hidden_before and search.distance > _FEASIBLE):
                 break
