@@ -4,8 +4,9 @@ It has the rows of the linear form, and rows for the preemptor rule and for affi
 the gaps that gangs leave in both forms of the master, because these may start a fraction of a gang in each of
 several racks.
 
-A *column* here is a CP-SAT variable: one of the program's variables on one node type. `given` holds the
-costs of the tiers above the one being solved.
+A *column* here is a CP-SAT variable: one of the program's variables on one node type, multiplied by its
+`denominator` so that every plan has integer values. `given` holds the costs of the tiers above the one being
+solved.
 """
 
 from __future__ import annotations
@@ -163,7 +164,8 @@ class IntegerForm:
             copies = np.minimum(per_node * n_nodes[types], upper[variable])
             pairs.append(np.column_stack((np.full(len(types), variable), types, copies))[copies > 0])
         others = pending + np.flatnonzero(upper[pending:])
-        pairs.append(np.column_stack((others, program.node_type[others], upper[others])))
+        scaled_upper = upper[others] * program.denominator[others]
+        pairs.append(np.column_stack((others, program.node_type[others], scaled_upper)))
         return np.concatenate(pairs).astype(np.int64)
 
     def _node_limit(self, variable: int, types: Ints) -> Ints:
@@ -177,7 +179,7 @@ class IntegerForm:
         return limit
 
     def _rows(self, limits: Sequence[float]) -> Iterator[tuple[int, Row]]:
-        """Yield the active rows by number. All but the tier's are divided by their common divisor."""
+        """Yield the active rows by number. All but the tier's are scaled to the smallest integers."""
         ones, tier_program = np.ones_like(self._variable), self._tier_program
         pattern = np.column_stack((self._variable, ones))
         column, row, amount = Columns.of(ones, self.node_type, 0, ones, pattern).entries(self._program)
@@ -195,8 +197,11 @@ class IntegerForm:
             if r == tier_program.tier:
                 yield r, Row(columns, amounts.tolist(), 0)
             elif abs(limits[r]) < _MAX_LIMIT:
+                denominators = self._program.denominator[self._variable[columns]]
+                factor = int(np.lcm.reduce(denominators))
+                amounts = amounts * (factor // denominators)
                 divisor = int(np.gcd.reduce(np.abs(amounts)))
-                yield r, Row(columns, (amounts // divisor).tolist(), int(limits[r]) // divisor)
+                yield r, Row(columns, (amounts // divisor).tolist(), int(limits[r]) * factor // divisor)
 
     def _requirement_rows(self) -> Iterator[Row]:
         """Yield the rows `column <= upper · Σ required columns` on the same node type.

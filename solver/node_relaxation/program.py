@@ -81,6 +81,8 @@ class Program:
         Whether placing such pods can let others be placed.
     gang_key : int64[pending variables]
         If the variable merges members of equivalent gangs, their topology key; else `CLUSTER_KEY`.
+    denominator : int64[J]
+        In a plan, a variable is a multiple of one over this. It is 1, except for the rise of a minimum.
     dimensions : int64[D]
         The position of each dimension in the array model; the extra ones of `cards` follow the model's.
     limit : float[R]
@@ -105,6 +107,7 @@ class Program:
     supporter: Ints
     supported_region: Ints
     gang_key: Ints
+    denominator: Ints
     dimensions: Ints
     terms: Lists
     coefficients: FloatVector
@@ -142,6 +145,7 @@ class _ProgramBuilder:
         self._limits: list[int] = [0] * (len(model.costs.names) + 1)
         self._terms: list[list[Term]] = [[] for _ in model.size]  # auxiliary variables are appended
         self._upper: list[int] = model.size.tolist()
+        self._denominators: dict[int, int] = {}  # `Program.denominator`, if it is not 1
         self._rules: list[Ceiling] = []  # the node rules
         self._supporting: set[int] = set()
         self._labels: list[RowLabel] = []
@@ -355,6 +359,7 @@ class _ProgramBuilder:
             self._supporting.update(minimum.raising)
             rows = [*enumerate((at_low - at_high).tolist(), first), *enumerate([rise] * domains, raised)]
             rising = self._variable(1, ((row, CLUSTER_KEY, amount) for row, amount in rows if amount))
+            self._denominators[rising] = rise
             capacities = np.maximum(counter.limit - np.arange(rise, -1, -1)[:, None] - running, 0).sum(axis=1)
             if confined and (cut := _last_step(capacities.tolist(), pods)) is not None:
                 self._label("lastStep", counter)
@@ -489,6 +494,7 @@ class _ProgramBuilder:
             supporter=supporter,
             supported_region=supported_region,
             gang_key=np.array([self._gang_keys.get(c, CLUSTER_KEY) for c in originals[: len(classes)]]),
+            denominator=np.array([*(self._denominators.get(k, 1) for k in originals), *[1] * len(classes)]),
             dimensions=self._dimensions.original,
             terms=Lists(np.cumsum([0, *map(len, terms)]), np.ascontiguousarray(flat[:, :2], dtype=np.int32)),
             coefficients=flat[:, 2].astype(float),

@@ -1,4 +1,4 @@
-"""The searches on the integer form, on racks that hold one and a half gangs each."""
+"""The searches on the integer form, mostly on racks that hold one and a half gangs each."""
 
 from functools import partial
 
@@ -53,3 +53,18 @@ def test_rack_neighbourhoods_place_whole_gangs(started):
     model, empty, relaxation = started
     hint = relaxation.integer.search_racks((), 6, empty, SOLVER, Deadline.after(5))
     assert racks_of_gangs(model, hint) == [(OUT, OUT), (0, 0), (1, 1)]
+
+
+@pytest.mark.parametrize("slots", [(2, 9), (3, 9), (2, 4, 9), (5, 3, 4), (1, 1), (9, 9)])
+@pytest.mark.parametrize("max_skew", [1, 2])
+def test_bound_is_exact_if_capacity_limits_the_rise_of_a_spread_minimum(slots, max_skew):
+    n_pods = 14
+    snapshot = cluster(
+        [node(f"n{k}", cpu=str(cpu), zone=f"z{k}") for k, cpu in enumerate(slots)],
+        [pod(f"p{k}").req(cpu="1").label(app="web").spread("zone", max_skew=max_skew) for k in range(n_pods)],
+    )
+    model = model_of(snapshot)
+    relaxation, empty = NodeRelaxation(model, compiled(relaxation_kernel), 0), assignment_of(model, Outcome())
+    bound, _, complete = relaxation.integer.branch((), n_pods, empty, SOLVER(5))
+    placeable = sum(min(cpu, min(slots) + max_skew) for cpu in slots)
+    assert (bound, complete) == (max(n_pods - placeable, 0), True)
