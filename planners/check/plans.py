@@ -39,7 +39,6 @@ if TYPE_CHECKING:
 
 
 _EVERY_STEP: Final = "every step passes every filter"
-_STATS: Final = Finding("stats: how the plan was found, how long it took", None, "not examined")
 
 
 def check_plan(snapshot: Snapshot, plan: Plan) -> list[Finding]:
@@ -54,14 +53,22 @@ def check_plan(snapshot: Snapshot, plan: Plan) -> list[Finding]:
     except ReplayFailure as error:
         refuted = Finding(_refuted_claim(cluster, plan, prefer), False, str(error))
         findings = [refuted] if refuted.claim == _EVERY_STEP else [replayed, refuted]
-        return [*findings, *_check_bounds(cluster, plan, prefer), _STATS]
+        return [*findings, *_check_bounds(cluster, plan, prefer), _unchecked_fields(plan)]
     return [
         replayed,
         *_check_inadmissible(cluster, plan),
         *_unchecked_objects(plan),
         *_check_bounds(cluster, plan, prefer),
-        _STATS,
+        _unchecked_fields(plan),
     ]
+
+
+def _unchecked_fields(plan: Plan) -> Finding:
+    """Name the parts of a plan that come without evidence."""
+    summaries = {"pendingCauses": plan.pending_causes, "withoutViolations": plan.without_violations}
+    present = [name for name, summary in summaries.items() if summary]
+    claim = "; ".join(["stats: how the plan was found, how long it took", *present])
+    return Finding(claim, None, "not examined")
 
 
 def _refuted_claim(cluster: Cluster, plan: Plan, prefer: str) -> str:

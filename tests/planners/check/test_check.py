@@ -219,6 +219,13 @@ def test_malformed_document_raises(answer, message):
 # -- plans --
 
 
+def test_summary_of_the_plan_without_violations_is_reported_as_not_checked():
+    document = solve(cluster(*GUARDED), OPTIONS).model_dump(by_alias=True)
+    summary = {"scheduled": 999, "evictions": 0, "proven": True, "firstDifference": None, "loss": 0}
+    findings = check_document(cluster(*GUARDED), document | {"withoutViolations": summary})
+    assert [item.holds for item in findings if "withoutViolations" in item.claim] == [None]
+
+
 def test_a_plan_is_replayed_and_its_bounds_are_counted():
     plan = solve(cluster(*GUARDED), OPTIONS)
     *findings, unread = check_document(cluster(*GUARDED), plan.model_dump(by_alias=True))
