@@ -8,7 +8,7 @@ from numbers import Integral
 from ..models.errors import KubestowError
 
 
-def integer(name: str, value: object, minimum: int) -> None:
+def require_integer(name: str, value: object, minimum: int) -> None:
     """Require an integer that is not below a minimum.
 
     Raises
@@ -19,7 +19,7 @@ def integer(name: str, value: object, minimum: int) -> None:
         raise KubestowError(f"{name}: must be an integer, {minimum} or more, not {value!r}")
 
 
-def text(name: str, value: object) -> None:
+def require_string(name: str, value: object) -> None:
     """Require a string.
 
     Raises
@@ -30,7 +30,7 @@ def text(name: str, value: object) -> None:
         raise KubestowError(f"{name}: must be a string (in quotes), not {value!r}")
 
 
-def listed(name: str, value: object) -> None:
+def require_list(name: str, value: object) -> None:
     """Require a list, and reject a bare string.
 
     Raises
@@ -41,7 +41,7 @@ def listed(name: str, value: object) -> None:
         raise KubestowError(f"{name}: must be a list, not {value!r}")
 
 
-def one_of(name: str, value: object, allowed: Sequence[str]) -> None:
+def require_one_of(name: str, value: object, allowed: Sequence[str]) -> None:
     """Require one of the known values.
 
     Raises

@@ -1,8 +1,8 @@
 """API functions that plan changes: suggest, what-if, drain, rebalance, provision and consolidate.
 
-Planners are imported inside each function, to keep `import kubestow` fast. The decorator `collected` gathers
-a note on each internal error that the search survives, and `searching` adds the search keywords to a
-function's signature.
+Planners are imported inside each function, to keep `import kubestow` fast. The decorator `collecting_errors`
+gathers a note on each internal error that the search survives, and `with_search_keywords` adds the search
+keywords to a function's signature.
 """
 
 from __future__ import annotations
@@ -15,13 +15,13 @@ from ..models.inputs.changes import ChangeSet
 from ..models.inputs.purchases import Catalogue
 from ..models.inputs.step_costs import StepCosts
 from ..models.results.rebalance import GOALS
-from ..solver.failures import collected
+from ..solver.failures import collecting_errors
 from .advice import Advice
-from .arguments import integer, listed, one_of, text
+from .arguments import require_integer, require_list, require_one_of, require_string
 from .clusters import Instance, cluster_from
 from .notes import conditions_in, with_notes_and_conditions
-from .observer import hooks, observer
-from .search import Search, search_options, searching
+from .observer import observer, progress_arguments
+from .search import Search, search_options, with_search_keywords
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -38,8 +38,8 @@ if TYPE_CHECKING:
     from ..solver.options import ProgressCallback
 
 
-@collected()
-@searching
+@collecting_errors()
+@with_search_keywords
 def suggest(
     instance: Instance,
     name: str | None = None,
@@ -73,10 +73,10 @@ def suggest(
     from ..planners.diagnosis.suggest.question import suggest as find_suggestions
     from ..planners.diagnosis.suggest.suggest_options import SuggestOptions
 
-    integer("alternatives", alternatives, 1)
+    require_integer("alternatives", alternatives, 1)
     if name is not None:
-        text("name", name)
-    listed("node_groups", node_groups)
+        require_string("name", name)
+    require_list("node_groups", node_groups)
     groups = [[item] if isinstance(item, dict) else load_templates(str(item)) for item in node_groups]
     request = SuggestOptions(
         alternatives=alternatives,
@@ -87,14 +87,14 @@ def suggest(
     names = None if name is None else [name]
     options, cluster = search_options(search), cluster_from(instance)
     answer = find_suggestions(
-        cluster.snapshot, names, request, options, apply_changes, progress, **hooks(progress)
+        cluster.snapshot, names, request, options, apply_changes, progress, **progress_arguments(progress)
     )
     notes = (*cluster.notes, *unapplied_pools(cluster.snapshot))
     return Advice(with_notes_and_conditions(answer, notes, conditions_in(answer, cluster.snapshot)))
 
 
-@collected()
-@searching
+@collecting_errors()
+@with_search_keywords
 def what_if(
     instance: Instance,
     *changes: str | Path | dict[str, Any] | ChangeSet,
@@ -125,15 +125,17 @@ def what_if(
 
     options, cluster = search_options(search), cluster_from(instance)
     scenarios = [apply_changes(cluster.snapshot, read(item)) for item in changes]
-    answer = solve_all(cluster.snapshot, scenarios, options, progress, begin=begin, **hooks(progress))
+    answer = solve_all(
+        cluster.snapshot, scenarios, options, progress, begin=begin, **progress_arguments(progress)
+    )
     return Advice(
         with_notes_and_conditions(answer, (*cluster.notes, *unapplied_pools(cluster.snapshot))),
         tuple(scenario.snapshot for scenario in scenarios),
     )
 
 
-@collected()
-@searching
+@collecting_errors()
+@with_search_keywords
 def drain(
     instance: Instance,
     nodes: Sequence[str] | None = None,
@@ -168,14 +170,14 @@ def drain(
     from ..planners.disruption.moves.node_selection import chosen_nodes
 
     if nodes is not None:
-        listed("nodes", nodes)
+        require_list("nodes", nodes)
         nodes = tuple(nodes)
         if not nodes:
             raise KubestowError("nodes: must name at least one node, or be None for all")
         for each in nodes:
-            text("nodes", each)
+            require_string("nodes", each)
     if rolling is not None:
-        integer("rolling", rolling, 1)
+        require_integer("rolling", rolling, 1)
     try:
         labels = parse_selector(selector) if isinstance(selector, str) else selector
     except ValueError as error:
@@ -184,7 +186,9 @@ def drain(
     options, cluster = search_options(search), cluster_from(instance)
     request = DrainOptions(rolling=rolling, leave_unmovable=leave_unmovable, moves=moves or MoveOptions())
     selected = chosen_nodes(cluster.snapshot, dict.fromkeys(nodes or ()), labels, every=all_nodes)
-    answer = find_order(cluster.snapshot, selected, request, options, progress, **hooks(progress))
+    answer = find_order(
+        cluster.snapshot, selected, request, options, progress, **progress_arguments(progress)
+    )
     return Advice(
         with_notes_and_conditions(
             with_execution(answer, cluster.snapshot), cluster.notes, conditions_in(answer, cluster.snapshot)
@@ -192,8 +196,8 @@ def drain(
     )
 
 
-@collected()
-@searching
+@collecting_errors()
+@with_search_keywords
 def rebalance(
     instance: Instance,
     goal: MoveGoal,
@@ -227,17 +231,19 @@ def rebalance(
     from ..planners.disruption.rebalance.api import rebalance as search_moves
     from ..planners.disruption.rebalance.round import MoveRequest
 
-    one_of("goal", goal, GOALS)
+    require_one_of("goal", goal, GOALS)
     if max_moves is not None:
-        integer("max_moves", max_moves, 0)
-    text("price", price)
+        require_integer("max_moves", max_moves, 0)
+    require_string("price", price)
     if least is not None:
-        one_of("least", least, ("memory",))
+        require_one_of("least", least, ("memory",))
     request = MoveRequest(
-        goal=goal, most=max_moves, memory=bool(least), price=price, options=moves or MoveOptions()
+        goal=goal, max_moves=max_moves, memory=bool(least), price=price, options=moves or MoveOptions()
     )
     options, cluster = search_options(search), cluster_from(instance)
-    answer = search_moves(cluster.snapshot, request, options, progress, frontier=frontier, **hooks(progress))
+    answer = search_moves(
+        cluster.snapshot, request, options, progress, frontier=frontier, **progress_arguments(progress)
+    )
     return Advice(
         with_notes_and_conditions(
             with_execution(answer, cluster.snapshot), cluster.notes, conditions_in(answer, cluster.snapshot)
@@ -245,8 +251,8 @@ def rebalance(
     )
 
 
-@collected()
-@searching
+@collecting_errors()
+@with_search_keywords
 def provision(
     instance: Instance,
     node_groups: Sequence[str] | Catalogue = (),
@@ -273,7 +279,7 @@ def provision(
 
     catalogue = _catalogue(node_groups)
     begin = observer(progress).announce
-    text("group_label", group_label)
+    require_string("group_label", group_label)
     try:
         limit = None if max_price is None else in_millionths(max_price, MAX_TOTAL_PRICE)
     except ValueError as error:
@@ -289,13 +295,13 @@ def provision(
         progress,
         begin=begin,
         group_label=group_label,
-        **hooks(progress),
+        **progress_arguments(progress),
     )
     return Advice(with_notes_and_conditions(answer, (*cluster.notes, *notes)))
 
 
-@collected()
-@searching
+@collecting_errors()
+@with_search_keywords
 def consolidate(
     instance: Instance,
     node_groups: Sequence[str] | Catalogue = (),
@@ -324,11 +330,18 @@ def consolidate(
 
     catalogue = _catalogue(node_groups)
     begin = observer(progress).announce
-    text("group_label", group_label)
+    require_string("group_label", group_label)
     options, cluster = search_options(search), cluster_from(instance)
     catalogue, snapshot, notes = _offers(catalogue, cluster.snapshot, moving=True)
     answer = plan_consolidation(
-        snapshot, catalogue, apply_changes, moves, group_label, options, begin=begin, **hooks(progress)
+        snapshot,
+        catalogue,
+        apply_changes,
+        moves,
+        group_label,
+        options,
+        begin=begin,
+        **progress_arguments(progress),
     )
     return Advice(
         with_notes_and_conditions(
@@ -363,5 +376,5 @@ def _catalogue(node_groups: Sequence[str] | Catalogue) -> Catalogue | None:
 
     if isinstance(node_groups, Catalogue):
         return node_groups
-    listed("node_groups", node_groups)
+    require_list("node_groups", node_groups)
     return load_catalogue(node_groups) if node_groups else None

@@ -44,7 +44,7 @@ def admissible(snapshot: Snapshot) -> Snapshot:
     if snapshot.configuration is not None:
         check(snapshot.configuration, "")
     classes = PriorityClasses(snapshot.priority_classes)
-    pods = tuple(stored(pod, classes) for pod in snapshot.pods)
+    pods = tuple(with_defaults_and_priority(pod, classes) for pod in snapshot.pods)
     budgets = fill_status(snapshot.pod_disruption_budgets, pods, Scales(), snapshot.now)
     return replace(
         snapshot,
@@ -55,7 +55,7 @@ def admissible(snapshot: Snapshot) -> Snapshot:
     )
 
 
-def stored(pod: Pod, classes: PriorityClasses) -> Pod:
+def with_defaults_and_priority(pod: Pod, classes: PriorityClasses) -> Pod:
     """Return a pod with its defaults, and the priority of its class.
 
     Raises

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 from ..models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, DEFAULT_RELEASE_NOTE, KubeVersion
 from ..models.progress import ProgressListener, ignore_progress
 from ..models.snapshot import Snapshot
-from .arguments import integer, listed, text
+from .arguments import require_integer, require_list, require_string
 from .frames import Frame, frame
 from .shown import Shown
 
@@ -139,7 +139,7 @@ def load(
     from ..instances.manifests import load_snapshot
     from ..models.kubernetes.features import FeatureGates
 
-    text("feature_gates", feature_gates)
+    require_string("feature_gates", feature_gates)
     version = None if kube_version is None else release(kube_version)
     path = catalogue.locate(str(source))
     snapshot = load_snapshot(
@@ -188,9 +188,9 @@ def live(
     from ..instances.live.cluster import Target, live_snapshot
     from ..models.kubernetes.features import FeatureGates
 
-    text("feature_gates", feature_gates)
+    require_string("feature_gates", feature_gates)
     version = None if kube_version is None else release(kube_version)
-    listed("annotations", annotations)
+    require_list("annotations", annotations)
     snapshot = live_snapshot(
         Target(context, kubeconfig, kinds),
         annotations=annotations,
@@ -263,7 +263,7 @@ def cluster(
     from .builders.rounds import snapshot_of
     from .checks import admissible
 
-    text("feature_gates", feature_gates)
+    require_string("feature_gates", feature_gates)
     return Cluster(
         admissible(
             snapshot_of(
@@ -302,15 +302,15 @@ def generate(
     from ..instances.manifests import snapshot_of
 
     version = release(kube_version)
-    integer("seed", seed, 0)
-    text("family", family)
+    require_integer("seed", seed, 0)
+    require_string("family", family)
     snapshot = snapshot_of(registry.generate(family, seed, **knobs), name=f"{family}-{seed}")
     return Cluster(replace(snapshot, kube_version=version))
 
 
 def release(version: str, argument: str = "kube_version") -> KubeVersion:
     """Parse an argument that names a Kubernetes release."""
-    text(argument, version)
+    require_string(argument, version)
     return KubeVersion.parse(version, option=argument)
 
 
@@ -325,5 +325,5 @@ def weighted(cluster: Cluster, weight_by: str | None) -> Cluster:
     """Return a cluster whose placed pods are weighted (docs/objectives.md); None changes nothing."""
     if weight_by is None:
         return cluster
-    text("weight_by", weight_by)
+    require_string("weight_by", weight_by)
     return Cluster(replace(cluster.snapshot, weight_by="" if weight_by == "pods" else weight_by))

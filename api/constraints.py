@@ -58,9 +58,9 @@ def score_plugin(plugin: type[ScorePlugin], weight: int = 1) -> Iterator[None]:
     from ..framework.definitions.default_plugins import PRE_SCORE, SCORE
     from ..framework.definitions.registry import PluginEntry
     from ..solver.extensions import Extension, registered
-    from .arguments import integer
+    from .arguments import require_integer
 
-    integer("weight", weight, 1)
+    require_integer("weight", weight, 1)
     entry = PluginEntry(plugin.name, frozenset({PRE_SCORE, SCORE}), hints=False, weight=weight)
     with registered(Extension(entry, plugin)):
         yield

@@ -11,7 +11,7 @@ from ..encoders.devices.order import order_sensitive
 from ..encoders.problem import PodClass, Problem, VictimClass
 from ..models.progress import ProgressListener, ignore_progress
 from ..models.snapshot import Snapshot
-from ..planners.diagnosis.why.placeable import within
+from ..planners.diagnosis.why.placeable import options_for_step
 from ..solver.backends.interrupts import run_interruptibly
 from ..solver.deadline import Deadline
 from ..solver.options import SolveOptions
@@ -45,7 +45,7 @@ class Clock:
 
     def options(self, share: float = 1.0) -> SolveOptions:
         """Return the options for a step that may use a share of the remaining time."""
-        return within(self._options, self._deadline, share)
+        return options_for_step(self._options, self._deadline, share)
 
 
 def run_or_leave(work: Callable[[], T], stop: Callable[[], None]) -> T:

@@ -38,6 +38,6 @@ def observer(progress: ProgressCallback | None) -> Observer:
     return progress if isinstance(progress, Observer) else SILENT
 
 
-def hooks(progress: ProgressCallback | None) -> dict[str, Any]:
+def progress_arguments(progress: ProgressCallback | None) -> dict[str, Any]:
     """Return the `watch` and `waited` arguments of a planner."""
     return {"watch": observer(progress).watch, "waited": observer(progress).waited}

@@ -392,7 +392,7 @@ class StudiedFolder(Result):
 
     def to_frame(self) -> Frame:
         """Return a data frame with a row for each tier of each run that is done, or for its error."""
-        return frame(row.model_dump() for row in self.folder.of_plan())
+        return frame(row.model_dump() for row in self.folder.rows_in_plan_order())
 
 
 @dataclass(frozen=True, eq=False, repr=False)

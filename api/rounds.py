@@ -1,8 +1,8 @@
 """API functions that operate on one round, one for each command.
 
-Planners are imported inside each function, to keep `import kubestow` fast. The decorator `collected` gathers
-a note on each internal error that the search survives, and `searching` adds the search keywords to a
-function's signature.
+Planners are imported inside each function, to keep `import kubestow` fast. The decorator `collecting_errors`
+gathers a note on each internal error that the search survives, and `with_search_keywords` adds the search
+keywords to a function's signature.
 """
 
 from __future__ import annotations
@@ -20,15 +20,15 @@ from ..planners.certificates.certifier import certify
 from ..planners.comparison.sparing import time_to_spare_victims
 from ..planners.comparison.without_violations import with_alternative
 from ..planners.diagnosis.pending.summary import pending_causes, pending_summary
-from ..solver.failures import collected
-from .arguments import integer, text
+from ..solver.failures import collecting_errors
+from .arguments import require_integer, require_string
 from .builders.pods import PodBuilder
-from .checks import stored
+from .checks import with_defaults_and_priority
 from .clusters import Cluster, Instance, cluster_from, release, weighted
 from .notes import conditions_on, dict_with_notes, with_notes_and_conditions
-from .observer import hooks, observer
+from .observer import observer, progress_arguments
 from .results import Answer, Compared, Fitted, Pending, Solution, Traced, Upgraded
-from .search import Search, search_options, searching
+from .search import Search, search_options, with_search_keywords
 
 if TYPE_CHECKING:
     from ..models.eviction_limits import EvictionLimits
@@ -43,7 +43,7 @@ _PENDING_SECONDS: Final = 10.0
 """The default time limit of `pending`."""
 
 
-@searching
+@with_search_keywords
 def solve(
     instance: Instance,
     *,
@@ -91,7 +91,7 @@ def solve(
     elif export_tier is not None:
         raise KubestowError("export_tier: requires export_model")
     solved = solve_round(
-        cluster.snapshot, options, progress, follow_up=time_to_spare_victims, **hooks(progress)
+        cluster.snapshot, options, progress, follow_up=time_to_spare_victims, **progress_arguments(progress)
     )
     if export_model is not None and not solved.plan.stats.interrupted:
         content = exported(solved, options, export_tier, str(export_model))
@@ -115,7 +115,7 @@ def greedy(
 
     options = search_options({"prefer": prefer})
     cluster = weighted(cluster_from(instance), weight_by)
-    solved = solve_greedy_round(_with_limits(cluster, limits), options.prefer, **hooks(progress))
+    solved = solve_greedy_round(_with_limits(cluster, limits), options.prefer, **progress_arguments(progress))
     return _solution(cluster, solved, topology)
 
 
@@ -154,7 +154,7 @@ def compare(
 def compare(
     instance: Instance, *, against: str, progress: ProgressCallback | None = None, **search: Unpack[Search]
 ) -> Upgraded: ...
-@searching
+@with_search_keywords
 def compare(
     instance: Instance,
     *,
@@ -180,7 +180,7 @@ def compare(
     """
     from ..planners.apply.preconditions import with_preconditions
     from ..planners.comparison.compare import compare as compare_both
-    from ..planners.comparison.hindsight import hindsight
+    from ..planners.comparison.hindsight import compare_rescheduled
     from ..planners.comparison.upgrade import upgrade
 
     options = replace(search_options(search, one_round=True), certifier=certify)
@@ -188,13 +188,13 @@ def compare(
     if sum((against is not None, placements is not None, bool(reschedule))) > 1:
         raise KubestowError("against, placements and reschedule cannot be combined; choose one")
     if reschedule:
-        comparison = hindsight(
+        comparison = compare_rescheduled(
             cluster.snapshot,
             _selection(reschedule),
             moves or MoveOptions(),
             options,
             progress,
-            **hooks(progress),
+            **progress_arguments(progress),
         )
         return Compared(with_notes_and_conditions(comparison, cluster.notes))
     if against is None:
@@ -207,7 +207,7 @@ def compare(
             given=given,
             diagnose=pending_causes,
             without_violations=True,
-            **hooks(progress),
+            **progress_arguments(progress),
         )
         plans = {
             key: with_preconditions(getattr(comparison, key), cluster.snapshot)
@@ -258,8 +258,8 @@ def trace(instance: Instance, *, progress: ProgressCallback | None = None) -> Tr
     return Traced(dict_with_notes(document, cluster.notes, conditions_on(cluster.snapshot)), cluster.name)
 
 
-@collected()
-@searching
+@collecting_errors()
+@with_search_keywords
 def why(
     instance: Instance,
     name: str,
@@ -286,8 +286,8 @@ def why(
     def placeable(partial_answer: dict[str, Any]) -> None:
         observer(progress).announce(f"{describe_placement(partial_answer)}; computing the cost to other pods")
 
-    text("name", name)
-    integer("cores", cores, 1)
+    require_string("name", name)
+    require_integer("cores", cores, 1)
     options, cluster = search_options(search), cluster_from(instance)
     document = ask(
         cluster.snapshot, name, options, progress, on_placeable=placeable, headline=headline, cores=cores
@@ -297,7 +297,7 @@ def why(
     return Answer(dict_with_notes(document, cluster.notes, conditions))
 
 
-@collected()
+@collecting_errors()
 def explain(
     instance: Instance,
     pod: str,
@@ -318,7 +318,7 @@ def explain(
     from ..framework.runs.explain import explain as explain_pod
     from ..instances.notes.missing_kinds import missing_kinds_for_pod
 
-    text("pod", pod)
+    require_string("pod", pod)
     cluster = cluster_from(instance)
     snapshot = _with_limits(cluster, limits)
     document = explain_pod(snapshot, pod_key(cluster, pod), alone=alone, watch=observer(progress).watch)
@@ -329,8 +329,8 @@ def explain(
     return Answer(dict_with_notes(document, cluster.notes, conditions))
 
 
-@collected()
-@searching
+@collecting_errors()
+@with_search_keywords
 def pending(
     instance: Instance, *, progress: ProgressCallback | None = None, **search: Unpack[Search]
 ) -> Pending:
@@ -351,8 +351,8 @@ def pod_key(cluster: Cluster, pod: str, namespace: str | None = None) -> str:
     return full_name(cluster.snapshot, pod, namespace)
 
 
-@collected()
-@searching
+@collecting_errors()
+@with_search_keywords
 def fit(
     instance: Instance,
     pod: PodBuilder | str | Path,
@@ -384,7 +384,7 @@ def fit(
     from ..planners.capacity.fit import fit as fit_copies
 
     if most is not None:
-        integer("most", most, 1)
+        require_integer("most", most, 1)
     options, cluster = search_options(search), cluster_from(instance)
     snapshot = cluster.snapshot
     if isinstance(pod, Path) or (isinstance(pod, str) and _names_file(pod, snapshot)):
@@ -392,12 +392,12 @@ def fit(
     elif isinstance(pod, str):
         template = template_of(snapshot, pod)
     elif isinstance(pod, PodBuilder):
-        defaulted = stored(pod.build(), PriorityClasses(snapshot.priority_classes))
-        template = Template(PodFactory(snapshot).mutated(defaulted))
+        defaulted = with_defaults_and_priority(pod.build(), PriorityClasses(snapshot.priority_classes))
+        template = Template(PodFactory(snapshot).with_admission_changes(defaulted))
     else:
         raise KubestowError(f"{pod!r} is not a pod; pass a builder, a pod name or a Path")
     request = FitOptions(most=most, evict=evict, ignore_pending=ignore_pending)
-    answer = fit_copies(snapshot, template, request, options, progress, **hooks(progress))
+    answer = fit_copies(snapshot, template, request, options, progress, **progress_arguments(progress))
     profiled = replace(snapshot, configuration=template.configuration or snapshot.configuration)
     conditions = conditions_of(profiled, ((member, None) for member in template.members or (template.pod,)))
     return Fitted(with_notes_and_conditions(answer, (*cluster.notes, *template.notes), conditions))

@@ -47,7 +47,7 @@ TYPES: Final[Mapping[str, tuple[tuple[type, ...], str]]] = {
 """The accepted types of each `SolveOptions` field, and their description in errors."""
 
 
-def searching(function: F) -> F:
+def with_search_keywords(function: F) -> F:
     """List the `Search` keywords, with types and defaults, in a function's run-time signature."""
     signature, defaults = inspect.signature(function), SolveOptions()
     *named_parameters, var_keywords = signature.parameters.values()

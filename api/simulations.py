@@ -24,14 +24,14 @@ from ..simulation import prometheus
 from ..simulation.engine import Simulation
 from ..simulation.greedy import GreedyScheduler
 from ..simulation.summary import document_of
-from ..solver.failures import collected
-from .arguments import one_of, text
+from ..solver.failures import collecting_errors
+from .arguments import require_one_of, require_string
 from .clusters import release, with_release
 from .notes import conditions_on, dict_with_notes
 from .results import Simulated
 
 
-@collected()
+@collecting_errors()
 def simulate(
     scenario: str | Path | Scenario,
     *,
@@ -60,11 +60,11 @@ def simulate(
     show_progress : bool
         Write progress to stderr.
     """
-    one_of("scheduler", scheduler, ("greedy", "optimal", "both"))
+    require_one_of("scheduler", scheduler, ("greedy", "optimal", "both"))
     if log and metrics and Path(log).resolve() == Path(metrics).resolve():
         raise KubestowError("log and metrics must be different files")
     for keyword, value in (("context", context), ("kubeconfig", kubeconfig)):
-        text(keyword, value)
+        require_string(keyword, value)
         if value and not live:
             raise KubestowError(f"{keyword}: requires live=True")
     if not isinstance(scenario, Scenario):
@@ -93,7 +93,7 @@ def read_scenario(
     watch: ProgressListener = ignore_progress,
 ) -> Scenario:
     """Load a scenario with all notes in its snapshot. `live` names a cluster to use in place of its own."""
-    text("feature_gates", feature_gates)
+    require_string("feature_gates", feature_gates)
     cluster = None if live is None else lambda gates: live_snapshot(live, feature_gates=gates, listener=watch)
     loaded = load_scenario(
         scenarios.locate(name), catalogue.locate, FeatureGates.parse(feature_gates), cluster

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Any, Unpack
 
 from ..models.errors import KubestowError
 from ..models.results.study_run import StudySession
-from .arguments import listed
+from .arguments import require_list
 from .clusters import Cluster, cluster_from, weighted
 from .notes import with_notes_and_conditions
 from .results import Studied, StudiedFolder
-from .search import Search, search_options, searching
+from .search import Search, search_options, with_search_keywords
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -38,7 +38,7 @@ class Study:
         As in `solve`; `workers` instances are solved at a time, and `time_limit` is for each.
     """
 
-    @searching
+    @with_search_keywords
     def __init__(
         self,
         instances: Iterable[Instance],
@@ -50,7 +50,7 @@ class Study:
     ) -> None:
         from ..studies.external import ExternalScheduler
 
-        listed("instances", instances)
+        require_list("instances", instances)
         self.weight_by = weight_by
         self.instances = tuple(instances)
         self.options = search_options(search, one_round=True)
@@ -140,6 +140,6 @@ def run_into(
     from ..reports.studies.progress import StudyProgress
     from ..studies import pace, session
 
-    with nullcontext(pace.Pace()) if quiet else StudyProgress(sys.stderr) as listener:
+    with nullcontext(pace.RunCounter()) if quiet else StudyProgress(sys.stderr) as listener:
         done = session.run_study(file, folder, options, listener, interrupted, **storage_options)
     return StudySession(folder=folder, **done._asdict())

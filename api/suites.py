@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from ..instances.parsing.documents import load_document
-from ..instances.parsing.raw_objects import plain
+from ..instances.parsing.raw_objects import to_json_value
 from ..instances.suites.best_known import load_known
 from ..instances.suites.create import new_suite
 from ..instances.suites.file import load_suite, read_suite
@@ -86,7 +86,7 @@ class JudgedSuite:
         if entry is None:
             return None
         _, document = load_document(file, "a suite", "one suite")
-        return with_scheduler(Path(file).read_bytes(), plain(document), entry)
+        return with_scheduler(Path(file).read_bytes(), to_json_value(document), entry)
 
 
 def first_run(

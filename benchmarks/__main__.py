@@ -7,7 +7,7 @@ import argparse
 import os
 import sys
 
-from kubestow.solver.failures import STRICT
+from kubestow.solver.failures import STRICT_ENV_VAR
 
 from . import load_all, page
 from .gate import command as gate
@@ -18,7 +18,7 @@ from .runner import run, stored_rows_in_order
 def main() -> None:
     if sys.argv[1:2] == ["gate"]:
         sys.exit(gate.main(sys.argv[2:]))
-    os.environ[STRICT] = "1"
+    os.environ[STRICT_ENV_VAR] = "1"
     specs = load_all()
     options = _parse_arguments(specs)
     for name in options.names or specs:

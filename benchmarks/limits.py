@@ -12,7 +12,7 @@ from kubestow.instances.traces.openb import load_openb
 from kubestow.instances.traces.openb_options import OpenbOptions
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.snapshot import Snapshot
-from kubestow.solver.api import BUILDING_PHASE, load_solver, solve
+from kubestow.solver.api import PLAN_DOCUMENT_PHASE, load_solver, solve
 from kubestow.solver.options import SolveOptions
 
 from .openb import TRACE
@@ -46,12 +46,12 @@ def measure(instance: str, release: str, seconds: float) -> dict[str, Any]:
     plan = solve(snapshot, SolveOptions(time_limit=seconds, workers=2), watch=record_phase)
     end = time.monotonic()
     # If greedy uses up the limit, there is no search, and the plan document is built next.
-    search_start = phase_starts.get(FIRST_SEARCH_PHASE, phase_starts[BUILDING_PHASE])
+    search_start = phase_starts.get(FIRST_SEARCH_PHASE, phase_starts[PLAN_DOCUMENT_PHASE])
     return {
         "nodes": len(snapshot.nodes),
         "pods": len(snapshot.pods),
         "greedy": search_start - start,
-        "words": end - phase_starts[BUILDING_PHASE],  # building and replaying the plan document
+        "words": end - phase_starts[PLAN_DOCUMENT_PHASE],  # building and replaying the plan document
         "over": end - start - seconds,
         "processor": _cpu_seconds() - cpu_start,
         "status": plan.status,

@@ -31,7 +31,7 @@ def measure(shape: str, nodes: int, seconds: float) -> dict[str, Any]:
     assert local.best is not None
     # The first tier that has a cost; tiers are numbered from 1.
     tier = next((k for k, cost in enumerate(local.best.costs, start=1) if cost), 1)
-    local.floor = lambda costs_above: -1  # an unreachable lower bound, so the search never stops early
+    local.lower_bound = lambda costs_above: -1  # an unreachable lower bound, so the search never stops early
     initial_moves = local.moves
     start = time.process_time()
     deadline = Deadline.after(seconds)

@@ -271,9 +271,9 @@ def parse_labels(ctx: click.Context, param: click.Parameter, value: str | None) 
 
 def parse_namespace(ctx: click.Context, param: click.Parameter, value: str | None) -> str | None:
     """Read ``-n``: the name of a namespace."""
-    from ..models.validation.creation.names import label_name
+    from ..models.validation.creation.names import label_name_error
 
-    if value is not None and (error := label_name(value)):
+    if value is not None and (error := label_name_error(value)):
         raise click.BadParameter(f"a namespace {error}")
     return value
 

@@ -8,7 +8,7 @@ The formulas in this package share a notation:
 
     y[c,n]        the number of pods of class c that are placed on node n
     evicted[v]    the number of evicted pods of victim class v
-    lands(c, n)   a Boolean that is true if a pod of class c is placed on n (`Context.lands`)
+    lands(c, n)   a Boolean that is true if a pod of class c is placed on n (`Context.placement_literal`)
     a -> b        a implies b
 """
 

@@ -7,7 +7,7 @@ filters that do not depend on other pods. In array shapes, N is the number of no
 A *victim class* holds the running pods of one node whose eviction costs and frees the same. Job queues have a
 separate notion of that name (`queue_preemption.victim_class`), here called a pod's *queue class*: only the
 queues that list it may preempt the pod. `PodInfo.cls` is equal for pods that no filter or score can
-distinguish, and `PodInfo.unit` for pods with equivalent labels, affinity terms and host ports.
+distinguish, and `PodInfo.count_class` for pods with equivalent labels, affinity terms and host ports.
 """
 
 from __future__ import annotations
@@ -19,18 +19,18 @@ import numpy as np
 
 from ..framework.cycle.runtime import framework_for
 from ..framework.definitions.arrays import ArrayPool
-from ..framework.dra.extended import offered, requested
+from ..framework.dra.extended import device_backed_resources, nodes_with_allocatable
 from ..framework.index.signature import signature
 from ..framework.planning.measures.weights import weights_of
 from ..framework.plugins.node_resources_fit import resource_demand
 from ..framework.rules.budgets import budgets, charged_budgets
 from ..framework.rules.eviction_limits import never_evict_mask
-from ..framework.rules.eviction_units import preemptor_nodes, unit_group, units
+from ..framework.rules.eviction_units import eviction_units, preemptor_nodes, unit_group
 from ..framework.rules.preemptor_priority import min_preemptor_priority
 from ..framework.rules.queue_preemption import victim_class
 from ..framework.state.state import State
 from ..framework.volumes.signature import VolumeSignatures
-from ..models.checkpoints import checked
+from ..models.checkpoints import with_checkpoints
 from ..models.kubernetes.queueing import UNQUEUED
 from ..models.progress import ProgressListener, ignore_progress
 from . import ENCODERS
@@ -81,14 +81,14 @@ def build_problem(
     listener("finding classes: pods")
     state = State.initial(cluster)
     all_budgets = tuple(budgets(cluster))
-    devices = device_problem(cluster, state, None if mobility is None else mobility.successors)
+    devices = device_problem(cluster, state, None if mobility is None else mobility.replacement_by_pod)
     class_key = _refined_class_key(cluster, _class_key(cluster, devices), mobility)
     pods_by_key: dict[Hashable, list[int]] = {}
-    for i in checked(cluster.pending, 1):
+    for i in with_checkpoints(cluster.pending, 1):
         pods_by_key.setdefault(class_key(i), []).append(i)
     static_masks = {
         key: framework_for(cluster, pods[0]).static_mask(pods[0])
-        for key, pods in checked(pods_by_key.items())
+        for key, pods in with_checkpoints(pods_by_key.items())
     }
     if mobility is None:
         reach = _preemptor_reach(cluster, pods_by_key, static_masks)
@@ -121,7 +121,10 @@ def _refined_class_key(
     """Extend a class key so that pods stay apart if the objective or the move rules distinguish them."""
     move_keys = {} if mobility is None else mobility.distinctions
     weights = weights_of(cluster).of_pod
-    queried, protected = cluster.asked, cluster.kept  # each set of pods has a tier (`encoders.scheduled`)
+    queried, protected = (
+        cluster.queried_pods,
+        cluster.protected_pods,
+    )  # each set of pods has a tier (`encoders.scheduled`)
     if not (queried or protected or move_keys or weights):
         return class_key
     return lambda i: (i in queried, i in protected, move_keys.get(i), weights.get(i), class_key(i))
@@ -139,13 +142,13 @@ def _class_key(cluster: Cluster, devices: DeviceProblem | None) -> Callable[[int
 
     def key(i: int) -> Hashable:
         info = cluster.pods[i]
-        private = devices.private[i]
+        private = devices.private_claims[i]
         specs = tuple(devices.spec(claim) for claim in private)
         all_private = len(private) == len(info.pod.spec.resource_claims)
         if not private or not all_private or not all(may_merge(spec) for spec in specs):
             return info.cls
         numbers = tuple(spec.number for spec in specs)
-        return (info.unit, *signature(info, volumes.of(i), numbers))
+        return (info.count_class, *signature(info, volumes.of(i), numbers))
 
     return key
 
@@ -163,11 +166,12 @@ def _pod_class(
         priority=info.priority,
         preempts=info.preempts,
         request=np.array(demand or [0] * len(cluster.resources), dtype=cluster.dtype),
-        bounded=demand is not None,
+        checks_resources=demand is not None,
         mask=static_mask,
         limit=np.multiply(static_mask, len(pods), dtype=np.int64),
-        served={
-            cluster.resource_index[name]: ~offered(cluster, name) for name in requested(cluster, info.index)
+        served_by_devices={
+            cluster.resource_index[name]: ~nodes_with_allocatable(cluster, name)
+            for name in device_backed_resources(cluster, info.index)
         },
     )
     for family in ENCODERS:
@@ -233,7 +237,14 @@ def _preemptible_classes(
             continue
         charged_pdbs = () if info.terminating else tuple(charged_budgets(cluster, i))
         atomic_group = None if group is None else group.index
-        traits = (info.cls, info.usage, info.guard, info.terminating, min_priority, claims.get(i, ()))
+        traits = (
+            info.cls,
+            info.usage,
+            info.min_priority_to_violate_pdb,
+            info.terminating,
+            min_priority,
+            claims.get(i, ()),
+        )
         pods_by_key.setdefault(_VictimKey(node, atomic_group, charged_pdbs, traits), []).append(i)
     return _victim_classes(cluster, pods_by_key)
 
@@ -244,9 +255,9 @@ def _moving_classes(
     """Return the movable pods, grouped by the resources they free and their replacement's class."""
     claims = _reserved_claims(state)
     pods_by_key: dict[_VictimKey, list[int]] = {}
-    for i, successor in mobility.successors.items():
+    for i, successor in mobility.replacement_by_pod.items():
         info = cluster.pods[i]
-        traits = (class_key(successor), info.unit, info.usage, claims.get(i, ()))
+        traits = (class_key(successor), info.count_class, info.usage, claims.get(i, ()))
         key = _VictimKey(int(state.node_of[i]), None, mobility.charges[i], traits)
         pods_by_key.setdefault(key, []).append(i)
     return _victim_classes(cluster, pods_by_key)
@@ -265,14 +276,16 @@ def _unevictable_groups(cluster: Cluster, reach: _PreemptorReach, protected: Boo
             return queue_class not in reach.queue_classes
         return bool(cluster.pods[i].priority >= reach.max_priority[list(preemptor_nodes(cluster, i))].max())
 
-    # `Group.unit` lists the running pods that are evicted together.
-    return frozenset(group.index for group in units(cluster) if any(map(is_unevictable, group.unit)))
+    # `Group.evicted_together` lists the running pods that are evicted together.
+    return frozenset(
+        group.index for group in eviction_units(cluster) if any(map(is_unevictable, group.evicted_together))
+    )
 
 
 def _victim_classes(cluster: Cluster, pods_by_key: dict[_VictimKey, list[int]]) -> tuple[VictimClass, ...]:
     return tuple(
         _victim_class(cluster, index, key, pods)
-        for index, (key, pods) in enumerate(checked(pods_by_key.items()))
+        for index, (key, pods) in enumerate(with_checkpoints(pods_by_key.items()))
     )
 
 
@@ -287,8 +300,8 @@ def _victim_class(cluster: Cluster, index: int, key: _VictimKey, pods: Iterable[
         priority=infos[0].priority,
         min_preemptor_priority=min_preemptor_priority(cluster, infos[0].index),
         usage=cluster.usage[infos[0].index],
-        free=infos[0].terminating,
-        guard=infos[0].guard,
+        terminating=infos[0].terminating,
+        min_priority_to_violate_pdb=infos[0].min_priority_to_violate_pdb,
         charges=key.charged_pdbs,
         unit=key.atomic_group,
     )

@@ -8,7 +8,7 @@ For the pod limit (*slots*), request and usage are 1. An overcommitted node reje
 resource, so its row is enforced only if such a pod is placed there. Checking the final state is enough,
 because the last pod to be bound sees all others, and no victim leaves after its preemptor.
 
-A class is `bounded` if its scheduler profile checks resources and slots at all.
+A class is `checks_resources` if its scheduler profile checks resources and slots at all.
 
 Units: milli-CPU, bytes, integer counts. Source: kube-scheduler 1.34.1 noderesources/fit.go.
 """
@@ -44,7 +44,9 @@ def encode(ctx: Context) -> None:
     problem = ctx.problem
     resources = problem.cluster.resources
     for node, node_name in enumerate(problem.cluster.node_names):
-        classes = problem.asking(name, ctx.classes_on(node))  # those whose profile has this filter
+        classes = problem.classes_filtered_by(
+            name, ctx.classes_on(node)
+        )  # those whose profile has this filter
         if not classes:
             continue
         victims = problem.victims_on.get(node, ())
@@ -56,17 +58,22 @@ def encode(ctx: Context) -> None:
             amounts = {
                 c.index: amount
                 for c, amount in zip(classes, request, strict=True)
-                if amount > 0 and not (c.served and _is_served_by_devices(c, r, node))
+                if amount > 0 and not (c.served_by_devices and _is_served_by_devices(c, r, node))
             }
             requesting = [c for c in classes if c.index in amounts]
             if requesting:
                 terms = ctx.placed(requesting, [node]).weighted(list(amounts.values()))
                 terms.extend(evicted.weighted([-amount for amount in usage]))
                 _add_capacity_row(
-                    ctx, node, requesting, terms, int(problem.free_now[r, node]), f"{resource}[{node_name}]"
+                    ctx,
+                    node,
+                    requesting,
+                    terms,
+                    int(problem.initial_free[r, node]),
+                    f"{resource}[{node_name}]",
                 )
         slots = ctx.placed(classes, [node]).extend(evicted, -1)
-        _add_capacity_row(ctx, node, classes, slots, int(problem.slots_now[node]), f"pods[{node_name}]")
+        _add_capacity_row(ctx, node, classes, slots, int(problem.initial_slots[node]), f"pods[{node_name}]")
 
 
 def _add_capacity_row(
@@ -81,30 +88,33 @@ def _add_capacity_row(
         add_at_most(*args, name=label)
         return
     for cls in requesting:
-        add_at_most(*args, when=ctx.lands(cls, [node]), name=label)
+        add_at_most(*args, when=ctx.placement_literal(cls, [node]), name=label)
 
 
 def _is_served_by_devices(cls: PodClass, r: int, node: int) -> bool:
     """Whether the node provides extended resource r through DRA devices, which other rows limit."""
-    return r in cls.served and bool(cls.served[r][node])
+    return r in cls.served_by_devices and bool(cls.served_by_devices[r][node])
 
 
 def must_bind_last(problem: Problem, cls: PodClass, others: Sequence[PodClass]) -> bool:
     """Whether a class uses capacity that its own profile does not check but another's does."""
     unchecked = (problem.cluster.usage[cls.pod] > 0) & (cls.request == 0)
-    return any((c.bounded and not cls.bounded) or bool((unchecked & (c.request > 0)).any()) for c in others)
+    return any(
+        (c.checks_resources and not cls.checks_resources) or bool((unchecked & (c.request > 0)).any())
+        for c in others
+    )
 
 
 def limit(problem: Problem, cls: PodClass) -> Ints | None:
     """Bound the class's pods on each node by its free capacity, with every possible victim evicted."""
-    if not cls.bounded:
+    if not cls.checks_resources:
         return None
-    max_pods: Ints = problem.most_slots
+    max_pods: Ints = problem.max_slots
     for r, request in enumerate(cls.request.tolist()):
         if request > 0:
-            fitting = problem.most_free[r] // request  # negative on an overcommitted node
-            if r in cls.served:  # no limit on the nodes where DRA devices provide the resource
-                fitting = np.where(cls.served[r], max_pods, fitting)
+            fitting = problem.max_free[r] // request  # negative on an overcommitted node
+            if r in cls.served_by_devices:  # no limit on the nodes where DRA devices provide the resource
+                fitting = np.where(cls.served_by_devices[r], max_pods, fitting)
             max_pods = np.minimum(max_pods, fitting)
     return max_pods
 

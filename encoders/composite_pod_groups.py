@@ -36,7 +36,7 @@ from .pod_groups import (
     follow_running_members,
     remaining_members,
     restrict_to_domains,
-    starts,
+    start_literal,
 )
 from .terms import Terms
 
@@ -60,10 +60,10 @@ def applies(problem: Problem) -> bool:
 def encode(ctx: Context) -> None:
     """Add the rows of every tree that may gain members and whose pending pods are all in the problem."""
     for root in composites(ctx.problem.cluster):
-        can_start = root.waits is None  # `waits` is the reason why no member can be placed
+        can_start = root.waiting_reason is None  # `waiting_reason` is the reason why no member can be placed
         if can_start and root.pending and _has_all_members(ctx.problem, root):
             _gains_members(ctx, root)
-            for composite in root.inner():
+            for composite in root.composites_in_subtree():
                 for key in composite.topology_keys:
                     _keep_in_one_domain(ctx, composite, key)
 
@@ -76,7 +76,7 @@ def _has_all_members(problem: Problem, root: Composite) -> bool:
 def _gains_members(ctx: Context, group: Group) -> cp_model.IntVar | None:
     """Return the literal that is true whenever a member of a group is newly placed; None if none can be."""
     if not isinstance(group, Composite):
-        return starts(ctx, group) if group.pending else None
+        return start_literal(ctx, group) if group.pending else None
     child_literals = [_gains_members(ctx, child) for child in group.children]
     below = [literal for literal in child_literals if literal is not None]
     if not below:

@@ -1,12 +1,12 @@
 """`Context`: a CP-SAT model under construction, with the variables that all encoders share.
 
 There are two kinds of decision variables. y[c,n] is the number of pods of class c placed on node n, and
-evicted[v] the number of evicted pods of victim class v. Encoders use them through `count`, `placed`, `lands`
-and `evicted`. A class has no variable for a node that it cannot use, and helper literals (Boolean variables)
-are created on first use. Variables are named so that exported models are readable.
+evicted[v] the number of evicted pods of victim class v. Encoders use them through `count`, `placed`,
+`placement_literal` and `evicted`. A class has no variable for a node that it cannot use, and helper literals
+(Boolean variables) are created on first use. Variables are named so that exported models are readable.
 
-`checked` and `checkpoint` report the work done, so that a time limit or Ctrl-C can interrupt a long build.
-Handling eight existing variables counts as one unit of work, like creating one.
+`with_checkpoints` and `checkpoint` report the work done, so that a time limit or Ctrl-C can interrupt a long
+build. Handling eight existing variables counts as one unit of work, like creating one.
 """
 
 from __future__ import annotations
@@ -15,7 +15,8 @@ from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
 import numpy as np
 
-from ..models.checkpoints import checked, checkpoint
+from ..models.checkpoints import checkpoint, with_checkpoints
+from ..models.released_names import with_released_names
 from .linear import LOWEST, add_row
 from .terms import Goal, Terms
 
@@ -31,6 +32,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
+@with_released_names
 class Context:
     """Variables of one CP-SAT model over one `Problem`."""
 
@@ -44,13 +46,13 @@ class Context:
         pods = problem.cluster.pods
         self.counts: dict[tuple[int, int], cp_model.IntVar] = {}
         """The variables y[c,n], by (class index, node)."""
-        self._limits = [cls.limit.tolist() for cls in checked(problem.classes)]
+        self._limits = [cls.limit.tolist() for cls in with_checkpoints(problem.classes)]
         self._counts_by_class: list[dict[int, cp_model.IntVar]] = []
         self._classes_on: dict[int, list[PodClass]] = {}
         self._add_placement_variables()
         self.evictions: dict[int, cp_model.IntVar] = {
             v.index: self.model.new_int_var(0, v.size, f"evicted[{pods[v.pod].key}]")
-            for v in checked(problem.victims)
+            for v in with_checkpoints(problem.victims)
         }
         """The variables evicted[v], by the index of the victim class."""
         self.bought: dict[int, cp_model.IntVar] = {
@@ -143,7 +145,7 @@ class Context:
                 name=name,
             )
 
-    def lands(self, cls: PodClass, nodes: Sequence[int] | Bools) -> cp_model.IntVar | None:
+    def placement_literal(self, cls: PodClass, nodes: Sequence[int] | Bools) -> cp_model.IntVar | None:
         """Return a literal that is implied by placing a pod of the class on one of the nodes.
 
         It may also be true without a placement. None if no pod of the class can be placed there.
@@ -166,7 +168,7 @@ class Context:
                 self._placed_literals[key] = literal
         return self._placed_literals[key]
 
-    def any_bought(self, nodes: Iterable[int]) -> cp_model.IntVar | None:
+    def any_node_exists(self, nodes: Iterable[int]) -> cp_model.IntVar | None:
         """Return a literal that is true exactly if one of the nodes exists; None if one always does."""
         node_tuple = tuple(nodes)
         if not self.bought or any(n not in self.bought for n in node_tuple):
@@ -180,7 +182,7 @@ class Context:
 
         return self.memo(("any bought", node_tuple), new_literal)
 
-    def all_gone(self, victim: VictimClass) -> cp_model.IntVar:
+    def all_evicted(self, victim: VictimClass) -> cp_model.IntVar:
         """Return a literal that implies that every pod of the victim class is evicted."""
         variable = self.evictions[victim.index]
         if victim.size == 1:

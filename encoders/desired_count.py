@@ -26,7 +26,7 @@ from ..framework.rules.groups import Group, groups
 from ..models import tiers
 from .family import Family
 from .linear import add_at_most
-from .pod_groups import chosen_domain, classes_of, remaining_members, starts
+from .pod_groups import chosen_domain, classes_of, remaining_members, start_literal
 from .terms import Terms
 
 if TYPE_CHECKING:
@@ -46,11 +46,11 @@ def encode(ctx: Context) -> None:
     cost = Terms()
     for group in groups(ctx.problem.cluster):
         classes = classes_of(ctx.problem, group)
-        can_start = group.waits is None  # otherwise no member can be placed in any cluster state
+        can_start = group.waiting_reason is None  # otherwise no member can be placed in any cluster state
         if group.desired_count is not None and group.topology_keys and can_start and classes:
             template = next(c for c in classes if group.pending[0] in c.pods)
             shortfall = ctx.model.new_int_var(0, group.desired_count, f"shortfall[{group.key}]")
-            missing = Terms().add(starts(ctx, group), upper=1, coefficient=group.desired_count)
+            missing = Terms().add(start_literal(ctx, group), upper=1, coefficient=group.desired_count)
             for members in (
                 ctx.placed(classes),
                 remaining_members(ctx, group),
@@ -87,10 +87,10 @@ def _max_pods(ctx: Context, template: PodClass, node: int) -> int:
     if demand is None:
         return UNLIMITED_PODS
     victims = problem.victims_on.get(node, ())
-    max_pods = int(problem.slots_now[node]) + sum(v.size for v in victims)
+    max_pods = int(problem.initial_slots[node]) + sum(v.size for v in victims)
     for r, request in enumerate(demand):
         if request > 0:
-            free = int(problem.free_now[r, node]) + sum(int(v.usage[r]) * v.size for v in victims)
+            free = int(problem.initial_free[r, node]) + sum(int(v.usage[r]) * v.size for v in victims)
             max_pods = min(max_pods, free // int(request))
     return max_pods
 
@@ -114,10 +114,10 @@ def _limit_by_free_capacity(ctx: Context, template: PodClass, node: int, room: T
                 terms.extend(ctx.placed([c], [node]), int(usage[c.pod][r]))
             for v in victims:
                 terms.extend(ctx.evicted([v]), -int(v.usage[r]))
-            free = int(problem.free_now[r, node])
+            free = int(problem.initial_free[r, node])
             add_at_most(ctx.model, terms.coefficients, terms.variables, terms.uppers, free, when=used)
     slots = Terms().extend(room).extend(ctx.placed(classes, [node])).extend(ctx.evicted(victims), -1)
-    free = int(problem.slots_now[node])
+    free = int(problem.initial_slots[node])
     add_at_most(ctx.model, slots.coefficients, slots.variables, slots.uppers, free, when=used)
 
 

@@ -8,7 +8,7 @@ entry of its `firstAvailable` list.
 
 A *shared* device may be allocated to several claims at once. A `View` holds the devices that one node can
 access. Pods and nodes are indices into the `Cluster`, and N is the number of nodes. `Device` (in
-`framework.dra.devices`) explains `content`, `identity` and `barred`. Equal claims have an equal
+`framework.dra.devices`) explains `content`, `identity` and `needs_disabled_gate`. Equal claims have an equal
 `spec.number`.
 """
 
@@ -22,7 +22,7 @@ import numpy as np
 
 from ..framework.dra.candidates import candidates
 from ..framework.dra.claims import MAX_RESULTS
-from ..framework.dra.extended import claim_for, requested, served_resources
+from ..framework.dra.extended import claim_for, device_backed_resources, served_resources
 from ..framework.dra.index import DeviceIndex
 from ..framework.dra.taints import tolerated
 from ..framework.rules.preemptor_priority import min_preemptor_priority
@@ -90,7 +90,7 @@ class DeviceProblem:
     ----------
     movable : container of int, optional
         The running pods that may move, in a round in which none is preempted.
-    private : dict
+    private_claims : dict
         Pending pod -> its private claims, in the pod's order.
     common : dict
         Claim key -> its pending pods for which devices are allocated or checked.
@@ -106,7 +106,7 @@ class DeviceProblem:
     index: DeviceIndex
     claims: ClaimState
     movable: Container[int] | None = None
-    private: dict[int, tuple[str, ...]] = field(default_factory=dict)
+    private_claims: dict[int, tuple[str, ...]] = field(default_factory=dict)
     common: dict[str, list[int]] = field(default_factory=dict)
     blocked: set[int] = field(default_factory=set)
     distinct_devices: bool = False
@@ -121,7 +121,7 @@ class DeviceProblem:
 
     def private_specs(self, pod: int, node: int) -> tuple[ClaimSpec, ...]:
         """Return the specifications of a pod's private claims on a node, including extended resources."""
-        specs = tuple(self.spec(key) for key in self.private.get(pod, ()))
+        specs = tuple(self.spec(key) for key in self.private_claims.get(pod, ()))
         extended = served_resources(self.cluster, pod, node)
         if extended:
             specs += (self.index.specs.of(claim_for(self.cluster.pods[pod].pod, extended)),)
@@ -129,7 +129,7 @@ class DeviceProblem:
 
     def private_keys(self, pod: int, node: int) -> tuple[str, ...]:
         """Return the keys of the same claims, in the same order."""
-        keys = self.private.get(pod, ())
+        keys = self.private_claims.get(pod, ())
         if served_resources(self.cluster, pod, node):
             keys += (f"{self.cluster.pods[pod].key}-extended-resources",)
         return keys
@@ -200,7 +200,9 @@ class DeviceProblem:
 
     def usable(self, alternative: Alternative, device: Device) -> bool:
         """Whether taints, gates and capacities allow an alternative to use a device."""
-        if device.barred or (device.taints and not tolerated(device.taints, alternative.tolerations)):
+        if device.needs_disabled_gate or (
+            device.taints and not tolerated(device.taints, alternative.tolerations)
+        ):
             return False
         return _has_enough_capacity(alternative, device)
 
@@ -210,9 +212,9 @@ class DeviceProblem:
         Counts the free or releasable devices that match each exact request, on nodes with a nonzero `limit`.
         """
         max_pods = limit.copy()
-        specs = tuple(self.spec(key) for key in self.private.get(pod, ()))
+        specs = tuple(self.spec(key) for key in self.private_claims.get(pod, ()))
         # The claim for extended resources depends on the node.
-        same_on_all_nodes = not requested(self.cluster, pod)
+        same_on_all_nodes = not device_backed_resources(self.cluster, pod)
         for node in np.flatnonzero(limit).tolist():
             for spec in specs if same_on_all_nodes else self.private_specs(pod, node):
                 max_pods[node] = min(max_pods[node], self._max_claims(spec, node))
@@ -251,7 +253,7 @@ class DeviceProblem:
         if kind.holder is None:
             return True
         consumers = self.claims.reserved.get(kind.holder, frozenset())
-        if kind.holder in self.index.never_deallocated and not self.is_released_with(consumers):
+        if kind.holder in self.index.kept_by_post_filter and not self.is_released_with(consumers):
             return False
         return all(isinstance(i, int) and self._may_leave(i) for i in consumers)
 
@@ -304,7 +306,15 @@ class DeviceProblem:
             else:
                 taints = tuple((taint.key, taint.value, taint.effect) for taint in device.taints)
                 access = None if accessible_nodes is None else accessible_nodes.tobytes()
-                kind_key = (device.content, taints, device.counters, device.barred, holder, nodes, access)
+                kind_key = (
+                    device.content,
+                    taints,
+                    device.counters,
+                    device.needs_disabled_gate,
+                    holder,
+                    nodes,
+                    access,
+                )
             if kind_key not in kinds:
                 kinds[kind_key] = DeviceKind(len(kinds), [], holder, accessible_nodes)
             kinds[kind_key].devices.append(device)
@@ -316,7 +326,7 @@ class DeviceProblem:
         holders: dict[int, str] = {}
         for key, allocation in self.claims.allocations.items():
             for result in allocation.results:
-                is_share = result.share and self.index.shares
+                is_share = result.share and self.index.sharing_enabled
                 if not result.admin and not is_share:
                     holders[self.index.inventory.identify(result.id)] = key
         return holders

@@ -20,8 +20,8 @@ Terminating pods cost nothing, and need a preemptor of higher priority only if t
 
     Σ evicted[v] <= evictions,    Σ violating[v] <= violations
 
-In a `VictimClass`, `free` means terminating, and `charges` lists the PDBs. A job queue may reserve the right
-to evict its pods for certain queues; `victim_class` then names the pod's *queue class*.
+In a `VictimClass`, `terminating` means terminating, and `charges` lists the PDBs. A job queue may reserve the
+right to evict its pods for certain queues; `victim_class` then names the pod's *queue class*.
 
 Source: docs/model.md, "The objective"; KEP-4664; kube-scheduler 1.34.1 defaultpreemption;
 `framework.rules.budgets`.
@@ -98,7 +98,7 @@ class _Preemptors:
             ctx.at_most(Terms().add(literal, 1).extend(placed, -1), 0)
             return literal
 
-        victim_traits = (victim_class(cluster, v.pod), v.free, v.min_preemptor_priority)
+        victim_traits = (victim_class(cluster, v.pod), v.terminating, v.min_preemptor_priority)
         return ctx.memo(("queued preemptor", None if everywhere else nodes, victim_traits), new_literal)
 
     def of_priority(self, v: VictimClass, priority: int) -> cp_model.IntVar:
@@ -159,7 +159,7 @@ def _limit_rows(ctx: Context, violating: dict[int, cp_model.IntVar]) -> None:
 
 def _counted_victims(problem: Problem) -> list[VictimClass]:
     """Return the victims whose eviction counts towards the limit: those not already terminating."""
-    return [v for v in problem.victims if not v.free]
+    return [v for v in problem.victims if not v.terminating]
 
 
 def _violating(ctx: Context, preemptors: _Preemptors, v: VictimClass) -> cp_model.IntVar:
@@ -167,17 +167,23 @@ def _violating(ctx: Context, preemptors: _Preemptors, v: VictimClass) -> cp_mode
     key = ctx.problem.cluster.pods[v.pod].key
     variable = ctx.model.new_int_var(0, v.size, f"violating[{key}]")
     ctx.model.add(variable <= ctx.evictions[v.index])
-    if v.guard is not None and not ctx.problem.partial:
-        ctx.model.add(variable <= v.size * preemptors.of_priority(v, max(v.guard, v.min_preemptor_priority)))
+    if v.min_priority_to_violate_pdb is not None and not ctx.problem.partial:
+        ctx.model.add(
+            variable
+            <= v.size
+            * preemptors.of_priority(v, max(v.min_priority_to_violate_pdb, v.min_preemptor_priority))
+        )
     return variable
 
 
 def _add_tiers(ctx: Context, violating: dict[int, cp_model.IntVar]) -> None:
     """Register the violation and eviction tiers of every level."""
     evictions = (
-        EvictionCount(v.priority, v.guard, ctx.evictions[v.index], v.size, violating.get(v.index))
+        EvictionCount(
+            v.priority, v.min_priority_to_violate_pdb, ctx.evictions[v.index], v.size, violating.get(v.index)
+        )
         for v in ctx.problem.victims
-        if not v.free  # terminating pods cost nothing
+        if not v.terminating  # terminating pods cost nothing
     )
     for tier, terms in eviction_tiers(ctx.problem, evictions).items():
         # A class has no more violating victims than evicted ones.
@@ -199,11 +205,11 @@ def eviction_tiers(problem: Problem, evictions: Iterable[EvictionCount]) -> dict
     violations = {level: Terms() for level in problem.levels}
     evicted: dict[tuple[int, int], Terms] = {}
     for v in evictions:
-        level = problem.belongs_to(v.priority)
+        level = problem.charged_level(v.priority)
         if level is None:
             continue
         level_evictions = evicted.setdefault((level, v.priority), Terms()).add(v.evicted, v.size)
-        violation_level = problem.belongs_to(v.priority, v.guard)
+        violation_level = problem.charged_level(v.priority, v.guard)
         if v.violating is None or violation_level is None:
             continue
         violations[violation_level].add(v.violating, v.size)

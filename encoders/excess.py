@@ -45,7 +45,9 @@ def _group_excess(ctx: Context, group: SpreadGroup, label: str) -> Terms:
     cost = Terms()
     for domain in group.domains:
         nodes = [*group.members(domain), *group.excluded_nodes(domain)]
-        placed_literals = [lit for c in group.carriers if (lit := ctx.lands(c, nodes)) is not None]
+        placed_literals = [
+            lit for c in group.carriers if (lit := ctx.placement_literal(c, nodes)) is not None
+        ]
         skew = (
             group.running_in(ctx, domain, after_evictions=True)
             .extend(group.matches_in(ctx, domain))
@@ -70,7 +72,7 @@ def _group_excess(ctx: Context, group: SpreadGroup, label: str) -> Terms:
 def _lowest(ctx: Context, group: SpreadGroup, label: str) -> Terms:
     """Return `lowest`: a variable that is at most every domain's count, or the constant 0."""
     min_count = Terms()
-    if group.counts_from_zero or not group.domains:
+    if group.minimum_is_zero or not group.domains:
         return min_count
     totals = [
         group.running_in(ctx, d, after_evictions=True).extend(group.matches_in(ctx, d)) for d in group.domains

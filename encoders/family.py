@@ -115,9 +115,11 @@ class Family:
         return self.name in vars(names).values()
 
 
-def unfiltered(problem: Problem, name: str, cls: PodClass, others: Sequence[PodClass]) -> bool:
+def lacks_filter(problem: Problem, name: str, cls: PodClass, others: Sequence[PodClass]) -> bool:
     """Whether the class's profile lacks filter `name`, while the profile of one of `others` has it."""
-    return not problem.cluster.profile(cls.pod).filters(name) and bool(problem.asking(name, others))
+    return not problem.cluster.profile(cls.pod).filters(name) and bool(
+        problem.classes_filtered_by(name, others)
+    )
 
 
 @dataclass(frozen=True)

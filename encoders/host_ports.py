@@ -19,7 +19,7 @@ import numpy as np
 from ..framework.definitions import names
 from ..framework.index.ports import conflict
 from .cliques import cliques
-from .family import Family, unfiltered
+from .family import Family, lacks_filter
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -40,7 +40,7 @@ def encode(ctx: Context) -> None:
     """Exclude conflicting pods on each node."""
     problem = ctx.problem
     pods = problem.cluster.pods
-    with_ports = [c for c in problem.asking(name, problem.classes) if pods[c.pod].ports]
+    with_ports = [c for c in problem.classes_filtered_by(name, problem.classes) if pods[c.pod].ports]
     unevictable_on: dict[int, list[int]] = {}
     for p in problem.fixed_pods:
         if pods[p].ports:
@@ -51,7 +51,7 @@ def encode(ctx: Context) -> None:
         if conflict(pods[with_ports[i].pod].ports, pods[with_ports[j].pod].ports)
     )
     for node in range(problem.cluster.n_nodes):
-        literals = [ctx.lands(c, [node]) for c in with_ports]
+        literals = [ctx.placement_literal(c, [node]) for c in with_ports]
         for c, is_placed in zip(with_ports, literals, strict=True):
             if is_placed is None:
                 continue
@@ -60,7 +60,7 @@ def encode(ctx: Context) -> None:
                 ctx.model.add(is_placed == 0)
             for v in problem.victims_on.get(node, ()):
                 if conflict(ports, pods[v.pod].ports):
-                    ctx.model.add_implication(is_placed, ctx.all_gone(v))
+                    ctx.model.add_implication(is_placed, ctx.all_evicted(v))
         for members in conflicting:
             on_node = [is_placed for k in members if (is_placed := literals[k]) is not None]
             if len(on_node) > 1:
@@ -69,12 +69,12 @@ def encode(ctx: Context) -> None:
 
 def must_bind_last(problem: Problem, cls: PodClass, others: Sequence[PodClass]) -> bool:
     """Whether a class takes host ports that only other profiles check."""
-    return bool(problem.cluster.pods[cls.pod].ports) and unfiltered(problem, name, cls, others)
+    return bool(problem.cluster.pods[cls.pod].ports) and lacks_filter(problem, name, cls, others)
 
 
 def limit(problem: Problem, cls: PodClass) -> Ints | None:
     """Allow one pod of the class per node, since two would use the same host port."""
-    if not (problem.cluster.pods[cls.pod].ports and problem.asking(name, [cls])):
+    if not (problem.cluster.pods[cls.pod].ports and problem.classes_filtered_by(name, [cls])):
         return None
     return np.ones(problem.cluster.n_nodes, dtype=np.int64)
 

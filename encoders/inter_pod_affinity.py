@@ -16,9 +16,9 @@ matches, because they may be evicted later; this makes the model a relaxation.
 Source: kube-scheduler 1.34.1 interpodaffinity/filtering.go.
 
 *Fixed* pods are the running pods that no plan evicts. `ids` gives each node's domain, or -1 if the node lacks
-the topology label. `Problem.asking` selects the classes whose scheduler profile has this filter.
-`ctx.lands` gives the literal that a pod of a class is placed on some nodes, and `ctx.all_gone` that a whole
-victim class is evicted.
+the topology label. `Problem.classes_filtered_by` selects the classes whose scheduler profile has this filter.
+`ctx.placement_literal` gives the literal that a pod of a class is placed on some nodes, and `ctx.all_evicted`
+that a whole victim class is evicted.
 """
 
 from __future__ import annotations
@@ -30,9 +30,9 @@ import numpy as np
 
 from ..framework.definitions import names
 from ..framework.rules.affinity import (
+    existing_term_matches,
+    incoming_term_matches,
     matches_all,
-    matches_existing,
-    matches_incoming,
     required_affinity,
     required_anti_affinity,
 )
@@ -90,7 +90,7 @@ def _repelled(problem: Problem, term: AffinityTerm) -> Matching:
     """Return the incoming pods that an existing pod's term matches."""
     if _is_symmetric(term):
         return _matching(problem, term)
-    return problem.select(partial(matches_existing, problem.cluster, term), among=term.selector)
+    return problem.select(partial(existing_term_matches, problem.cluster, term), among=term.selector)
 
 
 def _is_symmetric(term: AffinityTerm) -> bool:
@@ -102,10 +102,10 @@ def _is_rejected_after(problem: Problem, key: str, later: PodClass, earlier: Pod
     """Whether `later` fails in a domain of `key` that already contains `earlier`."""
     cluster = problem.cluster
     return any(
-        t.topology_key == key and matches_incoming(cluster, t, earlier.pod)
+        t.topology_key == key and incoming_term_matches(cluster, t, earlier.pod)
         for t in required_anti_affinity(cluster, later.pod)
     ) or any(
-        t.topology_key == key and matches_existing(cluster, t, later.pod)
+        t.topology_key == key and existing_term_matches(cluster, t, later.pod)
         for t in required_anti_affinity(cluster, earlier.pod)
     )
 
@@ -114,7 +114,7 @@ def _anti_affinity_among_pending(ctx: Context) -> None:
     """Keep new pods that conflict in both binding orders out of each other's domains."""
     problem = ctx.problem
     cluster = problem.cluster
-    filtered_classes = problem.asking(name, problem.classes)
+    filtered_classes = problem.classes_filtered_by(name, problem.classes)
     keys = sorted({t.topology_key for c in filtered_classes for t in required_anti_affinity(cluster, c.pod)})
     filtered = frozenset(filtered_classes)
     for key in keys:
@@ -140,7 +140,9 @@ def _anti_affinity_among_pending(ctx: Context) -> None:
                 ctx.at_most(ctx.placed([cls], node_list), 1)
             for members in conflict_cliques:
                 in_domain = [
-                    is_placed for i in members if (is_placed := ctx.lands(classes[i], node_list)) is not None
+                    is_placed
+                    for i in members
+                    if (is_placed := ctx.placement_literal(classes[i], node_list)) is not None
                 ]
                 if len(in_domain) > 1:
                     ctx.model.add_at_most_one(in_domain)
@@ -150,7 +152,7 @@ def _anti_affinity_of_pending(ctx: Context) -> None:
     """Place a pending carrier in a domain only if the running pods that its term matches are evicted."""
     problem = ctx.problem
     cluster = problem.cluster
-    for cls in problem.asking(name, problem.classes):
+    for cls in problem.classes_filtered_by(name, problem.classes):
         for term in required_anti_affinity(cluster, cls.pod):
             matching = _matching(problem, term)
             for nodes in _domains(ctx, term.topology_key, [cls]):
@@ -166,7 +168,7 @@ def _anti_affinity_of_running(ctx: Context) -> None:
     cluster = problem.cluster
     victims = _repelling_victims(problem)
     for group in term_groups(cluster, "required_anti_affinity"):
-        repelled = problem.asking(name, _repelled(problem, group.term).classes)
+        repelled = problem.classes_filtered_by(name, _repelled(problem, group.term).classes)
         if not repelled:
             continue
         ids = cluster.domains(group.term.topology_key).ids
@@ -189,15 +191,15 @@ def _forbid(ctx: Context, cls: PodClass, nodes: Bools) -> None:
 
 def _require_eviction(ctx: Context, cls: PodClass, nodes: Bools, victims: Iterable[VictimClass]) -> None:
     for v in victims:
-        is_placed = ctx.lands(cls, nodes)
+        is_placed = ctx.placement_literal(cls, nodes)
         if is_placed is not None:
-            ctx.model.add_implication(is_placed, ctx.all_gone(v))
+            ctx.model.add_implication(is_placed, ctx.all_evicted(v))
 
 
 def _classes_by_terms(problem: Problem) -> dict[tuple[AffinityTerm, ...], list[PodClass]]:
     """Group the classes that have this filter by their required affinity terms, omitting those without."""
     groups: dict[tuple[AffinityTerm, ...], list[PodClass]] = {}
-    for cls in problem.asking(name, problem.classes):
+    for cls in problem.classes_filtered_by(name, problem.classes):
         if terms := tuple(required_affinity(problem.cluster, cls.pod)):
             groups.setdefault(terms, []).append(cls)
     return groups
@@ -233,7 +235,7 @@ def _add_affinity_terms(ctx: Context, terms: tuple[AffinityTerm, ...], classes: 
     """Require a match or the starter in each domain that receives a pod with these affinity terms."""
     problem = ctx.problem
     cluster = problem.cluster
-    matches_terms = problem.by_labels(lambda j: all(matches_incoming(cluster, t, j) for t in terms))
+    matches_terms = problem.by_labels(lambda j: all(incoming_term_matches(cluster, t, j) for t in terms))
     matching = _matching(problem, *terms)
     starters = [c for c in classes if matches_terms(c.pod)]
     has_topology_key = np.zeros(cluster.n_nodes, bool)
@@ -260,7 +262,7 @@ def _add_affinity_terms(ctx: Context, terms: tuple[AffinityTerm, ...], classes: 
                 if cls in starters:
                     for node in node_list:
                         n_supporters.extend(starter_on.get(node, Terms()))
-                is_placed = ctx.lands(cls, nodes)
+                is_placed = ctx.placement_literal(cls, nodes)
                 if is_placed is not None:
                     ctx.at_most(Terms().add(is_placed, 1).extend(n_supporters, -1), 0)
 
@@ -280,7 +282,7 @@ def _add_starter_literals(
         )
         ctx.at_most(Terms().add(literal, 1).extend(placed, -1), 0)
         for v in matching_victims:
-            ctx.model.add_implication(literal, ctx.all_gone(v))
+            ctx.model.add_implication(literal, ctx.all_evicted(v))
         literals[node] = Terms().add(literal, 1)
         total.add(literal, 1)
     ctx.at_most(total, 1)
@@ -339,7 +341,7 @@ def order_sensitive(problem: Problem) -> Iterator[Relation]:
     one_way = _one_way_pairs(problem)
     for cls in problem.classes:
         terms = required_affinity(cluster, cls.pod)
-        if terms and problem.asking(name, [cls]):
+        if terms and problem.classes_filtered_by(name, [cls]):
             matching = _matching(problem, *terms)
             yield Relation(cls, matching.classes, matching.victims, supporting=True)
         if cls in one_way:
@@ -352,7 +354,7 @@ def _one_way_pairs(problem: Problem) -> dict[PodClass, dict[PodClass, None]]:
     This happens only if an anti-affinity term is not symmetric, or a profile lacks the filter.
     """
     cluster = problem.cluster
-    unfiltered = frozenset(problem.classes).difference(problem.asking(name, problem.classes))
+    unfiltered = frozenset(problem.classes).difference(problem.classes_filtered_by(name, problem.classes))
     pairs: dict[PodClass, dict[PodClass, None]] = {}
     for term, carriers in _carriers(problem, required_anti_affinity).items():
         if _is_symmetric(term) and not unfiltered:
@@ -380,12 +382,12 @@ def _one_way(cluster: Cluster, a: int, b: int) -> bool:
         incoming_keys = {
             t.topology_key
             for t in required_anti_affinity(cluster, later)
-            if matches_incoming(cluster, t, earlier)
+            if incoming_term_matches(cluster, t, earlier)
         }
         existing_keys = {
             t.topology_key
             for t in required_anti_affinity(cluster, earlier)
-            if matches_existing(cluster, t, later)
+            if existing_term_matches(cluster, t, later)
         }
         return frozenset(incoming_keys | existing_keys)
 

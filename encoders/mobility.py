@@ -25,35 +25,35 @@ class Mobility:
     Attributes
     ----------
     goal : MoveGoal
-    successors : mapping
+    replacement_by_pod : mapping
         Movable pod -> the pending pod that replaces it.
     rules : MoveRules
     charges : mapping
         Running pod that may move -> the indices of the PodDisruptionBudgets that cover it.
-    floors : tuple
+    max_emptied_by_group : tuple
         The minimum sizes of node groups: each group's nodes, and how many of them may be emptied.
-    kept : bool[N]
+    has_unmovable_pod : bool[N]
         Nodes that an unmovable pod prevents from being emptied.
     prices : int64[N] or None
         The integer price of each node; None if nodes have no price.
-    most : int or None
+    requested_max_moves : int or None
         The maximum number of moves.
-    memory : bool
+    minimises_moved_memory : bool
         Whether the objective also minimises the total memory of the moved pods.
-    waiting : bool
+    places_pending_first : bool
         Whether pending pods are placed first, and keep nodes in use as moved pods do.
     """
 
     goal: MoveGoal
-    successors: Mapping[int, int]
+    replacement_by_pod: Mapping[int, int]
     charges: Mapping[int, tuple[int, ...]]
     rules: MoveRules
-    kept: Bools
+    has_unmovable_pod: Bools
     prices: Ints | None = None
-    most: int | None = None
-    memory: bool = False
-    waiting: bool = False
-    floors: tuple[tuple[tuple[int, ...], int], ...] = ()
+    requested_max_moves: int | None = None
+    minimises_moved_memory: bool = False
+    places_pending_first: bool = False
+    max_emptied_by_group: tuple[tuple[tuple[int, ...], int], ...] = ()
 
     @cached_property
     def retry_limits(self) -> list[RetryLimit]:
@@ -70,34 +70,35 @@ class Mobility:
         keys: dict[int, Hashable] = {}
         for limit in self.retry_limits:
             for i in limit.pods:
-                keys[self.successors[i]] = limit.job
-        # Unhealthy pods, and pods that must move to the same node (`sharers`), each form their own class.
-        for i in {i for pods in rules.sharers for i in pods} | rules.allowances.unhealthy:
-            keys[self.successors[i]] = i
+                keys[self.replacement_by_pod[i]] = limit.job
+        # Unhealthy pods, and pods that must move to the same node (`volume_sharers`), each form their own
+        # class.
+        for i in {i for pods in rules.volume_sharers for i in pods} | rules.allowances.unhealthy:
+            keys[self.replacement_by_pod[i]] = i
         # Pods stay together only if their replacements need the same additional amount of each quota.
         for quota_index, quota in enumerate(rules.allowances.quotas):
             for i, amount in quota.growth.items():
-                replacement = self.successors[i]
+                replacement = self.replacement_by_pod[i]
                 keys[replacement] = (keys.get(replacement), quota_index, amount)
         # Each nominated pod also forms its own class.
         return keys | {i: i for i in rules.nominees}
 
     @property
-    def limit(self) -> int:
+    def max_moves(self) -> int:
         """The maximum number of moves."""
-        return len(self.successors) if self.most is None else self.most
+        return len(self.replacement_by_pod) if self.requested_max_moves is None else self.requested_max_moves
 
     @property
-    def admits(self) -> bool:
+    def schedules_pending(self) -> bool:
         """Whether the round also schedules the input's pending pods."""
-        return self.waiting or self.goal == "admit"
+        return self.places_pending_first or self.goal == "admit"
 
-    def at_floor(self, node: int, in_use: Bools) -> bool:
+    def is_group_at_min_size(self, node: int, in_use: Bools) -> bool:
         """Whether emptying a node would take its node group below its minimum size.
 
         `in_use` is the mask of the nodes that are not emptied so far.
         """
         return any(
             node in nodes and (~in_use[list(nodes)]).sum() >= max_emptied
-            for nodes, max_emptied in self.floors
+            for nodes, max_emptied in self.max_emptied_by_group
         )

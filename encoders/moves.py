@@ -19,8 +19,8 @@ The second row is implied by the first and the capacity constraint, but makes th
 as the aggregate bound. It is scaled, with requests rounded down.
 
 `Mobility` holds the movable pods, the limits and the goal. Capacity rows cover only classes that are
-`bounded` (their profile checks resources) and not `served` (they request no resource that DRA devices may
-provide).
+`checks_resources` (their profile checks resources) and not `served_by_devices` (they request no resource that
+DRA devices may provide).
 
 Source: docs/rebalance.md; docs/model.md, "Moves".
 """
@@ -73,17 +73,17 @@ def encode_move_rules(ctx: Context, mobility: Mobility) -> None:
             [growth[i] for i in representatives]
         )
         ctx.at_most(added, free, name=f"quota[{quota}]")
-    for pods in rules.wholes:  # all of these pods move, or none
+    for pods in rules.evicted_together:  # all of these pods move, or none
         all_move = ctx.model.new_bool_var(f"whole[{pods[0]}]")
         for i in pods:
             ctx.model.add(ctx.evictions[victim_of[i].index] == victim_of[i].size * all_move)
-    for pods in rules.sharers:  # these pods move to the same node
-        for one, other in pairwise(class_of[mobility.successors[i]] for i in pods):
+    for pods in rules.volume_sharers:  # these pods move to the same node
+        for one, other in pairwise(class_of[mobility.replacement_by_pod[i]] for i in pods):
             for node in np.flatnonzero(one.mask | other.mask).tolist():
                 ctx.model.add(
                     ctx.placed([one], [node]).expression() == ctx.placed([other], [node]).expression()
                 )
-    if not mobility.admits:  # otherwise a nominated pod may be placed elsewhere
+    if not mobility.schedules_pending:  # otherwise a nominated pod may be placed elsewhere
         nominations = {(node, problem.cluster.pods[i].priority) for i, node in rules.nominees.items()}
         for node, priority in sorted(nominations):
             _reserve(ctx, mobility, node, priority)
@@ -98,17 +98,21 @@ def _reserve(ctx: Context, mobility: Mobility, node: int, priority: int) -> None
     nominees = [
         i for i, n in mobility.rules.nominees.items() if n == node and cluster.pods[i].priority >= priority
     ]
-    classes = [c for c in ctx.classes_on(node) if c.priority <= priority and c.bounded and not c.served]
+    classes = [
+        c
+        for c in ctx.classes_on(node)
+        if c.priority <= priority and c.checks_resources and not c.served_by_devices
+    ]
     victims = problem.victims_on.get(node, ())
     terms = ctx.placed(classes, [node]).extend(ctx.evicted(victims))
-    for r, free in enumerate(problem.free_now[:, node] - cluster.usage[nominees].sum(axis=0)):
+    for r, free in enumerate(problem.initial_free[:, node] - cluster.usage[nominees].sum(axis=0)):
         amounts = [*(int(c.request[r]) for c in classes), *(-int(v.usage[r]) for v in victims)]
         add_at_most(ctx.model, amounts, terms.variables, terms.uppers, max(int(free), 0))
 
 
 def add_floors(model: cp_model.CpModel, mobility: Mobility, free: Mapping[int, cp_model.IntVar]) -> None:
     """Keep node groups at their minimum size, given a literal for each node that may become free."""
-    for nodes, max_emptied in mobility.floors:
+    for nodes, max_emptied in mobility.max_emptied_by_group:
         model.add(sum(free[n] for n in nodes if n in free) <= max_emptied)
 
 
@@ -132,12 +136,12 @@ def encode(ctx: Context) -> None:
             newly_placed = ctx.placed([cls]).extend(ctx.evicted(moved), -1)
             ctx.at_most(newly_placed, n_pending(problem, cls), name=f"comes[{label}]")
     all_moved = ctx.evicted(problem.victims)
-    if mobility.most is not None:
-        ctx.at_most(all_moved, mobility.most, name="limit[moves]")
+    if mobility.requested_max_moves is not None:
+        ctx.at_most(all_moved, mobility.requested_max_moves, name="limit[moves]")
     encode_move_rules(ctx, mobility)
     _add_goal_tiers(ctx, mobility, movable)
-    ctx.goal(tiers.MOVES, "min", all_moved, most=mobility.most)
-    if mobility.memory:
+    ctx.goal(tiers.MOVES, "min", all_moved, most=mobility.requested_max_moves)
+    if mobility.minimises_moved_memory:
         memory = problem.cluster.resources.index("memory")
         ctx.goal(
             tiers.MOVED_MEMORY, "min", all_moved.weighted([int(v.usage[memory]) for v in problem.victims])
@@ -153,7 +157,7 @@ def movable_by_class(problem: Problem) -> dict[int, list[VictimClass]]:
         class_of = {i: c.index for c in problem.classes for i in c.pods}
         by_class: dict[int, list[VictimClass]] = {}
         for v in problem.victims:
-            by_class.setdefault(class_of[problem.mobility.successors[v.pod]], []).append(v)
+            by_class.setdefault(class_of[problem.mobility.replacement_by_pod[v.pod]], []).append(v)
         return by_class
 
     return problem.memo("leavers", find)
@@ -167,7 +171,7 @@ def n_pending(problem: Problem, cls: PodClass) -> int:
 def _add_goal_tiers(ctx: Context, mobility: Mobility, movable: dict[int, list[VictimClass]]) -> None:
     """Register the tiers for pending pods, if the round schedules them, and then those of the goal."""
     problem = ctx.problem
-    if mobility.admits:
+    if mobility.schedules_pending:
         for level in problem.levels:
             classes = [c for c in problem.classes if c.priority == level]
             upper = sum(min(n_pending(problem, c), int(c.limit.sum())) for c in classes)
@@ -187,7 +191,9 @@ def _free_nodes(ctx: Context, mobility: Mobility) -> None:
     """Add free[n] for each node that may be emptied, and the tiers for the price and the free nodes."""
     cluster = ctx.problem.cluster
     n_free, price = Terms(), Terms()
-    emptiable_nodes = np.flatnonzero(~mobility.kept).tolist()  # `kept` nodes have an unmovable pod
+    emptiable_nodes = np.flatnonzero(
+        ~mobility.has_unmovable_pod
+    ).tolist()  # `has_unmovable_pod` nodes have an unmovable pod
     for node in emptiable_nodes:
         is_free = ctx.model.new_bool_var(f"free[{cluster.node_names[node]}]")
         if node in ctx.bought:  # every purchase is paid for
@@ -217,19 +223,19 @@ def _add_load_rows(ctx: Context, node: int, victims: Sequence[VictimClass], is_f
     problem = ctx.problem
     classes = [
         c
-        for c in problem.asking(names.NODE_RESOURCES_FIT, ctx.classes_on(node))
-        if c.bounded and not c.served
+        for c in problem.classes_filtered_by(names.NODE_RESOURCES_FIT, ctx.classes_on(node))
+        if c.checks_resources and not c.served_by_devices
     ]
     placed, moved = ctx.placed(classes, [node]), ctx.evicted(victims)
     # (request by class, usage by victim class, free capacity), for the pod slots and then each resource
     amounts: list[tuple[list[int], list[int], int]] = [
-        ([1] * len(classes), [1] * len(victims), int(problem.slots_now[node]))
+        ([1] * len(classes), [1] * len(victims), int(problem.initial_slots[node]))
     ]
     amounts += [
         (
             [int(c.request[r]) for c in classes],
             [int(v.usage[r]) for v in victims],
-            int(problem.free_now[r, node]),
+            int(problem.initial_free[r, node]),
         )
         for r in range(len(problem.cluster.resources))
     ]
@@ -254,11 +260,14 @@ def couplings(problem: Problem) -> Iterator[Tie]:
     for index, victims in movable_by_class(problem).items():
         yield Tie([problem.classes[index]], victims)
     victim_of = {pod: v for v in problem.victims for pod in v.pods}
-    for pods in (*problem.mobility.rules.sharers, *(limit.pods for limit in problem.mobility.retry_limits)):
+    for pods in (
+        *problem.mobility.rules.volume_sharers,
+        *(limit.pods for limit in problem.mobility.retry_limits),
+    ):
         yield Tie((), [victim_of[i] for i in pods])
     for quota in problem.mobility.rules.allowances.quotas:
         yield Tie((), [victim_of[i] for i in quota.growth])
-    if problem.mobility.most is not None:
+    if problem.mobility.requested_max_moves is not None:
         yield Tie((), problem.victims)
 
 

@@ -17,7 +17,7 @@ A node already over its limit rejects only pods that need a new attachment, so i
 such a pod is placed there.
 
 A volume's *identity* is its driver and handle. An *unfiltered* class is one whose profile lacks this filter;
-`Problem.asking` selects the others.
+`Problem.classes_filtered_by` selects the others.
 
 Source: kube-scheduler 1.34.1 plugins/nodevolumelimits/csi.go.
 """
@@ -30,7 +30,7 @@ from typing import TYPE_CHECKING
 from ..framework.definitions import names
 from ..framework.volumes.attachments import UNLIMITED, Attached, attachments_of
 from ..framework.volumes.pod_volumes import uses_of
-from .family import Family, Relation, unfiltered
+from .family import Family, Relation, lacks_filter
 from .linear import add_at_most
 from .terms import Terms
 
@@ -48,19 +48,21 @@ name = names.NODE_VOLUME_LIMITS
 def applies(problem: Problem) -> bool:
     """Whether a pending pod uses a volume of a driver with a limit."""
     attachments = attachments_of(problem.cluster)
-    return any(attachments.of(c.pod) for c in problem.classes)
+    return any(attachments.limited_volumes(c.pod) for c in problem.classes)
 
 
 def encode(ctx: Context) -> None:
     """Add a row for each node and limited driver to which a pending pod could attach a volume."""
     problem = ctx.problem
     attachments = attachments_of(problem.cluster)
-    with_volumes = [c for c in problem.asking(name, problem.classes) if attachments.of(c.pod)]
+    with_volumes = [
+        c for c in problem.classes_filtered_by(name, problem.classes) if attachments.limited_volumes(c.pod)
+    ]
     for node in range(problem.cluster.n_nodes):
         on_node = [c for c in with_volumes if ctx.count(c, node) is not None]
         for driver, limits in attachments.limits.items():
             if limits[node] != UNLIMITED and any(
-                v.driver == driver for c in on_node for v in attachments.of(c.pod)
+                v.driver == driver for c in on_node for v in attachments.limited_volumes(c.pod)
             ):
                 _DriverLimit(ctx, node, driver).encode(on_node, int(limits[node]))
 
@@ -111,7 +113,7 @@ class _DriverLimit:
     def _volumes_of(self, pod: int) -> tuple[int, list[Attached]]:
         """Return the number of a pod's unshared volumes, and its shared volumes."""
         attachments = attachments_of(self.ctx.problem.cluster)
-        pod_volumes = attachments.of_pod(pod)
+        pod_volumes = attachments.exclusive_and_shared(pod)
         n_exclusive = sum(
             count
             for driver, plugin, count in pod_volumes.exclusive
@@ -134,7 +136,9 @@ class _DriverLimit:
         for p in problem.state.pods_on(self.node):
             if p in problem.staying_pods:
                 attached.update(
-                    v.identity for v in attachments.of(p) if attachments.counts_on(v.plugin, self.node)
+                    v.identity
+                    for v in attachments.limited_volumes(p)
+                    if attachments.counts_on(v.plugin, self.node)
                 )
         return attached
 
@@ -148,11 +152,11 @@ class _DriverLimit:
         )
         attached_by_unfiltered = self._unfiltered_users(identity) if users else []
         for cls in users:
-            is_placed = self.ctx.lands(cls, [self.node])
+            is_placed = self.ctx.placement_literal(cls, [self.node])
             if is_placed is not None:
                 model.add_bool_or([is_placed.negated(), literal, *attached_by_unfiltered])
         for victim in victims:
-            model.add_bool_or([literal, self.ctx.all_gone(victim)])
+            model.add_bool_or([literal, self.ctx.all_evicted(victim)])
         return literal
 
     def _unfiltered_users(self, identity: tuple[str, str]) -> list[cp_model.IntVar]:
@@ -163,8 +167,8 @@ class _DriverLimit:
             is_placed
             for cls in self.ctx.classes_on(self.node)
             if not problem.cluster.profile(cls.pod).filters(name)
-            and any(volume.identity == identity for volume in attachments.of(cls.pod))
-            and (is_placed := self.ctx.lands(cls, [self.node])) is not None
+            and any(volume.identity == identity for volume in attachments.limited_volumes(cls.pod))
+            and (is_placed := self.ctx.placement_literal(cls, [self.node])) is not None
         ]
 
     def _add_row(self, terms: Terms, free: int, *, over_limit: bool, attaching: list[PodClass]) -> None:
@@ -175,13 +179,15 @@ class _DriverLimit:
             add_at_most(*args, name=label)
             return
         for cls in {c.index: c for c in attaching}.values():
-            add_at_most(*args, when=self.ctx.lands(cls, [self.node]), name=label)
+            add_at_most(*args, when=self.ctx.placement_literal(cls, [self.node]), name=label)
 
 
 def order_sensitive(problem: Problem) -> Iterator[Relation]:
     """Relate a class to the other users of its driver, if one of them may attach its volume first."""
     attachments = attachments_of(problem.cluster)
-    with_volumes = [c for c in problem.asking(name, problem.classes) if attachments.of(c.pod)]
+    with_volumes = [
+        c for c in problem.classes_filtered_by(name, problem.classes) if attachments.limited_volumes(c.pod)
+    ]
     if with_volumes:
         yield from _relations_to_unfiltered(problem, with_volumes)
         yield from _relations_by_driver(problem, with_volumes)
@@ -191,13 +197,15 @@ def _relations_to_unfiltered(problem: Problem, filtered_classes: list[PodClass])
     """Relate each class to the unfiltered classes that may attach one of its volumes without a check."""
     attachments = attachments_of(problem.cluster)
     filtered = frozenset(filtered_classes)
-    unfiltered_classes = [c for c in problem.classes if c not in filtered and attachments.of(c.pod)]
+    unfiltered_classes = [
+        c for c in problem.classes if c not in filtered and attachments.limited_volumes(c.pod)
+    ]
     for cls in filtered_classes:
-        identities = {volume.identity for volume in attachments.of(cls.pod)}
+        identities = {volume.identity for volume in attachments.limited_volumes(cls.pod)}
         sharing = [
             other
             for other in unfiltered_classes
-            if any(volume.identity in identities for volume in attachments.of(other.pod))
+            if any(volume.identity in identities for volume in attachments.limited_volumes(other.pod))
         ]
         if sharing:
             yield Relation(cls, sharing)
@@ -209,23 +217,23 @@ def _relations_by_driver(problem: Problem, filtered_classes: list[PodClass]) -> 
     This covers volumes that a VolumeAttachment names, and those that a victim uses on a node over its limit.
     """
     attachments = attachments_of(problem.cluster)
-    victims = [v for v in problem.victims if attachments.of(v.pod)]
+    victims = [v for v in problem.victims if attachments.limited_volumes(v.pod)]
     on_nodes_over_limit = {
         volume.identity
         for v in victims
-        for volume in attachments.of(v.pod)
+        for volume in attachments.limited_volumes(v.pod)
         if _is_over_limit(problem, v.node, volume.driver)
     }
 
     def uses_any(drivers: frozenset[str], pod: int) -> bool:
-        return any(volume.driver in drivers for volume in attachments.of(pod))
+        return any(volume.driver in drivers for volume in attachments.limited_volumes(pod))
 
     users_by_drivers: dict[frozenset[str], tuple[list[PodClass], list[VictimClass]]] = {}
     for cls in filtered_classes:
         drivers = frozenset(
             volume.driver
-            for volume in attachments.of(cls.pod)
-            if attachments.is_known(volume) or volume.identity in on_nodes_over_limit
+            for volume in attachments.limited_volumes(cls.pod)
+            if attachments.has_any_attachment(volume) or volume.identity in on_nodes_over_limit
         )
         if not drivers:
             continue
@@ -247,7 +255,7 @@ def _is_over_limit(problem: Problem, node: int, driver: str) -> bool:
 def must_bind_last(problem: Problem, cls: PodClass, others: Sequence[PodClass]) -> bool:
     """Whether a class attaches volumes that only other profiles count."""
     uses = uses_of(problem.cluster).of(cls.pod)
-    return bool(uses.claims or uses.inline) and unfiltered(problem, name, cls, others)
+    return bool(uses.claims or uses.inline) and lacks_filter(problem, name, cls, others)
 
 
 FAMILY = Family(name, applies, encode, order_sensitive=order_sensitive, heedless=must_bind_last)

@@ -13,7 +13,8 @@ and nodes without the key are excluded:
 A blocked group (missing object, too few or inconsistent members) places no member.
 
 A group or subtree with disruptionMode `all` is evicted as a whole. It has one literal whole[g] for all its
-victim classes v, on any node (the code calls it a *unit*, and `Group.unit` lists its running pods):
+victim classes v, on any node (the code calls it a *unit*, and `Group.evicted_together` lists its running
+pods):
 
     evicted[v] = size(v)·whole[g]
     whole[g]  ->  not starts[h]         for h = g, or every PodGroup h below it
@@ -47,7 +48,7 @@ import numpy as np
 
 from ..framework.definitions import names
 from ..framework.rules.composites import leaves_of
-from ..framework.rules.eviction_units import units
+from ..framework.rules.eviction_units import eviction_units
 from ..framework.rules.groups import Group, groups
 from .family import Family, Tie
 from .terms import Terms
@@ -66,20 +67,20 @@ name = names.GANG_SCHEDULING
 
 def applies(problem: Problem) -> bool:
     """Whether a pending pod names a group, or a group may be evicted whole."""
-    return bool(problem.units) or any(group.pending for group in groups(problem.cluster))
+    return bool(problem.eviction_units) or any(group.pending for group in groups(problem.cluster))
 
 
 def encode(ctx: Context) -> None:
     """Add the rows of every group with pending members, and of those that may be evicted whole."""
-    for unit in units(ctx.problem.cluster):
-        if unit.index in ctx.problem.units:
+    for unit in eviction_units(ctx.problem.cluster):
+        if unit.index in ctx.problem.eviction_units:
             _evict_atomically(ctx, unit)
     atomic_gangs: list[tuple[Group, PodClass]] = []
     for group in groups(ctx.problem.cluster):
         classes = classes_of(ctx.problem, group)
         if not classes:
             continue
-        if group.waits is not None:  # the group is blocked, and `waits` is the reason
+        if group.waiting_reason is not None:  # the group is blocked, and `waiting_reason` is the reason
             _forbid_placement(ctx, classes)
             continue
         if group.min_count is not None:
@@ -96,7 +97,7 @@ def classes_of(problem: Problem, group: Group) -> list[PodClass]:
     return problem.classes_among(group.pending)
 
 
-def starts(ctx: Context, group: Group) -> cp_model.IntVar:
+def start_literal(ctx: Context, group: Group) -> cp_model.IntVar:
     """Return the literal that is true whenever a member is newly placed."""
     return ctx.memo(("starts", group.index), partial(_new_starts_literal, ctx, group))
 
@@ -138,16 +139,16 @@ def _new_starts_literal(ctx: Context, group: Group) -> cp_model.IntVar:
 def _evict_atomically(ctx: Context, unit: Group) -> None:
     """Add whole[g] for a `unit`: a group or subtree whose pods are evicted all together or not at all."""
     is_evicted = ctx.model.new_bool_var(f"whole[{unit.key}]")
-    for v in ctx.problem.units[unit.index]:
+    for v in ctx.problem.eviction_units[unit.index]:
         ctx.model.add(ctx.evictions[v.index] == v.size * is_evicted)
     for group in leaves_of(unit):
         if classes_of(ctx.problem, group):
-            ctx.model.add_implication(is_evicted, starts(ctx, group).negated())
+            ctx.model.add_implication(is_evicted, start_literal(ctx, group).negated())
 
 
 def _require_quorum(ctx: Context, group: Group, classes: Sequence[PodClass]) -> None:
     present = ctx.placed(classes).extend(remaining_members(ctx, group))
-    row = ctx.model.add(present.expression() >= group.quorum * starts(ctx, group))
+    row = ctx.model.add(present.expression() >= group.quorum * start_literal(ctx, group))
     row.with_name(f"gang[{group.key}]")
 
 
@@ -155,7 +156,7 @@ def _add_gang_cuts(ctx: Context, atomic_gangs: Sequence[tuple[Group, PodClass]])
     """Add implied rows for gangs that have one class each and are placed completely or not at all."""
     equivalent: dict[tuple[object, ...], list[tuple[Group, PodClass]]] = {}
     for group, cls in atomic_gangs:
-        ctx.model.add(ctx.placed([cls]).expression() <= cls.size * starts(ctx, group))
+        ctx.model.add(ctx.placed([cls]).expression() <= cls.size * start_literal(ctx, group))
         # `_count_gangs` uses only the first topology key.
         key = (cls.priority, cls.size, cls.request.tobytes(), cls.mask.tobytes(), group.topology_keys[:1])
         equivalent.setdefault(key, []).append((group, cls))
@@ -163,7 +164,9 @@ def _add_gang_cuts(ctx: Context, atomic_gangs: Sequence[tuple[Group, PodClass]])
     for entries in equivalent.values():
         gangs = [group for group, _ in entries]
         classes = [cls for _, cls in entries]
-        if not classes[0].bounded or classes[0].served:  # the nodes' resources do not limit these pods
+        if (
+            not classes[0].checks_resources or classes[0].served_by_devices
+        ):  # the nodes' resources do not limit these pods
             continue
         _count_gangs(ctx, gangs, classes[0])
         level = classes[0].priority
@@ -177,10 +180,10 @@ def _add_gang_cuts(ctx: Context, atomic_gangs: Sequence[tuple[Group, PodClass]])
 def _count_gangs(ctx: Context, gangs: Sequence[Group], cls: PodClass) -> None:
     """Bound how many equivalent gangs start by their domains' capacity; `cls` is one gang's members."""
     problem, keys = ctx.problem, gangs[0].topology_keys
-    max_pods_by_node = problem.most_slots
+    max_pods_by_node = problem.max_slots
     for r, amount in enumerate(cls.request.tolist()):
         if amount > 0:
-            max_pods_by_node = np.minimum(max_pods_by_node, problem.most_free[r] // amount)
+            max_pods_by_node = np.minimum(max_pods_by_node, problem.max_free[r] // amount)
     domain_of = (
         problem.cluster.domains(keys[0]).ids if keys else np.zeros(len(max_pods_by_node), dtype=np.int32)
     )
@@ -197,7 +200,7 @@ def _count_with_other_pods(ctx: Context, gangs: Sequence[Group], members: Sequen
     problem, cls = ctx.problem, members[0]
     nodes = np.flatnonzero(cls.mask).tolist()
     member_indices = {c.index for c in members}
-    others = problem.asking(
+    others = problem.classes_filtered_by(
         names.NODE_RESOURCES_FIT, (c for c in problem.classes if c.index not in member_indices)
     )
     for r, amount in enumerate(cls.request.tolist()):
@@ -205,14 +208,14 @@ def _count_with_other_pods(ctx: Context, gangs: Sequence[Group], members: Sequen
             continue
         usage = Terms().extend(_n_started(ctx, gangs), cls.size)
         for c in others:
-            if r not in c.served and c.request[r] >= amount:
+            if r not in c.served_by_devices and c.request[r] >= amount:
                 usage.extend(ctx.placed([c], nodes), int(c.request[r]) // amount)
-        capacity = np.maximum(problem.most_free[r, nodes], 0) // amount
+        capacity = np.maximum(problem.max_free[r, nodes], 0) // amount
         ctx.at_most(usage, int(capacity.sum()), name=f"beside[{gangs[0].key},{problem.cluster.resources[r]}]")
 
 
 def _n_started(ctx: Context, gangs: Sequence[Group]) -> Terms:
-    return Terms([starts(ctx, group) for group in gangs], [1] * len(gangs), [1] * len(gangs))
+    return Terms([start_literal(ctx, group) for group in gangs], [1] * len(gangs), [1] * len(gangs))
 
 
 def _keep_in_one_domain(ctx: Context, group: Group, key: str, classes: Sequence[PodClass]) -> None:
@@ -253,16 +256,16 @@ def follow_running_members(
             if domain == pod_domain:
                 continue
             if pod in victim_of:
-                ctx.model.add_implication(literal, ctx.all_gone(victim_of[pod]))
+                ctx.model.add_implication(literal, ctx.all_evicted(victim_of[pod]))
             else:
                 ctx.model.add(literal == 0)
 
 
 def couplings(problem: Problem) -> Iterator[Tie]:
     """Couple each group's pending members to its evictable ones, and the pods that are evicted together."""
-    for unit in units(problem.cluster):
+    for unit in eviction_units(problem.cluster):
         classes = [cls for group in leaves_of(unit) for cls in classes_of(problem, group)]
-        yield Tie(classes, problem.victims_among(unit.unit))
+        yield Tie(classes, problem.victims_among(unit.evicted_together))
     for group in groups(problem.cluster):
         if group.pending:
             yield Tie(classes_of(problem, group), problem.victims_among(group.running))

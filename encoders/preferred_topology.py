@@ -22,7 +22,7 @@ from ..framework.definitions import names
 from ..framework.rules.groups import Group, groups
 from ..models import tiers
 from .family import Family
-from .pod_groups import classes_of, starts
+from .pod_groups import classes_of, start_literal
 from .terms import Terms
 
 if TYPE_CHECKING:
@@ -41,7 +41,7 @@ def encode(ctx: Context) -> None:
     """Register the tier `preferredTopology`."""
     cost = Terms()
     for group in groups(ctx.problem.cluster):
-        if group.pending and group.waits is None:
+        if group.pending and group.waiting_reason is None:
             for key in group.preferred_keys:
                 cost.extend(_extra_domains(ctx, group, key))
     ctx.goal(tiers.PREFERRED_TOPOLOGY, "min", cost)
@@ -53,11 +53,11 @@ def _extra_domains(ctx: Context, group: Group, key: str) -> Terms:
     ids = problem.cluster.domains(key).ids
     classes = classes_of(problem, group)
     victim_of = problem.victim_of
-    started = starts(ctx, group)
+    started = start_literal(ctx, group)
     occupied = Terms()
     for domain in np.unique(ids).tolist():
         nodes = np.asarray(ids == domain)
-        placed_literals = [lit for c in classes if (lit := ctx.lands(c, nodes)) is not None]
+        placed_literals = [lit for c in classes if (lit := ctx.placement_literal(c, nodes)) is not None]
         members = [i for i in group.running if nodes[problem.state.node_of[i]]]
         if not placed_literals and not members:
             continue
@@ -65,7 +65,7 @@ def _extra_domains(ctx: Context, group: Group, key: str) -> Terms:
         for is_placed in placed_literals:
             ctx.model.add_implication(is_placed, literal)
         for i in members:
-            evicted = [ctx.all_gone(victim_of[i])] if i in victim_of else []
+            evicted = [ctx.all_evicted(victim_of[i])] if i in victim_of else []
             ctx.model.add_bool_or([literal, started.negated(), *evicted])
         occupied.add(literal, 1)
     upper = max(len(occupied.variables) - 1, 0)

@@ -17,6 +17,7 @@ import numpy as np
 
 from ..framework.rules.victim_levels import charged_level
 from ..models.checkpoints import checkpoint
+from ..models.released_names import with_released_names
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable
@@ -32,6 +33,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
+@with_released_names
 @dataclass(frozen=True, eq=False)
 class PodClass:
     """Pending pods that are equivalent for every filter, score and objective.
@@ -42,11 +44,11 @@ class PodClass:
         Members, in queue order.
     request : int array (R,)
         One pod's requests, in units of `Cluster.resources`; 0 for resources that its profile ignores.
-    bounded : bool
+    checks_resources : bool
         Whether its profile checks resources and pod slots.
     mask : bool array (N,)
         Nodes that pass the static filters and fit one pod once all possible victims are evicted.
-    served : dict
+    served_by_devices : dict
         For each requested extended resource, by index, the nodes that provide it through DRA devices instead
         of through their allocatable resources (KEP-5004).
     limit : int array (N,)
@@ -58,10 +60,10 @@ class PodClass:
     priority: int
     preempts: bool
     request: Ints
-    bounded: bool
+    checks_resources: bool
     mask: Bools
     limit: Ints
-    served: dict[int, Bools]
+    served_by_devices: dict[int, Bools]
 
     @property
     def pod(self) -> int:
@@ -79,6 +81,7 @@ class PodClass:
         return min(self.size, int(self.limit.sum()))
 
 
+@with_released_names
 @dataclass(frozen=True, eq=False)
 class VictimClass:
     """Evictable pods of one node with equal cost and usage.
@@ -90,9 +93,9 @@ class VictimClass:
     min_preemptor_priority : int
         The lowest priority of a preemptor that may remove them (`framework.rules.preemptor_priority`).
         `priority` only decides the tier that an eviction is charged to.
-    free : bool
+    terminating : bool
         Whether they are already terminating, so that using their capacity costs nothing.
-    guard : int or None
+    min_priority_to_violate_pdb : int or None
         `allowDisruptionByPriorityGreaterThanOrEqual` (KEP-4664).
     charges : tuple of int
         The PodDisruptionBudgets that an eviction counts against, as indices into `Problem.budgets`.
@@ -106,8 +109,8 @@ class VictimClass:
     priority: int
     min_preemptor_priority: int
     usage: Ints
-    free: bool
-    guard: int | None
+    terminating: bool
+    min_priority_to_violate_pdb: int | None
     charges: tuple[int, ...]
     unit: int | None = None
 
@@ -130,6 +133,7 @@ def by_node(victims: Iterable[VictimClass]) -> dict[int, tuple[VictimClass, ...]
     return {node: tuple(on_node) for node, on_node in grouped.items()}
 
 
+@with_released_names
 @dataclass(frozen=True, eq=False)
 class Problem:
     """The encoders' input: `cluster`, its initial `state`, the classes and the budgets.
@@ -184,12 +188,12 @@ class Problem:
             partial=True,
         )
 
-    def belongs_to(self, priority: int, guard: int | None = None) -> int | None:
+    def charged_level(self, priority: int, guard: int | None = None) -> int | None:
         """Return the level to which a victim is charged, or None; pass its `guard` if it violates a PDB."""
         return charged_level(self.levels, priority, guard)
 
     @cached_property
-    def units(self) -> dict[int, tuple[VictimClass, ...]]:
+    def eviction_units(self) -> dict[int, tuple[VictimClass, ...]]:
         """The victim classes of each group that can only be evicted as a whole, by group index."""
         by_unit: dict[int, list[VictimClass]] = {}
         for v in self.victims:
@@ -197,7 +201,7 @@ class Problem:
                 by_unit.setdefault(v.unit, []).append(v)
         return {unit: tuple(victims) for unit, victims in by_unit.items()}
 
-    def asking(self, plugin: str, classes: Iterable[PodClass]) -> list[PodClass]:
+    def classes_filtered_by(self, plugin: str, classes: Iterable[PodClass]) -> list[PodClass]:
         """Return the classes whose scheduler profile has the given filter plugin."""
         return [c for c in classes if self.cluster.profile(c.pod).filters(plugin)]
 
@@ -207,27 +211,27 @@ class Problem:
         return self.cluster.dtype is np.int64
 
     @cached_property
-    def free_now(self) -> Ints:
+    def initial_free(self) -> Ints:
         """Allocatable minus the running pods' usage, (R, N); negative on overcommitted nodes."""
         return np.asarray(self.cluster.allocatable - self.state.requested)
 
     @cached_property
-    def slots_now(self) -> Ints:
+    def initial_slots(self) -> Ints:
         """Free pod slots of each node, (N,)."""
         return np.asarray(self.cluster.allowed_pods - self.state.pod_count)
 
     @cached_property
-    def most_free(self) -> Ints:
+    def max_free(self) -> Ints:
         """Each node's free capacity once every possible victim has left, (R, N); may be negative."""
-        free = self.free_now.copy()
+        free = self.initial_free.copy()
         for v in self.victims:
             free[:, v.node] += v.usage * v.size
         return free
 
     @cached_property
-    def most_slots(self) -> Ints:
+    def max_slots(self) -> Ints:
         """Pod slots of each node that are free once every possible victim has left, (N,)."""
-        slots = self.slots_now.copy()
+        slots = self.initial_slots.copy()
         for v in self.victims:
             slots[v.node] += v.size
         return slots
@@ -290,7 +294,7 @@ class Problem:
         """
         groups = self._by_label_class
         # A label class (`PodInfo.label_cls`) holds the pods whose labels no selector can distinguish.
-        label_classes = groups if among is None else self.cluster.units.select(namespaces, among)
+        label_classes = groups if among is None else self.cluster.matchers.select(namespaces, among)
         selected = [groups[k] for k in label_classes if k in groups and ask(groups[k].pod)]
         fixed: list[int] = []  # the node of each matching pod that cannot be evicted
         for group in selected:
@@ -302,7 +306,7 @@ class Problem:
         return Matching(
             fixed_nodes=np.array(fixed, dtype=np.int64),
             n_nodes=self.cluster.n_nodes,
-            victims=tuple(v for v in victims if terminating or not v.free),
+            victims=tuple(v for v in victims if terminating or not v.terminating),
             classes=tuple(sorted((c for group in selected for c in group.classes), key=lambda c: c.index)),
         )
 

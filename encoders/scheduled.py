@@ -1,7 +1,8 @@
 """Encode the tiers that maximise the number of placed pods, one for each priority.
 
-Two optional tiers come before them. The first maximises the placed pods of `Snapshot.kept`, which should not
-lose their place. The second is whether any pod of `Snapshot.asked`, the subject of a query, is placed.
+Two optional tiers come before them. The first maximises the placed pods of `Snapshot.kept`, which
+should not lose their place. The second is whether any pod of `Snapshot.asked`, the subject of a query,
+is placed.
 """
 
 from __future__ import annotations
@@ -29,11 +30,11 @@ def applies(problem: Problem) -> bool:
 
 
 def encode(ctx: Context) -> None:
-    """Register the tiers `protected`, `asked` and `scheduled[priority=p]`."""
-    if ctx.problem.cluster.kept:
-        protected = [c for c in ctx.problem.classes if c.pod in ctx.problem.cluster.kept]
+    """Register the tiers `protected`, `queried_pods` and `scheduled[priority=p]`."""
+    if ctx.problem.cluster.protected_pods:
+        protected = [c for c in ctx.problem.classes if c.pod in ctx.problem.cluster.protected_pods]
         ctx.goal(tiers.KEPT, "max", ctx.placed(protected), most=sum(c.size for c in protected))
-    if ctx.problem.cluster.asked:
+    if ctx.problem.cluster.queried_pods:
         _add_asked_tier(ctx)
     for level in ctx.problem.levels:
         classes = [c for c in ctx.problem.classes if c.priority == level]
@@ -63,7 +64,7 @@ def _add_weight_tier(ctx: Context, tier: str, classes: list[PodClass]) -> None:
 
 def _add_asked_tier(ctx: Context) -> None:
     """Register a tier that is 1 if any pod of the query is placed, and otherwise 0."""
-    classes = [c for c in ctx.problem.classes if c.pod in ctx.problem.cluster.asked]
+    classes = [c for c in ctx.problem.classes if c.pod in ctx.problem.cluster.queried_pods]
     placed = ctx.placed(classes)
     if sum(c.size for c in classes) > 1:
         any_placed = ctx.model.new_bool_var(tiers.ASKED)
@@ -74,7 +75,7 @@ def _add_asked_tier(ctx: Context) -> None:
 
 def couplings(problem: Problem) -> Iterator[Tie]:
     """Couple the pods of the query: their tier counts at most one, so it is no sum over components."""
-    if asked := problem.cluster.asked:
+    if asked := problem.cluster.queried_pods:
         yield Tie([c for c in problem.classes if c.pod in asked], ())
 
 

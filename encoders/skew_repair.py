@@ -18,7 +18,7 @@ import numpy as np
 from ..framework.planning.measures.skew import running_constraints
 from ..framework.rules.spread import eligible_nodes, spread_matches
 from ..models import tiers
-from ..models.checkpoints import checked
+from ..models.checkpoints import with_checkpoints
 from .terms import Terms
 
 if TYPE_CHECKING:
@@ -57,7 +57,7 @@ def skews_of(problem: Problem) -> list[Skew]:
 
     def build() -> list[Skew]:
         cluster, skews = problem.cluster, []
-        for pod, constraint in checked(running_constraints(cluster)):
+        for pod, constraint in with_checkpoints(running_constraints(cluster)):
             ids = cluster.domains(constraint.topology_key).ids
             counted = eligible_nodes(cluster, pod, constraint) & (ids >= 0)
             if not counted.any():
@@ -85,7 +85,7 @@ def skews_of(problem: Problem) -> list[Skew]:
 def encode(ctx: Context) -> None:
     """Register the tier `skew`."""
     total = Terms()
-    for number, skew in checked(enumerate(skews_of(ctx.problem))):
+    for number, skew in with_checkpoints(enumerate(skews_of(ctx.problem))):
         counts = [Terms(constant=count) for count in skew.running.tolist()]
         for domain, count in enumerate(counts):
             count.extend(ctx.placed(skew.matching.classes, np.flatnonzero(skew.domain_of == domain).tolist()))

@@ -65,7 +65,7 @@ class SpreadGroup:
 
     Attributes
     ----------
-    counting : frozenset of int
+    self_matching_indices : frozenset of int
         The indices of the carrier classes that match the selector themselves.
     domain_of : int32[nodes]
         Each node's domain; -1 if it lacks the topology label.
@@ -77,22 +77,22 @@ class SpreadGroup:
 
     constraint: SpreadConstraint
     carriers: tuple[PodClass, ...]
-    counting: frozenset[int]
+    self_matching_indices: frozenset[int]
     domain_of: npt.NDArray[np.int32]
     eligible: Bools
     domains: tuple[int, ...]
-    n_existing: int
+    n_existing_domains: int
     matching: Matching
 
     @property
-    def counts_from_zero(self) -> bool:
+    def minimum_is_zero(self) -> bool:
         """Whether there are always fewer domains than minDomains (KEP-3022), so that the minimum is 0."""
         return len(self.domains) < self.constraint.min_domains
 
     @property
     def may_count_from_zero(self) -> bool:
         """Whether there are fewer domains than minDomains if none is bought."""
-        return self.n_existing < self.constraint.min_domains
+        return self.n_existing_domains < self.constraint.min_domains
 
     def covers(self, other: SpreadGroup) -> bool:
         """Whether the other constraint counts the same pods and is at least as strict as this one.
@@ -101,7 +101,7 @@ class SpreadGroup:
         """
         own, stricter = self.constraint, other.constraint
         minimum_is_no_higher = (
-            other.counts_from_zero or not self.may_count_from_zero or stricter.min_domains >= own.min_domains
+            other.minimum_is_zero or not self.may_count_from_zero or stricter.min_domains >= own.min_domains
         )
         return (
             stricter.namespace == own.namespace
@@ -122,7 +122,7 @@ class SpreadGroup:
 
     def carriers_in(self, ctx: Context, domain: int, others: Sequence[SpreadGroup] = ()) -> Terms:
         """Count the matching carriers of this group and of `others` placed on a domain's eligible nodes."""
-        counted = {c.index: c for group in (self, *others) for c in group.counted_carriers}
+        counted = {c.index: c for group in (self, *others) for c in group.self_matching_carriers}
         return ctx.placed(counted.values(), self.members(domain))
 
     def matches_in(self, ctx: Context, domain: int) -> Terms:
@@ -152,9 +152,9 @@ class SpreadGroup:
         return max(0, min([average, *(total.high for total in totals[:n_existing])]))
 
     @cached_property
-    def counted_carriers(self) -> list[PodClass]:
+    def self_matching_carriers(self) -> list[PodClass]:
         """Carriers that match the selector."""
-        return [c for c in self.carriers if c.index in self.counting]
+        return [c for c in self.carriers if c.index in self.self_matching_indices]
 
     @cached_property
     def _members(self) -> dict[int, list[int]]:
@@ -245,11 +245,11 @@ def _build_groups(
             SpreadGroup(
                 constraint=constraint,
                 carriers=tuple(carriers.classes),
-                counting=frozenset(carriers.counting),
+                self_matching_indices=frozenset(carriers.counting),
                 domain_of=domain_of,
                 eligible=eligible,
                 domains=domains,
-                n_existing=n_existing,
+                n_existing_domains=n_existing,
                 matching=_matching_pods(problem, constraint, carriers.classes[0].pod, terminating=False),
             )
         )
@@ -305,7 +305,7 @@ def add_skews(ctx: Context, constraints_of: Callable[[Cluster, int], Sequence[Sp
         unlabelled = np.flatnonzero(group.domain_of < 0).tolist()
         for variable in ctx.placed(group.carriers, unlabelled).variables:
             ctx.model.add(variable == 0)
-        min_count = Terms() if group.counts_from_zero else _add_min_count(ctx, group, label)
+        min_count = Terms() if group.minimum_is_zero else _add_min_count(ctx, group, label)
         reachable = {int(d) for c in group.carriers for d in np.unique(group.domain_of[c.mask]) if d >= 0}
         for domain in sorted(reachable):
             new_carriers = group.carriers_in(ctx, domain, covering)
@@ -318,20 +318,20 @@ def _add_min_count(ctx: Context, group: SpreadGroup, label: str) -> Terms:
         group.running_in(ctx, d, after_evictions=False).extend(group.matches_in(ctx, d))
         for d in group.domains
     ]
-    upper = group.min_count_bound(totals, group.n_existing)
+    upper = group.min_count_bound(totals, group.n_existing_domains)
     min_count = Terms()
     if not upper:
         return min_count
     min_count.add(ctx.model.new_int_var(0, upper, f"lowest[{label}]"), upper=upper)
-    purchases = [ctx.any_bought(group.members(d)) for d in group.domains[group.n_existing :]]
-    conditions = [None] * group.n_existing + purchases  # None: the domain always counts
+    purchases = [ctx.any_node_exists(group.members(d)) for d in group.domains[group.n_existing_domains :]]
+    conditions = [None] * group.n_existing_domains + purchases  # None: the domain always counts
     for total, is_bought in zip(totals, conditions, strict=True):
         if total.low < upper:
             ctx.at_most(Terms().extend(min_count).extend(total, -1), 0, when=is_bought)
     if group.may_count_from_zero:  # `lowest` is 0 unless enough domains are bought to reach minDomains
         enough = ctx.model.new_bool_var(f"enough[{label}]")
         ctx.at_most(Terms().extend(min_count).add(enough, upper=1, coefficient=-upper), 0)
-        missing = Terms(constant=group.constraint.min_domains - group.n_existing)
+        missing = Terms(constant=group.constraint.min_domains - group.n_existing_domains)
         for is_bought in purchases:
             assert is_bought is not None
             missing.add(is_bought, upper=1, coefficient=-1)
@@ -355,12 +355,12 @@ def _skew_rows(
         ctx.at_most(final_skew, limit, name=label)
     for cls in group.carriers:
         if not needs_no_literal and final_skew.high > limit:
-            is_placed = ctx.lands(cls, eligible)
+            is_placed = ctx.placement_literal(cls, eligible)
             if is_placed is not None:
                 ctx.at_most(final_skew, limit, when=is_placed, name=label)
-        self_match = int(cls.index in group.counting)
+        self_match = int(cls.index in group.self_matching_indices)
         if excluded and running_skew.high + self_match > limit:
-            is_placed = ctx.lands(cls, excluded)
+            is_placed = ctx.placement_literal(cls, excluded)
             if is_placed is not None:
                 ctx.at_most(running_skew, limit - self_match, when=is_placed)
 

@@ -32,7 +32,7 @@ import numpy as np
 from ..framework.definitions import names
 from ..framework.volumes.claims import ANY_NODE, Unbound, claims_of
 from ..framework.volumes.pod_volumes import uses_of
-from ..framework.volumes.provisioning import provisioning
+from ..framework.volumes.provisioning import provisioning_verdicts
 from ..framework.volumes.unbound_volumes import VolumeRequirements, unbound_volumes_of
 from ..models.disjoint_sets import DisjointSets
 from .family import Family, Relation, Tie
@@ -98,7 +98,9 @@ def encode(ctx: Context) -> None:
 
 def _provisionable_nodes(problem: Problem, requirements: VolumeRequirements) -> Bools:
     """Return the mask of the nodes for which a new volume can be provisioned."""
-    return np.asarray(provisioning(problem.cluster, requirements) == 0)  # other values are failure reasons
+    return np.asarray(
+        provisioning_verdicts(problem.cluster, requirements) == 0
+    )  # other values are failure reasons
 
 
 @dataclass(frozen=True)
@@ -178,7 +180,7 @@ class _VolumeCells:
             for node in np.flatnonzero(cls.mask).tolist():
                 if provisionable[node] and node not in provisioned_on:
                     provisioned_on[node] = ctx.model.new_bool_var(f"made[{claim.key},{node}]")
-                is_placed = ctx.lands(cls, [node])
+                is_placed = ctx.placement_literal(cls, [node])
                 if is_placed is not None:
                     ctx.model.add_bool_or(
                         [is_placed.negated(), *self._accessible(chosen, provisioned_on, node)]

@@ -24,7 +24,7 @@ from ..framework.definitions import names
 from ..framework.volumes.disks import conflict
 from ..framework.volumes.pod_volumes import VolumeUses, uses_of
 from ..framework.volumes.storage import storage_of
-from .family import Family, unfiltered
+from .family import Family, lacks_filter
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -46,7 +46,7 @@ def applies(problem: Problem) -> bool:
 def encode(ctx: Context) -> None:
     """Exclude conflicting disks on each node, and second users of exclusive claims."""
     problem = ctx.problem
-    filtered_classes = problem.asking(name, problem.classes)
+    filtered_classes = problem.classes_filtered_by(name, problem.classes)
     uses = uses_of(problem.cluster)
     _encode_disks(ctx, [c for c in filtered_classes if uses.of(c.pod).disks], uses)
     for key, users in _exclusive_claims(problem, filtered_classes).items():
@@ -76,7 +76,7 @@ def _encode_disks(ctx: Context, with_disks: list[PodClass], uses: VolumeUses) ->
     pairs = [(a, b) for a, b in combinations(with_disks, 2) if conflict(disks[a.index], disks[b.index])]
     for node in range(problem.cluster.n_nodes):
         for c in with_disks:
-            count, is_placed = ctx.count(c, node), ctx.lands(c, [node])
+            count, is_placed = ctx.count(c, node), ctx.placement_literal(c, [node])
             if count is None or is_placed is None:
                 continue
             class_disks = disks[c.index]
@@ -88,15 +88,15 @@ def _encode_disks(ctx: Context, with_disks: list[PodClass], uses: VolumeUses) ->
                 if conflict(class_disks, uses.of(v.pod).disks):
                     _require_eviction(ctx, cls=c, node=node, victim=v)
         for a, b in pairs:
-            a_placed, b_placed = ctx.lands(a, [node]), ctx.lands(b, [node])
+            a_placed, b_placed = ctx.placement_literal(a, [node]), ctx.placement_literal(b, [node])
             if a_placed is not None and b_placed is not None:
                 ctx.model.add_at_most_one(a_placed, b_placed)
 
 
 def _require_eviction(ctx: Context, *, cls: PodClass, node: int, victim: VictimClass) -> None:
-    is_placed = ctx.lands(cls, [node])
+    is_placed = ctx.placement_literal(cls, [node])
     if is_placed is not None:
-        ctx.model.add_implication(is_placed, ctx.all_gone(victim))
+        ctx.model.add_implication(is_placed, ctx.all_evicted(victim))
 
 
 def _encode_claim(ctx: Context, key: str, users: list[PodClass], uses: VolumeUses) -> None:
@@ -112,15 +112,15 @@ def _encode_claim(ctx: Context, key: str, users: list[PodClass], uses: VolumeUse
     everywhere = np.ones(problem.cluster.n_nodes, dtype=np.bool_)
     for victim in problem.victims_among(holders):
         for cls in users:
-            is_placed = ctx.lands(cls, everywhere)
+            is_placed = ctx.placement_literal(cls, everywhere)
             if is_placed is not None:
-                ctx.model.add_implication(is_placed, ctx.all_gone(victim))
+                ctx.model.add_implication(is_placed, ctx.all_evicted(victim))
 
 
 def must_bind_last(problem: Problem, cls: PodClass, others: Sequence[PodClass]) -> bool:
     """Whether a class takes disks or claims that only other profiles check."""
     uses = uses_of(problem.cluster).of(cls.pod)
-    return bool(uses.disks or uses.claims) and unfiltered(problem, name, cls, others)
+    return bool(uses.disks or uses.claims) and lacks_filter(problem, name, cls, others)
 
 
 FAMILY = Family(name, applies, encode, heedless=must_bind_last)

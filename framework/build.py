@@ -3,10 +3,10 @@
 Plugins compute their results once per group instead of once per pod. Each pod gets these group numbers:
 
 - `label_cls`, the *label class*: pods that every selector in the cluster treats alike;
-- `unit`, the *count class*: pods that also have equal affinity terms and host ports, so that they have the
-  same effect on other pods' constraints;
+- `count_class`, the *count class*: pods that also have equal affinity terms and host ports, so that they have
+  the same effect on other pods' constraints;
 - `cls`, the *class*: pods that are also equivalent for every filter and score;
-- `but_claims`: the same as `cls`, except that the content of ResourceClaims is ignored.
+- `cls_ignoring_claims`: the same as `cls`, except that the content of ResourceClaims is ignored.
 
 This step is outside the `index` package because classes depend on volume requirements, which are in a higher
 layer.
@@ -63,12 +63,12 @@ def classify(cluster: Cluster, watch: ProgressListener = ignore_progress) -> Non
             watch("classifying: pods", info.index, len(cluster.pods))
         count_classes.assign(info)
         info.signature, without_claims = signatures.of(info)
-        info.cls = _number_in(classes, (info.unit, info.signature))
-        info.but_claims = _number_in(classes_ignoring_claims, (info.unit, without_claims))
-    cluster.readings.end()  # the parse cache no longer needs the entries of the earlier cluster
-    cluster.unit_pods = count_classes.first_pods
-    cluster.unit_of = np.array([info.unit for info in cluster.pods], dtype=np.int64)
-    cluster.units = count_classes.matcher_index()
+        info.cls = _number_in(classes, (info.count_class, info.signature))
+        info.cls_ignoring_claims = _number_in(classes_ignoring_claims, (info.count_class, without_claims))
+    cluster.parse_cache.release_inherited()
+    cluster.count_class_representatives = count_classes.first_pods
+    cluster.count_class_of = np.array([info.count_class for info in cluster.pods], dtype=np.int64)
+    cluster.matchers = count_classes.matcher_index()
 
 
 def _number_in(numbers: "dict[Hashable, int]", key: "Hashable") -> int:
@@ -92,12 +92,12 @@ class _CountClasses:
         self._term_number_by_id: dict[int, int] = {}
 
     def assign(self, info: PodInfo) -> None:
-        """Set a pod's `label_cls` and `unit`."""
+        """Set a pod's `label_cls` and `count_class`."""
         object_ids = (info.namespace, id(info.labels), id(info.terms), info.ports)
         replica = self._pod_by_object_ids.setdefault(object_ids, info)
         if replica is not info:
             info.label_cls = replica.label_cls
-            info.unit = replica.unit
+            info.count_class = replica.count_class
             return
 
         info.label_cls = _number_in(self._label_numbers, self._label_usage.key(info.namespace, info.labels))
@@ -107,8 +107,8 @@ class _CountClasses:
         if id(info.terms) not in self._term_number_by_id:
             self._term_number_by_id[id(info.terms)] = _number_in(self._term_numbers, info.terms)
         terms_number = self._term_number_by_id[id(info.terms)]
-        info.unit = _number_in(self._unit_numbers, (info.label_cls, terms_number, info.ports))
-        if info.unit == len(self.first_pods):  # a new count class
+        info.count_class = _number_in(self._unit_numbers, (info.label_cls, terms_number, info.ports))
+        if info.count_class == len(self.first_pods):  # a new count class
             self._label_class_of_unit.append(info.label_cls)
             self.first_pods.append(info.index)
 
@@ -124,7 +124,7 @@ class _Signatures:
     """
 
     def __init__(self, cluster: Cluster) -> None:
-        self._table = cluster.readings.signatures
+        self._table = cluster.parse_cache.signatures
         self._by_objects: dict[Hashable, int] = {}
         self._volumes = VolumeSignatures(cluster)
         self._consumers = {
@@ -141,7 +141,13 @@ class _Signatures:
             return info.signature, info.signature
         if not (spec.volumes or spec.resource_claims):
             # Replicas share these objects, which determine the rest of the signature.
-            shared = id(spec), id(info.request), id(info.default_selector), info.held, info.terminating
+            shared = (
+                id(spec),
+                id(info.request),
+                id(info.default_selector),
+                info.fallback_criteria_met,
+                info.terminating,
+            )
             if shared not in self._by_objects:
                 self._by_objects[shared] = self._number(signature(info, (), ""))
             return self._by_objects[shared], self._by_objects[shared]

@@ -17,7 +17,7 @@ _OPTIONAL: Final = (_DEVICES, ("DeviceTaintRule",), *((kind,) for kind in _GROUP
 """Kinds that only some clusters serve, grouped by the feature that enables them."""
 
 
-def resource(kind: str) -> str:
+def kubectl_resource_name(kind: str) -> str:
     """Return kubectl's name for a kind, qualified if other API groups use the same name."""
     name = kind.lower()
     plural = f"{name[:-1]}ies" if name.endswith("y") else f"{name}es" if name[-1] in "sx" else f"{name}s"
@@ -25,10 +25,12 @@ def resource(kind: str) -> str:
 
 
 def _get(kinds: Iterable[str]) -> str:
-    return f"kubectl get {','.join(map(resource, kinds))} -A -o json"
+    return f"kubectl get {','.join(map(kubectl_resource_name, kinds))} -A -o json"
 
 
-RESOURCES: Final = {kind: resource(kind) for kind in KIND_NAMES if kind not in chain(_NOT_SERVED, *_OPTIONAL)}
+RESOURCES: Final = {
+    kind: kubectl_resource_name(kind) for kind in KIND_NAMES if kind not in chain(_NOT_SERVED, *_OPTIONAL)
+}
 """The kinds that every cluster serves, with kubectl's names."""
 
 

@@ -9,7 +9,7 @@ from typing import Final
 
 from .plan_model import PlanModel
 
-RELAXATION: Final = 2
+POOL_RELAXATION_VERSION: Final = 2
 """The latest version of the relaxation that aggregates nodes into pools.
 
 Any change to a row or its name needs a new number.
@@ -18,7 +18,7 @@ Any change to a row or its name needs a new number.
 NODE_RELAXATION: Final = 3
 """The version of the relaxation that has one knapsack for each node."""
 
-VERIFIABLE_RELAXATIONS: Final = (1, RELAXATION, NODE_RELAXATION)
+VERIFIABLE_RELAXATIONS: Final = (1, POOL_RELAXATION_VERSION, NODE_RELAXATION)
 """The versions that `check` can rebuild. In version 1, every victim needs a preemptor of higher priority."""
 
 
@@ -33,5 +33,5 @@ class Certificate(PlanModel):
     """Proof of a tier's bound, given the plan's values of the tiers above. The cases cover every plan."""
 
     tier: str
-    relaxation: int = RELAXATION
+    relaxation: int = POOL_RELAXATION_VERSION
     cases: tuple[Case, ...]

@@ -46,7 +46,7 @@ def checkpoint(work: int = 1) -> None:
                 check()
 
 
-def checked(items: Iterable[T], work: int = 4) -> Iterator[T]:
+def with_checkpoints(items: Iterable[T], work: int = 4) -> Iterator[T]:
     """Yield items, with a checkpoint before each."""
     for item in items:
         checkpoint(work)

@@ -2,7 +2,7 @@
 
 Limits are hard constraints for the solver and for the simulated kube-scheduler (docs/model.md, "Limits on
 evictions"). `EvictionLimits` has parsed selectors. A plan document stores the same limits as `Limits`, with
-selectors as strings; `words` and `of_words` convert between the two.
+selectors as strings; `document` and `from_document` convert between the two.
 """
 
 from __future__ import annotations
@@ -14,8 +14,9 @@ from functools import cached_property
 from .errors import KubestowError
 from .kubernetes.label_selectors import CompiledSelector
 from .plan import Limits, Plan
+from .released_names import with_released_names
 from .selector_text import parse_selector
-from .validation.creation.names import label_name
+from .validation.creation.names import label_name_error
 
 
 @dataclass(frozen=True)
@@ -43,7 +44,7 @@ class PodSelector:
             If it is invalid; the message gives the expected form.
         """
         namespace, colon, labels = text.rpartition(":")
-        if colon and (problem := label_name(namespace)):
+        if colon and (problem := label_name_error(namespace)):
             raise ValueError(f"a namespace {problem}")
         if not colon and not labels.strip():
             raise ValueError(
@@ -67,6 +68,7 @@ class PodSelector:
         return f"{self.namespace}:{self.labels}" if self.namespace else self.labels
 
 
+@with_released_names
 @dataclass(frozen=True)
 class EvictionLimits:
     """Limits on a round's evictions; falsy if there are none.
@@ -97,11 +99,11 @@ class EvictionLimits:
         if plan.limits is None:
             return cls()
         try:
-            return cls.of_words(plan.limits)
+            return cls.from_document(plan.limits)
         except ValueError as error:
             raise KubestowError(f"{plan.instance}: limits.neverEvict: {error}") from None
 
-    def words(self) -> Limits | None:
+    def document(self) -> Limits | None:
         """Return the limits in document form; None if there are none."""
         if not self:
             return None
@@ -109,7 +111,7 @@ class EvictionLimits:
         return Limits(max_evictions=self.evictions, max_violations=self.violations, never_evict=never)
 
     @classmethod
-    def of_words(cls, limits: Limits) -> EvictionLimits:
+    def from_document(cls, limits: Limits) -> EvictionLimits:
         """Return the limits that a document states.
 
         Raises

@@ -15,7 +15,7 @@ from .kubernetes.label_selectors import (
     int64,
     requirement,
 )
-from .validation.creation.names import label_value, qualified_name
+from .validation.creation.names import label_value_error, qualified_name_error
 
 _TOKEN: Final = re.compile(r"[ \t\r\n]*(==|!=|[=!(),<>]|[^ \t\r\n=!(),<>]+)")
 _SIGNS: Final = frozenset({"==", "!=", "=", "!", "(", ")", ",", "<", ">"})
@@ -93,7 +93,7 @@ class _Parser:
         if self._peek() in _SIGNS or self._peek() == _END:
             raise self._unexpected("a label key")
         key = self._take()
-        if problem := qualified_name(key):
+        if problem := qualified_name_error(key):
             raise ValueError(f"a label key {problem}")
         return key
 
@@ -107,7 +107,7 @@ class _Parser:
         if self._peek() in _SIGNS or self._peek() == _END:
             raise self._unexpected("a value")
         value = self._take()
-        if problem := label_value(value):
+        if problem := label_value_error(value):
             raise ValueError(f"a label value {problem}")
         return value
 

@@ -63,7 +63,9 @@ def evicted(priority: int, victim: int) -> str:
     return f"evicted[priority={priority},victim={victim}]"
 
 
-OF_LEVEL = re.compile(r"(weight|scheduled|violations|evicted)\[priority=(-?\d+)(?:,victim=(-?\d+))?\]")
+LEVEL_TIER_PATTERN = re.compile(
+    r"(weight|scheduled|violations|evicted)\[priority=(-?\d+)(?:,victim=(-?\d+))?\]"
+)
 """Matches a tier of a level. Its groups are the kind, the priority and, if any, the victims' priority."""
 
 _MAXIMISED = (KEPT, ASKED, SCORES, FREE_NODES)
@@ -83,7 +85,7 @@ _MINIMISED = (
 
 def sense_of(name: str) -> Literal["max", "min"] | None:
     """Return whether a tier is maximised or minimised; None if the name is unknown."""
-    if match := OF_LEVEL.fullmatch(name):
+    if match := LEVEL_TIER_PATTERN.fullmatch(name):
         return "max" if match[1] in ("weight", "scheduled") else "min"
     if name in _MAXIMISED:
         return "max"
@@ -95,7 +97,7 @@ _ORDER_WITHIN_LEVEL = ("weight", "scheduled", "violations", "evicted")
 
 def importance(name: str) -> tuple[int, int, int, int]:
     """Return a sort key for tiers of several rounds: priority levels first, then all others as equals."""
-    match = OF_LEVEL.fullmatch(name)
+    match = LEVEL_TIER_PATTERN.fullmatch(name)
     if match is None:
         return (1, 0, 0, 0)
     kind, priority, victim = match.groups("0")

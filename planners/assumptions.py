@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ..models.snapshot import Snapshot
 
 
-def about(text: str, names: Iterable[str]) -> Iterator[str]:
+def assumption_about(text: str, names: Iterable[str]) -> Iterator[str]:
     """Yield the assumption `text` followed by the first few `names`, or nothing without names."""
     if subjects := list(dict.fromkeys(names)):
         yield f"{text}: {first_few(subjects)}"
@@ -76,7 +76,7 @@ def of_new_pods(snapshot: Snapshot, pods: Sequence[Pod], *, fall_back: bool = Tr
         fallback: filter(_fallback_criteria, pods),
     }
     for text, subjects in pods_by_assumption.items():
-        yield from about(text, workloads_of(subjects))
+        yield from assumption_about(text, workloads_of(subjects))
 
 
 def of_new_nodes(snapshot: Snapshot) -> Iterator[str]:
@@ -84,10 +84,10 @@ def of_new_nodes(snapshot: Snapshot) -> Iterator[str]:
     yield "new nodes become ready with their template's allocatable resources and lose their startup taints"
     running = {owner_key(pod)[1] for pod in snapshot.pods if is_daemon(pod) and pod.spec.node_name}
     daemon_sets = {item.key for item in snapshot.daemon_sets}
-    yield from about(
+    yield from assumption_about(
         "DaemonSets without a running pod have their template's size", sorted(daemon_sets - running)
     )
-    yield from about(
+    yield from assumption_about(
         "DaemonSets that the input lacks run on a new node only if they run on all similar nodes",
         sorted(running - daemon_sets),
     )
@@ -95,13 +95,13 @@ def of_new_nodes(snapshot: Snapshot) -> Iterator[str]:
         yield "new nodes run no DaemonSet, as the input has none"
 
 
-def of_purchase(snapshot: Snapshot, catalogue: Catalogue, owned: Container[str]) -> Iterator[str]:
+def purchase_assumptions(snapshot: Snapshot, catalogue: Catalogue, owned: Container[str]) -> Iterator[str]:
     """Yield the assumptions of `provision`. `owned` has the nodes that belong to a node group."""
     yield from of_new_nodes(snapshot)
-    yield from about(
+    yield from assumption_about(
         "offers without a stock never sell out", (o.group for o in catalogue.offers if o.stock is None)
     )
-    yield from about(
+    yield from assumption_about(
         "nodes that match no group stay, and count toward no min or max",
         (node.name for node in snapshot.nodes if node.name not in owned),
     )
@@ -114,7 +114,7 @@ def of_changes(before: Snapshot, changed: ChangedCluster) -> Iterator[str]:
     yield from of_new_pods(before, pods)
     after, added = changed.snapshot, set(changed.new_pods)
     parallel = {item.key for item in after.stateful_sets if item.spec.pod_management_policy == "Parallel"}
-    yield from about(
+    yield from assumption_about(
         "missing pods are created at once, without waiting for lower ordinals to be ready",
         workloads_of(
             pod
@@ -124,11 +124,11 @@ def of_changes(before: Snapshot, changed: ChangedCluster) -> Iterator[str]:
             and (owner not in changed.rollouts or pod.key in added)
         ),
     )
-    yield from about(
+    yield from assumption_about(
         "in a rollout, a new pod is ready once it is bound, and a deleted pod ends at once",
         map(" ".join, changed.rollouts),
     )
-    yield from about(
+    yield from assumption_about(
         "unready pods stay unready until a rollout replaces them",
         (
             pod.key
@@ -140,10 +140,10 @@ def of_changes(before: Snapshot, changed: ChangedCluster) -> Iterator[str]:
     )
     if changed.new_nodes:
         yield from of_new_nodes(changed.snapshot)
-    yield from about("the Node objects are deleted, and their pods with them", changed.lost_nodes)
+    yield from assumption_about("the Node objects are deleted, and their pods with them", changed.lost_nodes)
     if changed.unreachable:
         yield "every tolerationSeconds has run out, and the node controller does not throttle evictions"
-        yield from about(
+        yield from assumption_about(
             "volumes detach from the unreachable nodes",
             (pod.key for pod in pods if any(v.persistent_volume_claim for v in pod.spec.volumes)),
         )
@@ -155,7 +155,7 @@ def of_fit(snapshot: Snapshot, pod: Pod, *, evict: bool) -> Iterator[str]:
     yield from of_new_pods(snapshot, [pod])
     if not any(item.namespace == pod.namespace for item in snapshot.resource_quotas):
         yield f"namespace {pod.namespace} has no ResourceQuota, as the input has none"
-    yield from about(
+    yield from assumption_about(
         "copies on different nodes can share a claim",
         (
             v.persistent_volume_claim.claim_name
@@ -173,7 +173,7 @@ def of_suggestions(snapshot: Snapshot, answers: Sequence[Suggestions]) -> Iterat
     if len(pending) > 1:
         yield "each suggestion is applied alone; two of them may need the same capacity"
     steps = [step for answer in pending for suggestion in answer.suggestions for step in suggestion.steps]
-    yield from about(
+    yield from assumption_about(
         "admission accepts the new requests or priority",
         (step.object for step in steps if step.kind in (REQUEST, PRIORITY)),
     )

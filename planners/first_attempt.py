@@ -10,7 +10,7 @@ from ..framework.build import build_cluster
 from ..framework.rules.spread import constraints_of, fallen_back_constraints
 from ..models.lifecycle.pod_factory import after_failed_attempt
 from ..models.snapshot import Snapshot
-from .assumptions import about
+from .assumptions import assumption_about
 
 
 def after_first_attempt(snapshot: Snapshot) -> Snapshot:
@@ -34,8 +34,10 @@ def after_first_attempt(snapshot: Snapshot) -> Snapshot:
     falling_back = {key for key in failed if fallen_back_constraints(new, candidates[key])}
     updated = {pod.key: pod for pod in pods if pod.key in falling_back}
     notes = (
-        *about("new pods fall back, as kube-scheduler's first attempt fails (PreemptionFailed)", updated),
-        *about(
+        *assumption_about(
+            "new pods fall back, as kube-scheduler's first attempt fails (PreemptionFailed)", updated
+        ),
+        *assumption_about(
             "new pods may fall back after this round (NodeProvisioningFailed), which `simulate` shows",
             (key for key in failed if key not in falling_back),
         ),

@@ -74,7 +74,7 @@ def _mps(model: RoundModel, tier: str) -> Iterator[str]:
     names = _unique(row_names[r] or "row" for r in np.concatenate(row_origins(model.rows)))
     variables = _unique(variable.name or "x" for variable in proto.variables)
     # Each row is `low <= expression <= high`; LOWEST and HIGHEST mean that a side is unbounded.
-    sides = list(zip(names, rows.floor.tolist(), rows.ceiling.tolist(), strict=True))
+    sides = list(zip(names, rows.row_lower.tolist(), rows.row_upper.tolist(), strict=True))
     yield from (f"NAME {tier}", "OBJSENSE", f"    {goal.sense.upper()}", "ROWS", " N objective")
     yield from (f" {'G' if high == HIGHEST else 'L'} {name}" for name, _, high in sides)
     yield from ("COLUMNS", " MARKER 'MARKER' 'INTORG'")
@@ -91,7 +91,7 @@ def _mps(model: RoundModel, tier: str) -> Iterator[str]:
         f" range {name} {high - low}" for name, low, high in sides if low != LOWEST and high != HIGHEST
     )
     yield "BOUNDS"
-    for variable, low, high in zip(variables, rows.low, rows.high, strict=True):
+    for variable, low, high in zip(variables, rows.variable_lower, rows.variable_upper, strict=True):
         yield from (f" LO bound {variable} {low}", f" UP bound {variable} {high}")
     yield "ENDATA"
 

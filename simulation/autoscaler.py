@@ -33,7 +33,7 @@ from ..models.lifecycle.owners import with_spec
 from .agenda import EARLY
 from .daemons import Daemons
 from .live_cluster import LiveCluster, LiveState
-from .node_pods import NodePods
+from .node_pods import NewNodePodFactory
 from .world import World
 
 IN_PROGRESS = "NodeProvisioningInProgress"
@@ -114,7 +114,7 @@ class Autoscaler:
         self._settings = settings
         self._random = random.Random(world.scenario.seed + settings.seed)
         snapshot = world.scenario.snapshot
-        self._node_pods = NodePods(snapshot, snapshot)
+        self._node_pods = NewNodePodFactory(snapshot, snapshot)
         self._groups = {
             group.name: _NodeGroupState(
                 group, group.sold_out, settings.backoff, NodeFactory(group.template, snapshot.nodes)

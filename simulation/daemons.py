@@ -80,7 +80,10 @@ class Daemons:
     def of(self, node: Node) -> list[Pod]:
         """Return the pods that the current DaemonSets would put on a node, one each."""
         sets = self._world.objects.all(DaemonSet)
-        return [self._world.factory.mutated(pod) for pod in daemons_on(node, sets, self._world.gates)]
+        return [
+            self._world.factory.with_admission_changes(pod)
+            for pod in daemons_on(node, sets, self._world.gates)
+        ]
 
     # -- work queue ------------------------------------------------------------
 

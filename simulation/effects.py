@@ -213,7 +213,9 @@ class Effects:
         for k, victim in enumerate(remaining):
             if k == len(remaining) - 1:
                 world.queue.preempting.discard(uid)
-            if not self.disruptions.preempt(victim, preemptor, guarded=self.guarded(victim, preemptor)):
+            if not self.disruptions.preempt(
+                victim, preemptor, guarded=self.may_not_violate_pdbs(victim, preemptor)
+            ):
                 world.queue.preempting.add(uid)
                 self._preempt_elsewhere(key, uid, tried_nodes)
                 return
@@ -222,7 +224,7 @@ class Effects:
         if not victims_remain:
             world.queue.activate([preemptor])
 
-    def guarded(self, victim: Pod, preemptor: Pod) -> bool:
+    def may_not_violate_pdbs(self, victim: Pod, preemptor: Pod) -> bool:
         """Whether a preemptor may not break a victim's budgets (KEP-4664)."""
         guard = victim.spec.allow_disruption_by_priority_greater_than_or_equal
         return (
@@ -249,7 +251,7 @@ class Effects:
             world.queue.preempting.discard(uid)
             preemptor = world.edit(preemptor, nominated_node_name=None)
             # The next attempt may find the same victims, and the API may refuse them again, so back off.
-            world.queue.punish(preemptor)
+            world.queue.retry_after_error(preemptor)
             return
         node = cluster.node_names[preemption.best.node]
         victims = [cluster.pods[j].pod for j in preemption.best.victims]

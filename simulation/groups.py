@@ -132,7 +132,7 @@ class GroupScheduler:
 
     def name(self, pod: Pod) -> UnitName | None:
         """Return the group or tree that a pod is scheduled with; None if it has none or the gate is off."""
-        return self._trees.unit(pod) if self._world.gates.enabled("GenericWorkload") else None
+        return self._trees.unit_of_pod(pod) if self._world.gates.enabled("GenericWorkload") else None
 
     def pop_members(self, item: QueuedPod) -> list[QueuedPod]:
         """Pop all ungated members of a popped pod's group or tree; the pod comes first."""
@@ -221,7 +221,9 @@ class GroupScheduler:
 
     def _evict(self, decision: GroupDecision) -> None:
         for victim, preemptor in decision.victims:
-            self._disruptions.preempt(victim, preemptor, guarded=self._effects.guarded(victim, preemptor))
+            self._disruptions.preempt(
+                victim, preemptor, guarded=self._effects.may_not_violate_pdbs(victim, preemptor)
+            )
 
     def nominate_and_preempt(
         self,
@@ -249,7 +251,7 @@ class GroupScheduler:
             self._effects.reject(item, plugins, message, nominated=node)
         self._awaited_victims.setdefault(name, set()).update(identity(victim) for victim, _ in victims)
         for victim, preemptor in victims:
-            guarded = self._effects.guarded(victim, preemptor)
+            guarded = self._effects.may_not_violate_pdbs(victim, preemptor)
             removed = self._disruptions.preempt(victim, preemptor, guarded=guarded)
             if not removed or not victim.spec.node_name:
                 self._victim_gone(identity(victim))
@@ -281,8 +283,8 @@ def _member_decision(cluster: Cluster, member: Member, items: dict[str, QueuedPo
         item=items[cluster.pods[pod_cycle.pod].key],
         outcome=pod_cycle.outcome,
         node=cluster.node_names[pod_cycle.node] if pod_cycle.node >= 0 else "",
-        # `of_group` means that the outcome is the group's, and not due to the pod's own filters.
-        plugins=frozenset() if member.of_group else _rejecting_plugins(pod_cycle),
+        # `has_group_message` means that the outcome is the group's, and not due to the pod's own filters.
+        plugins=frozenset() if member.has_group_message else _rejecting_plugins(pod_cycle),
         message=member.message,
         error=bool(pod_cycle.error),
         keeps_nomination=pod_cycle.keeps_nomination,

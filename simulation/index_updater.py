@@ -278,7 +278,7 @@ class IndexUpdater:
         i = slot.index
         self._update_status(cluster.pods[i], slot, pod)
         if state.nominated:
-            state.withdraw(i)
+            state.withdraw_nomination(i)
         state.place(
             i, node, self._allocations.pop(key, NO_ALLOCATIONS) if self._allocations else NO_ALLOCATIONS
         )
@@ -302,7 +302,7 @@ class IndexUpdater:
     def _release_slot(self, state: LiveState, key: str, slot: Slot) -> None:
         i = slot.index
         if state.nominated:
-            state.withdraw(i)
+            state.withdraw_nomination(i)
         if state.node_of[i] >= 0:
             state.remove(i)
         self._slots.release(key)
@@ -343,17 +343,17 @@ class IndexUpdater:
             if current_node >= 0:
                 state.remove(i)
             if node >= 0:
-                state.withdraw(i)
+                state.withdraw_nomination(i)
                 state.place(i, node, self._allocations.pop(info.key, NO_ALLOCATIONS))
         if bool(state.terminating[i]) != terminating:
             if terminating:
-                state.mark(i)
+                state.mark_terminating(i)
             else:
-                state.unmark(i)
+                state.unmark_terminating(i)
         nominated_name = pod.status.nominated_node_name
         nominated = cluster.node_index.get(nominated_name, -1) if nominated_name and node < 0 else -1
         if state.nominated.get(i, -1) != nominated:
-            state.withdraw(i)
+            state.withdraw_nomination(i)
             if nominated >= 0:
                 state.nominate(i, nominated)
 

@@ -4,7 +4,7 @@ A plain `Cluster` is immutable. Here nodes can be added, changed and removed, at
 per-node arrays and dropping the caches that depend on nodes. Pod indices are *slots*: the pod in a slot can
 be replaced by another that no filter or score can distinguish from it.
 
-The inherited arrays (`allocatable`, `usage`, `nonzero`, `unit_of`, ...) are described in `Cluster` and
+The inherited arrays (`allocatable`, `usage`, `nonzero`, `count_class_of`, ...) are described in `Cluster` and
 `State`. The `dtype` of amounts is int64, or `object` if they are so large that they need Python's integers.
 """
 
@@ -119,12 +119,12 @@ class LiveCluster(Cluster):
         if self.dtype is not object and float(usage.sum() + nonzero.sum()) >= _EXACT_IN_64_BITS / 2:
             return False
         first = len(self.pods)
-        copies = [self.pods[i].again() for i in sources]
+        copies = [self.pods[i].copy() for i in sources]
         for index, info in enumerate(copies, start=first):
             info.index = index
         self.pods = (*self.pods, *copies)
         self.usage, self.nonzero = usage, nonzero
-        self.unit_of = np.concatenate([self.unit_of, self.unit_of[sources]])
+        self.count_class_of = np.concatenate([self.count_class_of, self.count_class_of[sources]])
         invalidate(self, Dependency.PODS)
         for framework in existing_frameworks(self):
             framework.forget_pods()
@@ -162,7 +162,7 @@ class LiveCluster(Cluster):
         for n, node in changed.items():
             nodes[n] = node
         if "taints" in caches and new_taints:
-            caches["taints"] = self.taints.exchanged(new_taints)
+            caches["taints"] = self.taints.with_node_taints(new_taints)
         if "cordoned" in caches:
             cordoned = caches["cordoned"] = self.cordoned.copy()
             for n, node in changed.items():
@@ -250,11 +250,11 @@ class LiveState(State):
         self.pod_count = renumbered(self.pod_count)
         old_pods_on = self._pods_on
         self._pods_on = [old_pods_on[source] if source >= 0 else {} for source in sources.tolist()]
-        self._counters = Counters(self.cluster.unit_of, len(sources))
+        self._counters = Counters(self.cluster.count_class_of, len(sources))
         self.dirty_nodes = DirtyNodes()
         nominated = dict(self.nominated)
         for i in nominated:
-            self.withdraw(i)
+            self.withdraw_nomination(i)
         self.nominations = Nominations(self.cluster)
         for i, node in nominated.items():
             if new_index_of[node] >= 0:
@@ -268,7 +268,7 @@ class LiveState(State):
         """Extend the state to the cluster's new, empty slots."""
         self.node_of = np.concatenate([self.node_of, np.full(slots, -1, dtype=self.node_of.dtype)])
         self.terminating = np.concatenate([self.terminating, np.zeros(slots, dtype=np.bool_)])
-        self._counters.follow(self.cluster.unit_of)
+        self._counters.register_pods(self.cluster.count_class_of)
         nominated = dict(self.nominated)
         self.nominations = Nominations(self.cluster)
         for i, node in nominated.items():
@@ -276,7 +276,7 @@ class LiveState(State):
 
     def forget_counts(self) -> None:
         """Reset the counts and per-node results after nodes have changed."""
-        self._counters = Counters(self.cluster.unit_of, len(self.pod_count))
+        self._counters = Counters(self.cluster.count_class_of, len(self.pod_count))
         self.dirty_nodes = DirtyNodes()
 
     def fork(self, cluster: LiveCluster) -> "LiveState":

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ..models.snapshot import Snapshot
 
 
-class NodePods:
+class NewNodePodFactory:
     """Creates the pods of new nodes. Their peers ran in `before`; `after` supplies the DaemonSets."""
 
     def __init__(self, before: Snapshot, after: Snapshot) -> None:

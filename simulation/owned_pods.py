@@ -141,7 +141,10 @@ class OwnedPods:
         key = (item.kind, item.key), id(template), factory
         if key not in self._templates:
             # The entry holds the template so that its `id` stays valid.
-            self._templates[key] = (template, factory.mutated(from_template(item, template, name)))
+            self._templates[key] = (
+                template,
+                factory.with_admission_changes(from_template(item, template, name)),
+            )
         _, pod = self._templates[key]
         return pod
 
@@ -152,7 +155,7 @@ class OwnedPods:
             quota for quota in world.objects.all(ResourceQuota) if quota.namespace == pod.namespace
         )
         if not quotas:
-            return world.factory.headroom([pod])
+            return world.factory.admissible_copies([pod])
         # A quota's status describes the start: subtract the objects of that time, and add the current ones.
         start = world.scenario.snapshot
         current = snapshot_of_store(world.objects, start, world.now)
@@ -163,7 +166,7 @@ class OwnedPods:
             if not other.spec.node_name:  # the claim controller may not have seen it yet
                 factory.store(factory.with_claims(other))
         factory.quotas.charge(objects_of(factory.result()))
-        return factory.headroom(
+        return factory.admissible_copies(
             factory.with_claims(admit(pod, PriorityClasses(current.priority_classes)), owner)
         )
 

@@ -44,7 +44,7 @@ class PodGroups:
         self._world = world
         self._enabled = world.gates.enabled("GenericWorkload")
         release = RELEASES[world.scenario.snapshot.kube_version]
-        self._supports_trees = world.queue.trees.known
+        self._supports_trees = world.queue.trees.enabled
         self._creates_job_gangs = (
             self._enabled and release.gang_jobs and world.gates.enabled("WorkloadWithJob")
         )

@@ -23,7 +23,7 @@ from ..models.plan import Plan, Stats
 from ..models.progress import ignore_progress
 from .backends.interrupts import run_to_the_end
 from .deadline import Deadline, monotonic
-from .failures import collected, contained
+from .failures import collecting_errors, containing_errors
 from .options import ProgressCallback, SolveOptions
 from .ordering.pdb_order import compliant_victims_first
 from .plans.document import build_plan
@@ -34,7 +34,7 @@ from .plans.outcome import SolvedRound
 from .plans.replay import replay
 from .record import progress_of
 from .warm import COLD, WarmStart
-from .work import metered, metering
+from .work import is_metering, metering
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
@@ -181,7 +181,7 @@ def load_solver() -> None:
 
 
 #: The phase that builds the plan document, before the replay.
-BUILDING_PHASE: Final = "building the plan: pods"
+PLAN_DOCUMENT_PHASE: Final = "building the plan: pods"
 
 # The largest share of the time limit that is reserved for building and replaying the plan.
 _MAX_RESERVED_SHARE: Final = 0.5
@@ -248,7 +248,10 @@ class _Round:
             if searching and len(self._cluster.pending) >= _HEAD_START_PODS:
                 from .decomposition.head_start import start_local_search
 
-                with collected(), contained():  # the search proper meets the same error, and reports it
+                with (
+                    collecting_errors(),
+                    containing_errors(),
+                ):  # the search proper meets the same error, and reports it
                     self._head_start = start_local_search(self._cluster, options, self._start, listener)
             self._greedy, self._greedy_value = greedy_outcome(self._cluster, options.prefer, listener)
         except BaseException:
@@ -271,7 +274,7 @@ class _Round:
 
     def optimal(self, progress: ProgressCallback | None, known: Outcome | None = None) -> SolvedRound:
         """Search, take the better of the best admissible plan and greedy's outcome, replay it."""
-        with collected() as errors, self._limited():
+        with collecting_errors() as errors, self._limited():
             result = self._polished(self._search(progress, known))
         best, value, bounds = result.best, result.valuation, result.bounds
         if not self._greedy.admissible and self._greedy_value.costs < value.costs:
@@ -288,7 +291,7 @@ class _Round:
         )
         solved = self._finished(best, value, bounds, "optimal", stats, self._start)
         if self._options.certifier and not solved.plan.stats.interrupted:
-            with collected() as certificate_errors, contained():
+            with collecting_errors() as certificate_errors, containing_errors():
                 solved = replace(solved, plan=self._certified(solved.plan, self._options.certifier))
             errors += certificate_errors
         notes = (*solved.plan.notes, *errors, *self._overrun_notes())
@@ -347,7 +350,7 @@ class _Round:
         options = self._options
         remaining = self._start + options.time_limit - self._reserved - monotonic()
         seconds = max(_MIN_POLISH_SECONDS, min(remaining, 2 * _POLISH_SHARE * options.time_limit))
-        if not metered():  # a round that was proven early should not wait long for this
+        if not is_metering():  # a round that was proven early should not wait long for this
             seconds = min(seconds, _QUICK_POLISH + self._spent.wall / 4)
         # Soft constraints are polished until `deadline`. Needless evictions are undone until `end`.
         deadline = Deadline.after(0 if result.interrupted or options.tiers is not None else seconds)
@@ -375,7 +378,7 @@ class _Round:
             require_engine(self._options)
             if not self._interrupted:
                 options = replace(self._options, time_limit=self._search_limit())
-                with contained():
+                with containing_errors():
                     return search_round(
                         cluster,
                         candidate,
@@ -401,7 +404,7 @@ class _Round:
     def _search_limit(self) -> float:
         """Return the seconds from the start at which the search must end."""
         limit = self._options.time_limit
-        if metered():
+        if is_metering():
             return (1 - _POLISH_SHARE) * limit
         if monotonic() - self._start >= limit:
             return _INSTANT
@@ -436,7 +439,7 @@ class _Round:
         begin = monotonic()
 
         def finish() -> tuple[Plan, Outcome, State]:
-            self._listener(BUILDING_PHASE)
+            self._listener(PLAN_DOCUMENT_PHASE)
             best, valuation = outcome, value
             if scheduler == "optimal" and best.admissible:
                 best, valuation = compliant_victims_first(

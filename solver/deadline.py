@@ -29,10 +29,10 @@ _conditions: ContextVar[tuple[Callable[[], bool], ...]] = ContextVar("conditions
 def monotonic() -> float:
     """Return the current time in seconds, or in work units; only differences are meaningful."""
     charge(READING)
-    return peek()
+    return peek_clock()
 
 
-def peek() -> float:
+def peek_clock() -> float:
     """Read the clock without charging work, so that displaying progress cannot change the search."""
     return _clocks[-1]() if (running := meter.get()) is None else running.units
 

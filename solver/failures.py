@@ -15,14 +15,14 @@ from .deadline import OutOfTime
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-STRICT: Final = "KUBESTOW_STRICT"
+STRICT_ENV_VAR: Final = "KUBESTOW_STRICT"
 """Environment variable that makes every internal error fatal when it is 1. Tests and benchmarks set it."""
 
 _collectors: ContextVar[tuple[list[str], ...]] = ContextVar("collectors", default=())
 
 
 @contextmanager
-def collected() -> Iterator[list[str]]:
+def collecting_errors() -> Iterator[list[str]]:
     """Collect a note for each error that is contained in the block, nested searches included."""
     notes: list[str] = []
     token = _collectors.set((*_collectors.get(), notes))
@@ -46,7 +46,7 @@ def report(notes: Iterable[str]) -> None:
 
 
 @contextmanager
-def contained() -> Iterator[None]:
+def containing_errors() -> Iterator[None]:
     """Turn an unexpected error into a note, and continue after the block.
 
     Input errors, interrupts and contradicted bounds pass through. So does any error if no collector is open.
@@ -56,7 +56,7 @@ def contained() -> Iterator[None]:
     except (BoundContradiction, KubestowError, OutOfTime):
         raise
     except Exception as error:
-        if is_interrupt(error) or not _collectors.get() or os.environ.get(STRICT) == "1":
+        if is_interrupt(error) or not _collectors.get() or os.environ.get(STRICT_ENV_VAR) == "1":
             raise
         frame = traceback.extract_tb(error.__traceback__)[-1]
         last_line = str(error).strip().rpartition("\n")[2]

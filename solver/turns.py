@@ -43,7 +43,7 @@ class Account:
         The next turn's budget, as a multiple of the first.
     idle : int
         The latest turns without a gain.
-    finished : tuple of int or None
+    finished_at_costs : tuple of int or None
         The costs, down to that tier, at which the method reported that it can gain no more.
     """
 
@@ -51,9 +51,9 @@ class Account:
     spent: float = 0.0
     growth: float = 1.0
     idle: int = 0
-    finished: tuple[int, ...] | None = None
+    finished_at_costs: tuple[int, ...] | None = None
 
-    def follow(self, given: tuple[int, ...]) -> None:
+    def reset_if_costs_changed(self, given: tuple[int, ...]) -> None:
         """Note the costs of the tiers above; a change makes it a new problem."""
         if given != self.given:
             self.given = given

@@ -154,7 +154,11 @@ def _depends_on_time(snapshot: Snapshot) -> bool:
 
 def _equivalent(one: PodInfo, other: PodInfo, *, is_running: bool) -> bool:
     """Whether a pod and its time-dependent state are equal in two rounds."""
-    if one.held != other.held or one.nominated != other.nominated or one.created != other.created:
+    if (
+        one.fallback_criteria_met != other.fallback_criteria_met
+        or one.nominated != other.nominated
+        or one.created != other.created
+    ):
         return False
     if is_running:
         return one.pod is other.pod and one.start == other.start
@@ -163,5 +167,5 @@ def _equivalent(one: PodInfo, other: PodInfo, *, is_running: bool) -> bool:
 
 
 def _without_conditions(pod: Pod) -> Pod:
-    """Remove a pod's conditions, which every scheduling attempt rewrites; `PodInfo.held` has their effect."""
+    """Remove a pod's conditions, which every scheduling attempt rewrites; `PodInfo` keeps their effect."""
     return pod.model_copy(update={"status": pod.status.model_copy(update={"conditions": ()})})

@@ -41,7 +41,7 @@ class Meter:
 meter: ContextVar[Meter | None] = ContextVar("meter", default=None)
 
 
-def metered() -> bool:
+def is_metering() -> bool:
     """Whether work is being counted instead of time."""
     return meter.get() is not None
 
@@ -64,7 +64,7 @@ def metering() -> Iterator[None]:
 
 def thread_pool(workers: int) -> Executor:
     """Return a pool of threads; under a meter, tasks run at once in the calling thread."""
-    return _Inline() if metered() else ThreadPoolExecutor(workers)
+    return _Inline() if is_metering() else ThreadPoolExecutor(workers)
 
 
 class _Inline(Executor):

@@ -117,7 +117,7 @@ class StudyFolder:
             raise InputError(str(part), "", "", f"is not a valid study file: {error}") from None
         return rows_by_run
 
-    def of_plan(self) -> list[StudyRow]:
+    def rows_in_plan_order(self) -> list[StudyRow]:
         """Return the rows of all runs of the study that are done, in the order of its plan."""
         rows_by_run = self.rows()
         return [row for run in self.planned for row in rows_by_run.get(run, ())]

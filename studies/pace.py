@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 @dataclass
-class Pace:
+class RunCounter:
     """A listener of `execute` that counts runs and estimates the remaining time.
 
     Attributes

@@ -8,7 +8,7 @@ from pydantic import ValidationError
 
 from ..instances.parsing.documents import load_document, single_document
 from ..instances.parsing.files import read_file
-from ..instances.parsing.raw_objects import plain
+from ..instances.parsing.raw_objects import to_json_value
 from ..models.errors import InputError
 from ..models.inputs.study_file import OpenbFiles, OwnScheduler, Source, StudyFile, StudyPart, Variant
 from ..models.validation.reading import first_error
@@ -51,7 +51,7 @@ def _floats_as_text(value: Any, key: str = "") -> Any:
     if isinstance(value, list):
         return [_floats_as_text(item) for item in value]
     if not isinstance(value, dict):
-        return plain(value)
+        return to_json_value(value)
     if key == "with":
         return {name: _generator_argument(item) for name, item in value.items()}
     return {name: _floats_as_text(item, name) for name, item in value.items()}

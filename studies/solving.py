@@ -18,7 +18,7 @@ from ..models.eviction_limits import EvictionLimits
 from ..models.kubernetes.features import FeatureGates
 from ..models.results.study_row import StudyRow
 from ..planners.comparison.given import score_given
-from ..planners.comparison.what_if import settled
+from ..planners.comparison.what_if import with_daemons_and_budgets
 from ..solver.api import SolveOptions, load_solver, solve_greedy_round, solve_round
 from .rows import Solved, failed, run_fields
 
@@ -66,8 +66,8 @@ def _load_instance(run: Run) -> tuple[Snapshot, str]:
 
 def _apply_variant_changes(run: Run, snapshot: Snapshot) -> Snapshot:
     for change_set in run.conditions.changes:
-        # `settled` adds the DaemonSet pods of new nodes, and recounts the PDBs.
-        snapshot, _ = settled(snapshot, apply_changes(snapshot, change_set))
+        # `with_daemons_and_budgets` adds the DaemonSet pods of new nodes, and recounts the PDBs.
+        snapshot, _ = with_daemons_and_budgets(snapshot, apply_changes(snapshot, change_set))
     return snapshot
 
 

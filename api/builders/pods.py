@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from ...models.errors import KubestowError
 from ...models.kubernetes.pod import Pod
-from ..arguments import integer
+from ..arguments import require_integer
 from .making import build_object
 from .placement import PlacedDraft, own_selectors
 from .values import Document, ago
@@ -43,7 +43,7 @@ class PodBuilder(PlacedDraft):
 
     def times(self, copies: int) -> PodBuilder:
         """Set the number of copies, named `name-0`, `name-1` and so on."""
-        integer("times", copies, 1)
+        require_integer("times", copies, 1)
         return replace(self, copies=copies)
 
     def owned(self, owner: str = "ReplicaSet/web") -> PodBuilder:

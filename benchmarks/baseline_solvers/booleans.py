@@ -58,7 +58,7 @@ def _unsupported_feature(problem: Problem) -> str:
         required_affinity(cluster, c.pod) or required_anti_affinity(cluster, c.pod) for c in problem.classes
     ):
         return "affinity"
-    if any(victim_class.guard is not None for victim_class in problem.victims):
+    if any(victim_class.min_priority_to_violate_pdb is not None for victim_class in problem.victims):
         return "guarded budgets"
     return ""
 
@@ -110,9 +110,9 @@ class _BooleanModel:
             if any(amounts):
                 amounts += [-int(usage[r]) for usage in freed]
                 ones = [1] * len(columns)
-                add_at_most(self.model, amounts, columns, ones, int(problem.free_now[r, n]))
+                add_at_most(self.model, amounts, columns, ones, int(problem.initial_free[r, n]))
         slots = [1] * len(on_node) + [-1] * len(victims)
-        add_at_most(self.model, slots, columns, [1] * len(columns), int(problem.slots_now[n]))
+        add_at_most(self.model, slots, columns, [1] * len(columns), int(problem.initial_slots[n]))
 
     def _add_preemptor_rule(self) -> None:
         """Allow an eviction only if a higher-priority pod is placed on the victim's node."""
@@ -243,7 +243,7 @@ class _BooleanModel:
             level_victims = {
                 v: cls
                 for v, cls in self.victim_class_of.items()
-                if self.problem.belongs_to(cls.priority) == level
+                if self.problem.charged_level(cls.priority) == level
             }
             violations = [self.violating[v] for v in level_victims if v in self.violating]
             if violations:
@@ -252,7 +252,7 @@ class _BooleanModel:
                 victims = [
                     self.evicted[v]
                     for v, cls in level_victims.items()
-                    if cls.priority == priority and not cls.free
+                    if cls.priority == priority and not cls.terminating
                 ]
                 if victims:
                     goals.append((tiers.evicted(level, priority), victims, False))

@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 
 from kubestow.encoders.build import build_problem
 from kubestow.encoders.mobility import Mobility
-from kubestow.framework.planning.packing import first
+from kubestow.framework.planning.packing import first_node
 from kubestow.framework.rules.spread import hard_constraints
 from kubestow.framework.state.moves import Move
 from kubestow.models.kubernetes.node import HOSTNAME
@@ -28,7 +28,7 @@ from kubestow.planners.disruption.rebalance.order import greedy_order
 from kubestow.planners.disruption.rebalance.placement import Placement
 from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
 from kubestow.planners.disruption.rebalance.starts import try_moving
-from kubestow.planners.disruption.rebalance.value import free_nodes
+from kubestow.planners.disruption.rebalance.value import freed_nodes
 from kubestow.planners.packing.exclusion import conflicts
 from kubestow.planners.packing.priced_model import base_model
 from kubestow.solver.kernel.search import run_task
@@ -55,15 +55,15 @@ def describe_free_nodes(snapshot: Snapshot, seconds: float, python: str) -> str:
     if error := replay_error(placement.problem, moves):
         raise RuntimeError(error)
     outcome, end = outcome_of(placement.problem, moves)
-    free_in_assignment = np.setdiff1d(np.flatnonzero(~move_spec.kept), placement.node)
-    free_after_replay = free_nodes(round_.cluster, move_spec, end).sum()
+    free_in_assignment = np.setdiff1d(np.flatnonzero(~move_spec.has_unmovable_pod), placement.node)
+    free_after_replay = freed_nodes(round_.cluster, move_spec, end).sum()
     node_counts = f"{free_after_replay:,} ({len(free_in_assignment):,})"
     return f"{node_counts}; {len(outcome.victims):,} moves ({placement.moved.sum():,})"
 
 
 def _encode(placement: Placement, move_spec: Mobility) -> dict[str, Any]:
     """Return the worker's input: the current assignment, capacity dimensions and anti-affinity groups."""
-    cluster, nodes = placement.problem.cluster, range(len(placement.open))
+    cluster, nodes = placement.problem.cluster, range(len(placement.may_receive_pods))
     model = base_model(placement.problem)
     demands = model.demand[placement.pod_class].T.astype(float)
     dimensions = []  # pairs of demand by pod and capacity by node
@@ -73,7 +73,7 @@ def _encode(placement: Placement, move_spec: Mobility) -> dict[str, Any]:
             dimensions.append((scaled_demand, dict(enumerate(capacity / largest))))
     by_mask, anti_affinity = defaultdict(list), {}
     for k, (key, _, one, other) in enumerate(conflicts(placement.problem)):
-        if key == HOSTNAME and (members := (one & other)[cluster.unit_of[placement.pods]]).any():
+        if key == HOSTNAME and (members := (one & other)[cluster.count_class_of[placement.pods]]).any():
             anti_affinity[k] = [str(p) for p in np.flatnonzero(members)]
     for p, pod in enumerate(placement.pods.tolist()):
         mask = placement.allowed[placement.pod_class[p]] & move_spec.rules.nodes(placement.problem.state, pod)
@@ -87,13 +87,13 @@ def _encode(placement: Placement, move_spec: Mobility) -> dict[str, Any]:
         "assignment": {n: [str(p) for p in np.flatnonzero(placement.origin == n)] for n in nodes},
         "dimensions": dimensions,
         "apart": anti_affinity,
-        "kept": [str(n) for n in np.flatnonzero(move_spec.kept)],
+        "kept": [str(n) for n in np.flatnonzero(move_spec.has_unmovable_pod)],
     }
 
 
 def _ordered_moves(placement: Placement, move_spec: Mobility) -> list[Move]:
     """Order the moves. Without a complete order, pods that cannot reach their target take another."""
-    original = {new: old for old, new in move_spec.successors.items()}
+    original = {new: old for old, new in move_spec.replacement_by_pod.items()}
     leaving = tuple(sorted(original[pod] for pod in placement.pods[placement.moved]))
     targets = Counter(
         zip(
@@ -113,14 +113,14 @@ def _best_effort_moves(placement: Placement, move_spec: Mobility, original: dict
     A last pass sends the pods that remain on nodes to be freed to any node that stays in use.
     """
     state = placement.problem.state.copy()
-    nodes = np.arange(len(placement.open))
-    in_use = move_spec.kept | np.isin(nodes, placement.node)
+    nodes = np.arange(len(placement.may_receive_pods))
+    in_use = move_spec.has_unmovable_pod | np.isin(nodes, placement.node)
     moves: list[Move] = []
 
     def try_move(p: int, allowed_nodes: NDArray[np.bool_]) -> None:
         nonlocal state
         pod = original[placement.pods[p]]
-        state, steps = try_moving(placement.problem, state, [pod], allowed_nodes, first)
+        state, steps = try_moving(placement.problem, state, [pod], allowed_nodes, first_node)
         moves.extend(steps or ())
 
     remaining = np.flatnonzero(placement.moved).tolist()

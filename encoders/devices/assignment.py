@@ -25,7 +25,7 @@ matching attributes. has[j,w] means that constraint j uses the value w:
 A kind whose attribute is a list (KEP-5491) can serve each of its values.
 
 A request for all devices takes every matching exclusive device, and every matching shared device that is not
-full (`OptionalDevice`; `devices.capacity` defines full).
+full (`SkippableDevice`; `devices.capacity` defines full).
 
 Source: KEP-4381, KEP-4816, KEP-5075; k8s.io/dynamic-resource-allocation/structured.
 """
@@ -38,7 +38,7 @@ from typing import TYPE_CHECKING
 
 from ...framework.dra.claims import MAX_RESULTS
 from ...framework.dra.devices import elements
-from ...models.checkpoints import checked
+from ...models.checkpoints import with_checkpoints
 from ..device_problem import may_merge
 from ..terms import Terms
 
@@ -58,7 +58,7 @@ class DeviceCount:
     This is devices[v,r,a,κ]. `request` is the index r, and `rank` the alternative's position in that request.
     """
 
-    value: Attribute | None
+    attribute_value: Attribute | None
     request: int
     alternative: Alternative
     rank: int
@@ -67,7 +67,7 @@ class DeviceCount:
 
 
 @dataclass(frozen=True, eq=False)
-class OptionalDevice:
+class SkippableDevice:
     """A shared device that a request for all devices may skip while the device is full.
 
     `pods` is 1 if the request is allocated, and `count` is 1 if it gets the device.
@@ -95,7 +95,7 @@ class ClaimAssignment:
     node: int
     alternatives: dict[tuple[Attribute | None, int, int], Terms]
     device_counts: list[DeviceCount]
-    optional_devices: list[OptionalDevice]
+    optional_devices: list[SkippableDevice]
 
     def variables(self) -> list[cp_model.IntVar]:
         """Return the variables of alternatives and devices, some of them more than once."""
@@ -165,7 +165,7 @@ class _AssignmentBuilder:
     def _add_request(self, value: Attribute | None, r: int, request: Request, pods_with_value: Terms) -> None:
         """Divide the pods with this attribute value among the alternatives of request r."""
         pods_by_rank: list[Terms] = []
-        for rank, alternative in checked(enumerate(request.alternatives)):
+        for rank, alternative in with_checkpoints(enumerate(request.alternatives)):
             if len(request.alternatives) == 1:
                 pods = pods_with_value
             else:
@@ -200,7 +200,7 @@ class _AssignmentBuilder:
             self._assignment.device_counts.append(DeviceCount(value, r, alternative, rank, kind, count))
             return
         balance = Terms().extend(pods, -alternative.count)
-        for kind, devices in checked(options):
+        for kind, devices in with_checkpoints(options):
             one_share_per_pod = kind.shared and not self._allows_repeated_shares
             if one_share_per_pod:
                 per_pod = 1
@@ -242,7 +242,7 @@ class _AssignmentBuilder:
                 self._ctx.model.add(variable <= pods.expression())
                 self._assignment.device_counts.append(DeviceCount(value, r, alternative, rank, kind, count))
                 shared_count.extend(count)
-            self._assignment.optional_devices.append(OptionalDevice(alternative, kind, pods, count))
+            self._assignment.optional_devices.append(SkippableDevice(alternative, kind, pods, count))
         if not exclusive:
             self._ctx.model.add(shared_count.expression() >= pods.expression())
 
@@ -304,7 +304,7 @@ def forbid_admin_reuse(ctx: Context, assignments: list[ClaimAssignment]) -> None
     `adminAccess` ignores the allocations of other claims, but not its own, and a device allocated for it is
     not free for the claims that follow.
     """
-    for k, assignment in checked(enumerate(assignments)):
+    for k, assignment in with_checkpoints(enumerate(assignments)):
         by_kind: dict[int, list[DeviceCount]] = {}
         for device_count in assignment.device_counts:
             by_kind.setdefault(device_count.kind.index, []).append(device_count)

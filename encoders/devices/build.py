@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from ...framework.dra.index import device_index
 from ...framework.dra.pod_claims import ClaimProblem
-from ...models.checkpoints import checked
+from ...models.checkpoints import with_checkpoints
 from ..device_problem import DeviceProblem
 from .identity import identities_matter
 
@@ -33,8 +33,8 @@ def device_problem(
     group_claims: set[str] = set()
     needing = [i for i in cluster.pending if index.needs_devices(i)]
     # These pods use claims, but their profile has no device filter, so other pods must allocate the claims.
-    following = [i for i in cluster.pending if index.follows(i)]
-    for i in checked((*needing, *following, *cluster.gated, *cluster.untried)):
+    following = [i for i in cluster.pending if index.needs_allocated_claims(i)]
+    for i in with_checkpoints((*needing, *following, *cluster.gated, *cluster.untried)):
         try:
             claims = index.claims_of(i)
         except ClaimProblem:
@@ -45,10 +45,10 @@ def device_problem(
             if claim.group:
                 group_claims.add(claim.key)
     needing_set = set(needing)
-    problem.private = dict.fromkeys(cluster.pending, ())
-    for i in checked(needing):
+    problem.private_claims = dict.fromkeys(cluster.pending, ())
+    for i in with_checkpoints(needing):
         claim_keys = () if i in problem.blocked else tuple(claim.key for claim in index.claims_of(i))
-        problem.private[i] = tuple(
+        problem.private_claims[i] = tuple(
             key
             for key in claim_keys
             if users[key] == [i]
@@ -57,7 +57,7 @@ def device_problem(
             and not state.claims.reserved.get(key)
         )
         for key in claim_keys:
-            if key not in problem.private[i]:
+            if key not in problem.private_claims[i]:
                 problem.common[key] = [j for j in users[key] if j in needing_set]
     problem.classify_devices(identity_matters=identities_matter(problem))
     return problem

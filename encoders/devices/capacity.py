@@ -30,7 +30,7 @@ from math import lcm
 from typing import TYPE_CHECKING
 
 from ...framework.dra.capacity import capacities
-from ...models.checkpoints import checked
+from ...models.checkpoints import with_checkpoints
 from ..linear import add_at_most
 from ..terms import Terms
 
@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from ...framework.dra.devices import DeviceId
     from ..context import Context
     from ..device_problem import DeviceKind, DeviceProblem
-    from .assignment import ClaimAssignment, DeviceCount, OptionalDevice
+    from .assignment import ClaimAssignment, DeviceCount, SkippableDevice
     from .variables import DeviceVariables
 
 ScaledTerms = tuple[Terms, Fraction]
@@ -94,10 +94,10 @@ class _CapacityRows:
         A claim may hold a shared device exclusively if it was allocated before the device became shared.
         """
         used: dict[int, Terms] = {}
-        for device_count in checked(self._device_counts):
+        for device_count in with_checkpoints(self._device_counts):
             if not device_count.kind.shared or device_count.kind.holder is not None:
                 used.setdefault(device_count.kind.index, Terms()).extend(device_count.count)
-        for kind_index, terms in checked(used.items()):
+        for kind_index, terms in with_checkpoints(used.items()):
             kind = self._devices.kinds[kind_index]
             # The shares of a device are limited elsewhere, so here they need only a bound that never binds.
             max_uses = max(terms.high, 1) if kind.shared else len(kind.devices)
@@ -114,10 +114,10 @@ class _CapacityRows:
     def limit_shared_capacities(self) -> None:
         """Keep the consumption of a shared device within each of its capacities."""
         consumers: dict[int, list[DeviceCount]] = {}
-        for device_count in checked(self._device_counts):
+        for device_count in with_checkpoints(self._device_counts):
             if device_count.kind.shared:
                 consumers.setdefault(device_count.kind.index, []).append(device_count)
-        for kind_index, counts in checked(consumers.items()):
+        for kind_index, counts in with_checkpoints(consumers.items()):
             for name, value in self._capacities(kind_index).items():
                 label = f"capacity[{kind_index},{name}]"
                 self._add_limit(
@@ -147,7 +147,7 @@ class _CapacityRows:
             if result.share
         ]
 
-    def _skip_only_if_full(self, optional: OptionalDevice, others: Sequence[DeviceCount]) -> None:
+    def _skip_only_if_full(self, optional: SkippableDevice, others: Sequence[DeviceCount]) -> None:
         """Let a request skip a device only if other claims leave too little of one of its capacities."""
         # An allocated request needs one of these: it gets the device, or one of the capacities is full.
         reasons = Terms().extend(optional.count)
@@ -197,7 +197,7 @@ class _CapacityRows:
         """
         new_usage: dict[int, list[ScaledTerms]] = {}
         shares_by_kind: dict[int, list[Terms]] = {}
-        for device_count in checked(self._device_counts):
+        for device_count in with_checkpoints(self._device_counts):
             if device_count.kind.shared:
                 if device_count.kind.device.counters:
                     shares_by_kind.setdefault(device_count.kind.index, []).append(device_count.count)
@@ -205,14 +205,14 @@ class _CapacityRows:
                 for counter, amount in device_count.kind.device.counters:
                     new_usage.setdefault(counter, []).append((device_count.count, amount))
         shared_identities: set[int] = set()
-        for kind_index, counts in checked(shares_by_kind.items()):
+        for kind_index, counts in with_checkpoints(shares_by_kind.items()):
             device = self._devices.kinds[kind_index].device
             shared_identities.add(device.identity)
             literal = self._is_used(kind_index, counts)
             for counter, amount in device.counters:
                 new_usage.setdefault(counter, []).append((literal, amount))
         values = self._devices.index.inventory.counters.values
-        for counter, new in checked(new_usage.items()):
+        for counter, new in with_checkpoints(new_usage.items()):
             self._add_limit(
                 new,
                 self._allocated_counter(counter, shared_identities),

@@ -9,8 +9,9 @@ pods of a class on a node together. Any other claim C is *common*, and has these
 - It may be deallocated at no cost (released[C]), but only if every running consumer is evicted and it has at
   most one pending consumer.
 
-`devices.capacity` limits the total consumption of devices, capacities and counters. `ctx.lands` gives the
-literal that a pod of a class is placed on a node, and `ctx.all_gone` that a whole victim class is evicted.
+`devices.capacity` limits the total consumption of devices, capacities and counters. `ctx.placement_literal`
+gives the literal that a pod of a class is placed on a node, and `ctx.all_evicted` that a whole victim class
+is evicted.
 
 Source: docs/reference/dra.md; KEP-4381, KEP-4815, KEP-5075, KEP-5729.
 """
@@ -23,7 +24,7 @@ import numpy as np
 
 from ...framework.definitions import names
 from ...models import tiers
-from ...models.checkpoints import checked
+from ...models.checkpoints import with_checkpoints
 from ..family import Family
 from ..terms import Terms
 from .assignment import assign_devices, forbid_admin_reuse
@@ -81,18 +82,20 @@ class _ClaimEncoder:
         ctx, claims = self._ctx, self._devices.claims
         victim_of = {p: v for v in ctx.problem.victims for p in v.pods}
         pending_pods = self._devices.index.queued
-        for key in checked(claims.allocations):
+        for key in with_checkpoints(claims.allocations):
             consumers = claims.reserved.get(key, frozenset())
             must_be_evicted = [i for i in consumers if i not in pending_pods]
             n_pending_consumers = len(consumers) - len(must_be_evicted)
             if n_pending_consumers > 1 or any(i not in victim_of for i in must_be_evicted):
                 continue
-            if key in self._devices.index.never_deallocated and not self._devices.is_released_with(consumers):
+            if key in self._devices.index.kept_by_post_filter and not self._devices.is_released_with(
+                consumers
+            ):
                 continue
             literal = ctx.model.new_bool_var(f"released[{key}]")
             for i in must_be_evicted:
                 assert isinstance(i, int)
-                ctx.model.add_implication(literal, ctx.all_gone(victim_of[i]))
+                ctx.model.add_implication(literal, ctx.all_evicted(victim_of[i]))
             self._variables.released[key] = literal
 
     def add_private_claims(self) -> None:
@@ -116,7 +119,7 @@ class _ClaimEncoder:
 
     def add_common_claims(self) -> None:
         """Reallocate common claims or keep their devices, and place their users accordingly."""
-        for key, users in checked(self._devices.common.items()):
+        for key, users in with_checkpoints(self._devices.common.items()):
             users = [i for i in users if i in self._class_of]
             if not users:
                 continue
@@ -165,7 +168,7 @@ class _ClaimEncoder:
         multi_node = {node for node in chosen if self._may_use_multi_node_devices(key, node)}
         for cls in classes:
             for node in np.flatnonzero(cls.mask).tolist():
-                is_placed = ctx.lands(cls, [node])
+                is_placed = ctx.placement_literal(cls, [node])
                 if is_placed is None:
                     continue
                 # A user needs a new allocation that the node can access, or the old one.
@@ -207,7 +210,7 @@ class _ClaimEncoder:
         assignment, _ = self._variables.common[key, allocated_for]
         if not self._may_be_accessible(key, allocated_for, node):
             return
-        for device_count in checked(assignment.device_counts):
+        for device_count in with_checkpoints(assignment.device_counts):
             if not device_count.kind.is_accessible_from(node) and device_count.count.high:
                 self._ctx.model.add(
                     device_count.count.expression()

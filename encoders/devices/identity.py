@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 
 from ...framework.dra.candidates import candidates
 from ...framework.dra.devices import elements
-from ...framework.dra.extended import claim_for, requested, served_resources
+from ...framework.dra.extended import claim_for, device_backed_resources, served_resources
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -70,7 +70,7 @@ def _requested_specs(devices: DeviceProblem) -> Iterator[tuple[ClaimSpec, int]]:
     """Yield each distinct claim specification of pending pods, with one node per set of visible devices."""
     cluster = devices.cluster
     nodes = list({id(devices.index.inventory.view(n)): n for n in range(cluster.n_nodes)}.values())
-    keys = {key for keys in devices.private.values() for key in keys} | devices.common.keys()
+    keys = {key for keys in devices.private_claims.values() for key in keys} | devices.common.keys()
     specs = {spec.number: spec for spec in map(devices.spec, sorted(keys))}
     for spec in specs.values():
         for node in nodes:
@@ -80,7 +80,7 @@ def _requested_specs(devices: DeviceProblem) -> Iterator[tuple[ClaimSpec, int]]:
     pod_of_class = {
         cluster.pods[i].cls: i
         for i in cluster.pending
-        if devices.index.needs_devices(i) and requested(cluster, i)
+        if devices.index.needs_devices(i) and device_backed_resources(cluster, i)
     }
     for pod in pod_of_class.values():
         for node in range(cluster.n_nodes):

@@ -11,7 +11,7 @@ every order if they suffice in the final state. The exceptions depend on what is
 - allocated claims of victims, which keep their devices only if a new consumer is bound first;
 - shared claims, for which the first pod's node determines the accessible devices;
 - pods whose profile has no device filter, but that use claims which other pods allocate
-  (`DeviceIndex.follows`).
+  (`DeviceIndex.needs_allocated_claims`).
 
 If any such claim exists, the order of all classes that need devices is searched together.
 """
@@ -38,7 +38,9 @@ def couplings(problem: Problem) -> Iterator[Tie]:
     """Couple all pods that need devices, because pools may span nodes and claims may be shared."""
     index = device_index(problem.cluster)
     if index is not None:
-        needing = [c for c in problem.classes if index.needs_devices(c.pod) or index.follows(c.pod)]
+        needing = [
+            c for c in problem.classes if index.needs_devices(c.pod) or index.needs_allocated_claims(c.pod)
+        ]
         if needing:
             yield Tie(needing, [v for v in problem.victims if index.requests_devices(v.pod)])
 
@@ -48,7 +50,7 @@ def order_sensitive(problem: Problem) -> Iterator[Relation]:
     index, claims = device_index(problem.cluster), problem.state.claims
     if index is None or claims is None:
         return
-    following = [c for c in problem.classes if index.follows(c.pod)]
+    following = [c for c in problem.classes if index.needs_allocated_claims(c.pod)]
     order_matters = bool(following) or (
         problem.devices is not None and any(_order_dependence(problem, problem.devices))
     )
@@ -89,7 +91,7 @@ def _order_dependence(problem: Problem, devices: DeviceProblem) -> Iterator[bool
         yield is_admin(spec) or any(
             is_admin(devices.spec(private_key))
             for i in devices.common[key]
-            for private_key in devices.private[i]
+            for private_key in devices.private_claims[i]
         )
 
 

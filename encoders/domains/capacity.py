@@ -56,13 +56,15 @@ class DomainCapacity:
         `placed` are the pods placed in it, and `options` the CompositePodGroups that may choose it.
         """
         problem = self._problem
-        free = np.maximum(problem.most_free, 0)[:, nodes]
-        slots = np.maximum(problem.most_slots, 0)
+        free = np.maximum(problem.max_free, 0)[:, nodes]
+        slots = np.maximum(problem.max_slots, 0)
         # Each row is (the amount that one pod of each entry of `placed` uses, the domain's capacity).
-        # The first row is for pod slots, which only pods with a resource filter (`bounded`) need.
-        rows = [([int(pods.cls.bounded) for pods in placed], int(slots[nodes].sum()))]
+        # The first row is for pod slots, which only pods with a resource filter (`checks_resources`) need.
+        rows = [([int(pods.cls.checks_resources) for pods in placed], int(slots[nodes].sum()))]
         for r in range(len(problem.cluster.resources)):
-            if any(r in pods.cls.served for pods in placed):  # DRA devices may provide the resource
+            if any(
+                r in pods.cls.served_by_devices for pods in placed
+            ):  # DRA devices may provide the resource
                 continue
             requests = [int(pods.cls.request[r]) for pods in placed]
             rows.append((requests, int(free[r].sum())))
@@ -135,7 +137,7 @@ def _exact_requests(
     Only requests for a fixed number of exclusive devices count: others may need no free device of their own.
     """
     node_list = np.flatnonzero(nodes & cls.mask).tolist()
-    for key in devices.private.get(cls.pod, ()):
+    for key in devices.private_claims.get(cls.pod, ()):
         for request in devices.spec(key).requests:
             alternative = request.alternatives[0]
             if len(request.alternatives) > 1 or alternative.admin or alternative.all_devices:

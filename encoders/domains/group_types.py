@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...framework.rules.composites import above
+from ...framework.rules.composites import ancestors_of
 from ...framework.rules.groups import groups
 from ...framework.volumes.pod_volumes import uses_of
 from ...models.kubernetes.queueing import UNQUEUED
@@ -38,13 +38,13 @@ class GroupType:
         In index order.
     classes : tuple of PodClass
         The first group's pending members, which correspond one to one to those of the others.
-    chooser : Composite or None
+    domain_choosing_ancestor : Composite or None
         The nearest ancestor CompositePodGroup that chooses a domain.
     """
 
     groups: tuple[Group, ...]
     classes: tuple[PodClass, ...]
-    chooser: Composite | None
+    domain_choosing_ancestor: Composite | None
 
     @property
     def first(self) -> Group:
@@ -57,14 +57,14 @@ class GroupType:
         return len(self.groups)
 
     @property
-    def missing(self) -> int:
+    def n_missing_members(self) -> int:
         """How many more members each group needs."""
         return self.first.quorum - len(self.first.running)
 
     @property
     def is_atomic(self) -> bool:
         """Whether each group is placed with all its pending members or with none."""
-        return len(self.classes) == 1 and self.classes[0].size == self.missing
+        return len(self.classes) == 1 and self.classes[0].size == self.n_missing_members
 
 
 def pending_group_classes(problem: Problem) -> dict[int, list[PodClass]]:
@@ -72,7 +72,9 @@ def pending_group_classes(problem: Problem) -> dict[int, list[PodClass]]:
     classes_by_group = {
         group.index: classes_of(problem, group)
         for group in groups(problem.cluster)
-        if group.waits is None and group.pending and (group.constrained or above(problem.cluster, group))
+        if group.waiting_reason is None
+        and group.pending
+        and (group.is_constrained or ancestors_of(problem.cluster, group))
     }
     return {index: classes for index, classes in classes_by_group.items() if classes}
 
@@ -92,7 +94,7 @@ def group_types(problem: Problem, with_domain_choice: Collection[int], within: B
     types: dict[Hashable, GroupType] = {}
     for index, classes in pending_group_classes(problem).items():
         group = groups(cluster)[index]
-        parents = above(cluster, group)  # its ancestors, nearest first
+        parents = ancestors_of(cluster, group)  # its ancestors, nearest first
         chooser = next((item for item in parents if item.index in with_domain_choice), None)
         ordered = sorted(((shapes.of(cls), cls) for cls in classes), key=lambda pair: pair[0])
         type_key = (
@@ -131,7 +133,7 @@ class _Shapes:
         return not (
             info.ports
             or info.pod.spec.resource_claims
-            or cls.served
+            or cls.served_by_devices
             or any(pod in self._uses.pods for pod in cls.pods)
         )
 
@@ -141,7 +143,7 @@ class _Shapes:
             cls.size,
             cls.priority,
             cls.preempts,
-            cls.bounded,
+            cls.checks_resources,
             (self._problem.cluster.pods[cls.pod].pod.spec.queueing or UNQUEUED).rules,
             cls.request.tobytes(),
             np.where(self._within, cls.limit, 0).tobytes(),

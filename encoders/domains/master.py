@@ -23,7 +23,8 @@ and for each domain D, over the domains d within it:
 bound on placed members, with only one variable per type and domain. Counting loses nothing: a type's members
 in a domain can be divided among its groups so that each is between its quorum and its size.
 
-`above` lists a group's ancestors, nearest first. In `PlacedPods`, the number of pods is `unit * variable`.
+`ancestors_of` lists a group's ancestors, nearest first. In `PlacedPods`, the number of pods is `unit *
+variable`.
 
 Source: docs/reference/groups.md.
 """
@@ -39,7 +40,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ...framework.definitions.resources import CPU
-from ...framework.rules.composites import above
+from ...framework.rules.composites import ancestors_of
 from ...framework.rules.groups import groups
 from ...framework.workload.composite_rules import joint_domains
 from ..terms import Terms
@@ -78,9 +79,9 @@ class DomainMaster:
         (type, domain) -> how many of the type are in the domain.
     scheduled : dict
         (type, parent CompositePodGroup or None) -> the number of scheduled groups.
-    grouped : dict
+    placed_members : dict
         Priority -> placed group members.
-    single : dict
+    max_ungrouped_pods : dict
         Priority -> an upper bound on placed pods outside groups.
     arrivals : list
         The nodes and the newly scheduled pods of each domain, until `refine` has used them.
@@ -92,8 +93,8 @@ class DomainMaster:
     types: list[GroupType]
     counts: dict[tuple[int, int], DomainCount] = field(default_factory=dict)
     scheduled: dict[tuple[int, int | None], ScheduledChildren] = field(default_factory=dict)
-    grouped: dict[int, Terms] = field(default_factory=dict)
-    single: dict[int, int] = field(default_factory=dict)
+    placed_members: dict[int, Terms] = field(default_factory=dict)
+    max_ungrouped_pods: dict[int, int] = field(default_factory=dict)
     arrivals: list[tuple[Bools, list[PlacedPods]]] = field(default_factory=list)
     _type_of: dict[int, int] = field(init=False)
 
@@ -155,8 +156,10 @@ class DomainMaster:
         by_requests: dict[object, list[PlacedPods]] = {}
         for pods in placed:
             cls = pods.cls
-            needs_devices = cls.served or self.problem.cluster.pods[cls.pod].pod.spec.resource_claims
-            key = cls.index if needs_devices else (cls.bounded, *cls.request)
+            needs_devices = (
+                cls.served_by_devices or self.problem.cluster.pods[cls.pod].pod.spec.resource_claims
+            )
+            key = cls.index if needs_devices else (cls.checks_resources, *cls.request)
             by_requests.setdefault(key, []).append(pods)
         return list(by_requests.values())
 
@@ -183,7 +186,7 @@ def domain_masters(problem: Problem) -> list[Callable[[], DomainMaster]]:
     """
     if not pending_group_classes(problem):
         return []
-    free = np.maximum(problem.free_now, 0)[CPU]
+    free = np.maximum(problem.initial_free, 0)[CPU]
     regions = sorted(_alternative_regions(problem), key=lambda nodes: -int(free[nodes].sum()))
     return [partial(domain_master, problem, nodes) for nodes in regions]
 
@@ -194,7 +197,7 @@ def _alternative_regions(problem: Problem) -> list[Bools]:
     If all groups have several common ancestors, the topmost one with a topology key decides.
     """
     cluster, classes_by_group = problem.cluster, pending_group_classes(problem)
-    ancestries = [above(cluster, groups(cluster)[index]) for index in classes_by_group]
+    ancestries = [ancestors_of(cluster, groups(cluster)[index]) for index in classes_by_group]
     common = set.intersection(*({ancestor.index for ancestor in ancestors} for ancestors in ancestries))
     keys = [
         ancestor.topology_keys[0]
@@ -232,7 +235,7 @@ def domain_master(problem: Problem, within: Bools) -> DomainMaster:
         subregions = [key for key in arrivals if not (regions[key] & ~region).any()]
         placed = [pods for key in subregions for pods in arrivals[key]]
         capacity.add(region, placed, f"region-{number}", options.get(region_key, ()))
-    master.single = _max_ungrouped_pods(problem)
+    master.max_ungrouped_pods = _max_ungrouped_pods(problem)
     return master
 
 
@@ -250,7 +253,7 @@ def _by_parent(problem: Problem, group_type: GroupType) -> dict[int | None, list
     """Return the groups of a type by the index of their parent CompositePodGroup; None if they have none."""
     children: dict[int | None, list[int]] = {}
     for group in group_type.groups:
-        parents = above(problem.cluster, group)
+        parents = ancestors_of(problem.cluster, group)
         children.setdefault(parents[0].index if parents else None, []).append(group.index)
     return children
 
@@ -272,7 +275,9 @@ def _add_group_type(master: DomainMaster, t: int) -> Iterator[tuple[Bools, list[
     placed_by_class = [Terms() for _ in group_type.classes]
     for domain, nodes in _domains(problem, group_type, master.within):
         max_pods = [min(cls.size, int(cls.limit[nodes].sum())) for cls in group_type.classes]
-        if sum(max_pods) < group_type.missing or not may_use_domain(problem, group_type.first, nodes):
+        if sum(max_pods) < group_type.n_missing_members or not may_use_domain(
+            problem, group_type.first, nodes
+        ):
             continue
         count = DomainCount(
             model.new_int_var(0, group_type.size, f"count[{key},{domain}]"), group_type.size, nodes
@@ -280,7 +285,11 @@ def _add_group_type(master: DomainMaster, t: int) -> Iterator[tuple[Bools, list[
         master.counts[t, domain] = count
         n_in_domains.add(count.variable, group_type.size)
         if group_type.is_atomic:
-            members = [PlacedPods(group_type.classes[0], count.variable, group_type.size, group_type.missing)]
+            members = [
+                PlacedPods(
+                    group_type.classes[0], count.variable, group_type.size, group_type.n_missing_members
+                )
+            ]
         else:
             members = list(_add_member_counts(master, group_type, count, max_pods, f"{key},{domain}"))
         for terms, pods in zip(placed_by_class, members, strict=True):
@@ -290,7 +299,7 @@ def _add_group_type(master: DomainMaster, t: int) -> Iterator[tuple[Bools, list[
     for terms, cls in zip(placed_by_class, group_type.classes, strict=True):
         # Redundant, but CP-SAT does not derive this bound on the total from the rows of single domains.
         model.add(terms.expression() <= cls.size * group_type.size)
-        master.grouped.setdefault(cls.priority, Terms()).extend(terms)
+        master.placed_members.setdefault(cls.priority, Terms()).extend(terms)
 
 
 def _add_member_counts(
@@ -304,13 +313,13 @@ def _add_member_counts(
         model.add(variable <= upper * count.variable)
         present.add(variable, upper * group_type.size)
         yield PlacedPods(cls, variable, upper * group_type.size, 1)
-    model.add(present.expression() >= group_type.missing * count.variable)
+    model.add(present.expression() >= group_type.n_missing_members * count.variable)
 
 
 def _domains(problem: Problem, group_type: GroupType, within: Bools) -> Iterator[tuple[int, Bools]]:
     """Yield the domains that the pending pods of a type can reach, with their nodes."""
     cluster = problem.cluster
-    ids = joint_domains(cluster, group_type.first, *above(cluster, group_type.first))
+    ids = joint_domains(cluster, group_type.first, *ancestors_of(cluster, group_type.first))
     reachable = np.any([cls.limit > 0 for cls in group_type.classes], axis=0)
     for domain in np.unique(ids[reachable & (ids >= 0) & within]).tolist():
         yield domain, np.asarray((ids == domain) & within)
@@ -321,7 +330,7 @@ def _add_trees(master: DomainMaster, choices: dict[int, list[Bools]]) -> list[Do
     counts: dict[int, list[DomainCount]] = {}
     scheduled: dict[int, list[ScheduledChildren]] = {}
     for (t, _), count in master.counts.items():
-        chooser = master.types[t].chooser
+        chooser = master.types[t].domain_choosing_ancestor
         if chooser is not None:
             counts.setdefault(chooser.index, []).append(count)
     for (_, parent), children in master.scheduled.items():

@@ -68,7 +68,7 @@ class DomainOption(NamedTuple):
 
 def roots_of(problem: Problem) -> list[Composite]:
     """Return the roots of the trees that may gain members."""
-    return [root for root in composites(problem.cluster) if root.waits is None and root.pending]
+    return [root for root in composites(problem.cluster) if root.waiting_reason is None and root.pending]
 
 
 def domains_to_choose(problem: Problem, within: Bools) -> dict[int, list[Bools]]:
@@ -81,7 +81,7 @@ def domains_to_choose(problem: Problem, within: Bools) -> dict[int, list[Bools]]
     """
     domains_by_group = {}
     for root in roots_of(problem):
-        for composite in root.inner():
+        for composite in root.composites_in_subtree():
             if not composite.topology_keys:
                 continue
             reachable = _reachable_nodes(problem, composite) & within
@@ -158,7 +158,7 @@ class TreeRows:
                 children.add(count.variable, count.upper)
         has_quorum = self._model.new_bool_var(f"stands[{composite.key}]")
         self._model.add(children.expression() >= composite.needed_groups * has_quorum)
-        for below in composite.inner():
+        for below in composite.composites_in_subtree():
             for count in scheduled.get(below.index, ()):
                 self._model.add(count.variable <= count.upper * has_quorum)
         return Terms().add(has_quorum, 1)

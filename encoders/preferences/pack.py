@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...models.checkpoints import checked
+from ...models.checkpoints import with_checkpoints
 from ..terms import Terms
 
 if TYPE_CHECKING:
@@ -22,13 +22,13 @@ def encode(ctx: Context) -> None:
     node_of = problem.state.node_of
     n_unevictable = np.bincount(node_of[list(problem.fixed_pods)], minlength=problem.cluster.n_nodes)
     used = Terms(constant=int((n_unevictable > 0).sum()))
-    for node in checked(np.flatnonzero(n_unevictable == 0).tolist()):
+    for node in with_checkpoints(np.flatnonzero(n_unevictable == 0).tolist()):
         victims = problem.victims_on.get(node, ())
         if not ctx.classes_on(node) and not victims:
             continue
         literal = ctx.model.new_bool_var(f"used[{problem.cluster.node_names[node]}]")
         for cls in ctx.classes_on(node):
-            is_placed = ctx.lands(cls, [node])
+            is_placed = ctx.placement_literal(cls, [node])
             if is_placed is not None:
                 ctx.model.add_implication(is_placed, literal)
         for v in victims:

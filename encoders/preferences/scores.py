@@ -22,11 +22,11 @@ from ...framework.definitions import names
 from ...framework.planning.measures.preferences import (
     plugin_weight,
     preferred_terms,
-    schedule_anyway,
+    soft_spread_constraints,
     static_points,
 )
-from ...framework.rules.affinity import matches_incoming, preferred_affinity, preferred_anti_affinity
-from ...models.checkpoints import checked
+from ...framework.rules.affinity import incoming_term_matches, preferred_affinity, preferred_anti_affinity
+from ...models.checkpoints import with_checkpoints
 from ..excess import excess
 from ..inter_pod_affinity import couplings_of as affinity_ties
 from ..terms import Terms
@@ -49,7 +49,7 @@ def encode(ctx: Context) -> None:
     problem = ctx.problem
     cluster = problem.cluster
     total = Terms()
-    for cls in checked(problem.classes):
+    for cls in with_checkpoints(problem.classes):
         points = static_points(cluster, cls.pod)
         for node in np.flatnonzero(cls.mask & (points != 0)).tolist():
             total.extend(ctx.placed([cls], [node]), int(points[node]))
@@ -67,7 +67,7 @@ def encode(ctx: Context) -> None:
 def _constraints_with_weight(weight: int, cluster: Cluster, i: int) -> tuple[SpreadConstraint, ...]:
     """Return the ScheduleAnyway constraints of pods whose profile gives them this weight."""
     pod_weight = plugin_weight(cluster, i, names.POD_TOPOLOGY_SPREAD)
-    return schedule_anyway(cluster, i) if pod_weight == weight else ()
+    return soft_spread_constraints(cluster, i) if pod_weight == weight else ()
 
 
 def _pods_meeting_term(ctx: Context, cls: PodClass, term: AffinityTerm, sign: int) -> Terms:
@@ -79,10 +79,10 @@ def _pods_meeting_term(ctx: Context, cls: PodClass, term: AffinityTerm, sign: in
     problem = ctx.problem
     cluster = problem.cluster
     ids = cluster.domains(term.topology_key).ids
-    matching = problem.select(problem.by_labels(partial(matches_incoming, cluster, term)))
-    self_match = int(matches_incoming(cluster, term, cls.pod))
+    matching = problem.select(problem.by_labels(partial(incoming_term_matches, cluster, term)))
+    self_match = int(incoming_term_matches(cluster, term, cls.pod))
     met = Terms()
-    for domain in checked(sorted({int(d) for d in ids[cls.mask] if d >= 0})):
+    for domain in with_checkpoints(sorted({int(d) for d in ids[cls.mask] if d >= 0})):
         nodes = np.asarray(ids == domain)
         matches = _matches(ctx, matching, nodes)
         in_domain = ctx.placed([cls], np.flatnonzero(nodes).tolist())
@@ -112,6 +112,6 @@ def _matches(ctx: Context, matching: Matching, nodes: Bools) -> Terms:
 
 def couplings(problem: Problem) -> Iterator[Tie]:
     """Couple the pods of soft spread constraints and affinity terms in the same way as for hard ones."""
-    yield from spread_ties(problem, schedule_anyway)
+    yield from spread_ties(problem, soft_spread_constraints)
     yield from affinity_ties(problem, preferred_affinity)
     yield from affinity_ties(problem, preferred_anti_affinity)

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...models.checkpoints import checked
+from ...models.checkpoints import with_checkpoints
 from ..terms import Terms
 
 if TYPE_CHECKING:
@@ -24,7 +24,7 @@ def encode(ctx: Context) -> None:
     node_of = problem.state.node_of
     n_unevictable = np.bincount(node_of[list(problem.fixed_pods)], minlength=problem.cluster.n_nodes).tolist()
     load = Terms(constant=sum(k * k for k in n_unevictable))
-    for node, base in checked(enumerate(n_unevictable)):
+    for node, base in with_checkpoints(enumerate(n_unevictable)):
         victims = problem.victims_on.get(node, ())
         placed = ctx.placed(ctx.classes_on(node), [node])
         max_pods = placed.high + sum(v.size for v in victims)

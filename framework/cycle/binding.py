@@ -48,7 +48,7 @@ class Binding:
         self._devices_not_chosen = calls(devices, RESERVE) and not calls(devices, FILTER)
         self._devices_not_reserved = calls(devices, PRE_BIND) and not calls(devices, RESERVE)
 
-    def never(self, i: int) -> bool:
+    def can_never_bind(self, i: int) -> bool:
         """Whether pod i can never be bound, in any state."""
         return (
             self._missing_state_error is not None

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from ..definitions.arrays import Bools, Ints
-from ..definitions.resources import block
+from ..definitions.resources import submatrix
 from ..plugins.base import NodeCapacity
 from ..plugins.node_resources_fit import ResourceRequests
 from ..state.dirty_nodes import NEVER
@@ -217,13 +217,13 @@ def spare_capacity(attempt: Attempt, freed: Ints, nodes: Ints, *, nominated: boo
         Whether to subtract the requests of nominated pods.
     """
     state, requests = attempt.state, attempt.requests
-    allocatable = block(state.cluster.allocatable, requests.row_index, nodes)
-    free = allocatable - block(state.requested, requests.row_index, nodes)
-    free += block(freed, requests.row_index, nodes)
+    allocatable = submatrix(state.cluster.allocatable, requests.row_index, nodes)
+    free = allocatable - submatrix(state.requested, requests.row_index, nodes)
+    free += submatrix(freed, requests.row_index, nodes)
     slots = state.cluster.allowed_pods[nodes] - state.pod_count[nodes] + freed[-1].take(nodes)
     if nominated and state.nominated:
-        expected = state.nominations.expected(attempt.i)
-        free -= block(expected.usage, requests.row_index, nodes)
+        expected = state.nominations.competing_usage(attempt.i)
+        free -= submatrix(expected.usage, requests.row_index, nodes)
         slots -= expected.count[nodes]
     return np.concatenate((free - requests.demand, slots[None] - 1))
 

@@ -127,7 +127,7 @@ class ClassView:
     order : int64[N]
         A ranking by the weighted sum of node-local scores, with ties favouring the smallest name. Nodes that
         fail a node-local filter rank last.
-    relative : list of ScorePlugin
+    relative_scorers : list of ScorePlugin
         The score plugins that depend on other nodes, in profile order.
     error : Status or None
         An error that ends the cycle if several nodes are feasible.
@@ -149,7 +149,7 @@ class ClassView:
         "error",
         "key",
         "order",
-        "relative",
+        "relative_scorers",
     )
 
     def __init__(
@@ -163,20 +163,20 @@ class ClassView:
         self._node_change_moment = NEVER
         self._static_mask: Bools = np.ones(n_nodes, dtype=np.bool_)
         self._local_scorers: list[_LocalScorer] = []
-        self.relative: list[ScorePlugin] = []
+        self.relative_scorers: list[ScorePlugin] = []
         self.error: Status | None = None
         for scorer in scorers:
             if scorer.scope is not Scope.NODE:
                 self._classify_scorer(scorer, profile.weights[scorer.name], cycle.pod, static.nodes)
             elif scorer in static_ranking.relative:
-                self.relative.append(scorer)
+                self.relative_scorers.append(scorer)
             else:
                 self.error = self.error or static_ranking.errors.get(scorer)
         local_plugins: list[tuple[Plugin, Any]] = [
             *_local_filters(cycle),
             *((scorer.plugin, scorer.data) for scorer in self._local_scorers),
         ]
-        self._depends_only_on_load = all(plugin.by_load(data) for plugin, data in local_plugins)
+        self._depends_only_on_load = all(plugin.depends_only_on_load(data) for plugin, data in local_plugins)
         self.key = self._sharing_key(cycle, static_ranking, local_plugins)
         self.order: Ints = self._static_ranks.copy()
         # For a few nodes, Python integers read through memory views are faster than array operations.
@@ -198,19 +198,19 @@ class ClassView:
         # equal data. Its id therefore identifies it. A custom plugin makes no such promise.
         inputs = [
             (plugin, id(data))
-            for plugin, data in (*cycle.entries, *local_plugins)
+            for plugin, data in (*cycle.active_filters, *local_plugins)
             if plugin.scope is not Scope.CLUSTER
         ]
         all_built_in = all(plugin.name in names.BUILT_IN for plugin, _ in (*inputs, *local_plugins))
         if not (self._depends_only_on_load and all_built_in):
             return None
-        return (static_ranking.key, id(cycle.outside), self.error, *self.relative, *inputs)
+        return (static_ranking.key, id(cycle.excluded_nodes), self.error, *self.relative_scorers, *inputs)
 
     def _classify_scorer(self, plugin: ScorePlugin, weight: int, i: int, all_nodes: Ints) -> None:
         """File a scorer that depends on other pods under either `relative` or the node-local scorers."""
         if plugin.is_relative:
             if plugin.may_prefer(i):
-                self.relative.append(plugin)
+                self.relative_scorers.append(plugin)
             return
         data = plugin.pre_score(cast("State", None), i, all_nodes)  # nothing outside CLUSTER reads the state
         if isinstance(data, Status):
@@ -221,9 +221,9 @@ class ClassView:
     def _filter_static(self, cycle: "CycleState") -> None:
         """Run the static filters, which ignore other pods, on all nodes."""
         passes = np.ones(len(self._static_mask), dtype=np.bool_)
-        if cycle.outside is not None:
-            passes = ~cycle.outside
-        for plugin, data in cycle.entries:
+        if cycle.excluded_nodes is not None:
+            passes = ~cycle.excluded_nodes
+        for plugin, data in cycle.active_filters:
             if plugin.scope is Scope.NODE and np.count_nonzero(data):
                 passes &= data == 0
         self._static_mask[:] = passes
@@ -231,9 +231,9 @@ class ClassView:
 
     def _refilter_static(self, cycle: "CycleState", nodes: Iterable[int]) -> None:
         """Rerun the static filters on a few nodes."""
-        verdicts = [data for plugin, data in cycle.entries if plugin.scope is Scope.NODE]
+        verdicts = [data for plugin, data in cycle.active_filters if plugin.scope is Scope.NODE]
         for n in nodes:
-            outside = cycle.outside is not None and cycle.outside[n]
+            outside = cycle.excluded_nodes is not None and cycle.excluded_nodes[n]
             self._static_mask[n] = not outside and not any(data[n] for data in verdicts)
             self.order[n] = _INFEASIBLE
 
@@ -291,7 +291,7 @@ class ClassView:
         passes = np.ones(len(nodes), dtype=np.bool_)
         if len(nodes):
             for plugin, data in _local_filters(cycle):
-                passes &= plugin.judge(data, state, cycle.pod, nodes) == 0
+                passes &= plugin.filter_nodes(data, state, cycle.pod, nodes) == 0
         points = np.zeros(len(nodes), dtype=np.int64)
         passed = nodes[passes]
         if len(passed):
@@ -325,7 +325,7 @@ class ClassView:
 
 
 def _local_filters(cycle: "CycleState") -> list[tuple[LocalFilter, Any]]:
-    return [(plugin, data) for plugin, data in cycle.entries if isinstance(plugin, LocalFilter)]
+    return [(plugin, data) for plugin, data in cycle.active_filters if isinstance(plugin, LocalFilter)]
 
 
 class ClassViews:
@@ -363,11 +363,11 @@ class ClassViews:
     def mark_changed(self, nodes: Ints) -> None:
         """Record that the given nodes' own fields have changed, so that the views re-evaluate them."""
         for n in nodes.tolist():
-            self._changed_nodes.note(n)
+            self._changed_nodes.record(n)
 
     def of(self, cls: int, cycle: "CycleState", state: "State") -> ClassView | None:
         """Return the up-to-date view of a class; None if its filters must run individually."""
-        if cycle.rejected is not None or cycle.in_turn:
+        if cycle.rejected is not None or cycle.filters_sequentially:
             return None
         number = self._number_of_class.get(cls)
         view = None

@@ -66,7 +66,7 @@ class Cycle:
         The text of an attempt that ended in an error.
     keeps_nomination : bool
         Whether a failed pod keeps its nominated node.
-    within : bool[N] or None
+    considered_nodes : bool[N] or None
         The nodes that were considered (a pod group's placement); None for all.
     allocations : mapping
         The devices allocated to a bound pod, by claim.
@@ -74,7 +74,7 @@ class Cycle:
         The claim that PostFilter frees, empty for none.
     brief : bool
         Whether the node was chosen from cached results, without recording per-node verdicts and scores.
-        `complete` adds them.
+        `fill_in_details` adds them.
     """
 
     pod: int
@@ -87,7 +87,7 @@ class Cycle:
     post_filter: tuple[str, ...] = ()
     error: str = ""
     keeps_nomination: bool = False
-    within: Bools | None = None
+    considered_nodes: Bools | None = None
     allocations: Mapping[str, Allocation] = field(default_factory=lambda: NO_ALLOCATIONS)
     deallocated: str = ""
     brief: bool = False
@@ -119,13 +119,13 @@ class Cycle:
         if self.error or self.result is None:
             return self.error  # nothing else is known about a pod without nodes or without scores
         pre_filter = self.result.pre_filter
-        statuses = () if pre_filter is not None else self.result.status_counts(self.within)
+        statuses = () if pre_filter is not None else self.result.status_counts(self.considered_nodes)
         post: list[str] = []
         if self.outcome == "unschedulable":
             post = [*self.post_filter]
             if self.preemption is not None:
                 post.append(self.preemption.message(n_nodes))
-        n_considered = n_nodes if self.within is None else int(self.within.sum())
+        n_considered = n_nodes if self.considered_nodes is None else int(self.considered_nodes.sum())
         return fit_error(n_considered, statuses, pre_filter=pre_filter, post_filter=", ".join(post))
 
 
@@ -162,7 +162,7 @@ def find_node(framework: "Framework", state: "State", i: int, within: Bools | No
         The nodes to consider; plugins still see all nodes.
     """
     cluster = framework.cluster
-    cycle = Cycle(i, within=within)
+    cycle = Cycle(i, considered_nodes=within)
     if not cluster.n_nodes:
         cycle.error = NO_NODES
         return cycle
@@ -181,7 +181,7 @@ def find_node(framework: "Framework", state: "State", i: int, within: Bools | No
     if framework.last_failed:
         result = framework.filter_all(state, i, nominated=True, within=within)
     may_fit = result is None or len(result.feasible) > 0
-    view = framework.view(state, i) if may_fit else None
+    view = framework.class_view(state, i) if may_fit else None
     # A node, the status of a scorer that failed, or None if no node passes.
     chosen = None if view is None else _choose(framework, view, state, cycle)
     if chosen is not None:
@@ -205,12 +205,12 @@ def _choose(framework: "Framework", view: "ClassView", state: "State", cycle: Cy
     """Return the best node by the view; None if no node passes, and a `Status` if a scorer fails."""
     i = cycle.pod
     # Without scores that depend on the set of feasible nodes, the view's cached order is final.
-    by_order = not view.relative and view.error is None
-    if by_order and cycle.within is None:
-        first = framework.first(view, state, i)
+    by_order = not view.relative_scorers and view.error is None
+    if by_order and cycle.considered_nodes is None:
+        first = framework.best_node_if_feasible(view, state, i)
         if first is not None:
             return first
-    passed = framework.passed(view, state, i, cycle.within)
+    passed = framework.feasible_mask(view, state, i, cycle.considered_nodes)
     if by_order:
         return view.best(passed)
     nodes = np.flatnonzero(passed)
@@ -227,7 +227,7 @@ def _filter_and_score(
 
     Return the total scores, a `Status` if scoring fails, or None if there is no choice between nodes.
     """
-    i, within = cycle.pod, cycle.within
+    i, within = cycle.pod, cycle.considered_nodes
     result = result or framework.filter_all(state, i, nominated=True, within=within)
     error = result.error(within)
     if error:
@@ -245,7 +245,7 @@ def _filter_and_score(
     return cycle.totals
 
 
-def complete(framework: "Framework", state: "State", cycle: Cycle) -> None:
+def fill_in_details(framework: "Framework", state: "State", cycle: Cycle) -> None:
     """Fill in the verdicts and scores of a brief cycle; the state must be unchanged."""
     if cycle.brief:
         _filter_and_score(framework, state, cycle)
@@ -335,23 +335,23 @@ def apply(state: "State", cycle: Cycle, pdb_tracker: PdbTracker) -> list[int]:
     """
     cluster = state.cluster
     if cycle.outcome == "bound":
-        state.withdraw(cycle.pod)
+        state.withdraw_nomination(cycle.pod)
         state.place(cycle.pod, cycle.node, cycle.allocations)
         return []
     if cycle.deallocated:
         state.deallocate(cycle.deallocated)
     if cycle.outcome == "unschedulable":
         if not cycle.keeps_nomination:
-            state.withdraw(cycle.pod)
+            state.withdraw_nomination(cycle.pod)
         return []
     newly_evicted = [j for j in cycle.victims if not state.terminating[j]]
     priority = cluster.pods[cycle.pod].priority
     nominees = state.nominations.on(cycle.node) if newly_evicted else ()
     cleared = [j for j in nominees if cluster.pods[j].priority < priority]
     for j in cleared:
-        state.withdraw(j)
+        state.withdraw_nomination(j)
     for j in newly_evicted:
-        state.mark(j)
-    pdb_tracker.charge(j for j in newly_evicted if cluster.pods[j].guard is not None)
+        state.mark_terminating(j)
+    pdb_tracker.charge(j for j in newly_evicted if cluster.pods[j].min_priority_to_violate_pdb is not None)
     state.nominate(cycle.pod, cycle.node)
     return cleared

@@ -17,7 +17,8 @@ if TYPE_CHECKING:
     from ..definitions.status import Status
 
 
-# `FilterResult` stores, for each node, the index in `CycleState.entries` of the filter that rejected it, or:
+# `FilterResult` stores, for each node, the index in `CycleState.active_filters` of the filter that rejected
+# it, or:
 PASSED: Final = -1
 """The node passed every filter."""
 OUTSIDE: Final = -2
@@ -32,22 +33,22 @@ class CycleState:
     pod : int
     rejected : Status or None
         The status with which PreFilter rejected the pod, which applies to every node.
-    entries : list of (plugin, data)
+    active_filters : list of (plugin, data)
         The filter plugins that did not skip the pod, in order, each with its PreFilter data.
-    outside : bool[N] or None
+    excluded_nodes : bool[N] or None
         The nodes that are not filtered because the pod's node affinity names other nodes.
-    in_turn : bool
+    filters_sequentially : bool
         Whether any plugin runs only on nodes that passed the earlier ones.
     """
 
-    __slots__ = ("entries", "in_turn", "outside", "pod", "rejected")
+    __slots__ = ("active_filters", "excluded_nodes", "filters_sequentially", "pod", "rejected")
 
     def __init__(self, pod: int) -> None:
         self.pod = pod
         self.rejected: Status | None = None
-        self.entries: list[tuple[FilterPlugin, Any]] = []
-        self.in_turn = False
-        self.outside: NDArray[np.bool_] | None = None
+        self.active_filters: list[tuple[FilterPlugin, Any]] = []
+        self.filters_sequentially = False
+        self.excluded_nodes: NDArray[np.bool_] | None = None
 
 
 Entries = list[tuple[FilterPlugin, Any]]
@@ -121,4 +122,6 @@ class CachedPreFilter:
             (plugin, data_by_plugin[plugin.name]) for plugin in self._filters if plugin.name in data_by_plugin
         ]
         placeholder_positions = [k for k, (_, data) in enumerate(entries) if data is _PLACEHOLDER]
-        return _Template(entries, placeholder_positions, any(plugin.in_turn for plugin, _ in entries))
+        return _Template(
+            entries, placeholder_positions, any(plugin.skips_rejected_nodes for plugin, _ in entries)
+        )

@@ -25,7 +25,7 @@ from .candidate_cost import CandidateCost
 from .capacity_dry_runs import Attempt, spare_capacity
 from .group_victims import nodes_with_atomic_groups
 from .importance import importance_of
-from .quick_rejection import hopeless, located
+from .quick_rejection import pods_with_node_positions, rejected_after_removal
 
 if TYPE_CHECKING:
     from ..state.state import State
@@ -82,7 +82,7 @@ def screen(
     fits = has_victims & (spare >= 0).all(axis=0)
     capacities = {
         plugin.name: capacity
-        for plugin, data in result.cycle.entries
+        for plugin, data in result.cycle_state.active_filters
         if (capacity := plugin.as_capacity(data, state, i)) is not None
     }
     additive = np.ones(len(nodes), dtype=np.bool_)
@@ -124,7 +124,7 @@ class DryRuns:
 
     Attributes
     ----------
-    decided : bool[K]
+    decided_in_batch : bool[K]
         The nodes that are plain or hopeless.
     helps : bool[K]
         The plain nodes on which evictions make the preemptor fit.
@@ -132,7 +132,7 @@ class DryRuns:
         How many of a candidate's victims violate a PodDisruptionBudget.
     """
 
-    __slots__ = ("_nodes", "_runs", "decided", "helps", "violations")
+    __slots__ = ("_nodes", "_runs", "decided_in_batch", "helps", "violations")
 
     def __init__(
         self,
@@ -148,7 +148,7 @@ class DryRuns:
             framework, state, i, result, pdb_tracker, nodes
         )
         self._nodes = nodes
-        self.decided: Bools = is_hopeless
+        self.decided_in_batch: Bools = is_hopeless
         self.helps: Bools = np.zeros(len(nodes), dtype=np.bool_)
         self.violations: Ints = np.zeros(len(nodes), dtype=np.int64)
         requests = requests_of(result)
@@ -164,7 +164,7 @@ class DryRuns:
         fits = runs.fits[nodes] & plain
         self.helps = fits & runs.evicts[nodes]
         # Fitting without a victim contradicts Filter. Leave such a node undecided, so `dry_run` reports it.
-        self.decided = is_hopeless | (plain & ~fits) | self.helps
+        self.decided_in_batch = is_hopeless | (plain & ~fits) | self.helps
         self.violations = np.where(self.helps, runs.costs[0].take(nodes), 0)  # row 0 holds the violations
 
     def cheapest(self, places: Ints) -> tuple[CandidateCost, int]:
@@ -176,10 +176,10 @@ class DryRuns:
 
 def requests_of(result: "FilterResult") -> ResourceRequests | None:
     """Return the preemptor's requests; None if its dry runs depend on more than capacity."""
-    cycle = result.cycle
-    if cycle.rejected is not None or cycle.in_turn:
+    cycle = result.cycle_state
+    if cycle.rejected is not None or cycle.filters_sequentially:
         return None
-    for plugin, data in cycle.entries:
+    for plugin, data in cycle.active_filters:
         if isinstance(plugin, NodeResourcesFit):
             requests: ResourceRequests = data
             # Array arithmetic is exact unless amounts exceed 64 bits or DRA devices provide a resource.
@@ -196,7 +196,7 @@ def relevant_victims(
         return _NONE, _NONE
     cluster = state.cluster
     lower = relevant.pods[importance_of(cluster).priorities[relevant.pods] < cluster.pods[i].priority]
-    return located(lower, state.node_of[lower].astype(np.int64), nodes)
+    return pods_with_node_positions(lower, state.node_of[lower].astype(np.int64), nodes)
 
 
 def _by_other_filters(
@@ -208,9 +208,9 @@ def _by_other_filters(
     without: tuple[str, ...],
 ) -> Screening:
     """Classify nodes using all filters except NodeResourcesFit and those named in `without`."""
-    cluster, relevant = state.cluster, framework.relevant_pods(result.cycle, without)
+    cluster, relevant = state.cluster, framework.relevant_pods(result.cycle_state, without)
     pods, positions = relevant_victims(state, i, nodes, relevant)
-    is_hopeless, exact = hopeless(result, state, i, nodes, relevant, pods, positions, without)
+    is_hopeless, exact = rejected_after_removal(result, state, i, nodes, relevant, pods, positions, without)
     n_relevant = np.bincount(positions, minlength=len(nodes))
     # A single relevant pod can be handled here only if every filter could evaluate its removal (`exact`).
     special = n_relevant > (1 if exact else 0)
@@ -223,7 +223,7 @@ def _by_other_filters(
     is_only_relevant_pod = ~(is_hopeless | special)[positions]
     if is_only_relevant_pod.any():
         # A node's only relevant pod is forced out if the filters reject the preemptor while no pod leaves.
-        rejected_now, _ = hopeless(result, state, i, nodes, relevant, _NONE, _NONE, without)
+        rejected_now, _ = rejected_after_removal(result, state, i, nodes, relevant, _NONE, _NONE, without)
         is_only_relevant_pod &= rejected_now[positions]
         forced[positions[is_only_relevant_pod]] = pods[is_only_relevant_pod]
     return Screening(is_hopeless, special, forced)

@@ -1,14 +1,14 @@
 """Recognise pods that fit on the same nodes, so that a result for one of them can be reused for the others.
 
 Pods of one class (`PodInfo.cls`) always do. Pods that each have their own ResourceClaims are in different
-classes, but fit on the same nodes if they are otherwise equal (`PodInfo.but_claims`) and their claims are
-unallocated and have equal requests.
+classes, but fit on the same nodes if they are otherwise equal (`PodInfo.cls_ignoring_claims`) and their
+claims are unallocated and have equal requests.
 """
 
 from collections.abc import Hashable
 from typing import TYPE_CHECKING
 
-from ..dra.extended import requested
+from ..dra.extended import device_backed_resources
 from ..dra.index import device_index
 from ..dra.pod_claims import ClaimProblem
 
@@ -24,7 +24,7 @@ def kind_of(cluster: "Cluster", state: "State", i: int) -> Hashable:
     """
     info = cluster.pods[i]
     spec_ids = _claim_spec_ids(cluster, state, i) if info.pod.spec.resource_claims else None
-    return info.cls if spec_ids is None else (info.but_claims, spec_ids)
+    return info.cls if spec_ids is None else (info.cls_ignoring_claims, spec_ids)
 
 
 def _claim_spec_ids(cluster: "Cluster", state: "State", i: int) -> tuple[int, ...] | None:
@@ -34,7 +34,7 @@ def _claim_spec_ids(cluster: "Cluster", state: "State", i: int) -> tuple[int, ..
     devices serve extended resources.
     """
     index = device_index(cluster)
-    if index is None or state.claims is None or requested(cluster, i):
+    if index is None or state.claims is None or device_backed_resources(cluster, i):
         return None
     try:
         claims = index.claims_of(i)

@@ -79,7 +79,7 @@ def failure_keys(
     no_victims = undecided & (attempt.victims.usage[_POD_SLOTS, nodes] == 0)
     keys[no_victims] = _NO_VICTIMS_KEY
     undecided &= ~no_victims
-    relevant = framework.relevant_pods(result.cycle)
+    relevant = framework.relevant_pods(result.cycle_state)
     victims, victim_positions = relevant_victims(state, i, nodes, relevant)
     nominees, nominee_positions = relevant_nominees(state, i, nodes, relevant)
     without_nominees = _PodChanges(victims, victim_positions, np.full(len(victims), -1))
@@ -90,7 +90,7 @@ def failure_keys(
     )
     for nominated in (True, False):
         changes = with_nominees if nominated else without_nominees
-        for filter_number, (plugin, data) in enumerate(result.cycle.entries, 1):
+        for filter_number, (plugin, data) in enumerate(result.cycle_state.active_filters, 1):
             if not undecided.any():
                 return keys
             if isinstance(plugin, NodeResourcesFit):
@@ -118,7 +118,7 @@ def _shortages(attempt: Attempt, nodes: Ints, *, nominated: bool) -> Ints:
 def _reasons(attempt: Attempt, plugin: "FilterPlugin", data: Any, nodes: Ints, changes: _PodChanges) -> Ints:
     """Return a key for one filter's status on each node after the changes: 0 if it passes, or `_UNKNOWN`."""
     # The verdicts after the changes; None if there are none, or the filter cannot evaluate them all at once.
-    after = plugin.judge_after(data, nodes, *changes) if changes.pods.size else None
+    after = plugin.filter_after_changes(data, nodes, *changes) if changes.pods.size else None
     verdicts = plugin.filter_all(data, attempt.state, attempt.i)[nodes] if after is None else after
     reasons: Ints = verdicts.astype(np.int64)
     failed = reasons.nonzero()[0]

@@ -3,8 +3,8 @@
 The result stores only which filter rejected each node, and that filter's *verdict*, a small integer that
 encodes the reason. The text of a node's status is built on demand.
 
-For each node, `rejected_by` holds the index of the rejecting filter in `CycleState.entries`, or one of the
-negative markers `PASSED`, `OUTSIDE` (not among the nodes that the pod names) and `_OVERRIDDEN`.
+For each node, `rejected_by` holds the index of the rejecting filter in `CycleState.active_filters`, or one of
+the negative markers `PASSED`, `OUTSIDE` (not among the nodes that the pod names) and `_OVERRIDDEN`.
 """
 
 from collections import Counter
@@ -52,7 +52,7 @@ class FilterResult:
 
     Attributes
     ----------
-    cycle : CycleState
+    cycle_state : CycleState
     codes : int8[N]
         `Code` by node.
     state : State
@@ -61,7 +61,15 @@ class FilterResult:
         The status with which PreFilter rejected the pod. It is then the status of every node.
     """
 
-    __slots__ = ("_nominated_pods", "_overrides", "_rejected_by", "_verdicts", "codes", "cycle", "state")
+    __slots__ = (
+        "_nominated_pods",
+        "_overrides",
+        "_rejected_by",
+        "_verdicts",
+        "codes",
+        "cycle_state",
+        "state",
+    )
 
     def __init__(
         self,
@@ -71,7 +79,7 @@ class FilterResult:
         verdicts: NDArray[np.uint8],
         nominated_pods: "NominatedPods | None" = None,
     ) -> None:
-        self.cycle = cycle
+        self.cycle_state = cycle
         self.state = state
         self._rejected_by = rejected_by
         self._verdicts = verdicts
@@ -81,13 +89,13 @@ class FilterResult:
         if cycle.rejected is not None:
             self.codes[:] = cycle.rejected.code
         else:
-            table = _code_table(tuple([plugin.codes for plugin, _ in cycle.entries]))
+            table = _code_table(tuple([plugin.codes for plugin, _ in cycle.active_filters]))
             self.codes[:] = table.take(rejected_by.astype(np.intp) * _BYTE + verdicts)
 
     @property
     def pre_filter(self) -> Status | None:
         """The status with which PreFilter rejected the pod, or None."""
-        return self.cycle.rejected
+        return self.cycle_state.rejected
 
     @property
     def feasible(self) -> Ints:
@@ -112,8 +120,8 @@ class FilterResult:
 
     def plugins_in(self, within: NDArray[np.bool_] | None) -> frozenset[str]:
         """Return the names of the plugins that rejected a node in `within`; None for all nodes."""
-        if self.cycle.rejected is not None:
-            return frozenset((self.cycle.rejected.plugin,))
+        if self.cycle_state.rejected is not None:
+            return frozenset((self.cycle_state.rejected.plugin,))
         plugin_names = {s.plugin for n, s in self._overrides.items() if within is None or within[n]}
         rejected_by = self._rejected_by if within is None else self._rejected_by[within]
         # The distinct values of `rejected_by`. They are shifted because `bincount` accepts no negative ones.
@@ -122,14 +130,14 @@ class FilterResult:
             if k == OUTSIDE:
                 plugin_names.add(STATUS_OUTSIDE.plugin)
             elif k >= 0:
-                plugin_names.add(self.cycle.entries[k][0].name)
+                plugin_names.add(self.cycle_state.active_filters[k][0].name)
         return frozenset(plugin_names)
 
     def rejected_by(self, name: str) -> list[int]:
         """Return the nodes that a plugin rejected, in input order."""
-        if self.cycle.rejected is not None:
-            return list(range(len(self._rejected_by))) if self.cycle.rejected.plugin == name else []
-        places = [k for k, (plugin, _) in enumerate(self.cycle.entries) if plugin.name == name]
+        if self.cycle_state.rejected is not None:
+            return list(range(len(self._rejected_by))) if self.cycle_state.rejected.plugin == name else []
+        places = [k for k, (plugin, _) in enumerate(self.cycle_state.active_filters) if plugin.name == name]
         nodes = np.flatnonzero(np.isin(self._rejected_by, places)).tolist()
         return sorted([*nodes, *(n for n, status in self._overrides.items() if status.plugin == name)])
 
@@ -141,7 +149,7 @@ class FilterResult:
         within : bool[N], optional
             The nodes that count.
         """
-        rejection = self.cycle.rejected
+        rejection = self.cycle_state.rejected
         if rejection is not None:
             failed = rejection.code is Code.ERROR
             return f'running PreFilter plugin "{rejection.plugin}": {rejection.message}' if failed else ""
@@ -167,7 +175,7 @@ class FilterResult:
         """Return a key for each of some rejected nodes, such that equal keys mean equal statuses."""
         rejected_by = self._rejected_by[nodes]
         reason_keys = np.zeros_like(nodes)
-        filters = self.cycle.entries if self.cycle.rejected is None else []
+        filters = self.cycle_state.active_filters if self.cycle_state.rejected is None else []
         for k, (plugin, data) in enumerate(filters):
             if not plugin.fixed_reasons and (positions := (rejected_by == k).nonzero()[0]).size:
                 reason_keys[positions] = plugin.reason_keys(data, self.state, nodes[positions])
@@ -183,8 +191,8 @@ class FilterResult:
 
     def status(self, n: int) -> Status:
         """Return node n's status, with its reasons."""
-        if self.cycle.rejected is not None:
-            return self.cycle.rejected
+        if self.cycle_state.rejected is not None:
+            return self.cycle_state.rejected
         if n in self._overrides:
             return self._overrides[n]
         k = int(self._rejected_by[n])
@@ -192,8 +200,8 @@ class FilterResult:
             return SUCCESS
         if k == OUTSIDE:
             return STATUS_OUTSIDE
-        plugin, data = self.cycle.entries[k]
-        fork = plugin.fork(data, self.state, self.cycle.pod, n)  # the filter's data for this node
+        plugin, data = self.cycle_state.active_filters[k]
+        fork = plugin.fork(data, self.state, self.cycle_state.pod, n)  # the filter's data for this node
         if self._nominated_pods is not None:
-            self._nominated_pods.fill(k, fork, n)
+            self._nominated_pods.add_to_fork(k, fork, n)
         return plugin.status(fork, int(self._verdicts[n]))

@@ -17,7 +17,7 @@ import numpy as np
 
 from ..definitions.arrays import Bools, Ints
 from ..index.caches import Dependency, cached
-from ..rules.eviction_units import evicted_with
+from ..rules.eviction_units import eviction_unit_of
 from ..rules.groups import Group, group_of
 
 if TYPE_CHECKING:
@@ -93,7 +93,7 @@ def _atomic_group(cluster: "Cluster", j: int) -> Group | None:
     if not cluster.release.whole_groups:
         return None
     group = group_of(cluster, j)
-    return None if group is None else evicted_with(cluster, group)
+    return None if group is None else eviction_unit_of(cluster, group)
 
 
 @cached(Dependency.STRUCTURE)

@@ -4,7 +4,7 @@ Preemption dry runs and filtering with nominated pods need this. Each plugin wor
 data for this node, so the state is unchanged. Adding and removing pods corresponds to upstream's AddPod and
 RemovePod hooks. Like those, it checks neither for terminating pods nor for empty spread selectors.
 
-`Nominees.empty` counts nominated pods that have no requests and only take a pod slot.
+`Nominees.n_without_requests` counts nominated pods that have no requests and only take a pod slot.
 """
 
 from typing import TYPE_CHECKING, Any
@@ -28,13 +28,13 @@ class NodeFilter:
     def __init__(self, cluster: "Cluster", state: "State", cycle: CycleState, n: int) -> None:
         self._forks: list[tuple[FilterPlugin, Any]] = []
         self._pod_dependent: list[tuple[FilterPlugin, Any]] = []
-        for plugin, data in cycle.entries:
+        for plugin, data in cycle.active_filters:
             if isinstance(plugin, StaticFilter) and not data[n]:
                 continue  # verdict 0: the node passes, whatever its pods are
             fork = plugin.fork(data, state, cycle.pod, n)
-            if plugin.follows_pods:
+            if plugin.depends_on_pods:
                 self._pod_dependent.append((plugin, fork))
-            elif not plugin.in_turn and not plugin.check(fork):
+            elif not plugin.skips_rejected_nodes and not plugin.check(fork):
                 continue  # it passes regardless of the node's pods
             self._forks.append((plugin, fork))
 
@@ -61,12 +61,12 @@ class NodeFilter:
 
         The second pass is needed because a required affinity must not depend on a pod that may never arrive.
         """
-        if nominated.pods or nominated.empty:
+        if nominated.pods or nominated.n_without_requests:
             for j in nominated.pods:
                 self.add(j)
-            self._take_slots(nominated.empty)
+            self._take_slots(nominated.n_without_requests)
             status = self.check()
-            self._take_slots(-nominated.empty)
+            self._take_slots(-nominated.n_without_requests)
             for j in nominated.pods:
                 self.remove(j)
             if not status.ok:
@@ -75,7 +75,7 @@ class NodeFilter:
 
     def passes(self, nominated: Nominees) -> bool:
         """Whether `run` succeeds."""
-        if nominated.pods or nominated.empty:
+        if nominated.pods or nominated.n_without_requests:
             return self.run(nominated).ok
         return not any(plugin.check(fork) for plugin, fork in self._forks)
 

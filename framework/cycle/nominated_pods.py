@@ -2,10 +2,10 @@
 
 If a node's nominated pods affect only NodeResourcesFit, the pass with them is the stricter one, so one
 vectorised capacity check covers both. The other, *mixed* nodes are filtered in bulk if the plugins support it
-(`FilterPlugin.judge_after`), and otherwise one by one (`node_filter`).
+(`FilterPlugin.filter_after_changes`), and otherwise one by one (`node_filter`).
 
-Filters are identified by their index in `CycleState.entries`. A *verdict* is a filter's result for a node: 0
-passes, and any other value is a reason. N counts all nodes, and K a subset of the nodes or pods.
+Filters are identified by their index in `CycleState.active_filters`. A *verdict* is a filter's result for a
+node: 0 passes, and any other value is a reason. N counts all nodes, and K a subset of the nodes or pods.
 
 Source: kube-scheduler 1.34.1 framework/runtime/framework.go (RunFilterPluginsWithNominatedPods).
 """
@@ -49,7 +49,7 @@ class RelevantPods(NamedTuple):
     def of(cls, cycle: "CycleState", without: tuple[str, ...] = ()) -> "RelevantPods | None":
         """Return the pods relevant to the filters not in `without`; None if none of them depends on pods."""
         concerned: dict[str, Ints] = {}
-        for plugin, data in cycle.entries:
+        for plugin, data in cycle.active_filters:
             if isinstance(plugin, NodeResourcesFit) or plugin.name in without:
                 continue
             pods = plugin.concerned(data)  # a mask, a list of pods, or None
@@ -72,7 +72,7 @@ class NodeVerdicts(NamedTuple):
     Attributes
     ----------
     rejected_by : int8[K]
-        The index in `CycleState.entries` of the filter that rejects each node, or `PASSED`.
+        The index in `CycleState.active_filters` of the filter that rejects each node, or `PASSED`.
     verdicts : uint8[K]
         That filter's verdict.
     """
@@ -120,18 +120,20 @@ class NominatedPods:
         self._i = i  # `cycle.pod` may be another pod of the class
         self._cycle = cycle
         self._relevant = relevant
-        self._expected = state.nominations.expected(i)
+        self._expected = state.nominations.competing_usage(i)
         self._nominees_on: Callable[[int], Nominees] | None = None
         self.capacity_only: Bools = self._expected.count > 0
         # `_pods` are the relevant nominated pods, and `_positions` the index of each one's node in `mixed`.
-        self._pods, nodes = (_NONE, _NONE) if relevant is None else state.nominations.among(i, relevant.pods)
+        self._pods, nodes = (
+            (_NONE, _NONE) if relevant is None else state.nominations.competitors_among(i, relevant.pods)
+        )
         self.mixed: Ints = np.bincount(nodes).nonzero()[0]
         self._positions: Ints = self.mixed.searchsorted(nodes)
         self.capacity_only[self.mixed] = False
         # NodeResourcesFit with its data, and its index; past the end if the profile does not run it.
-        self._fit_index = len(cycle.entries)
+        self._fit_index = len(cycle.active_filters)
         self._fit: tuple[NodeResourcesFit, ResourceRequests] | None = None
-        for place, (plugin, data) in enumerate(cycle.entries):
+        for place, (plugin, data) in enumerate(cycle.active_filters):
             if isinstance(plugin, NodeResourcesFit):
                 self._fit_index = place
                 self._fit = (plugin, data)
@@ -165,7 +167,7 @@ class NominatedPods:
         full = new_verdicts != 0
         rejected_by[nodes[full]] = self._fit_index
         verdicts[nodes[full]] = new_verdicts[full]
-        # Keep a copy for `fill`, which builds messages later, when the nominations may have changed.
+        # Keep a copy for `add_to_fork`, which builds messages later, when the nominations may have changed.
         self._expected = NominatedUsage(self._expected.usage.copy(), self._expected.count.copy())
         inside = rejected_by[self.mixed] != OUTSIDE
         mixed_verdicts = self.filter_mixed(state)
@@ -175,7 +177,7 @@ class NominatedPods:
         failed = inside & (mixed_verdicts.rejected_by != PASSED)
         rejected_by[self.mixed[failed]] = mixed_verdicts.rejected_by[failed]
         verdicts[self.mixed[failed]] = mixed_verdicts.verdicts[failed]
-        self._nominees_on = state.nominations.beside_now(self._i, self.mixed[failed].tolist())
+        self._nominees_on = state.nominations.frozen_competitors(self._i, self.mixed[failed].tolist())
         return _NONE
 
     def filter_mixed(self, state: "State") -> NodeVerdicts | None:
@@ -184,17 +186,19 @@ class NominatedPods:
         verdicts = np.zeros(len(self.mixed), dtype=np.uint8)
         if self._relevant is None or not self.mixed.size:
             return NodeVerdicts(rejected_by, verdicts)
-        if self._cycle.in_turn:
+        if self._cycle.filters_sequentially:
             return None
         signs = np.ones(len(self._pods), dtype=np.int64)
-        for place, (plugin, data) in enumerate(self._cycle.entries):
+        for place, (plugin, data) in enumerate(self._cycle.active_filters):
             new_verdicts: NDArray[np.uint8] | None
             if isinstance(plugin, NodeResourcesFit):
                 new_verdicts = self._fit_verdicts(state, self.mixed)
             elif plugin.name in self._relevant.filters:
-                new_verdicts = plugin.judge_after(data, self.mixed, self._pods, self._positions, signs)
+                new_verdicts = plugin.filter_after_changes(
+                    data, self.mixed, self._pods, self._positions, signs
+                )
             elif isinstance(plugin, LocalFilter):
-                new_verdicts = plugin.judge(data, state, self._cycle.pod, self.mixed)
+                new_verdicts = plugin.filter_nodes(data, state, self._cycle.pod, self.mixed)
             else:
                 new_verdicts = plugin.filter_all(data, state, self._cycle.pod)[self.mixed]
             if new_verdicts is None:
@@ -204,13 +208,13 @@ class NominatedPods:
             verdicts[newly_rejected] = new_verdicts[newly_rejected]
         return NodeVerdicts(rejected_by, verdicts)
 
-    def fill(self, place: int, fork: Any, n: int) -> None:
+    def add_to_fork(self, place: int, fork: Any, n: int) -> None:
         """Add a node's nominated pods to a filter's fork, if they caused the node's rejection.
 
         Parameters
         ----------
         place : int
-            The filter's index in `CycleState.entries`.
+            The filter's index in `CycleState.active_filters`.
         fork : object
             The filter's copy of its data for this node (`FilterPlugin.fork`).
         n : int
@@ -223,11 +227,11 @@ class NominatedPods:
         nominees = None if self._nominees_on is None else self._nominees_on(n)
         if nominees is None:
             return
-        filter_plugin, _ = self._cycle.entries[place]
+        filter_plugin, _ = self._cycle.active_filters[place]
         for j in nominees.pods:
             filter_plugin.add(fork, j)
         if isinstance(filter_plugin, NodeResourcesFit):
-            filter_plugin.take_slots(fork, nominees.empty)
+            filter_plugin.take_slots(fork, nominees.n_without_requests)
 
     def _fit_verdicts(self, state: "State", nodes: Ints) -> NDArray[np.uint8]:
         """Return NodeResourcesFit's verdicts on some nodes with their nominated pods present."""

@@ -113,7 +113,7 @@ class PdbTracker:
         """The pods that have been charged."""
         return frozenset(self._charged_pods)
 
-    def charges(self, i: int) -> list[int]:
+    def budgets_to_charge(self, i: int) -> list[int]:
         """Return the PDBs that evicting pod i would charge, or none if it is already charged.
 
         The list is shared, so do not modify it.
@@ -128,7 +128,7 @@ class PdbTracker:
     def charge(self, victims: Iterable[int]) -> None:
         """Charge the budgets of victims, each once."""
         for i in victims:
-            for b in self.charges(i):
+            for b in self.budgets_to_charge(i):
                 self.allowed[b] = max(0, self.allowed[b] - 1)
             self._charged_pods.add(i)
 
@@ -136,7 +136,7 @@ class PdbTracker:
         """Whether the eviction limits allow these victims in addition to earlier ones."""
         return self.allowance is None or self.allowance.allows(victims)
 
-    def count(self, victims: Iterable[int]) -> None:
+    def count_evictions(self, victims: Iterable[int]) -> None:
         """Count victims against the limits on evictions, each once."""
         if self.allowance is not None:
             self.allowance.spend(victims)

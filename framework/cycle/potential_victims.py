@@ -129,7 +129,7 @@ class PotentialVictims:
             lower = sorted(self._lower_priority_pods(state, n), key=self.importance.ranks.item)
             if pdb_tracker.allowed:
                 for j in lower:
-                    for budget in pdb_tracker.charges(j):
+                    for budget in pdb_tracker.budgets_to_charge(j):
                         self._nodes_of_budget.setdefault(budget, set()).add(n)
             if protected_pods := protected(cluster, state, lower, self._priority, pdb_tracker):
                 lower = [j for j in lower if j not in protected_pods]

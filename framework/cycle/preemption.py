@@ -52,10 +52,10 @@ NO_VICTIMS: Final = Status(
 )
 GUARDED: Final = "node(s) had pods guarded by allowDisruptionByPriorityGreaterThanOrEqual: {guard}"
 """The reason if the victims' PDBs may not be violated (KEP-4664); `guard` is the lowest priority that may."""
-NEVER: Final = "not eligible due to preemptionPolicy=Never."
-QUEUED: Final = "left to the pod's queueing system."
-WAITING: Final = "not eligible due to a terminating pod on the nominated node."
-LIMITED: Final = "skipped: it would exceed the eviction limits."
+POLICY_NEVER_MESSAGE: Final = "not eligible due to preemptionPolicy=Never."
+QUEUEING_SYSTEM_MESSAGE: Final = "left to the pod's queueing system."
+WAITING_FOR_VICTIM_MESSAGE: Final = "not eligible due to a terminating pod on the nominated node."
+EVICTION_LIMIT_MESSAGE: Final = "skipped: it would exceed the eviction limits."
 NO_EVICTIONS: Final = "skipped: evictions are disabled."
 
 
@@ -186,7 +186,7 @@ def preempt(
         if pdb_tracker.within_limits(chosen.victims):
             outcome.best = chosen
         else:
-            outcome.limited = LIMITED
+            outcome.limited = EVICTION_LIMIT_MESSAGE
     return outcome
 
 
@@ -221,7 +221,7 @@ class _CandidateSearch:
         """Try the next nodes. Those that the batch could not decide get an individual dry run."""
         helps = batch.helps.copy()
         violations = batch.violations.copy()
-        for position in np.flatnonzero(~batch.decided).tolist():
+        for position in np.flatnonzero(~batch.decided_in_batch).tolist():
             if self._nodes_until_finished(helps[:position], violations[:position]) is not None:
                 break
             n = int(nodes[position])
@@ -241,7 +241,7 @@ class _CandidateSearch:
         if end is not None:
             self.is_finished = True
             return
-        self._failed_in_bulk[nodes[batch.decided & ~batch.helps]] = True
+        self._failed_in_bulk[nodes[batch.decided_in_batch & ~batch.helps]] = True
         self._n_candidates += int(helps.sum())
         self._has_candidate_without_violations |= bool((violations[helps] == 0).any())
 
@@ -274,9 +274,9 @@ def _ineligible(cluster: "Cluster", state: "State", i: int, result: FilterResult
     """Return why pod i may not preempt; empty if it may."""
     info = cluster.pods[i]
     if not info.preempts:
-        return NEVER
+        return POLICY_NEVER_MESSAGE
     if not preempts_by_priority(cluster, i):
-        return QUEUED
+        return QUEUEING_SYSTEM_MESSAGE
     node = state.nominated.get(i)
     if node is None or result.codes[node] == Code.UNRESOLVABLE:
         return ""
@@ -288,7 +288,7 @@ def _ineligible(cluster: "Cluster", state: "State", i: int, result: FilterResult
         and (pods[j].preempted or not pods[j].terminating)
         for j in state.pods_on(node)
     )
-    return WAITING if waiting else ""
+    return WAITING_FOR_VICTIM_MESSAGE if waiting else ""
 
 
 def dry_run(
@@ -303,8 +303,8 @@ def dry_run(
     lower = [j for j in state.pods_on(n) if pods[j].priority < priority]
     if not lower:
         return NO_VICTIMS
-    node = NodeFilter(framework.cluster, state, result.cycle, n)
-    nominated = state.nominations.beside(i, n)
+    node = NodeFilter(framework.cluster, state, result.cycle_state, n)
+    nominated = state.nominations.competitors_on(i, n)
     for j in lower:
         node.remove(j)
     status = node.run(nominated)
@@ -316,7 +316,7 @@ def dry_run(
         for j in protected_pods:
             node.add(j)
         if not node.passes(nominated):
-            return guarded_by(framework.cluster, protected_pods)
+            return protected_victims_status(framework.cluster, protected_pods)
         lower = [j for j in lower if j not in protected_pods]
     violating_pods = violating(framework.cluster, state, lower, priority, pdb_tracker)
     victims: list[int] = []
@@ -348,8 +348,8 @@ def _dry_run_of_units(
         cluster, state, [j for unit in all_units for j in unit.pods], priority, pdb_tracker
     )
     lower = [unit for unit in all_units if protected_pods.isdisjoint(unit.pods)]
-    node = NodeFilter(cluster, state, result.cycle, n)
-    nominated = state.nominations.beside(i, n)
+    node = NodeFilter(cluster, state, result.cycle_state, n)
+    nominated = state.nominations.competitors_on(i, n)
     on_node = {unit: [j for j in unit.pods if state.node_of[j] == n] for unit in all_units}
     for unit in all_units:
         for j in on_node[unit]:
@@ -362,7 +362,7 @@ def _dry_run_of_units(
             for j in on_node[unit]:
                 node.add(j)
     if protected_pods and not node.passes(nominated):
-        return guarded_by(cluster, protected_pods)
+        return protected_victims_status(cluster, protected_pods)
     violating_pods = violating(
         cluster, state, [j for unit in lower for j in unit.pods], priority, pdb_tracker
     )
@@ -378,9 +378,9 @@ def _dry_run_of_units(
     return Candidate(n, tuple(victims), len(violating_pods.intersection(victims)))
 
 
-def guarded_by(cluster: "Cluster", protected_pods: Collection[int]) -> Status:
+def protected_victims_status(cluster: "Cluster", protected_pods: Collection[int]) -> Status:
     """Return the status of a node on which preemption fails because `protected_pods` may not be evicted."""
-    guards = [cluster.pods[j].guard for j in protected_pods]
+    guards = [cluster.pods[j].min_priority_to_violate_pdb for j in protected_pods]
     guard = min((priority for priority in guards if priority is not None), default=None)
     if guard is None:
         return NOT_HELPFUL

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 _NONE: Final[Ints] = np.zeros(0, dtype=np.int64)
 
 
-def hopeless(
+def rejected_after_removal(
     result: "FilterResult",
     state: "State",
     i: int,
@@ -72,12 +72,12 @@ def hopeless(
     affected_filters = relevant.filters if relevant is not None and has_changes else frozenset()
     failed = np.zeros(len(nodes), dtype=np.bool_)
     exact = True
-    for plugin, data in result.cycle.entries:
+    for plugin, data in result.cycle_state.active_filters:
         if plugin.name not in affected_filters:
             if not isinstance(plugin, NodeResourcesFit) and plugin.name not in without:
                 failed |= ~plugin.passing(data, state, i)[nodes]
             continue
-        results = [plugin.judge_after(data, nodes, *change) for change in changes]
+        results = [plugin.filter_after_changes(data, nodes, *change) for change in changes]
         for verdicts in results:
             if verdicts is not None:
                 failed |= verdicts != 0
@@ -95,7 +95,7 @@ def hopeless(
 def _rejects_with_nominees(plugin: "FilterPlugin", data: Any, state: "State", i: int, n: int) -> bool:
     """Whether a filter rejects pod i with the nominated pods present."""
     fork = plugin.fork(data, state, i, n)
-    for j in state.nominations.beside(i, n).pods:
+    for j in state.nominations.competitors_on(i, n).pods:
         plugin.add(fork, j)
     return plugin.check(fork) != 0
 
@@ -106,10 +106,10 @@ def relevant_nominees(
     """List the relevant nominated pods that pod i must allow for, with their nodes' positions."""
     if relevant is None or not state.nominated:
         return _NONE, _NONE
-    return located(*state.nominations.among(i, relevant.pods), nodes)
+    return pods_with_node_positions(*state.nominations.competitors_among(i, relevant.pods), nodes)
 
 
-def located(pods: Ints, pod_nodes: Ints, nodes: Ints) -> tuple[Ints, Ints]:
+def pods_with_node_positions(pods: Ints, pod_nodes: Ints, nodes: Ints) -> tuple[Ints, Ints]:
     """Return the `pods` whose node is in `nodes` (ascending), and each such node's position in `nodes`."""
     places = nodes.searchsorted(pod_nodes)
     is_included = nodes.take(places, mode="clip") == pod_nodes

@@ -30,7 +30,9 @@ def _guarded(cluster: "Cluster", state: "State", lower: Sequence[int], priority:
     return [
         j
         for j in lower
-        if (guard := pods[j].guard) is not None and priority < guard and not state.terminating[j]
+        if (guard := pods[j].min_priority_to_violate_pdb) is not None
+        and priority < guard
+        and not state.terminating[j]
     ]
 
 
@@ -53,7 +55,7 @@ def protected(
         for j in reversed(lower):
             if state.terminating[j] or j in protected_pods:
                 continue
-            charges = pdb_tracker.charges(j)
+            charges = pdb_tracker.budgets_to_charge(j)
             if j in guarded and any(used.get(b, 0) >= pdb_tracker.allowed[b] for b in charges):
                 protected_pods.add(j)
                 continue
@@ -76,7 +78,7 @@ def violating(
     violating_pods: set[int] = set()
     guarded_first = sorted(lower, key=lambda j: j not in guarded) if guarded else lower
     for j in guarded_first:
-        for b in pdb_tracker.charges(j):
+        for b in pdb_tracker.budgets_to_charge(j):
             used[b] = used.get(b, 0) + 1
             if used[b] > pdb_tracker.allowed[b]:
                 violating_pods.add(j)

@@ -98,7 +98,7 @@ class Framework:
         # A plugin without PreFilter (NodeName, ...) still prepares its verdicts, after all that have one.
         self._order = [*self._pre_filters, *(p for p in self._filters if p not in self._pre_filters)]
         # The plugins that override `follow_taints`.
-        self._taint_readers = [p for p in self._order if type(p).follow_taints is not Plugin.follow_taints]
+        self._taint_readers = [p for p in self._order if type(p).update_taints is not Plugin.update_taints]
         self._static_masks = StaticMasks(
             cluster, self._binding, self._order, self._filters, self._pre_filters
         )
@@ -122,14 +122,14 @@ class Framework:
         if last is not None and last.state_version == state.version and last.pod_class == cls:
             return last.result
         cycle = CycleState(i)
-        claimless_class = self.cluster.pods[i].but_claims
+        claimless_class = self.cluster.pods[i].cls_ignoring_claims
         if claimless_class in self._cached_pre_filters:
             constant = self._cached_pre_filters[claimless_class]
         else:
             constant = self._cache_pre_filters(state, i)
         order = self._order
         if constant is not None:
-            cycle.outside, order = constant.outside, constant.stateful
+            cycle.excluded_nodes, order = constant.outside, constant.stateful
         data_by_plugin: dict[str, Any] = {}
         for plugin in order:
             data = plugin.pre_filter(state, i)
@@ -140,14 +140,16 @@ class Framework:
             elif data is not None:
                 data_by_plugin[plugin.name] = data
         if constant is not None:
-            cycle.entries, cycle.in_turn = constant.with_data(data_by_plugin)
+            cycle.active_filters, cycle.filters_sequentially = constant.with_data(data_by_plugin)
         else:
-            cycle.entries = [
+            cycle.active_filters = [
                 (plugin, data_by_plugin[plugin.name])
                 for plugin in self._filters
                 if plugin.name in data_by_plugin
             ]
-            cycle.in_turn = any(plugin.in_turn for plugin, _ in cycle.entries)
+            cycle.filters_sequentially = any(
+                plugin.skips_rejected_nodes for plugin, _ in cycle.active_filters
+            )
         self._last = _LatestPreFilter(state.version, cls, cycle)
         return cycle
 
@@ -156,10 +158,10 @@ class Framework:
 
         A rejection is not cached, because an earlier plugin may reject the pod first. The result for
         ResourceClaims always depends on the state, so pods that differ only in their claims
-        (`PodInfo.but_claims`) share an entry.
+        (`PodInfo.cls_ignoring_claims`) share an entry.
         """
-        cls = self.cluster.pods[i].but_claims
-        constant = [plugin for plugin in self._order if plugin.is_settled(i)]
+        cls = self.cluster.pods[i].cls_ignoring_claims
+        constant = [plugin for plugin in self._order if plugin.is_state_independent(i)]
         results = {plugin.name: plugin.pre_filter(state, i) for plugin in constant}
         if any(isinstance(data, Status) for data in results.values()):
             self._cached_pre_filters[cls] = None
@@ -192,10 +194,10 @@ class Framework:
         rejected_by = np.full(n_nodes, PASSED, dtype=np.int8)
         verdicts = np.zeros(n_nodes, dtype=np.uint8)
         if cycle.rejected is None:
-            if cycle.outside is not None:
-                rejected_by[cycle.outside] = OUTSIDE
+            if cycle.excluded_nodes is not None:
+                rejected_by[cycle.excluded_nodes] = OUTSIDE
             passed = rejected_by == PASSED
-            for k, (plugin, data) in enumerate(cycle.entries):
+            for k, (plugin, data) in enumerate(cycle.active_filters):
                 plugin_verdicts = plugin.filter_passed(
                     data, state, i, passed if within is None else passed & within
                 )
@@ -210,7 +212,7 @@ class Framework:
         unchecked = nominated_pods.reject(state, rejected_by, verdicts)
         result = FilterResult(cycle, state, rejected_by, verdicts, nominated_pods)
         for n in unchecked.tolist():
-            status = NodeFilter(self.cluster, state, cycle, n).run(state.nominations.beside(i, n))
+            status = NodeFilter(self.cluster, state, cycle, n).run(state.nominations.competitors_on(i, n))
             if not status.ok:
                 result.override(n, status)
         return result
@@ -219,18 +221,18 @@ class Framework:
         """Return whether pod i may be bound to node n now: Filter without nominations, Reserve, PreBind.
 
         The filters named in `skip` are ignored. A node passes if the filters' rules allow it, even if
-        kube-scheduler's device search would miss the solution (`FilterPlugin.permits`).
+        kube-scheduler's device search would miss the solution (`FilterPlugin.check_exactly`).
         """
         cycle = self.pre_filter(state, i)
         if cycle.rejected is not None:
             return cycle.rejected
-        if cycle.outside is not None and cycle.outside[n]:
+        if cycle.excluded_nodes is not None and cycle.excluded_nodes[n]:
             return STATUS_OUTSIDE
-        for plugin, data in cycle.entries:
+        for plugin, data in cycle.active_filters:
             if (isinstance(plugin, StaticFilter) and not data[n]) or plugin.name in skip:
                 continue
             fork = plugin.fork(data, state, i, n)
-            verdict = plugin.permits(fork)
+            verdict = plugin.check_exactly(fork)
             if verdict:
                 return plugin.status(fork, verdict)
         return self._binding.error(state, i) or SUCCESS
@@ -250,20 +252,20 @@ class Framework:
         cycle = self.pre_filter(state, i)
         if cycle.rejected is not None:
             return cycle.rejected
-        return NodeFilter(self.cluster, state, cycle, n).run(state.nominations.beside(i, n))
+        return NodeFilter(self.cluster, state, cycle, n).run(state.nominations.competitors_on(i, n))
 
     def reserve(self, state: "State", i: int, n: int) -> Mapping[str, "Allocation"]:
         """Run Reserve: return the allocations for placing pod i on node n (`State.place`)."""
         if state.claims is None:
             return NO_ALLOCATIONS
-        for plugin, data in self.pre_filter(state, i).entries:
+        for plugin, data in self.pre_filter(state, i).active_filters:
             if isinstance(plugin, DynamicResources):
                 return plugin.reserve(data, state, i, n)
         return NO_ALLOCATIONS
 
     def free_claim(self, state: "State", i: int, result: FilterResult) -> FreedClaim:
         """Run DynamicResources' PostFilter: return the claim of pod i to reallocate, if any."""
-        for plugin, data in result.cycle.entries:
+        for plugin, data in result.cycle_state.active_filters:
             if isinstance(plugin, DynamicResources):
                 return plugin.post_filter(data, state, i, result.rejected_by(plugin.name))
         return NOTHING_FREED
@@ -274,7 +276,10 @@ class Framework:
         It is the same for every pod of a class in every state, as long as the same filters run. The filters
         named in `without` are ignored.
         """
-        key = (self.cluster.pods[cycle.pod].cls, *(p.name for p, _ in cycle.entries if p.name not in without))
+        key = (
+            self.cluster.pods[cycle.pod].cls,
+            *(p.name for p, _ in cycle.active_filters if p.name not in without),
+        )
         if key not in self._relevant:
             if self._relevant_size > _MAX_RELEVANT_PODS:
                 self.forget_pods()
@@ -282,15 +287,15 @@ class Framework:
             self._relevant_size += 0 if relevant is None else len(relevant.pods)
         return self._relevant[key]
 
-    def view(self, state: "State", i: int) -> ClassView | None:
+    def class_view(self, state: "State", i: int) -> ClassView | None:
         """Return the per-node results of pod i's class; None if its filters must run individually."""
         return self._views.of(self.cluster.pods[i].cls, self.pre_filter(state, i), state)
 
-    def passing(self, view: ClassView, state: "State", i: int, within: Bools | None) -> Ints:
+    def feasible_nodes(self, view: ClassView, state: "State", i: int, within: Bools | None) -> Ints:
         """Return the indices of the nodes in the mask that `passed` returns."""
-        return np.flatnonzero(self.passed(view, state, i, within))
+        return np.flatnonzero(self.feasible_mask(view, state, i, within))
 
-    def passed(self, view: ClassView, state: "State", i: int, within: Bools | None) -> Bools:
+    def feasible_mask(self, view: ClassView, state: "State", i: int, within: Bools | None) -> Bools:
         """Return the mask of nodes that pass all filters, including nominated pods; bool[N].
 
         Parameters
@@ -304,7 +309,7 @@ class Framework:
         """
         cycle = self.pre_filter(state, i)
         passed = view.open if within is None else view.open & within
-        for plugin, data in cycle.entries:
+        for plugin, data in cycle.active_filters:
             if plugin.scope is Scope.CLUSTER:
                 passed = passed & plugin.passing(data, state, i)
         if state.nominated and passed.any():
@@ -316,11 +321,11 @@ class Framework:
                 passed[nominated_pods.mixed[mixed_verdicts.rejected_by != PASSED]] = False
                 return passed
             for n in nominated_pods.mixed[passed[nominated_pods.mixed]].tolist():
-                nominees = state.nominations.beside(i, n)
+                nominees = state.nominations.competitors_on(i, n)
                 passed[n] = NodeFilter(self.cluster, state, cycle, n).passes(nominees)
         return passed
 
-    def first(self, view: ClassView, state: "State", i: int) -> int | None:
+    def best_node_if_feasible(self, view: ClassView, state: "State", i: int) -> int | None:
         """Return the view's best node if pod i passes all filters there; None if `passed` is needed.
 
         This shortcut runs the filters that depend on other nodes for the best node only.
@@ -330,7 +335,7 @@ class Framework:
         n = view.first()
         if n is None:
             return None
-        for plugin, data in self.pre_filter(state, i).entries:
+        for plugin, data in self.pre_filter(state, i).active_filters:
             if plugin.scope is Scope.CLUSTER and plugin.check(plugin.fork(data, state, i, n)):
                 return None
         return n
@@ -349,7 +354,7 @@ class Framework:
         if view.error is not None:
             return view.error
         total: Ints = view.points(nodes)
-        for plugin in view.relative:
+        for plugin in view.relative_scorers:
             data = plugin.pre_score(state, i, nodes)
             if isinstance(data, Status):
                 return data
@@ -364,7 +369,7 @@ class Framework:
         PreferNoSchedule taints must be unchanged, and no spread constraint may count nodes by their taints.
         """
         for plugin in self._taint_readers:
-            plugin.follow_taints(nodes)
+            plugin.update_taints(nodes)
         self._static_masks.forget()
         self._last = None
         self._views.mark_changed(nodes)

@@ -51,7 +51,9 @@ class StaticMasks:
         info = self._cluster.pods[i]
         mask = self._masks.get(info.cls)
         if mask is None:
-            if self._binding.never(i) or any(plugin.refuses(i) for plugin in self._pre_filters):
+            if self._binding.can_never_bind(i) or any(
+                plugin.always_rejects(i) for plugin in self._pre_filters
+            ):
                 mask = self._pool.shared(np.zeros(self._cluster.n_nodes, np.bool_))
             else:
                 mask = self._passed(i)
@@ -66,13 +68,13 @@ class StaticMasks:
 
     def _passed(self, i: int) -> Bools:
         """Return the nodes on which pod i passes, assuming that no plugin rejects it outright."""
-        claimless_class = self._cluster.pods[i].but_claims
+        claimless_class = self._cluster.pods[i].cls_ignoring_claims
         mask = self._by_claimless_class.get(claimless_class)
         if mask is None:
             mask = np.ones(self._cluster.n_nodes, dtype=np.bool_)
             for plugin in self._order:
                 if not isinstance(plugin, StaticFilter):
-                    possible = plugin.possible(i)
+                    possible = plugin.possible_nodes(i)
                     if possible is not None and plugin in self._filters:
                         mask &= possible
                     continue

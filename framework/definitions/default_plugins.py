@@ -115,7 +115,7 @@ PLUGINS: Final[dict[str, PluginEntry]] = by_name(
 check_points(PLUGINS.values(), POINTS)
 
 
-def spelled(point: str) -> str:
+def configuration_name(point: str) -> str:
     """Return an extension point in the camelCase spelling of a configuration."""
     first, *rest = point.split("_")
     return first + "".join(map(str.capitalize, rest))

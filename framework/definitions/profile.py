@@ -32,7 +32,7 @@ from .default_plugins import (
     QUEUE_SORT,
     RESERVE,
     SCORE,
-    spelled,
+    configuration_name,
 )
 from .registry import PluginEntry
 from .releases import Release
@@ -204,16 +204,19 @@ def _check(
     """Raise `KubestowError` if a plugin is unknown, lacks its extension point, or is listed twice."""
     seen: set[tuple[str, str]] = set()
     for point, ref in refs:
-        where = f"KubeSchedulerConfiguration: profile {profile.scheduler_name}: plugins.{spelled(point)}"
+        point_name = configuration_name(point)
+        where = f"KubeSchedulerConfiguration: profile {profile.scheduler_name}: plugins.{point_name}"
         if ref.name not in available:
             listed = ", ".join(available)
             raise KubestowError(f"{where}: unknown plugin {ref.name!r}; choose from {listed}")
         if point != _MULTI_POINT and point not in available[ref.name].points:
             points = ", ".join(
-                spelled(each_point) for each_point in POINTS if each_point in available[ref.name].points
+                configuration_name(each_point)
+                for each_point in POINTS
+                if each_point in available[ref.name].points
             )
             raise KubestowError(
-                f"{where}: plugin {ref.name} has no extension point {spelled(point)!r}; it has {points}"
+                f"{where}: plugin {ref.name} has no extension point {point_name!r}; it has {points}"
             )
         if (point, ref.name) in seen:
             raise KubestowError(f"{where}.enabled: plugin {ref.name} is listed twice; remove one")

@@ -20,13 +20,13 @@ Rows = Ints | slice
 
 
 def rows_of(numbers: Sequence[int]) -> Rows:
-    """Return a row index: a slice if the rows are consecutive, so that `block` copies nothing."""
+    """Return a row index: a slice if the rows are consecutive, so that `submatrix` copies nothing."""
     if numbers and list(numbers) == list(range(numbers[0], numbers[0] + len(numbers))):
         return slice(numbers[0], numbers[0] + len(numbers))
     return np.array(numbers, dtype=np.int64)
 
 
-def block(table: NDArray[Any], rows: Rows, nodes: Ints | slice) -> NDArray[Any]:
+def submatrix(table: NDArray[Any], rows: Rows, nodes: Ints | slice) -> NDArray[Any]:
     """Return the given rows and node columns of a table. If both are slices, the result is a view."""
     if isinstance(nodes, slice):
         return table[rows, nodes]

@@ -24,10 +24,10 @@ class WorkloadCycle:
         The variant's name in the documentation.
     one_priority : bool
         Whether all members must have the group's priority, from v1alpha3 on.
-    counts_schedulable : bool
+    counts_only_schedulable_members : bool
         Whether only bound pods and pods with a profile count towards `minCount` before an attempt; otherwise
         all members do.
-    deleted_lead : bool
+    deleted_member_can_lead : bool
         Whether a pending member that is being deleted can still determine its group's queue position.
     gated_nominate : bool
         Whether members that wait for their group hold their nominated nodes.
@@ -37,8 +37,8 @@ class WorkloadCycle:
 
     name: str
     one_priority: bool
-    counts_schedulable: bool
-    deleted_lead: bool
+    counts_only_schedulable_members: bool
+    deleted_member_can_lead: bool
     gated_nominate: bool
     binds_in_cycle: bool
 
@@ -46,8 +46,8 @@ class WorkloadCycle:
 PROPOSAL: Final = WorkloadCycle(
     name="Proposal",
     one_priority=True,
-    counts_schedulable=False,
-    deleted_lead=False,
+    counts_only_schedulable_members=False,
+    deleted_member_can_lead=False,
     gated_nominate=True,
     binds_in_cycle=False,
 )
@@ -55,8 +55,8 @@ PROPOSAL: Final = WorkloadCycle(
 V1_36: Final = WorkloadCycle(
     name="1.36",
     one_priority=False,
-    counts_schedulable=True,
-    deleted_lead=True,
+    counts_only_schedulable_members=True,
+    deleted_member_can_lead=True,
     gated_nominate=False,
     binds_in_cycle=True,
 )
@@ -64,8 +64,8 @@ V1_36: Final = WorkloadCycle(
 V1_37: Final = WorkloadCycle(
     name="1.37",
     one_priority=True,
-    counts_schedulable=False,
-    deleted_lead=False,
+    counts_only_schedulable_members=False,
+    deleted_member_can_lead=False,
     gated_nominate=True,
     binds_in_cycle=False,
 )

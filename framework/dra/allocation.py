@@ -122,7 +122,7 @@ def read(model: api.AllocationResult, *, failed: bool = False) -> Allocation:
     return Allocation(results, model.node_selector, failed)
 
 
-def write(claim: str, picks: Iterable[Pick], node: str) -> Allocation:
+def allocation_from_picks(claim: str, picks: Iterable[Pick], node: str) -> Allocation:
     """Build an allocation from the chosen devices.
 
     Parameters
@@ -136,7 +136,7 @@ def write(claim: str, picks: Iterable[Pick], node: str) -> Allocation:
     picks = list(picks)
     results = tuple(
         DeviceResult(
-            request=pick.alternative.result,
+            request=pick.alternative.result_name,
             id=pick.device.id,
             admin=pick.alternative.admin,
             # Upstream draws a random ID. This one is derived from the decision, so that runs repeat.
@@ -150,7 +150,7 @@ def write(claim: str, picks: Iterable[Pick], node: str) -> Allocation:
     return Allocation(results, node_selector_for([pick.device for pick in picks], node))
 
 
-def reread(
+def allocation_from_document(
     document: Iterable[Mapping[str, Any]], device_of: Callable[[DeviceId], Device], node: str
 ) -> Allocation:
     """Rebuild an allocation from the output of `Allocation.document`.

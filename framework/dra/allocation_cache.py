@@ -1,8 +1,8 @@
 """A cache of the allocator's result on each node, shared by all pods with equivalent claims.
 
 A result depends only on the devices that the node can access and on their usage. Each change to a pool's
-usage gives the pool a new, higher version (`ClaimState.stamps`). A cached result is therefore valid as long
-as the highest version among the node's pools is unchanged.
+usage gives the pool a new, higher version (`ClaimState.pool_versions`). A cached result is therefore valid as
+long as the highest version among the node's pools is unchanged.
 """
 
 from collections.abc import Sequence
@@ -82,16 +82,16 @@ class AllocationCache:
 
         It is this cache itself if the release does not leak counters (see `partial_allocation`).
         """
-        if not self._options.lost_counters:
+        if not self._options.leaks_counters:
             return self
         if self._permitted is None:
-            options = self._options._replace(lost_counters=False)
+            options = self._options._replace(leaks_counters=False)
             self._permitted = AllocationCache(self._inventory, self._specs, options)
         return self._permitted
 
     def on_node(self, claims: "ClaimState", n: int) -> AllocatorResult:
         """Return the allocator's result on node n, from the cache if it is still valid."""
-        version = int(claims.stamps[self._inventory.pools_of_nodes[n]].max())
+        version = int(claims.pool_versions[self._inventory.pools_of_nodes[n]].max())
         result = self._results[n]
         if result is None or self._versions[n] != version:
             result = self._results[n] = self.run_allocator(claims, n)
@@ -101,7 +101,7 @@ class AllocationCache:
 
     def verdicts(self, claims: "ClaimState", nodes: Bools) -> "NDArray[np.uint8]":
         """Return the verdicts on some nodes; uint8[N], read-only, undefined for the other nodes."""
-        newest = claims.stamps[self._inventory.pools_of_nodes].max(axis=1)
+        newest = claims.pool_versions[self._inventory.pools_of_nodes].max(axis=1)
         for n in np.flatnonzero(nodes & (newest != self._versions)).tolist():
             self.on_node(claims, n)
         return self._verdicts
@@ -119,7 +119,7 @@ class AllocationCache:
         for number in sorted(counter_numbers):
             freed = counters.without_limit(number)
             if allocate(view, self._specs, claims, freed, self._options) is not None:
-                amounts = (amount for i, amount in counters.consumers[number].items() if claims.held(i))
+                amounts = (amount for i, amount in counters.consumers[number].items() if claims.is_held(i))
                 value = counters.values[number]
                 exhausted.append((counters.labels[number], value, value - sum(amounts, Fraction(0))))
         return exhausted

@@ -34,10 +34,10 @@ def candidates(view: View, selection: Selection | None) -> tuple[DeviceCandidate
 def _scan(view: View, selection: Selection) -> Iterator[DeviceCandidate]:
     """Yield the candidates of a selection among the pools that one node can access."""
     for pool in view.pools:
-        if pool.invalid and not view.tolerant:
+        if pool.invalid and not view.skips_invalid_pools:
             yield DeviceCandidate(None, AllocatorError(f"pool {pool.name} is invalid: {pool.invalid}"))
         for device in pool.devices:
-            if device.hidden:
+            if device.has_disabled_binding_conditions:
                 continue
             match = selection.match(device)
             if isinstance(match, AllocatorError):

@@ -175,10 +175,10 @@ class _ClaimCheck:
                 yield f"{where} has {result.id}, which its selectors do not match"
             if not self._devices.tolerated(device_request, published):
                 yield f"{where} has {result.id}, whose taints it does not tolerate"
-            if published.device.consumes_counters and not self._devices.partitions:
+            if published.device.consumes_counters and not self._devices.partitions_enabled:
                 yield f"{where} has {result.id}, which consumes counters"
             yield from checker_capacity.of_result(
-                where, device_request, published, result, shared=self._devices.shared(published.device)
+                where, device_request, published, result, shared=self._devices.allows_shares(published.device)
             )
         if device_request.allocation_mode == "All":
             yield from self._check_all_devices(where, device_request, results)
@@ -192,7 +192,7 @@ class _ClaimCheck:
             matching = self._devices.matches(device_request, published) and checker_capacity.has_capacities(
                 device_request, published
             )
-            if matching and id_ not in chosen and not self._devices.shared(published.device):
+            if matching and id_ not in chosen and not self._devices.allows_shares(published.device):
                 yield f"{where} lacks {'/'.join(id_)}, although it requests all devices"
         for pool in self._devices.pools(self._nodes[self._new.node]):
             if not pool.complete:
@@ -218,7 +218,7 @@ class _ClaimCheck:
             if value is None:
                 yield f"{self._where}: {'/'.join(published.id)} lacks {name}, which a constraint compares"
             else:
-                values.append(self._devices.compared(value))
+                values.append(self._devices.compared_values(value))
         if not values:
             return
         if constraint.match_attribute is not None and not set.intersection(*values):

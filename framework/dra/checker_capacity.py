@@ -93,7 +93,7 @@ def faults(
     for key, allocation in allocations.items():
         exclusive_in_claim: Counter[Id] = Counter()
         for result in allocation.results:
-            is_share = bool(result.share) and devices.sharing
+            is_share = bool(result.share) and devices.sharing_enabled
             exclusive_in_claim[result.id] += 0 if is_share else 1
             if is_share and not result.admin:
                 shares.setdefault(result.id, []).append(result)
@@ -104,7 +104,7 @@ def faults(
                 f"claim {key}: has {'/'.join(id_)} twice" for id_, n in exclusive_in_claim.items() if n > 1
             )
     shareable = {
-        id_ for id_ in newly_allocated if id_ not in published or devices.shared(published[id_].device)
+        id_ for id_ in newly_allocated if id_ not in published or devices.allows_shares(published[id_].device)
     }
     for id_ in newly_allocated:
         # Shares allocated before a device stopped being shared do not block an exclusive claim: upstream only
@@ -116,7 +116,7 @@ def faults(
             yield f"device {'/'.join(id_)}: belongs to {holders} claims"
     for id_ in shareable & shares.keys() & published.keys():
         yield from _capacity_faults(published[id_], shares[id_])
-    if devices.partitions:
+    if devices.partitions_enabled:
         yield from _counter_faults(devices.slices, {*exclusive, *shares}, newly_allocated)
 
 

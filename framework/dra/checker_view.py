@@ -60,7 +60,7 @@ class PublishedDevices:
     ----------
     slices : list of ResourceSlice
         The slices that need no disabled feature gate.
-    sharing, lists, partitions : bool
+    sharing_enabled, lists, partitions_enabled : bool
         Whether the feature gates allow shared devices, list attributes, and counters.
     release : Release
     """
@@ -68,21 +68,21 @@ class PublishedDevices:
     def __init__(self, snapshot: "Snapshot") -> None:
         gates = snapshot.feature_gates.known_to(snapshot.kube_version)
         self._taints_enabled = gates.enabled("DRADeviceTaints")
-        self.sharing = gates.enabled("DRAConsumableCapacity")
+        self.sharing_enabled = gates.enabled("DRAConsumableCapacity")
         self._binding_conditions_enabled = gates.enabled("DRADeviceBindingConditions")
         self.lists = gates.enabled("DRAListTypeAttributes")
-        self.partitions = gates.enabled("DRAPartitionableDevices")
+        self.partitions_enabled = gates.enabled("DRAPartitionableDevices")
         self._classes = {item.name: item for item in snapshot.device_classes}
         self._rules = snapshot.device_taint_rules
         self.slices = [
             item
             for item in snapshot.resource_slices
-            if self.partitions
+            if self.partitions_enabled
             or not (item.spec.shared_counters or item.spec.per_device_node_selection is not None)
         ]
         self.release = RELEASES[snapshot.kube_version]
         self._pools = PublishedPools(
-            self.slices, snapshot.resource_slices, self.release, partitions=self.partitions
+            self.slices, snapshot.resource_slices, self.release, partitions=self.partitions_enabled
         )
         self._accessible: dict[str, dict[Id, PublishedDevice]] = {}
 
@@ -104,9 +104,9 @@ class PublishedDevices:
             self._accessible[node.name] = accessible
         return accessible
 
-    def shared(self, device: api.Device) -> bool:
+    def allows_shares(self, device: api.Device) -> bool:
         """Whether several claims may have shares of a device."""
-        return self.sharing and device.allow_multiple_allocations
+        return self.sharing_enabled and device.allow_multiple_allocations
 
     def matches(self, request: AnyRequest, published: PublishedDevice) -> bool:
         """Whether a device matches the selectors of a request and of its class."""
@@ -160,7 +160,7 @@ class PublishedDevices:
             driver,
             _by_domain({name: self._value(item) for name, item in device.attributes.items()}, driver),
             _by_domain({name: pack_quantity(item.value) for name, item in device.capacity.items()}, driver),
-            shared=self.shared(device),
+            shared=self.allows_shares(device),
         )
         for selector in selectors:
             expression = "" if selector.cel is None else selector.cel.expression
@@ -171,7 +171,7 @@ class PublishedDevices:
                 return False
         return True
 
-    def compared(self, item: api.DeviceAttribute) -> set[tuple[str, Any]]:
+    def compared_values(self, item: api.DeviceAttribute) -> set[tuple[str, Any]]:
         """Return the values that a constraint compares, by type; a single one is a set of one."""
         single = {"int": item.int_value, "bool": item.bool_value, "string": item.string_value}
         single["version"] = item.version_value

@@ -30,7 +30,7 @@ class Alternative:
         The alternative's own name, else the request's.
     request : str
         The request's name.
-    result : str
+    result_name : str
         Its name in an allocation: `request`, or `request/alternative`.
     device_class : str
     selection : Selection or None
@@ -50,7 +50,7 @@ class Alternative:
 
     name: str
     request: str
-    result: str
+    result_name: str
     device_class: str
     selection: Selection | None
     all_devices: bool
@@ -64,7 +64,7 @@ class Alternative:
     @property
     def names(self) -> frozenset[str]:
         """The names by which a constraint may refer to it."""
-        return frozenset((self.request, self.result))
+        return frozenset((self.request, self.result_name))
 
     def consumption(self, device: Device) -> Amounts | None:
         """Return the amounts that it consumes of a device's capacities; None if they do not suffice."""
@@ -182,7 +182,7 @@ class ClaimSpecs:
         return Alternative(
             name=name,
             request=request,
-            result=f"{request}/{alternative}" if alternative else request,
+            result_name=f"{request}/{alternative}" if alternative else request,
             device_class=item.device_class_name,
             selection=self._selections.of(item.device_class_name, item.selectors),
             all_devices=item.allocation_mode == "All",

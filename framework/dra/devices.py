@@ -108,9 +108,9 @@ class Device:
         Whether several allocations may hold it at once (and the gate is on).
     counters : tuple of (int, Fraction)
         Its consumption of each counter (`Counters`).
-    barred : bool
+    needs_disabled_gate : bool
         Whether it needs a disabled gate. It still counts in a request for all devices.
-    hidden : bool
+    has_disabled_binding_conditions : bool
         Whether it has binding conditions although their gate is off. No request matches such a device.
     taints : tuple of DeviceTaint
         Its NoSchedule and NoExecute taints, including those from DeviceTaintRules.
@@ -127,8 +127,8 @@ class Device:
     nodes: Bools | None
     shared: bool
     counters: tuple[tuple[int, Fraction], ...]
-    barred: bool
-    hidden: bool
+    needs_disabled_gate: bool
+    has_disabled_binding_conditions: bool
     taints: tuple[api.DeviceTaint, ...] = ()
 
     def accessible_from(self, n: int) -> bool:
@@ -171,7 +171,7 @@ class View:
     ----------
     node : int
         One of these nodes.
-    tolerant : bool
+    skips_invalid_pools : bool
         Whether invalid pools are skipped; otherwise reaching one is an error.
     cache : dict
         A cache of derived data.
@@ -179,5 +179,5 @@ class View:
 
     pools: tuple[Pool, ...]
     node: int
-    tolerant: bool
+    skips_invalid_pools: bool
     cache: dict[Any, Any] = field(default_factory=dict)

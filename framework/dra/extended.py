@@ -51,7 +51,7 @@ def mapped_resources(cluster: "Cluster") -> Mapping[str, str]:
     return {name: by_resource[name] for name in cluster.resources if name in by_resource}
 
 
-def requested(cluster: "Cluster", i: int) -> tuple[str, ...]:
+def device_backed_resources(cluster: "Cluster", i: int) -> tuple[str, ...]:
     """Return the extended resources of pod i that map to a DeviceClass."""
     mapped = mapped_resources(cluster)
     if not mapped:
@@ -61,7 +61,7 @@ def requested(cluster: "Cluster", i: int) -> tuple[str, ...]:
 
 
 @cached(Dependency.NODES)
-def offered(cluster: "Cluster", resource: str) -> Bools:
+def nodes_with_allocatable(cluster: "Cluster", resource: str) -> Bools:
     """Return which nodes offer a resource themselves; bool[N], shared."""
     minimum = 0 if cluster.release.empty_offers else 1  # a node that does not list the resource gets -1
     amounts = [node.status.allocatable.get(resource, -1) for node in cluster.nodes]
@@ -71,7 +71,11 @@ def offered(cluster: "Cluster", resource: str) -> Bools:
 def served_resources(cluster: "Cluster", i: int, n: int) -> dict[str, str]:
     """Return pod i's resources that need DRA devices on node n, each with its DeviceClass."""
     classes = mapped_resources(cluster)
-    return {r: classes[r] for r in requested(cluster, i) if not offered(cluster, r)[n]}
+    return {
+        r: classes[r]
+        for r in device_backed_resources(cluster, i)
+        if not nodes_with_allocatable(cluster, r)[n]
+    }
 
 
 def claim_for(pod: Pod, resources: Mapping[str, str]) -> DeviceClaim:

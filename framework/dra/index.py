@@ -22,7 +22,7 @@ from ..index.node_selection import selector_mask
 from .allocation import Allocation, has_failed, read
 from .cel.program import CompileError
 from .claims import ClaimSpec, ClaimSpecs
-from .extended import requested
+from .extended import device_backed_resources
 from .inventory import Inventory
 from .pod_claims import ClaimProblem, PodClaim, PodClaims, is_extended, owns
 from .selection import Selections, programs
@@ -47,7 +47,7 @@ class DeviceIndex:
         ResourceClaims by key.
     classes : dict
         DeviceClasses by name.
-    shares : bool
+    sharing_enabled : bool
         Whether the feature gates let several claims share a device's capacity.
     grouped : bool
         Whether the feature gates let pod groups have claims.
@@ -58,7 +58,7 @@ class DeviceIndex:
         self.cluster = cluster
         self.claims = {claim.key: claim for claim in snapshot.resource_claims}
         self.classes = {item.name: item for item in snapshot.device_classes}
-        self.shares = gates.enabled("DRAConsumableCapacity")
+        self.sharing_enabled = gates.enabled("DRAConsumableCapacity")
         self.grouped = gates.enabled("DRAWorkloadResourceClaims") and gates.enabled("GenericWorkload")
         groups = {group.key: group for group in snapshot.pod_groups} if self.grouped else {}
         self._pod_claims = PodClaims(self.claims, groups)
@@ -179,14 +179,14 @@ class DeviceIndex:
 
     def requests_devices(self, i: int) -> bool:
         """Whether pod i has claims, or requests a resource that devices may serve."""
-        return bool(self.cluster.pods[i].pod.spec.resource_claims or requested(self.cluster, i))
+        return bool(self.cluster.pods[i].pod.spec.resource_claims or device_backed_resources(self.cluster, i))
 
     def needs_devices(self, i: int) -> bool:
         """Whether devices affect pod i's placement: it requests them, and its profile filters by them."""
         profile = self._profile(i)
         return self.requests_devices(i) and (profile is None or profile.looks_at_devices)
 
-    def follows(self, i: int) -> bool:
+    def needs_allocated_claims(self, i: int) -> bool:
         """Whether pod i's claims must be allocated already, because its profile allocates none."""
         profile = self._profile(i)
         has_claims = bool(self.cluster.pods[i].pod.spec.resource_claims)
@@ -207,7 +207,7 @@ class DeviceIndex:
         return frozenset(keys)
 
     @cached_property
-    def never_deallocated(self) -> frozenset[str]:
+    def kept_by_post_filter(self) -> frozenset[str]:
         """The claims that PostFilter never deallocates.
 
         A claim that queued pods use can be deallocated only if the profile of one of them does so. Any other

@@ -171,8 +171,9 @@ class Inventory:
             nodes=self._node_mask(spec, where) if slice_.per_device else None,
             shared=shared,
             counters=slice_.scope.record_consumption(spec, identity),
-            barred=bool(spec.consumes_counters) and not self._partitions_enabled,
-            hidden=bool(spec.binding_conditions) and not self._binding_conditions_enabled,
+            needs_disabled_gate=bool(spec.consumes_counters) and not self._partitions_enabled,
+            has_disabled_binding_conditions=bool(spec.binding_conditions)
+            and not self._binding_conditions_enabled,
         )
         if device.content == len(self.contents):
             self.contents.append(device)
@@ -213,7 +214,7 @@ class Inventory:
                 pools = self._pools.of(slices, name)
                 # Pools whose devices bind under conditions come last.
                 ordered = sorted(pools, key=lambda p: any(d.spec.binding_conditions for d in p.devices))
-                view = self._views[key] = View(tuple(ordered), n, self._pools.tolerant)
+                view = self._views[key] = View(tuple(ordered), n, self._pools.skips_invalid_pools)
             self._view_of_node[n] = view
         return view
 

@@ -13,7 +13,7 @@ Some releases leak counters: a device that passes the counter check but fails a 
 its counters consumed for the rest of the search. `PartialAllocation` reproduces this if `leaks_counters`.
 
 An `Alternative` is an exact request, or one entry of a `firstAvailable` list. A device's `identity` is the
-number of its ID, and it is `barred` if it needs a disabled feature gate.
+number of its ID, and it is `needs_disabled_gate` if it needs a disabled feature gate.
 
 Source: k8s.io/dynamic-resource-allocation/structured at 1.34.1 (allocateDevice, checkAvailableCounters,
 matchAttributeConstraint).
@@ -100,7 +100,7 @@ class Usage(Protocol):
     def in_use(self, identity: int) -> bool:
         """Whether a device belongs to another claim alone."""
 
-    def held(self, identity: int) -> bool:
+    def is_held(self, identity: int) -> bool:
         """Whether any claim holds a device, alone or with others."""
 
     def consumed(self, identity: int) -> Amounts:
@@ -197,7 +197,7 @@ class PartialAllocation:
             If only a constraint of the claim is in the way, and the device must be chosen.
         """
         if (
-            device.barred
+            device.needs_disabled_gate
             or not self.available(c, alternative, device)
             or not self.has_capacity(alternative, device)
         ):
@@ -247,7 +247,7 @@ class PartialAllocation:
                 None if device.nodes is None else device.nodes.tobytes(),
                 device.shared,
                 device.counters,
-                device.barred,
+                device.needs_disabled_gate,
                 tuple((taint.key, taint.value, taint.effect) for taint in device.taints),
                 self._usage.in_use(device.identity),
             )
@@ -260,7 +260,7 @@ class PartialAllocation:
             self.n_leaks += 1
 
     def _is_held(self, identity: int) -> bool:
-        return bool(self._consumed.get(identity)) or self._usage.held(identity)
+        return bool(self._consumed.get(identity)) or self._usage.is_held(identity)
 
     def _counters_suffice(self, device: Device) -> bool:
         return all(
@@ -274,7 +274,7 @@ class PartialAllocation:
         if left is None:
             left = self._counters.values[number]
             for identity, amount in self._counters.consumers[number].items():
-                if self._usage.held(identity):
+                if self._usage.is_held(identity):
                     left -= amount
             self._free[number] = left
         return left

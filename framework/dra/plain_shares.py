@@ -108,7 +108,16 @@ class _Devices(NamedTuple):
         if entry is None:
             devices = tuple(device for pool in view.pools for device in pool.devices)
             plain = not any(pool.invalid for pool in view.pools) and all(map(_is_plain, devices))
-            shape = tuple((d.content, d.capacity_class, d.barred, d.hidden, d.taints) for d in devices)
+            shape = tuple(
+                (
+                    d.content,
+                    d.capacity_class,
+                    d.needs_disabled_gate,
+                    d.has_disabled_binding_conditions,
+                    d.taints,
+                )
+                for d in devices
+            )
             entry = view.cache["devices in order"] = cls(devices, shape if plain else None)
         return entry
 
@@ -148,7 +157,11 @@ def _compute_shares(view: "View", spec: ClaimSpec, *, repeated: bool) -> Shares 
 def _share(alternative: Alternative, place: int, device: "Device") -> Share | None:
     """Return an alternative's consumption of a plain device; None if the device cannot serve it."""
     consumed = alternative.consumption(device)
-    if consumed is None or device.barred or not tolerated(device.taints, alternative.tolerations):
+    if (
+        consumed is None
+        or device.needs_disabled_gate
+        or not tolerated(device.taints, alternative.tolerations)
+    ):
         return None
     [(name, amount)] = consumed.items()
     [capacity] = device.spec.capacity.values()

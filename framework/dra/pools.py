@@ -11,8 +11,8 @@ release:
 
 Source: k8s.io/dynamic-resource-allocation/structured (pools_stable.go, pools_incubating.go).
 
-A *counter slice* has counters but no devices. The attribute `tolerant` of both classes says whether that
-release's allocator skips an invalid pool, instead of ending with an error.
+A *counter slice* has counters but no devices. The attribute `skips_invalid_pools` of both classes says
+whether that release's allocator skips an invalid pool, instead of ending with an error.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ class VisiblePools:
         Whether devices may share counters (gate).
     """
 
-    tolerant = False
+    skips_invalid_pools = False
 
     def __init__(
         self,
@@ -126,7 +126,7 @@ class WholePools:
         Whether devices may share counters (gate).
     """
 
-    tolerant = True
+    skips_invalid_pools = True
 
     def __init__(
         self,

@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from .allocation import Allocation
 
 
-def first_available_ranks(cluster: "Cluster", allocations: Mapping[str, "Allocation"]) -> int:
+def total_alternative_rank(cluster: "Cluster", allocations: Mapping[str, "Allocation"]) -> int:
     """Return the sum of the chosen alternatives' ranks over all requests; the first has rank 0.
 
     The in-memory claims for extended resources have no alternatives, and are skipped.
@@ -25,7 +25,9 @@ def first_available_ranks(cluster: "Cluster", allocations: Mapping[str, "Allocat
         chosen = {result.request for result in allocation.results}
         for request in index.spec(key).requests:
             ranks = [
-                rank for rank, alternative in enumerate(request.alternatives) if alternative.result in chosen
+                rank
+                for rank, alternative in enumerate(request.alternatives)
+                if alternative.result_name in chosen
             ]
             total += max(ranks, default=0)
     return total

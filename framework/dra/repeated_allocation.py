@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ..definitions.arrays import Bools, Ints
-from .allocation import Allocation, write
+from .allocation import Allocation, allocation_from_picks
 from .allocation_cache import ERROR, FITS, NEVER, AllocationCache
 
 if TYPE_CHECKING:
@@ -59,7 +59,7 @@ class RepeatedAllocation:
         """
         if not self._is_independent[nodes].all():
             return None
-        newest = claims.stamps[self._pools[nodes]].max(axis=1).tolist()
+        newest = claims.pool_versions[self._pools[nodes]].max(axis=1).tolist()
         scratch: ClaimState | None = None
         total = 0
         for n, version, limit in zip(nodes.tolist(), newest, limits.tolist(), strict=True):
@@ -91,6 +91,6 @@ class RepeatedAllocation:
                 self._is_full[n] = True
                 break
             picks = [pick for claim in result.picks for pick in claim]
-            allocations.append(write(f"{_TRIAL_CLAIM} {len(allocations)}", picks, ""))
+            allocations.append(allocation_from_picks(f"{_TRIAL_CLAIM} {len(allocations)}", picks, ""))
             scratch.allocate(_TRIAL_CLAIM, allocations[-1])
         return True

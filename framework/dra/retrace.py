@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from .state import ClaimState
 
 
-def retrace(
+def why_not_allocatable(
     index: "DeviceIndex",
     claims: "ClaimState",
     n: int,
@@ -80,13 +80,15 @@ class _Retracer:
                 by_request.setdefault(result.request, []).append(result)
             for request in spec.requests:
                 chosen = [
-                    alternative for alternative in request.alternatives if alternative.result in by_request
+                    alternative
+                    for alternative in request.alternatives
+                    if alternative.result_name in by_request
                 ]
                 if len(chosen) != 1:
                     return f"request {request.name} allocated {len(chosen)} times"
                 [alternative] = chosen
                 error = self._check_alternative(
-                    c, alternative, [(r, devices[r.id]) for r in by_request[alternative.result]]
+                    c, alternative, [(r, devices[r.id]) for r in by_request[alternative.result_name]]
                 )
                 if error:
                     return error
@@ -105,13 +107,13 @@ class _Retracer:
             alternative.all_devices
             and {result.id for result, _ in given} != self._required_devices[id(alternative)]
         ):
-            return f"not all devices for {alternative.result}"
+            return f"not all devices for {alternative.result_name}"
         if not alternative.all_devices and len(given) != alternative.count:
-            return f"{len(given)} devices for {alternative.result}, not {alternative.count}"
+            return f"{len(given)} devices for {alternative.result_name}, not {alternative.count}"
         ids = [result.id for result, _ in given]
         repeated = next((id_ for k, id_ in enumerate(ids) if id_ in ids[:k]), None)
         if repeated is not None and not self._allows_repeated_shares:
-            return f"device {repeated} twice for {alternative.result}"
+            return f"device {repeated} twice for {alternative.result_name}"
         matching = {
             device.id
             for device, error in candidates(self._view, alternative.selection)
@@ -119,12 +121,12 @@ class _Retracer:
         }
         for result, device in given:
             if device.id not in matching:
-                return f"device {device.id}, which {alternative.result} does not select"
+                return f"device {device.id}, which {alternative.result_name} does not select"
             amounts = alternative.consumption(device) if device.shared else None
             if result.admin != alternative.admin or bool(result.share) != device.shared:
-                return f"device {device.id} in a mode that {alternative.result} does not request"
+                return f"device {device.id} in a mode that {alternative.result_name} does not request"
             if dict(result.consumed) != (amounts or {}):
-                return f"device {device.id} with amounts that {alternative.result} does not request"
+                return f"device {device.id} with amounts that {alternative.result_name} does not request"
             if not self._partial.choose(c, alternative, device, must=False):
                 return f"device {device.id}, which is unavailable"
         return ""

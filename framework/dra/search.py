@@ -50,7 +50,7 @@ class AllocatorOptions(NamedTuple):
     """The allocator's behaviour in a release; see `Release`. The defaults follow the documented rules."""
 
     repeated_shares: bool = False
-    lost_counters: bool = False
+    leaks_counters: bool = False
 
 
 DOCUMENTED_RULES: Final = AllocatorOptions()
@@ -107,7 +107,7 @@ def allocate(
         picks = allocate_by_search(view, specs, usage, counters, options)
     else:
         picks = fast_path.first(view, usage)
-    if picks is None and view.tolerant and any(pool.invalid for pool in view.pools):
+    if picks is None and view.skips_invalid_pools and any(pool.invalid for pool in view.pools):
         raise InvalidPoolsError
     return picks
 
@@ -132,7 +132,7 @@ class _DeviceSearch:
     ) -> None:
         self._view = view
         self._specs = specs
-        self._partial = PartialAllocation(specs, usage, counters, leaks_counters=options.lost_counters)
+        self._partial = PartialAllocation(specs, usage, counters, leaks_counters=options.leaks_counters)
         self._allows_repeated_shares = options.repeated_shares
         # By `id` of the alternative: how many devices it needs, and which ones if it requests all.
         self._n_devices: dict[int, int] = {}

@@ -52,7 +52,7 @@ class ClaimState:
         Claim key to consumers.
     left_over : frozenset of str
         Claims that were made for extended resources before the round.
-    stamps : int64[pools + 1]
+    pool_versions : int64[pools + 1]
         A version for each pool that increases when its usage changes. The last entry stays 0: it is the
         version of the padding index -1 in `Inventory.pools_of_nodes`.
     """
@@ -66,15 +66,15 @@ class ClaimState:
         "_shares",
         "allocations",
         "left_over",
+        "pool_versions",
         "reserved",
-        "stamps",
     )
 
     def __init__(self, index: DeviceIndex) -> None:
         self._index = index
         self.allocations: dict[str, Allocation] = {}
         self.reserved: dict[str, frozenset[Consumer]] = {}
-        self.stamps: Ints = np.zeros(index.inventory.n_pools + 1, dtype=np.int64)
+        self.pool_versions: Ints = np.zeros(index.inventory.n_pools + 1, dtype=np.int64)
         self.left_over = frozenset(key for key, claim in index.claims.items() if is_extended(claim))
         self._claims_of: dict[int, tuple[str, ...]] = {}  # pod -> the claims reserved for it
         # By device identity: the number of exclusive allocations, the number of shares, and their capacity.
@@ -145,7 +145,7 @@ class ClaimState:
         self._free(key)
         self.left_over -= {key}
 
-    def idle(self, key: str) -> bool:
+    def is_idle(self, key: str) -> bool:
         """Whether a claim is unreserved, or reserved only for one pending pod.
 
         Then the scheduler may deallocate it (PostFilter).
@@ -153,7 +153,7 @@ class ClaimState:
         consumers = self.reserved.get(key, frozenset())
         return (
             len(consumers) <= 1
-            and key not in self._index.never_deallocated
+            and key not in self._index.kept_by_post_filter
             and all(
                 isinstance(i, int) and i in self._index.queued and i not in self._added_by_pod
                 for i in consumers
@@ -169,7 +169,7 @@ class ClaimState:
         other = copy(self)
         for name in _DICT_ATTRIBUTES:
             setattr(other, name, dict(getattr(self, name)))
-        other.stamps = self.stamps.copy()
+        other.pool_versions = self.pool_versions.copy()
         return other
 
     def extended(self, cluster: "Cluster") -> "ClaimState":
@@ -186,7 +186,7 @@ class ClaimState:
         """Whether a device belongs to a claim alone."""
         return identity in self._exclusive
 
-    def held(self, identity: int) -> bool:
+    def is_held(self, identity: int) -> bool:
         """Whether any claim holds a device, alone or with others; `adminAccess` does not count."""
         return identity in self._exclusive or identity in self._shares
 
@@ -215,8 +215,8 @@ class ClaimState:
         identity = inventory.identify(result.id)
         pool = inventory.pool_of[identity]
         if pool < inventory.n_pools:
-            self.stamps[pool] = next(_stamps)
-        shared = bool(result.share) and self._index.shares
+            self.pool_versions[pool] = next(_stamps)
+        shared = bool(result.share) and self._index.sharing_enabled
         counts = self._shares if shared else self._exclusive
         counts[identity] = counts.get(identity, 0) + sign
         if not counts[identity]:

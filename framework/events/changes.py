@@ -42,7 +42,7 @@ class Occurrence(NamedTuple):
     new: KubeObject | None
     audience: Audience = Audience.ALL
 
-    def offered(self, pod: Pod) -> bool:
+    def is_evaluated_for(self, pod: Pod) -> bool:
         """Whether the queue evaluates hints for this pending pod."""
         if self.audience is Audience.OWN:
             return isinstance(self.new, Pod) and identity(self.new) == identity(pod)

@@ -40,7 +40,7 @@ class GangScheduling(HintPlugin):
             Registration(ClusterEvent(Resource.ASSIGNED_POD, Action.ADD), self._after_pod),
             Registration(ClusterEvent(Resource.POD_GROUP, Action.ADD), self._after_group_added),
             Registration(ClusterEvent(Resource.POD_GROUP, Action.UPDATE), self._after_group_updated),
-            *((composite_added,) if self._trees.known else ()),
+            *((composite_added,) if self._trees.enabled else ()),
         )
 
     def traits(self, pod: Pod) -> Hashable:
@@ -53,8 +53,8 @@ class GangScheduling(HintPlugin):
             return skip("the added pod is not in the same group")
         if name == pod_group:
             return queue("a pod was added to the same group")
-        unit = self._trees.unit_of(pod_group)
-        if isinstance(unit, TreeName) and self._trees.unit_of(name) == unit:
+        unit = self._trees.unit_of_group(pod_group)
+        if isinstance(unit, TreeName) and self._trees.unit_of_group(name) == unit:
             return queue("a pod was added to the same group hierarchy")
         return skip("the added pod is not in the same group")
 
@@ -85,7 +85,7 @@ class GangScheduling(HintPlugin):
     def _in_same_tree(self, pod: Pod, item: PodGroup | CompositePodGroup) -> bool:
         """Whether an object is part of a pod's tree."""
         tree = self._trees.tree_of(item)
-        return tree is not None and self._trees.unit(pod) == tree
+        return tree is not None and self._trees.unit_of_pod(pod) == tree
 
 
 def _is_member(pod: Pod, group: PodGroup) -> bool:

@@ -27,22 +27,22 @@ class GroupTrees:
 
     Attributes
     ----------
-    known : bool
+    enabled : bool
         Whether the scheduler supports group trees.
     """
 
     def __init__(self, objects: ObjectStore, gates: FeatureGates) -> None:
         self._objects = objects
-        self.known = knows_trees(gates)
+        self.enabled = knows_trees(gates)
         # Only for walking up from a group. It sees changes to the store, because `by_key` returns views.
         self._parents = Hierarchy(objects.by_key(CompositePodGroup), objects.by_key(PodGroup), {})
 
-    def unit(self, pod: Pod) -> UnitName | None:
+    def unit_of_pod(self, pod: Pod) -> UnitName | None:
         """Return a pod's scheduling unit: its group or the group's tree; None for an individual pod."""
         name = group_name(pod)
-        return None if name is None else self.unit_of(name)
+        return None if name is None else self.unit_of_group(name)
 
-    def unit_of(self, name: GroupName) -> UnitName:
+    def unit_of_group(self, name: GroupName) -> UnitName:
         """Return the tree of a group, or the group itself if it has no tree or the tree's root is missing."""
         if not self.is_part(name):
             return name
@@ -51,7 +51,7 @@ class GroupTrees:
 
     def tree_of(self, item: PodGroup | CompositePodGroup) -> TreeName | None:
         """Return the tree that an object is part of; None if it has none or an ancestor is missing."""
-        if not (self.known or item.spec.translated_from):
+        if not (self.enabled or item.spec.translated_from):
             return None
         if isinstance(item, PodGroup):
             path = self._parents.path(item.key)
@@ -67,13 +67,13 @@ class GroupTrees:
     def is_part(self, name: GroupName) -> bool:
         """Whether a group is, or will be, part of a tree."""
         group = self._objects.get(PodGroup, name.key) if not name.workload else None
-        return group is not None and bool((self.known or group.spec.translated_from) and parent_of(group))
+        return group is not None and bool((self.enabled or group.spec.translated_from) and parent_of(group))
 
-    def waits(self, name: GroupName) -> str:
+    def waiting_reason(self, name: GroupName) -> str:
         """Return why a group's tree cannot be scheduled yet; empty if it can."""
         path = self._parents.path(name.key)
         if not self._parents.complete(path):
-            return self._parents.waits(name.key, {}) or ""
+            return self._parents.waiting_reason(name.key, {}) or ""
         # `_parents` knows no children, so collect this tree's children and member counts from the store.
         children: dict[str, tuple[Child, ...]] = {}
         member_counts: dict[str, int] = {}
@@ -87,7 +87,7 @@ class GroupTrees:
                 else:
                     member_counts[child.key] = len(self._objects.members(_group(child.key)))
         tree = Hierarchy(self._parents.composites, self._parents.pod_groups, children)
-        return tree.waits(name.key, member_counts) or ""
+        return tree.waiting_reason(name.key, member_counts) or ""
 
     def groups(self, unit: UnitName) -> Iterator[GroupName]:
         """Yield the PodGroups of a tree, top down, or the group itself if the unit is a single group."""

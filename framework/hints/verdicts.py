@@ -110,7 +110,7 @@ def _judge_event(hints: HintMap, plugin: str, pod: Pod, occurrence: Occurrence) 
     registrations = hints.matching(occurrence.event)
     # The scheduler always watches pods and nodes, and other kinds only if a plugin registers the event.
     is_watched = bool(registrations) or isinstance(occurrence.old or occurrence.new, (Pod, Node))
-    if not (is_watched and occurrence.offered(pod)):
+    if not (is_watched and occurrence.is_evaluated_for(pod)):
         return EventVerdict(
             occurrence.event,
             offered=False,

@@ -48,7 +48,7 @@ class AffinityTerm:
     namespace_selector: CompiledSelector | None
     weight: int = 0
 
-    def matches(self, namespace: str, labels: Mapping[str, str]) -> bool:
+    def matches_existing_pod(self, namespace: str, labels: Mapping[str, str]) -> bool:
         """Whether this term of an incoming pod matches a pod with that namespace and those labels."""
         return (
             self.selector is not None
@@ -56,7 +56,7 @@ class AffinityTerm:
             and self.selector.matches(labels)
         )
 
-    def accepts(self, namespace: str, labels: Mapping[str, str], namespaces: Namespaces) -> bool:
+    def matches_incoming_pod(self, namespace: str, labels: Mapping[str, str], namespaces: Namespaces) -> bool:
         """Whether this term of an existing pod matches an incoming pod's namespace and labels."""
         if self.selector is None:
             return False

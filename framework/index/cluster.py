@@ -19,6 +19,7 @@ from numpy.typing import NDArray
 
 from ...models.kubernetes.pod import Pod
 from ...models.progress import ProgressListener, ignore_progress
+from ...models.released_names import with_released_names
 from ...models.snapshot import Snapshot
 from ..definitions import names
 from ..definitions.arrays import ArrayPool, Bools, Ints
@@ -29,7 +30,7 @@ from ..definitions.resources import FIRST_RESOURCES
 from .affinity import TermParser
 from .caches import Dependency, cached, cached_attribute
 from .fallback import criteria_held
-from .matchers import Matcher, MatcherIndex, UnitMembers
+from .matchers import CountClassMembers, Matcher, MatcherIndex
 from .owners import DefaultSelectors
 from .parse_cache import ParseCache
 from .podinfo import (
@@ -64,6 +65,7 @@ _EXACT_IN_64_BITS: Final = 2**55
 _PODS_PER_REPORT: Final = 1024
 
 
+@with_released_names
 class Cluster:
     """A snapshot with numbered nodes and pods, both in input order.
 
@@ -89,11 +91,11 @@ class Cluster:
         `namespace/name` to number.
     pending : tuple of int
         The active queue in its order: priority descending, creation ascending, input order.
-    round : tuple of int
+    round_pods : tuple of int
         The queue of the whole round. It equals `pending`, unless this is a part made by `with_queue`.
-    asked : frozenset of int
+    queried_pods : frozenset of int
         The pods that a query asks about (`Snapshot.asked`).
-    kept : frozenset of int
+    protected_pods : frozenset of int
         The pods that should not lose their place (`Snapshot.kept`).
     gated, untried, bound : tuple of int
         Pods with scheduling gates; pending pods whose schedulerName has no profile; pods on nodes.
@@ -107,24 +109,24 @@ class Cluster:
     nonzero : int[P, 2]
         cpu and memory of each pod on a node, with the scorer's defaults.
     allowed_pods : int64[N]
-    units : MatcherIndex
+    matchers : MatcherIndex
         Finds the count classes that match a selector. Pods of one count class (a *unit*) have equal relevant
         labels, affinity terms and host ports.
-    unit_of : int64[P]
+    count_class_of : int64[P]
         The count class of each pod.
-    unit_pods : list of int
+    count_class_representatives : list of int
         A pod of each count class.
 
-    readings : ParseCache
+    parse_cache : ParseCache
         Parsed objects that a similar cluster can reuse.
 
-    `units`, `unit_of`, `unit_pods` and the numbers of classes in `pods` are there once `framework.build` has
-    classified the pods.
+    `matchers`, `count_class_of`, `count_class_representatives` and the numbers of classes in `pods` are there
+    once `framework.build` has classified the pods.
     """
 
-    units: MatcherIndex
-    unit_of: Ints
-    unit_pods: list[int]
+    matchers: MatcherIndex
+    count_class_of: Ints
+    count_class_representatives: list[int]
 
     def __init__(
         self, snapshot: Snapshot, watch: ProgressListener = ignore_progress, *, like: "Cluster | None" = None
@@ -142,12 +144,12 @@ class Cluster:
         self.namespaces = self._namespaces()
         self._selectors = DefaultSelectors(snapshot)
         self.caches: dict[Hashable, Any] = {}
-        before = like.readings if like is not None and self._parses_equally(like) else None
-        self.readings: ParseCache = ParseCache(self.gates, before)
+        before = like.parse_cache if like is not None and self._parses_equally(like) else None
+        self.parse_cache: ParseCache = ParseCache(self.gates, before)
         self.pods, requests = self._read_pods(watch)
         self.pod_index = {info.key: info.index for info in self.pods}
-        self.asked = frozenset(self.pod_index[key] for key in snapshot.asked if key in self.pod_index)
-        self.kept = frozenset(self.pod_index[key] for key in snapshot.kept if key in self.pod_index)
+        self.queried_pods = frozenset(self.pod_index[key] for key in snapshot.asked if key in self.pod_index)
+        self.protected_pods = frozenset(self.pod_index[key] for key in snapshot.kept if key in self.pod_index)
         self._number_resources(requests)
         self._queue()
 
@@ -186,7 +188,7 @@ class Cluster:
 
     def _read_pods(self, watch: ProgressListener) -> tuple[tuple[PodInfo, ...], list[Requests]]:
         """Parse the pods, reusing a similar cluster's results. `_number_resources` fills in their amounts."""
-        parse_cache = self.readings
+        parse_cache = self.parse_cache
         parser = _PodParser(self, self._selectors)
         infos: list[PodInfo] = []
         requests: list[Requests] = []
@@ -212,7 +214,9 @@ class Cluster:
         """Number the resources, and convert the amounts of all pods and nodes to vectors and arrays."""
         self.resources = self._resource_names(requests)
         self.resource_index = {name: r for r, name in enumerate(self.resources)}
-        if self.readings.begin_signatures(self.resources):  # reused signatures refer to other resources
+        if self.parse_cache.drop_stale_signatures(
+            self.resources
+        ):  # reused signatures refer to other resources
             for info in self.pods:
                 info.signature = -1
         total_usage = self._fill_pod_amounts(requests)
@@ -265,7 +269,7 @@ class Cluster:
 
     def _build_tables(self, total_usage: int) -> None:
         """Create the resource arrays, with Python integers if int64 could overflow."""
-        allocatable = [self.readings.allocatable(node) for node in self.nodes]
+        allocatable = [self.parse_cache.allocatable(node) for node in self.nodes]
         max_allocatable = max((amount for node in allocatable for amount in node.values()), default=0)
         self.dtype: type = np.int64 if max(max_allocatable, total_usage) < _EXACT_IN_64_BITS else object
 
@@ -297,7 +301,7 @@ class Cluster:
                 untried.append(info.index)
         pending.sort(key=lambda i: queue_key(self.pods[i]))
         self.pending = tuple(pending)
-        self.round = self.pending
+        self.round_pods = self.pending
         self.gated = tuple(gated)
         self.untried = tuple(untried)
         self.bound = tuple(bound)
@@ -305,18 +309,18 @@ class Cluster:
     @cached_property
     def levels(self) -> tuple[int, ...]:
         """Priorities of the round's pods, from the highest down."""
-        return tuple(sorted({self.pods[i].priority for i in self.round}, reverse=True))
+        return tuple(sorted({self.pods[i].priority for i in self.round_pods}, reverse=True))
 
     @cached_property
     def priorities(self) -> tuple[int, ...]:
         """Priorities of all pods that take part, running or of the round, from the highest down."""
-        return tuple(sorted({self.pods[i].priority for i in (*self.bound, *self.round)}, reverse=True))
+        return tuple(sorted({self.pods[i].priority for i in (*self.bound, *self.round_pods)}, reverse=True))
 
     def with_queue(self, pods: Iterable[int]) -> "Cluster":
         """Return the same cluster with only some pods in the queue: a part of the round.
 
-        Other pending pods are excluded. Indices, `round`, `levels` and `priorities` stay those of the whole
-        round, so that all parts have the same objective tiers.
+        Other pending pods are excluded. Indices, `round_pods`, `levels` and `priorities` stay those of the
+        whole round, so that all parts have the same objective tiers.
         """
         queued = frozenset(pods)
         part = copy(self)
@@ -349,7 +353,13 @@ class Cluster:
     def guards(self) -> Ints:
         """The lowest priority that may violate each pod's PDBs (KEP-4664), or int64's minimum; int64[P]."""
         unguarded = np.iinfo(np.int64).min
-        return np.array([unguarded if i.guard is None else i.guard for i in self.pods], dtype=np.int64)
+        return np.array(
+            [
+                unguarded if i.min_priority_to_violate_pdb is None else i.min_priority_to_violate_pdb
+                for i in self.pods
+            ],
+            dtype=np.int64,
+        )
 
     @cached_property
     def lowest_priority(self) -> int:
@@ -415,7 +425,9 @@ class _PodParser:
             labels=labels,
             priority=pod.priority,
             preempts=may_preempt or queue_may_preempt,
-            guard=spec.allow_disruption_by_priority_greater_than_or_equal if self._has_guards else None,
+            min_priority_to_violate_pdb=spec.allow_disruption_by_priority_greater_than_or_equal
+            if self._has_guards
+            else None,
             scheduler=spec.scheduler_name,
             request=(),
             usage=(),
@@ -429,18 +441,21 @@ class _PodParser:
             created=pod.metadata.creation_timestamp or EARLIEST,
             initial_node=node,
             nominated=pod.status.nominated_node_name or "",
-            held=self._fallback_criteria(pod),
+            fallback_criteria_met=self._fallback_criteria(pod),
             default_selector=self._selectors.select(pod.namespace, labels, pod.metadata.controller),
         )
 
     def reuse(self, earlier: PodInfo, pod: Pod, index: int, node: int) -> PodInfo:
         """Return a copy of another cluster's result for a pod, with this cluster's indices and time."""
-        info = earlier.again()
+        info = earlier.copy()
         info.index = index
         info.initial_node = node
         info.start = pod.status.start_time or self._now
-        if self._has_fallback and (criteria := self._fallback_criteria(info.pod)) != info.held:
-            info.held = criteria
+        if (
+            self._has_fallback
+            and (criteria := self._fallback_criteria(info.pod)) != info.fallback_criteria_met
+        ):
+            info.fallback_criteria_met = criteria
             info.signature = -1  # to be computed again
         return info
 
@@ -457,8 +472,8 @@ def _array_pool(cluster: Cluster) -> ArrayPool:
 
 
 @cached(Dependency.STRUCTURE)
-def _unit_members(cluster: Cluster) -> UnitMembers:
-    return UnitMembers(cluster.unit_of)
+def _unit_members(cluster: Cluster) -> CountClassMembers:
+    return CountClassMembers(cluster.count_class_of)
 
 
 @cached(Dependency.STRUCTURE, key=lambda _cluster, key, _make: key)

@@ -36,24 +36,24 @@ class Matcher:
     ----------
     number : int
         The matcher's number in its `MatcherIndex`.
-    by_unit : mapping
+    weight_by_count_class : mapping
         The positive weight of each count class that counts.
     units, amounts : int64[K]
         The same as arrays, by ascending count class.
     """
 
-    __slots__ = ("_n_units", "amounts", "by_unit", "number", "units")
+    __slots__ = ("_n_units", "amounts", "number", "units", "weight_by_count_class")
 
     def __init__(self, number: int, by_unit: Mapping[int, int], n_units: int) -> None:
         self.number = number
-        self.by_unit = dict(sorted(by_unit.items()))
-        self.units: Ints = np.array(list(self.by_unit), dtype=np.int64)
-        self.amounts: Ints = np.array(list(self.by_unit.values()), dtype=np.int64)
+        self.weight_by_count_class = dict(sorted(by_unit.items()))
+        self.units: Ints = np.array(list(self.weight_by_count_class), dtype=np.int64)
+        self.amounts: Ints = np.array(list(self.weight_by_count_class.values()), dtype=np.int64)
         self._n_units = n_units
 
     def weights_of(self, units: Ints) -> Ints:
         """Return the weights of some count classes, 0 for those that do not count."""
-        if not self.by_unit:
+        if not self.weight_by_count_class:
             return np.zeros(len(units), dtype=np.int64)
         positions = self.units.searchsorted(units)
         weights: Ints = self.amounts.take(positions, mode="clip")
@@ -99,7 +99,7 @@ class MatcherIndex:
             matcher = self._matchers[key] = Matcher(len(self._matchers), by_unit, self._n_units)
         return matcher
 
-    def made(self, key: Hashable, by_unit: Mapping[int, int]) -> Matcher:
+    def from_weights(self, key: Hashable, by_unit: Mapping[int, int]) -> Matcher:
         """Return the matcher of a query whose weights are already known."""
         return self.get(key, lambda: by_unit)
 
@@ -126,7 +126,7 @@ class MatcherIndex:
         def weigh() -> Counter[int]:
             total: Counter[int] = Counter()
             for matcher in matchers:
-                total.update(matcher.by_unit)
+                total.update(matcher.weight_by_count_class)
             return total
 
         return self.get(("sum", *(matcher.number for matcher in matchers)), weigh)
@@ -147,7 +147,7 @@ class MatcherIndex:
         return mask
 
 
-class UnitMembers:
+class CountClassMembers:
     """The pods of each count class, indexed on first use.
 
     Parameters

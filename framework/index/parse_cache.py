@@ -73,7 +73,7 @@ class ParseCache:
         self.nodes[id(node)] = entry
         return entry[1]
 
-    def begin_signatures(self, resources: tuple[str, ...]) -> bool:
+    def drop_stale_signatures(self, resources: tuple[str, ...]) -> bool:
         """Drop the inherited signatures if they refer to other resources; return whether it did so."""
         forgotten = resources != self.resources
         if forgotten:
@@ -81,7 +81,7 @@ class ParseCache:
             self.resources = resources
         return forgotten
 
-    def end(self) -> None:
+    def release_inherited(self) -> None:
         """Release the earlier cluster's entries, and drop tables that are too large to pass on."""
         self._pods_before = {}
         self._nodes_before = {}

@@ -20,12 +20,14 @@ from ...models.kubernetes.requests import (
     running_scoring_requests,
     scoring_requests,
 )
+from ...models.released_names import with_released_names
 from .affinity import PodTerms
 from .ports import HostPort
 
 EARLIEST: Final = datetime.min.replace(tzinfo=UTC)
 
 
+@with_released_names
 @dataclass(slots=True, eq=False)
 class PodInfo:
     """A pod of the cluster; never changed once its cluster is built.
@@ -38,7 +40,7 @@ class PodInfo:
         `namespace/name`.
     preempts : bool
         Whether it may preempt: preemptionPolicy is not Never, and its profile reaches preemption.
-    guard : int or None
+    min_priority_to_violate_pdb : int or None
         KEP-4664: only a preemptor of at least this priority may violate this pod's PodDisruptionBudgets;
         None if the pod sets no such limit, or if the gate is off.
     request, usage : tuple of int
@@ -53,14 +55,15 @@ class PodInfo:
         Inter-pod affinity.
     cls : int
         Equal for incoming pods that no filter or score can distinguish.
-    but_claims : int
+    cls_ignoring_claims : int
         Like `cls`, but ignoring ResourceClaims: equal for pods that differ only in their claims.
     label_cls : int
         Equal for pods of one namespace whose labels none of the cluster's selectors can distinguish.
-    unit : int
+    count_class : int
         The count class: equal for pods with equal `label_cls`, affinity terms and host ports.
     signature : int
-        Equal for pods that filters and scores can distinguish only by `unit` (`ParseCache.signatures`).
+        Equal for pods that filters and scores can distinguish only by `count_class`
+        (`ParseCache.signatures`).
     terminating, preempted : bool
         Whether it is being deleted in the input, and whether preemption is the cause.
     start : datetime
@@ -71,7 +74,7 @@ class PodInfo:
         The node it is on in the input, -1 for none.
     nominated : str
         The input's nominatedNodeName, empty for none.
-    held : frozenset of str
+    fallback_criteria_met : frozenset of str
         The `fallbackCriteria` of its spread constraints (KEP-3990) that hold; empty if the gate is off.
     default_selector : CompiledSelector
         The selector of default spread constraints (services and controller); empty if there is none.
@@ -84,7 +87,7 @@ class PodInfo:
     labels: Mapping[str, str]
     priority: int
     preempts: bool
-    guard: int | None
+    min_priority_to_violate_pdb: int | None
     scheduler: str
     request: tuple[int, ...]
     usage: tuple[int, ...]
@@ -98,16 +101,16 @@ class PodInfo:
     created: datetime
     initial_node: int
     nominated: str
-    held: frozenset[str]
+    fallback_criteria_met: frozenset[str]
     default_selector: CompiledSelector
     # These are -1 until `framework.build` has classified the pods.
     cls: int = -1
-    but_claims: int = -1
+    cls_ignoring_claims: int = -1
     label_cls: int = -1
-    unit: int = -1
+    count_class: int = -1
     signature: int = -1
 
-    def again(self) -> "PodInfo":
+    def copy(self) -> "PodInfo":
         """Return a copy, for another cluster."""
         return PodInfo(*_VALUES(self))
 

@@ -22,7 +22,7 @@ _SHOWN: Final = 3
 
 
 @dataclass(frozen=True, slots=True)
-class Missing:
+class Shortfall:
     """One unmet requirement.
 
     Attributes
@@ -47,16 +47,16 @@ class Missing:
         return {"what": self.what, **self.facts, "text": self.text}
 
 
-def amount(resource: str, number: int) -> str:
+def format_amount(resource: str, number: int) -> str:
     """Format an amount as manifests do: cpu is counted in thousandths, everything else in units."""
     if resource == "cpu":
         return format_quantity(Fraction(number, 1000))
     return format_quantity(Fraction(number))
 
 
-def readable(resource: str, number: int) -> str:
-    """Format an amount like `amount`, but rounded if it would have many digits."""
-    exact = amount(resource, number)
+def format_rounded_amount(resource: str, number: int) -> str:
+    """Format an amount like `format_amount`, but rounded if it would have many digits."""
+    exact = format_amount(resource, number)
     if resource == "cpu" or len(exact) <= _MAX_EXACT_LENGTH:
         return exact
     for suffix, size in (("Ti", 2**40), ("Gi", 2**30), ("Mi", 2**20), ("Ki", 2**10)):
@@ -65,23 +65,23 @@ def readable(resource: str, number: int) -> str:
     return exact
 
 
-def short_of(resource: str, requested: int, free: int, allocatable: int) -> Missing:
+def short_of(resource: str, requested: int, free: int, allocatable: int) -> Shortfall:
     """Report that a node has too little of a resource."""
     short = requested - free
     numbers = {"wanted": requested, "free": free, "allocatable": allocatable, "short": short}
-    formatted = {name: readable(resource, number) for name, number in numbers.items()}
+    formatted = {name: format_rounded_amount(resource, number) for name, number in numbers.items()}
     unit = "pod" if resource == "pods" and requested == 1 else resource
-    return Missing(
+    return Shortfall(
         what=resource,
         text="{wanted} {unit} requested, {free} of {allocatable} free: {short} short".format(
             unit=unit, **formatted
         ),
         gap=short / max(requested, 1),
-        facts={name: amount(resource, number) for name, number in numbers.items()},
+        facts={name: format_amount(resource, number) for name, number in numbers.items()},
     )
 
 
-def condition(item: Requirement) -> str:
+def format_condition(item: Requirement) -> str:
     """Format one label condition in kubectl's selector syntax."""
     match item.operator:
         case "In" if len(item.values) == 1:
@@ -98,21 +98,21 @@ def condition(item: Requirement) -> str:
             return f"{item.key}{'>' if item.operator == 'Gt' else '<'}{','.join(item.values)}"
 
 
-def selected(selector: CompiledSelector | None) -> str:
+def describe_selector(selector: CompiledSelector | None) -> str:
     """Describe the pods that a selector selects: `with app=web,tier=front`."""
     if selector is None:
         return "with nothing (no selector)"
     if selector.is_empty:
         return "with any labels"
-    return "with " + ",".join(condition(item) for item in selector.requirements)
+    return "with " + ",".join(format_condition(item) for item in selector.requirements)
 
 
-def label_of(labels: Mapping[str, str], key: str) -> str:
+def format_label(labels: Mapping[str, str], key: str) -> str:
     """Format a node's value for a label: `zone=a`, `no zone`."""
     return f"{key}={labels[key]}" if key in labels else f"no {key}"
 
 
-def named(cluster: "Cluster", pods: Iterable[int]) -> str:
+def format_pod_names(cluster: "Cluster", pods: Iterable[int]) -> str:
     """List the names of the first few pods."""
     keys = [cluster.pods[j].key for j in pods]
     if len(keys) <= _SHOWN + 1:

@@ -16,7 +16,7 @@ import numpy as np
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.node import Taint
 from ...models.kubernetes.pod import Toleration
-from ...models.validation.creation.names import decimal_integer
+from ...models.validation.creation.names import decimal_integer_error
 
 if TYPE_CHECKING:
     from ..definitions.arrays import Ints
@@ -42,8 +42,8 @@ def tolerates(toleration: Toleration, taint: Taint, gates: FeatureGates) -> bool
 
 def _compares(toleration: Toleration, taint: Taint) -> bool:
     """Whether the taint's value is below (Lt) or above (Gt) the toleration's."""
-    # `decimal_integer` returns an error message if a value is not an integer.
-    if decimal_integer(toleration.value) or decimal_integer(taint.value):
+    # `decimal_integer_error` returns an error message if a value is not an integer.
+    if decimal_integer_error(toleration.value) or decimal_integer_error(taint.value):
         return False
     value, limit = int(taint.value), int(toleration.value)
     return value < limit if toleration.operator == "Lt" else value > limit
@@ -89,14 +89,14 @@ class TaintClasses:
         self.of_node: Ints = np.zeros(len(per_node), dtype=np.int64)
         self._set(dict(enumerate(per_node)))
 
-    def exchanged(self, changed: Mapping[int, tuple[Taint, ...]]) -> "TaintClasses":
+    def with_node_taints(self, changed: Mapping[int, tuple[Taint, ...]]) -> "TaintClasses":
         """Return a copy with new taints on some nodes. Lists that no node uses any more may remain."""
         other = copy(self)
         other._set(changed)  # noqa: SLF001 (another of this class)
         return other
 
     def _set(self, changed: Mapping[int, tuple[Taint, ...]]) -> None:
-        # Work on copies, because the original in `exchanged` shares these objects.
+        # Work on copies, because the original in `with_node_taints` shares these objects.
         numbers = dict(self._numbers)
         lists = list(self.lists)
         of_node = self.of_node.copy()

@@ -22,7 +22,7 @@ import numpy as np
 from ...models.lifecycle.replacements import with_replacements
 from ...models.moves import MoveOptions
 from ..build import build_cluster
-from ..rules.eviction_budgets import charged
+from ..rules.eviction_budgets import budgets_charged_for
 from ..rules.movable import movable, replacement_requests
 from ..rules.protection import protected_nodes
 from ..rules.shared_volumes import volume_sharers
@@ -117,7 +117,7 @@ class _MovablePods:
         blocking = movability.blocking()
         for i in cluster.bound:
             info = cluster.pods[i]
-            if i in movability.reasons:  # it has a reason not to move
+            if i in movability.unmovable_reasons:  # it has a reason not to move
                 self.pinned[info.initial_node] |= i in blocking
                 if not info.terminating:
                     self._immovable[:, info.initial_node] += _total_usage(cluster, [i])
@@ -244,7 +244,7 @@ class _NodeEmptier:
         targets = self._targets.copy()
         targets[node] = False
         for i in pods:
-            state.mark(i)
+            state.mark_terminating(i)
             state.remove(i)
             moves += (Mark(i), Leave(i))
         largest_first = sorted(pods, key=lambda i: (*(-amount for amount in cluster.usage[i].tolist()), i))
@@ -272,7 +272,7 @@ class _NodeEmptier:
         """Return the counts of evictions after evicting these pods; None if a budget or a Job forbids it."""
         evictions = self._evictions.copy()
         for i in pods:
-            limits: dict[int | str, int] = {b.index: b.allowed for b in charged(self._cluster, i)}
+            limits: dict[int | str, int] = {b.index: b.allowed for b in budgets_charged_for(self._cluster, i)}
             if (retry_limit := self._job_of.get(i)) is not None:
                 limits[retry_limit.job] = retry_limit.retries
             evictions.update(limits.keys())

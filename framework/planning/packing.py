@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     """Picks a pod's node from its feasible nodes, of which there is at least one; -1 rejects them all."""
 
 
-def first(state: State, pod: int, nodes: Ints) -> int:
+def first_node(state: State, pod: int, nodes: Ints) -> int:
     """First fit, in input order."""
     return int(nodes[0])
 
@@ -29,7 +29,7 @@ def first_by_name(state: State, pod: int, nodes: Ints) -> int:
     return int(nodes[state.cluster.name_ranks[nodes].argmin()])
 
 
-def tightest(state: State, pod: int, nodes: Ints) -> int:
+def tightest_node(state: State, pod: int, nodes: Ints) -> int:
     """Best fit: the node with the smallest free share of CPU and memory."""
     size = np.maximum(state.cluster.allocatable[:2, nodes], 1).astype(float)  # rows 0 and 1: CPU and memory
     free_share = 1 - state.requested[:2, nodes].astype(float) / size
@@ -60,8 +60,8 @@ def choose_node(
         within = allowed if within is None else within & allowed
     if (within is not None and not within.any()) or framework.binding_error(state, pod) is not None:
         return -1
-    if cached and (view := framework.view(state, pod)) is not None:
-        nodes = framework.passing(view, state, pod, within)
+    if cached and (view := framework.class_view(state, pod)) is not None:
+        nodes = framework.feasible_nodes(view, state, pod, within)
     else:
         nodes = framework.filter_all(state, pod, nominated=True, within=within).feasible
         nodes = nodes if within is None else nodes[within[nodes]]
@@ -77,7 +77,7 @@ def pack(
         key = state.cluster.pods[pod].cls, state.version
         node = -1 if key in rejected else choose_node(state, pod, choose, within, groups=groups)
         if node >= 0:
-            state.withdraw(pod)
+            state.withdraw_nomination(pod)
             state.place(pod, node, framework_for(state.cluster, pod).reserve(state, pod, node))
         elif not groups:  # the filters treat all pods of a class the same; group rules may not
             rejected.add(key)

@@ -20,9 +20,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...models.kubernetes.config import PluginArgs
+from ...models.released_names import with_released_hooks
 from ..definitions.arrays import Bools, Ints
 from ..definitions.status import Code, Status
-from ..index.shortfalls import Missing
+from ..index.shortfalls import Shortfall
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -70,6 +71,7 @@ class NodeCapacity(NamedTuple):
     spare: Ints
 
 
+@with_released_hooks
 class Plugin:
     """A plugin of one profile."""
 
@@ -79,7 +81,7 @@ class Plugin:
     def __init__(self, cluster: "Cluster", args: PluginArgs) -> None:
         self.cluster = cluster
 
-    def by_load(self, data: Any) -> bool:
+    def depends_only_on_load(self, data: Any) -> bool:
         """Whether the result depends only on `data` and a node's allocatable and requested resources.
 
         If so, results are cached. For a built-in plugin, classes whose `data` is the same object share them,
@@ -88,18 +90,19 @@ class Plugin:
         """
         return False
 
-    def follow_taints(self, nodes: Ints) -> None:
+    def update_taints(self, nodes: Ints) -> None:
         """Update cached results in place after hard taints or cordons of some nodes (int64[K]) change."""
 
 
+@with_released_hooks
 class FilterPlugin(Plugin):
     """A plugin that rejects nodes.
 
-    `codes[v]` is the status code of verdict v. Set `in_turn` if the filter is expensive enough to skip nodes
-    that an earlier filter rejected.
+    `codes[v]` is the status code of verdict v. Set `skips_rejected_nodes` if the filter is expensive enough
+    to skip nodes that an earlier filter rejected.
     """
 
-    in_turn: ClassVar[bool] = False
+    skips_rejected_nodes: ClassVar[bool] = False
     fixed_reasons: ClassVar[bool] = False
     """Whether a verdict has the same messages on every node."""
 
@@ -112,15 +115,15 @@ class FilterPlugin(Plugin):
         """
         raise NotImplementedError
 
-    def is_settled(self, i: int) -> bool:
+    def is_state_independent(self, i: int) -> bool:
         """Whether PreFilter's result is the same for all pods of pod i's class in every state."""
         return self.scope is Scope.NODE
 
-    def possible(self, i: int) -> Bools | None:
+    def possible_nodes(self, i: int) -> Bools | None:
         """Return the nodes that may accept pod i in some state of the round; None for all."""
         return None
 
-    def refuses(self, i: int) -> bool:
+    def always_rejects(self, i: int) -> bool:
         """Whether PreFilter rejects pod i in every state of the round."""
         return False
 
@@ -152,7 +155,7 @@ class FilterPlugin(Plugin):
         """Describe the filter as a resource, which speeds up preemption; None if it is not like one."""
         return None
 
-    def judge_after(self, data: Any, nodes: Ints, pods: Ints, at: Ints, by: Ints) -> Verdicts | None:
+    def filter_after_changes(self, data: Any, nodes: Ints, pods: Ints, at: Ints, by: Ints) -> Verdicts | None:
         """Filter nodes in bulk after adding and removing pods; None if each needs its own fork.
 
         Parameters
@@ -171,7 +174,7 @@ class FilterPlugin(Plugin):
         return None
 
     @property
-    def follows_pods(self) -> bool:
+    def depends_on_pods(self) -> bool:
         """Whether adding or removing pods can change a fork."""
         return type(self).add is not FilterPlugin.add or type(self).remove is not FilterPlugin.remove
 
@@ -185,7 +188,7 @@ class FilterPlugin(Plugin):
         """Return the verdict for the fork's node."""
         raise NotImplementedError
 
-    def permits(self, fork: Any) -> int:
+    def check_exactly(self, fork: Any) -> int:
         """Return the verdict that the rules imply, regardless of upstream's search order.
 
         It differs from `check` if upstream's search misses solutions that its rules allow.
@@ -200,7 +203,7 @@ class FilterPlugin(Plugin):
         """Return a key for each of some nodes; nodes with equal keys and verdicts have equal `reasons`."""
         return np.zeros_like(nodes) if self.fixed_reasons else nodes
 
-    def missing(self, fork: Any, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
+    def shortfalls(self, fork: Any, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
         """Return details of pod i's unmet needs on the fork's node; by default, none beyond `reasons`."""
         return ()
 
@@ -209,20 +212,22 @@ class FilterPlugin(Plugin):
         return Status(self.codes[verdict], self.name, self.reasons(fork, verdict))
 
 
+@with_released_hooks
 class LocalFilter(FilterPlugin):
     """A filter that depends only on one node and its pods."""
 
     scope: ClassVar[Scope] = Scope.PODS
 
-    def judge(self, data: Any, state: "State", i: int, nodes: Nodes) -> Verdicts:
+    def filter_nodes(self, data: Any, state: "State", i: int, nodes: Nodes) -> Verdicts:
         """Return the verdicts of some nodes; uint8[len(nodes)]."""
         raise NotImplementedError
 
     def filter_all(self, data: Any, state: "State", i: int) -> Verdicts:
         """Return every node's verdict."""
-        return self.judge(data, state, i, slice(None))
+        return self.filter_nodes(data, state, i, slice(None))
 
 
+@with_released_hooks
 class StaticFilter(FilterPlugin):
     """A filter that depends only on the pod spec and the Nodes; its data is the array of verdicts."""
 
@@ -242,7 +247,7 @@ class StaticFilter(FilterPlugin):
 
     def pre_filter(self, state: "State", i: int) -> Any:
         """Return the verdicts, cached by pod class."""
-        cls = self.cluster.pods[i].but_claims  # the pod's class if ResourceClaims are ignored
+        cls = self.cluster.pods[i].cls_ignoring_claims  # the pod's class if ResourceClaims are ignored
         if cls not in self._by_class:
             self._by_class[cls] = self.verdicts(i)
         return self._by_class[cls]
@@ -266,14 +271,14 @@ class StaticFilter(FilterPlugin):
         _, i, n = fork
         return self.explain(i, n, verdict)
 
-    def lacking(self, i: int, n: int, verdict: int) -> tuple[Missing, ...]:
+    def node_shortfalls(self, i: int, n: int, verdict: int) -> tuple[Shortfall, ...]:
         """Return details of pod i's unmet needs on node n, given its verdict."""
         return ()
 
-    def missing(self, fork: Any, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
+    def shortfalls(self, fork: Any, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
         """Return details of the pod's unmet needs."""
         _, _, n = fork
-        return self.lacking(i, n, verdict)
+        return self.node_shortfalls(i, n, verdict)
 
 
 class ScorePlugin(Plugin):

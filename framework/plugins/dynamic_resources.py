@@ -26,15 +26,21 @@ from ...models.kubernetes.quantity import format_quantity
 from ..definitions import names
 from ..definitions.arrays import Bools, Ints
 from ..definitions.status import Code, Status
-from ..dra.allocation import Allocation, write
+from ..dra.allocation import Allocation, allocation_from_picks
 from ..dra.allocation_cache import ERROR, FAULTY, FITS, NO_FIT, TIMEOUT, AllocationCache, AllocatorResult
 from ..dra.claims import ClaimSpec
-from ..dra.extended import IN_MEMORY, claim_for, mapped_resources, offered, requested
+from ..dra.extended import (
+    IN_MEMORY,
+    claim_for,
+    device_backed_resources,
+    mapped_resources,
+    nodes_with_allocatable,
+)
 from ..dra.index import DeviceIndex, device_index
 from ..dra.pod_claims import ClaimProblem
 from ..dra.repeated_allocation import RepeatedAllocation
 from ..dra.search import AllocatorOptions
-from ..index.shortfalls import Missing
+from ..index.shortfalls import Shortfall
 from .base import FilterPlugin, ScorePlugin, Verdicts, default_normalize
 
 if TYPE_CHECKING:
@@ -136,7 +142,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
     """Rejects nodes on which the pod's claims are inaccessible or cannot be allocated."""
 
     name: ClassVar[str] = names.DYNAMIC_RESOURCES
-    in_turn: ClassVar[bool] = True
+    skips_rejected_nodes: ClassVar[bool] = True
     # By verdict: FITS, NO_FIT, _ELSEWHERE, TIMEOUT, ERROR, FAULTY.
     codes: ClassVar[tuple[Code, ...]] = (
         Code.SUCCESS,
@@ -158,7 +164,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
 
     # -- PreFilter --
 
-    def is_settled(self, i: int) -> bool:
+    def is_state_independent(self, i: int) -> bool:
         """Whether the pod has no claims, and requests no resource that devices may serve."""
         return self._index is None or not self._index.requests_devices(i)
 
@@ -171,7 +177,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             keys = [claim.key for claim in index.claims_of(i)]
         except ClaimProblem as problem:
             return self._reject(str(problem))
-        extended = requested(self.cluster, i)
+        extended = device_backed_resources(self.cluster, i)
         if not keys and not extended:
             return None
         unallocated_keys: list[str] = []
@@ -189,7 +195,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         groups = self._split_by_offered(index, i, [index.spec(key) for key in unallocated_keys], extended)
         return _PodClaimsState(i, tuple(unallocated_keys), allocated_claims, extended, stale, groups)
 
-    def refuses(self, i: int) -> bool:
+    def always_rejects(self, i: int) -> bool:
         """Whether the pod waits for claims that do not exist."""
         if self._index is None:
             return False
@@ -223,7 +229,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             for alternative in request.alternatives:
                 if alternative.selection is None:
                     return self._reject(
-                        f"request {alternative.result}: "
+                        f"request {alternative.result_name}: "
                         f"device class {alternative.device_class} does not exist"
                     )
         return None
@@ -265,7 +271,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         verdict = self._result(fork.pod, fork.state, fork.node).verdict
         return verdict or (_ELSEWHERE if self._unreachable(fork.pod, fork.node) else 0)
 
-    def permits(self, fork: _Fork) -> int:
+    def check_exactly(self, fork: _Fork) -> int:
         """Check whether the claims can be allocated on the node, even if the search would miss it."""
         verdict = self._result(fork.pod, fork.state, fork.node, permitted=True).verdict
         return verdict or (_ELSEWHERE if self._unreachable(fork.pod, fork.node) else 0)
@@ -281,11 +287,11 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             return (REASON_STALE,)
         return (_REASONS[verdict],)
 
-    def missing(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
+    def shortfalls(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
         """Report the claims that the node cannot access or cannot allocate."""
         if verdict == _ELSEWHERE:
             return tuple(
-                Missing(
+                Shortfall(
                     key, f"the devices of claim {key} are not accessible from this node", facts={"claim": key}
                 )
                 for key in self._unreachable(fork.pod, fork.node)
@@ -294,9 +300,9 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         if verdict != NO_FIT or fork.pod.stale or not unallocated:
             return ()
         text = f"not enough free devices on this node for {', '.join(unallocated)}"
-        return (Missing("devices", text, facts={"claims": unallocated}), *self._exhausted(fork))
+        return (Shortfall("devices", text, facts={"claims": unallocated}), *self._exhausted(fork))
 
-    def _exhausted(self, fork: _Fork) -> Iterator[Missing]:
+    def _exhausted(self, fork: _Fork) -> Iterator[Shortfall]:
         """Yield each shared counter of partitionable devices that by itself keeps the claims off the node."""
         assert fork.state.claims is not None
         cache = fork.pod.cache_of(fork.node)
@@ -305,7 +311,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         for label, value, left in cache.exhausted(fork.state.claims, fork.node):
             text = f"counter {label} has {format_quantity(left)} of {format_quantity(value)} left: too little"
             facts = {"counter": label, "left": format_quantity(left), "value": format_quantity(value)}
-            yield Missing("counter", text, facts=facts)
+            yield Shortfall("counter", text, facts=facts)
 
     def _unreachable(self, data: _PodClaimsState, n: int) -> list[str]:
         """Return the allocated claims whose devices node n cannot access."""
@@ -336,7 +342,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         # Each entry is (some nodes, the resources that they do not offer). Each resource splits every entry.
         divided: list[tuple[Bools, tuple[str, ...]]] = [(self._all_nodes, ())]
         for resource in extended:
-            is_offered = offered(self.cluster, resource)
+            is_offered = nodes_with_allocatable(self.cluster, resource)
             divided = [
                 part
                 for nodes, missing in divided
@@ -364,7 +370,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             cache = self._caches[key] = AllocationCache(index.inventory, specs, options)
         return cache
 
-    def repeats(self, data: _PodClaimsState) -> RepeatedAllocation | None:
+    def repetition_counter(self, data: _PodClaimsState) -> RepeatedAllocation | None:
         """Return a counter of how often the pod's claims fit on nodes; None unless all are unallocated."""
         allocation_cache = data.node_groups[0].cache
         if data.allocated or data.extended or allocation_cache is None or self._index is None:
@@ -380,7 +386,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
 
     def may_prefer(self, i: int) -> bool:
         """Whether the pod has claims, or requests a resource that devices may serve."""
-        return not self.is_settled(i)
+        return not self.is_state_independent(i)
 
     def pre_score(self, state: "State", i: int, nodes: Ints) -> _PodClaimsState | tuple[()]:
         """Return the PreFilter state; a pod without claims has none, but is still scored."""
@@ -402,7 +408,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             return np.full(len(nodes), allocated_score, dtype=np.int64)
         scores = [
             sum(
-                _claim_score(spec, [pick.alternative.result for pick in picks])
+                _claim_score(spec, [pick.alternative.result_name for pick in picks])
                 for spec, picks in zip(specs, self._result(data, state, n).picks, strict=False)
             )
             for n in nodes.tolist()
@@ -426,7 +432,10 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             result = self._result(data, state, n, permitted=True)
         name = self.cluster.node_names[n]
         keys = (*data.unallocated, f"{self.cluster.pods[i].key}-extended-resources")
-        return {key: write(key, picks, name) for key, picks in zip(keys, result.picks, strict=False)}
+        return {
+            key: allocation_from_picks(key, picks, name)
+            for key, picks in zip(keys, result.picks, strict=False)
+        }
 
     def post_filter(
         self, data: _PodClaimsState, state: "State", i: int, rejected: Sequence[int]
@@ -468,5 +477,5 @@ def _claim_score(spec: ClaimSpec, allocated: Sequence[str]) -> int:
         for request in spec.requests
         if request.prioritized
         for place, alternative in enumerate(request.alternatives)
-        if alternative.result in allocated
+        if alternative.result_name in allocated
     )

@@ -8,7 +8,7 @@ The filter uses three counts, each per domain of a topology key:
 
 A `Matcher` selects the pods that a count includes, and `State.tally` sums them by domain. The *carriers* of a
 term are the existing pods that have it. Rules are cached for each class of equivalent pods
-(`PodInfo.but_claims`), and matchers look up a pod by its `unit`, the class of pods that count alike.
+(`PodInfo.cls_ignoring_claims`), and matchers look up a pod by its `unit`, the class of pods that count alike.
 
 `base` describes the methods. `i` is the pod being scheduled and `n` a node. A *verdict* is 0 if the node
 passes, and otherwise selects a reason. A *fork* is the filter's data for one node, on which preemption adds
@@ -30,7 +30,7 @@ from ..definitions.domains import Domains
 from ..definitions.status import Code
 from ..index.affinity import AffinityTerm
 from ..index.matchers import Matcher
-from ..index.shortfalls import Missing, label_of, named, selected
+from ..index.shortfalls import Shortfall, describe_selector, format_label, format_pod_names
 from ..rules.affinity import matches_all
 from ..rules.affinity_groups import TermKind, matching_term_groups, term_matcher
 from .base import MAX_NODE_SCORE, FilterPlugin, Nodes, ScorePlugin, Verdicts
@@ -135,12 +135,12 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         self._preferences_by_class: dict[int, list[_PreferredTerm]] = {}
 
     def _rules(self, i: int) -> _Rules | None:
-        cls = self.cluster.pods[i].but_claims
+        cls = self.cluster.pods[i].cls_ignoring_claims
         if cls not in self._by_class:
             self._by_class[cls] = _make_rules(self.cluster, i)
         return self._by_class[cls]
 
-    def is_settled(self, i: int) -> bool:
+    def is_state_independent(self, i: int) -> bool:
         """Whether the pod has no required terms, and no other pod's anti-affinity can match it."""
         return self._rules(i) is None
 
@@ -173,12 +173,12 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         """Return every node's verdict."""
         return _verdicts(data, slice(None), self.cluster.n_nodes, lambda _: 0)
 
-    def judge_after(self, data: _Counts, nodes: Ints, pods: Ints, at: Ints, by: Ints) -> Verdicts:
+    def filter_after_changes(self, data: _Counts, nodes: Ints, pods: Ints, at: Ints, by: Ints) -> Verdicts:
         """Filter some nodes as if pods were added to them or removed.
 
         `pods[m]` is added to node `nodes[at[m]]` if `by[m]` is 1, and removed from it if `by[m]` is -1.
         """
-        units = self.cluster.unit_of[pods]
+        units = self.cluster.count_class_of[pods]
 
         def added(rule: _Rule) -> Ints:
             weights = by * rule.matcher.weights_of(units)
@@ -209,14 +209,14 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         self._change(fork, j, -1)
 
     def _change(self, fork: _Fork, j: int, by: int) -> None:
-        unit = self.cluster.pods[j].unit
+        unit = self.cluster.pods[j].count_class
         rules = fork.counts.rules
         for k, rule in enumerate(rules.existing):
-            fork.existing[k] += by * rule.matcher.by_unit.get(unit, 0)
+            fork.existing[k] += by * rule.matcher.weight_by_count_class.get(unit, 0)
         for k, rule in enumerate(rules.anti_affinity):
-            fork.anti_affinity[k] += by * rule.matcher.by_unit.get(unit, 0)
+            fork.anti_affinity[k] += by * rule.matcher.weight_by_count_class.get(unit, 0)
         if rules.affinity is not None:
-            fork.affinity += by * rules.affinity.matcher.by_unit.get(unit, 0)
+            fork.affinity += by * rules.affinity.matcher.weight_by_count_class.get(unit, 0)
 
     def check(self, fork: _Fork) -> int:
         """Return the node's verdict, with the same precedence as `_verdicts`."""
@@ -250,11 +250,11 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         """Return the reason for a verdict."""
         return (_REASONS[verdict],)
 
-    def missing(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
+    def shortfalls(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
         """Report every unsatisfied term, both the pod's own and those of existing pods."""
         cluster, n = self.cluster, fork.node
         terms = cluster.pods[i].terms
-        shortfalls: list[Missing] = []
+        shortfalls: list[Shortfall] = []
         for term in terms.required_affinity:
             shortfalls += self._unmet_affinity(fork, term, state, i)
         for term in terms.required_anti_affinity:
@@ -276,31 +276,35 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         nodes = state.node_of[pods]
         return sorted(pods[(nodes >= 0) & (ids[nodes] == ids[n])].tolist())
 
-    def _unmet_affinity(self, fork: _Fork, term: AffinityTerm, state: "State", i: int) -> list[Missing]:
+    def _unmet_affinity(self, fork: _Fork, term: AffinityTerm, state: "State", i: int) -> list[Shortfall]:
         n, key, terms = fork.node, term.topology_key, self.cluster.pods[i].terms.required_affinity
-        domain = label_of(self.cluster.nodes[n].metadata.labels, key)
-        facts = {"topologyKey": key, "selector": selected(term.selector)}
+        domain = format_label(self.cluster.nodes[n].metadata.labels, key)
+        facts = {"topologyKey": key, "selector": describe_selector(term.selector)}
         if self.cluster.domains(key).ids[n] < 0:
-            return [Missing(key, f"the node has no label {key}", facts=facts)]
+            return [Shortfall(key, f"the node has no label {key}", facts=facts)]
         is_first_of_group = fork.counts.rules.self_match and not fork.counts.total_matches
         if is_first_of_group or self._in_domain(term_matcher(self.cluster, *terms), n, key, state):
             return []
-        subject = "no pod that matches all terms" if len(terms) > 1 else f"no pod {selected(term.selector)}"
-        return [Missing(key, f"{subject} in {domain}", facts=facts)]
+        subject = (
+            "no pod that matches all terms"
+            if len(terms) > 1
+            else f"no pod {describe_selector(term.selector)}"
+        )
+        return [Shortfall(key, f"{subject} in {domain}", facts=facts)]
 
-    def _unmet_anti_affinity(self, n: int, key: str, pods: list[int], why: str) -> list[Missing]:
+    def _unmet_anti_affinity(self, n: int, key: str, pods: list[int], why: str) -> list[Shortfall]:
         if not pods:
             return []
-        domain = label_of(self.cluster.nodes[n].metadata.labels, key)
+        domain = format_label(self.cluster.nodes[n].metadata.labels, key)
         facts = {"topologyKey": key, "pods": [self.cluster.pods[j].key for j in pods]}
-        return [Missing(key, f"{named(self.cluster, pods)} in {domain}{why}", facts=facts)]
+        return [Shortfall(key, f"{format_pod_names(self.cluster, pods)} in {domain}{why}", facts=facts)]
 
     def may_prefer(self, i: int) -> bool:
         """Whether there is a preferred term that the pod carries or matches."""
         return bool(self._preferences(i))
 
     def _preferences(self, i: int) -> list[_PreferredTerm]:
-        cls = self.cluster.pods[i].but_claims
+        cls = self.cluster.pods[i].cls_ignoring_claims
         preferences = self._preferences_by_class.get(cls)
         if preferences is None:
             preferences = self._preferences_by_class[cls] = list(_preferences(self.cluster, i, self._args))
@@ -390,7 +394,7 @@ def _make_rules(cluster: "Cluster", i: int) -> _Rules | None:
     if affinity_domains:
         matcher_of_all_terms = term_matcher(cluster, *terms.required_affinity)
         # The sum of no matchers matches no pod.
-        affinity = _Rule(affinity_domains[0], matcher_of_all_terms or cluster.units.sum_of(()))
+        affinity = _Rule(affinity_domains[0], matcher_of_all_terms or cluster.matchers.sum_of(()))
     anti_affinity: dict[str, list[Matcher]] = {}
     for term in terms.required_anti_affinity:
         matcher = term_matcher(cluster, term)
@@ -407,7 +411,7 @@ def _make_rules(cluster: "Cluster", i: int) -> _Rules | None:
 
 def _rules_by_key(cluster: "Cluster", matchers: dict[str, list[Matcher]]) -> list[_Rule]:
     """Return one rule for each topology key. Only zero counts pass, so its matchers can be summed."""
-    return [_Rule(cluster.domains(key), cluster.units.sum_of(each)) for key, each in matchers.items()]
+    return [_Rule(cluster.domains(key), cluster.matchers.sum_of(each)) for key, each in matchers.items()]
 
 
 def _count(state: "State", rule: _Rule) -> Ints:

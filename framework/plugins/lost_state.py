@@ -19,7 +19,7 @@ from ..definitions import names
 from ..definitions.arrays import Ints
 from ..definitions.default_plugins import PRE_FILTER
 from ..definitions.status import Code, Status
-from ..index.shortfalls import Missing
+from ..index.shortfalls import Shortfall
 from .base import Plugin, Scope, ScorePlugin, StaticFilter, Verdicts
 from .node_affinity import NodeAffinity
 
@@ -80,10 +80,10 @@ class NodeByNode(StaticFilter):
             return result.reasons
         return self._plugin.explain(i, n, verdict)
 
-    def lacking(self, i: int, n: int, verdict: int) -> tuple[Missing, ...]:
+    def node_shortfalls(self, i: int, n: int, verdict: int) -> tuple[Shortfall, ...]:
         """Return the plugin's details for the node."""
         result = self._plugin.verdicts(i)
-        return () if isinstance(result, Status) else self._plugin.lacking(i, n, verdict)
+        return () if isinstance(result, Status) else self._plugin.node_shortfalls(i, n, verdict)
 
 
 class LostScore(ScorePlugin):

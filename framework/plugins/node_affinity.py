@@ -20,7 +20,7 @@ from ..definitions.arrays import Bools, Ints
 from ..definitions.status import Code, Status
 from ..index.caches import Dependency, cached
 from ..index.node_selection import required_mask, selector_mask, term_mask
-from ..index.shortfalls import Missing, condition, label_of
+from ..index.shortfalls import Shortfall, format_condition, format_label
 from .base import ScorePlugin, StaticFilter, Verdicts, default_normalize
 
 if TYPE_CHECKING:
@@ -73,7 +73,7 @@ class NodeAffinity(StaticFilter, ScorePlugin):
         """Report whether the pod's or the profile's affinity failed."""
         return (REASON_ADDED if verdict == _ADDED else REASON,)
 
-    def lacking(self, i: int, n: int, verdict: int) -> tuple[Missing, ...]:
+    def node_shortfalls(self, i: int, n: int, verdict: int) -> tuple[Shortfall, ...]:
         """List the requirements that the node fails, in the nodeSelector and in the closest affinity term."""
         spec, name = self.cluster.pods[i].pod.spec, self.cluster.node_names[n]
         labels = {**self.cluster.nodes[n].metadata.labels, _NAME: name}
@@ -88,10 +88,10 @@ class NodeAffinity(StaticFilter, ScorePlugin):
         if selector is not None and not selector.compiled.matches(labels, name):
             failed += _nearest(selector.compiled.terms, labels)
         return tuple(
-            Missing(
+            Shortfall(
                 item.key,
-                f"{condition(item)} required, the node has {label_of(labels, item.key)}",
-                facts={"wanted": condition(item), "node": labels.get(item.key)},
+                f"{format_condition(item)} required, the node has {format_label(labels, item.key)}",
+                facts={"wanted": format_condition(item), "node": labels.get(item.key)},
             )
             for item in failed
         )

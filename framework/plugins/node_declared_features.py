@@ -9,7 +9,7 @@ import numpy as np
 
 from ..definitions import names
 from ..index.declared_features import required_features
-from ..index.shortfalls import Missing
+from ..index.shortfalls import Shortfall
 from .base import StaticFilter, Verdicts
 
 REASON: Final = "node(s) didn't match Pod's required features"
@@ -32,11 +32,11 @@ class NodeDeclaredFeatures(StaticFilter):
         """Return the reason."""
         return (REASON,)
 
-    def lacking(self, i: int, n: int, verdict: int) -> tuple[Missing, ...]:
+    def node_shortfalls(self, i: int, n: int, verdict: int) -> tuple[Shortfall, ...]:
         """Return the features that are missing."""
         declared = self.cluster.nodes[n].status.declared_features
         undeclared = sorted(required_features(self.cluster.pods[i].pod.spec).difference(declared))
         return tuple(
-            Missing(f"feature {name}", f"the node does not declare {name}", facts={"feature": name})
+            Shortfall(f"feature {name}", f"the node does not declare {name}", facts={"feature": name})
             for name in undeclared
         )

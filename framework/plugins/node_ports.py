@@ -18,7 +18,7 @@ from ..definitions.status import Code
 from ..index.caches import Dependency, cached
 from ..index.matchers import Matcher
 from ..index.ports import HostPort, conflict
-from ..index.shortfalls import Missing, named
+from ..index.shortfalls import Shortfall, format_pod_names
 from .base import LocalFilter, Nodes, Verdicts
 
 if TYPE_CHECKING:
@@ -52,7 +52,7 @@ class NodePorts(LocalFilter):
     fixed_reasons: ClassVar[bool] = True
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, Code.UNSCHEDULABLE)
 
-    def is_settled(self, i: int) -> bool:
+    def is_state_independent(self, i: int) -> bool:
         """Whether the pod has no host ports."""
         return not self.cluster.pods[i].ports
 
@@ -64,21 +64,21 @@ class NodePorts(LocalFilter):
         matcher = port_matcher(self.cluster, ports)
         return _PortConflicts(matcher, state.counts(matcher))
 
-    def missing(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
+    def shortfalls(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
         """Name each occupied port and the pod that uses it."""
         cluster = self.cluster
         with_ports = [j for j in state.pods_on(fork.node) if cluster.pods[j].ports]
-        shortfalls: list[Missing] = []
+        shortfalls: list[Shortfall] = []
         for port in sorted(cluster.pods[i].ports):
             holders = [j for j in with_ports if conflict((port,), cluster.pods[j].ports)]
             if holders:
                 name = f"{port.port}/{port.protocol}"
-                text = f"host port {name} is taken by {named(cluster, holders)}"
+                text = f"host port {name} is taken by {format_pod_names(cluster, holders)}"
                 facts = {"port": port.port, "pods": [cluster.pods[j].key for j in holders]}
-                shortfalls.append(Missing(f"host port {name}", text, facts=facts))
+                shortfalls.append(Shortfall(f"host port {name}", text, facts=facts))
         return tuple(shortfalls)
 
-    def judge(self, data: _PortConflicts, state: "State", i: int, nodes: Nodes) -> Verdicts:
+    def filter_nodes(self, data: _PortConflicts, state: "State", i: int, nodes: Nodes) -> Verdicts:
         """Return the verdicts of some nodes."""
         return (data.conflicts[nodes] > 0).astype(np.uint8)
 
@@ -90,19 +90,21 @@ class NodePorts(LocalFilter):
         """Return which pods hold one of the ports."""
         return self.cluster.matched_pods(data.matcher)
 
-    def judge_after(self, data: _PortConflicts, nodes: Ints, pods: Ints, at: Ints, by: Ints) -> Verdicts:
+    def filter_after_changes(
+        self, data: _PortConflicts, nodes: Ints, pods: Ints, at: Ints, by: Ints
+    ) -> Verdicts:
         """Filter some nodes after each of `pods` is added (`by` is 1) or removed (-1) on `nodes[at]`."""
         conflicts = data.conflicts[nodes]
-        np.add.at(conflicts, at, by * data.matcher.weights_of(self.cluster.unit_of[pods]))
+        np.add.at(conflicts, at, by * data.matcher.weights_of(self.cluster.count_class_of[pods]))
         return (conflicts > 0).astype(np.uint8)
 
     def add(self, fork: _Fork, j: int) -> None:
         """Count pod j."""
-        fork.conflicts += fork.matcher.by_unit.get(self.cluster.pods[j].unit, 0)
+        fork.conflicts += fork.matcher.weight_by_count_class.get(self.cluster.pods[j].count_class, 0)
 
     def remove(self, fork: _Fork, j: int) -> None:
         """Stop counting pod j."""
-        fork.conflicts -= fork.matcher.by_unit.get(self.cluster.pods[j].unit, 0)
+        fork.conflicts -= fork.matcher.weight_by_count_class.get(self.cluster.pods[j].count_class, 0)
 
     def check(self, fork: _Fork) -> int:
         """Return the node's verdict."""
@@ -119,16 +121,16 @@ def port_matcher(cluster: "Cluster", ports: frozenset[HostPort]) -> Matcher:
     def weigh() -> dict[int, int]:
         holders = _pods_by_port(cluster)
         candidates = (cluster.pods[j] for port in ports for j in holders.get(port.port, ()))
-        return {info.unit: 1 for info in candidates if conflict(ports, info.ports)}
+        return {info.count_class: 1 for info in candidates if conflict(ports, info.ports)}
 
-    return cluster.units.get(("ports", ports), weigh)
+    return cluster.matchers.get(("ports", ports), weigh)
 
 
 @cached(Dependency.STRUCTURE)
 def _pods_by_port(cluster: "Cluster") -> dict[int, list[int]]:
     """Return, for each host port number, a pod of each count class that uses it."""
     holders: dict[int, list[int]] = {}
-    for j in cluster.unit_pods:
+    for j in cluster.count_class_representatives:
         for used in cluster.pods[j].ports:
             holders.setdefault(used.port, []).append(j)
     return holders

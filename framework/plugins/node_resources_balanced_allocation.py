@@ -51,7 +51,7 @@ class NodeResourcesBalancedAllocation(ScorePlugin):
             )
         return self._scored[request]
 
-    def by_load(self, data: ScoredResources) -> bool:
+    def depends_only_on_load(self, data: ScoredResources) -> bool:
         """Return True: the score depends only on a node's load."""
         return True
 

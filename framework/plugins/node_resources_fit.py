@@ -20,15 +20,15 @@ import numpy as np
 
 from ...models.errors import KubestowError
 from ...models.kubernetes.config import NodeResourcesFitArgs, PluginArgs, UtilizationShapePoint
-from ...models.kubernetes.requests import extended_resource
+from ...models.kubernetes.requests import is_extended_resource
 from ..definitions import names
 from ..definitions.arrays import Ints
-from ..definitions.resources import Rows, block, rows_of
+from ..definitions.resources import Rows, rows_of, submatrix
 from ..definitions.status import Code
 from ..dra.extended import mapped_resources
-from ..dra.extended import offered as nodes_that_offer
+from ..dra.extended import nodes_with_allocatable as nodes_that_offer
 from ..index.caches import Dependency, cached
-from ..index.shortfalls import Missing, short_of
+from ..index.shortfalls import Shortfall, short_of
 from ..rules.scored_resources import Amounts, ScoredResources
 from .base import MAX_NODE_SCORE, LocalFilter, Nodes, ScorePlugin, Verdicts
 
@@ -109,7 +109,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
             )
         return requests
 
-    def is_settled(self, i: int) -> bool:
+    def is_state_independent(self, i: int) -> bool:
         """Return True: PreFilter does not depend on the state."""
         return True
 
@@ -117,28 +117,30 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         demand: Amounts = np.array(amounts, dtype=self.cluster.dtype).reshape(-1, 1)
         return ResourceRequests(rows, amounts, served, rows_of(rows), demand)
 
-    def by_load(self, data: ResourceRequests | ScoredResources) -> bool:
+    def depends_only_on_load(self, data: ResourceRequests | ScoredResources) -> bool:
         """Whether the result depends only on a node's allocatable and requested amounts, not on DRA."""
         return isinstance(data, ScoredResources) or not any(data.served)
 
-    def judge(self, data: ResourceRequests, state: "State", i: int, nodes: Nodes) -> Verdicts:
+    def filter_nodes(self, data: ResourceRequests, state: "State", i: int, nodes: Nodes) -> Verdicts:
         """Return the verdicts of some nodes."""
         return self._verdicts(
-            data, nodes, block(state.requested, data.row_index, nodes), state.pod_count[nodes]
+            data, nodes, submatrix(state.requested, data.row_index, nodes), state.pod_count[nodes]
         )
 
     def filter_with_nominees(
         self, data: ResourceRequests, state: "State", nodes: Nodes, expected: "NominatedUsage"
     ) -> Verdicts:
         """Filter some nodes as if their nominated pods were present."""
-        used = block(state.requested, data.row_index, nodes) + block(expected.usage, data.row_index, nodes)
+        used = submatrix(state.requested, data.row_index, nodes) + submatrix(
+            expected.usage, data.row_index, nodes
+        )
         return self._verdicts(data, nodes, used, state.pod_count[nodes] + expected.count[nodes])
 
     def _verdicts(self, data: ResourceRequests, nodes: Nodes, used: Amounts, pods: Ints) -> Verdicts:
         """Return the verdicts of some nodes, given the resources `used` and the number of `pods` on each."""
         cluster = self.cluster
         full = pods >= cluster.allowed_pods[nodes]
-        allocatable = block(cluster.allocatable, data.row_index, nodes)
+        allocatable = submatrix(cluster.allocatable, data.row_index, nodes)
         short = np.asarray(data.demand > allocatable - used, dtype=np.bool_)
         oversized = np.asarray(data.demand > allocatable, dtype=np.bool_)
         if any(data.served):
@@ -226,15 +228,15 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         """Return a key that is equal for nodes with equal shortages: a bit mask, or else the node's index."""
         if any(data.served) or len(data.rows) > _MAX_MASK_RESOURCES:
             return nodes
-        allocatable = block(self.cluster.allocatable, data.row_index, nodes)
-        free = allocatable - block(state.requested, data.row_index, nodes)
+        allocatable = submatrix(self.cluster.allocatable, data.row_index, nodes)
+        free = allocatable - submatrix(state.requested, data.row_index, nodes)
         short = np.vstack((data.demand > free, state.pod_count[nodes] >= self.cluster.allowed_pods[nodes]))
         return np.asarray((1 << np.arange(len(short))) @ short, dtype=np.int64)
 
-    def missing(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
+    def shortfalls(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
         """Report every shortage with its amounts."""
         cluster, n = self.cluster, fork.node
-        shortfalls: list[Missing] = []
+        shortfalls: list[Shortfall] = []
         if fork.slots < 1:
             shortfalls.append(short_of("pods", 1, fork.slots, int(cluster.allowed_pods[n])))
         for r, amount, free in zip(fork.requests.rows, fork.requests.amounts, fork.free, strict=True):
@@ -284,12 +286,12 @@ def checked_resources(cluster: "Cluster", fit: NodeResourcesFitArgs) -> list[boo
     """Return whether the plugin checks each resource of the cluster; extended ones may be ignored."""
     ignored, groups = set(fit.ignored_resources), set(fit.ignored_resource_groups)
     return [
-        not (extended_resource(name) and (name in ignored or name.split("/")[0] in groups))
+        not (is_extended_resource(name) and (name in ignored or name.split("/")[0] in groups))
         for name in cluster.resources
     ]
 
 
-@cached(Dependency.NODES, key=lambda cluster, i: cluster.pods[i].but_claims)
+@cached(Dependency.NODES, key=lambda cluster, i: cluster.pods[i].cls_ignoring_claims)
 def resource_demand(cluster: "Cluster", i: int) -> tuple[int, ...] | None:
     """Return the free capacity that pod i needs, by cluster resource; 0 for ignored resources.
 

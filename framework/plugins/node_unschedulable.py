@@ -11,7 +11,7 @@ import numpy as np
 from ...models.kubernetes.node import Taint
 from ..definitions import names
 from ..definitions.arrays import Ints
-from ..index.shortfalls import Missing
+from ..index.shortfalls import Shortfall
 from ..index.taints import tolerates
 from .base import StaticFilter, Verdicts
 
@@ -38,7 +38,7 @@ class NodeUnschedulable(StaticFilter):
         """The verdicts for pods that do not tolerate cordons."""
         return self.cluster.cordoned.astype(np.uint8)
 
-    def follow_taints(self, nodes: Ints) -> None:
+    def update_taints(self, nodes: Ints) -> None:
         """Update the cached verdicts of the nodes that were cordoned or uncordoned."""
         self._cordon_verdicts[nodes] = self.cluster.cordoned[nodes]
 
@@ -46,6 +46,6 @@ class NodeUnschedulable(StaticFilter):
         """Report that the node is cordoned."""
         return (REASON,)
 
-    def lacking(self, i: int, n: int, verdict: int) -> tuple[Missing, ...]:
+    def node_shortfalls(self, i: int, n: int, verdict: int) -> tuple[Shortfall, ...]:
         """Report that `spec.unschedulable` is set."""
-        return (Missing("spec.unschedulable", "the node is cordoned"),)
+        return (Shortfall("spec.unschedulable", "the node is cordoned"),)

@@ -18,7 +18,7 @@ and removes other pods (`j`).
 
 Only exclusive CSI volumes always change a node's count when their pod arrives or leaves. The others are
 *irregular*: shared volumes, and those of in-tree plugins, which count only on nodes that have migrated to
-CSI. The vectorised methods `as_capacity` and `judge_after` need special cases for them.
+CSI. The vectorised methods `as_capacity` and `filter_after_changes` need special cases for them.
 
 Source: kube-scheduler plugins/nodevolumelimits/csi.go.
 """
@@ -32,7 +32,7 @@ import numpy as np
 
 from ..definitions import names
 from ..definitions.status import Code
-from ..index.shortfalls import Missing
+from ..index.shortfalls import Shortfall
 from ..volumes.attachments import Attached, PodAttachments, attachments_of
 from ..volumes.pod_volumes import volume_counts, with_volumes
 from .base import FilterPlugin, NodeCapacity, Verdicts
@@ -96,7 +96,7 @@ class NodeVolumeLimits(FilterPlugin):
     name: ClassVar[str] = names.NODE_VOLUME_LIMITS
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, Code.UNSCHEDULABLE, Code.UNSCHEDULABLE)
 
-    def is_settled(self, i: int) -> bool:
+    def is_state_independent(self, i: int) -> bool:
         """Whether the pod has no volumes."""
         return not self.cluster.pods[i].pod.spec.volumes
 
@@ -104,7 +104,7 @@ class NodeVolumeLimits(FilterPlugin):
         """Return the pod's volumes of drivers with a limit; skip a pod that has none."""
         if state.volumes is None:
             return None
-        pod_volumes = attachments_of(self.cluster).of_pod(i)
+        pod_volumes = attachments_of(self.cluster).exclusive_and_shared(i)
         return _Incoming(pod_volumes, state, i) if pod_volumes.exclusive or pod_volumes.shared else None
 
     def filter_all(self, data: _Incoming, state: "State", i: int) -> Verdicts:
@@ -113,9 +113,9 @@ class NodeVolumeLimits(FilterPlugin):
         attachments = attachments_of(self.cluster)
         new: dict[str, Ints] = {}
         for driver, plugin, count in data.volumes.exclusive:
-            new[driver] = new.get(driver, 0) + count * attachments.counts(plugin)
+            new[driver] = new.get(driver, 0) + count * attachments.nodes_that_count(plugin)
         for volume in data.volumes.shared:
-            counts = attachments.counts(volume.plugin).astype(np.int64)
+            counts = attachments.nodes_that_count(volume.plugin).astype(np.int64)
             counts[list(state.volumes.attached.get(volume.identity, ()))] = 0
             new[volume.driver] = new.get(volume.driver, 0) + counts
         full = np.zeros(self.cluster.n_nodes, dtype=np.bool_)
@@ -125,9 +125,9 @@ class NodeVolumeLimits(FilterPlugin):
         verdicts[self._lacks_driver(data.volumes)] = _ABSENT
         return verdicts
 
-    def possible(self, i: int) -> "Bools | None":
+    def possible_nodes(self, i: int) -> "Bools | None":
         """Return the nodes on which every driver is installed that must be; None for all."""
-        absent = self._lacks_driver(attachments_of(self.cluster).of_pod(i))
+        absent = self._lacks_driver(attachments_of(self.cluster).exclusive_and_shared(i))
         return ~absent if absent.any() else None
 
     def _lacks_driver(self, data: PodAttachments) -> "Bools":
@@ -137,7 +137,7 @@ class NodeVolumeLimits(FilterPlugin):
         pod_volumes = [(driver, plugin) for driver, plugin, _ in data.exclusive]
         for driver, plugin in (*pod_volumes, *((v.driver, v.plugin) for v in data.shared)):
             if driver in attachments.absent:
-                mask |= attachments.absent[driver] & attachments.counts(plugin)
+                mask |= attachments.absent[driver] & attachments.nodes_that_count(plugin)
         return mask
 
     def fork(self, data: _Incoming, state: "State", i: int, n: int) -> _Fork:
@@ -170,7 +170,7 @@ class NodeVolumeLimits(FilterPlugin):
         cluster = self.cluster
         # Each pod's number of exclusive CSI volumes by driver, and of irregular volumes.
         exclusive, irregular = attachments_of(cluster).exclusive_volumes
-        nominated, nodes = state.nominations.among(i, with_volumes(cluster).nonzero()[0])
+        nominated, nodes = state.nominations.competitors_among(i, with_volumes(cluster).nonzero()[0])
 
         def arriving(amounts: "Ints") -> "Ints":
             """Sum an amount per pod over each node's nominated pods."""
@@ -209,7 +209,9 @@ class NodeVolumeLimits(FilterPlugin):
         headroom[self._lacks_driver(data.volumes)] = -1
         return headroom
 
-    def judge_after(self, data: _Incoming, nodes: "Ints", pods: "Ints", at: "Ints", by: "Ints") -> Verdicts:
+    def filter_after_changes(
+        self, data: _Incoming, nodes: "Ints", pods: "Ints", at: "Ints", by: "Ints"
+    ) -> Verdicts:
         """Return the verdicts of `nodes` after adding and removing pods.
 
         `pods[m]` is added to node `nodes[at[m]]` if `by[m]` is 1, and removed from it if `by[m]` is -1.
@@ -251,14 +253,14 @@ class NodeVolumeLimits(FilterPlugin):
         """Attach the volumes of pod j."""
         for volume, before in self._relevant_volumes(fork, j):
             fork.changed[volume.identity] = before + 1
-            if not before and not attachments_of(self.cluster).is_held(volume, fork.node):
+            if not before and not attachments_of(self.cluster).has_attachment_on(volume, fork.node):
                 fork.counts[volume.driver] += 1
 
     def remove(self, fork: _Fork, j: int) -> None:
         """Detach the volumes that only pod j used."""
         for volume, before in self._relevant_volumes(fork, j):
             fork.changed[volume.identity] = before - 1
-            if before == 1 and not attachments_of(self.cluster).is_held(volume, fork.node):
+            if before == 1 and not attachments_of(self.cluster).has_attachment_on(volume, fork.node):
                 fork.counts[volume.driver] -= 1
 
     def _relevant_volumes(self, fork: _Fork, j: int) -> list[tuple[Attached, int]]:
@@ -266,7 +268,7 @@ class NodeVolumeLimits(FilterPlugin):
         attachments = attachments_of(self.cluster)
         return [
             (volume, fork.users(volume))
-            for volume in attachments.of(j)
+            for volume in attachments.limited_volumes(j)
             if volume.driver in fork.counts and attachments.counts_on(volume.plugin, fork.node)
         ]
 
@@ -287,21 +289,21 @@ class NodeVolumeLimits(FilterPlugin):
                 new[volume.driver] = new.get(volume.driver, 0) + 1
         return new
 
-    def missing(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
+    def shortfalls(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
         """Return each driver's number of excess volumes, or the missing drivers."""
         if verdict == _ABSENT:
             return tuple(
-                Missing(driver, f"the driver {driver} is not installed here", facts={"driver": driver})
+                Shortfall(driver, f"the driver {driver} is not installed here", facts={"driver": driver})
                 for driver in fork.absent
             )
-        shortfalls: list[Missing] = []
+        shortfalls: list[Shortfall] = []
         for driver, count in sorted(self._new_volumes(fork).items()):
             attached, limit = fork.counts[driver], fork.limits[driver]
             over = attached + count - limit
             if over > 0:
                 text = f"{count} more volumes of {driver}, {attached} of {limit} attached: {over} too many"
                 facts = {"driver": driver, "wanted": count, "attached": attached, "limit": limit}
-                shortfalls.append(Missing(driver, text, over / count, facts))
+                shortfalls.append(Shortfall(driver, text, over / count, facts))
         return tuple(shortfalls)
 
     def reason_keys(self, data: _Incoming, state: "State", nodes: "Ints") -> "Ints":

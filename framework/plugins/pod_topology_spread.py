@@ -14,8 +14,8 @@ and removes other pods (`j`).
 
 Those nodes are *eligible*. A `_Rule` holds the fixed part of a hard constraint, and a `_Count` adds the
 current counts. Soft constraints (`_SoftRule`) only score. Rules are cached for each class of equivalent pods
-(`PodInfo.but_claims`). A `Matcher` selects the pods to count, and `Bins` maps the eligible nodes to their
-domains.
+(`PodInfo.cls_ignoring_claims`). A `Matcher` selects the pods to count, and `Bins` maps the eligible nodes to
+their domains.
 
 Source: kube-scheduler 1.34.1 plugins/podtopologyspread (filtering.go, scoring.go).
 """
@@ -35,7 +35,7 @@ from ..definitions.domains import Bins, Domains
 from ..definitions.status import Code
 from ..index.caches import Dependency, cached
 from ..index.matchers import Matcher
-from ..index.shortfalls import Missing
+from ..index.shortfalls import Shortfall
 from ..rules import spread
 from .base import MAX_NODE_SCORE, FilterPlugin, ScorePlugin, Verdicts
 
@@ -192,14 +192,14 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         self._soft_by_class: dict[int, _SoftRules | None] = {}
 
     def _rules(self, i: int) -> list[_Rule]:
-        claimless_class = self.cluster.pods[i].but_claims
+        claimless_class = self.cluster.pods[i].cls_ignoring_claims
         rules = self._by_class.get(claimless_class)
         if rules is None:
             constraints = spread.hard_constraints(self.cluster, i)
             rules = self._by_class[claimless_class] = [_make_rule(self.cluster, i, c) for c in constraints]
         return rules
 
-    def is_settled(self, i: int) -> bool:
+    def is_state_independent(self, i: int) -> bool:
         """Whether the pod has no hard constraints."""
         return not self._rules(i)
 
@@ -235,13 +235,15 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         """Return which pods some constraint counts."""
         return np.concatenate([self.cluster.matched_pods(count.rule.update_matcher) for count in data])
 
-    def judge_after(self, data: list[_Count], nodes: Ints, pods: Ints, at: Ints, by: Ints) -> Verdicts:
+    def filter_after_changes(
+        self, data: list[_Count], nodes: Ints, pods: Ints, at: Ints, by: Ints
+    ) -> Verdicts:
         """Filter each node by its first constraint that fails once `pods` are added or removed.
 
         `at` has each pod's position in `nodes`, and `by` is 1 to add it or -1 to remove it. Selectors are
-        matched once for each `PodInfo.unit`, a class of pods with equivalent labels.
+        matched once for each `PodInfo.count_class`, a class of pods with equivalent labels.
         """
-        units = self.cluster.unit_of[pods]
+        units = self.cluster.count_class_of[pods]
         verdicts: Verdicts = np.zeros(len(nodes), dtype=np.uint8)
         for count in data:
             deltas: Ints = np.zeros(len(nodes), dtype=np.int64)
@@ -259,9 +261,9 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         self._change(fork, j, -1)
 
     def _change(self, fork: _Fork, j: int, by: int) -> None:
-        unit = self.cluster.pods[j].unit
+        unit = self.cluster.pods[j].count_class
         for c, count in enumerate(fork.counts):
-            if unit in count.rule.update_matcher.by_unit and count.rule.eligible[fork.node]:
+            if unit in count.rule.update_matcher.weight_by_count_class and count.rule.eligible[fork.node]:
                 fork.deltas[c] += by
 
     def check(self, fork: _Fork) -> int:
@@ -293,14 +295,14 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         """Return the reason for a verdict."""
         return (MISSING_LABEL if verdict == _NO_KEY else MISMATCH,)
 
-    def missing(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
+    def shortfalls(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
         """Report the resulting skew of every constraint that fails."""
-        shortfalls: list[Missing] = []
+        shortfalls: list[Shortfall] = []
         for count, delta in zip(fork.counts, fork.deltas, strict=True):
             rule, domain = count.rule, int(count.rule.domains.ids[fork.node])
             key = rule.domains.key
             if domain < 0:
-                shortfalls.append(Missing(key, f"the node has no label {key}", facts={"topologyKey": key}))
+                shortfalls.append(Shortfall(key, f"the node has no label {key}", facts={"topologyKey": key}))
                 continue
             matching, minimum = self._count_and_minimum(count, domain, delta)
             skew, max_skew = matching + rule.self_match - minimum, rule.max_skew
@@ -317,7 +319,7 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
                     )
                 text = f"skew would be {skew} in {key}={value} ({matching} there, {minimum_text})"
                 text += f": {skew - max_skew} over maxSkew {max_skew}"
-                shortfalls.append(Missing(key, text, (skew - max_skew) / skew, facts))
+                shortfalls.append(Shortfall(key, text, (skew - max_skew) / skew, facts))
         return tuple(shortfalls)
 
     def may_prefer(self, i: int) -> bool:
@@ -325,7 +327,7 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         return self._soft_rules(i) is not None
 
     def _soft_rules(self, i: int) -> _SoftRules | None:
-        claimless_class = self.cluster.pods[i].but_claims
+        claimless_class = self.cluster.pods[i].cls_ignoring_claims
         if claimless_class not in self._soft_by_class:
             self._soft_by_class[claimless_class] = _make_soft_rules(self.cluster, i)
         return self._soft_by_class[claimless_class]
@@ -374,9 +376,9 @@ def _make_rule(cluster: "Cluster", i: int, constraint: spread.SpreadConstraint) 
     matcher = spread.count_matcher(cluster, constraint)
     namespace = frozenset((constraint.namespace,))
     if constraint.selector is None:
-        update_matcher = cluster.units.sum_of(())  # matches no pod
+        update_matcher = cluster.matchers.sum_of(())  # matches no pod
     else:
-        update_matcher = cluster.units.pods(namespace, constraint.selector)
+        update_matcher = cluster.matchers.pods(namespace, constraint.selector)
     return _Rule(
         domains=domains,
         eligible=eligible,

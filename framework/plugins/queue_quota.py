@@ -17,7 +17,7 @@ from ...models.quota_tree import QuotaUsage
 from ..definitions import names
 from ..definitions.arrays import Ints
 from ..index.quota_charges import charges_by_nodes, is_charged
-from ..index.shortfalls import Missing
+from ..index.shortfalls import Shortfall
 from .base import FilterPlugin, Verdicts
 
 if TYPE_CHECKING:
@@ -28,18 +28,18 @@ if TYPE_CHECKING:
 class _Shortfalls:
     """The exceeded quotas; `of_node` indexes them, with -1 for a node that passes."""
 
-    missing: list[Missing]
+    missing: list[Shortfall]
     of_node: Ints
 
 
-def shortfall(usage: QuotaUsage, amounts: Iterable[tuple[str, int]], subject: str = "") -> Missing | None:
+def shortfall(usage: QuotaUsage, amounts: Iterable[tuple[str, int]], subject: str = "") -> Shortfall | None:
     """Describe the first quota that some amounts exceed; None if they fit."""
     if (exceeded := usage.exceeded(amounts)) is None:
         return None
     name, amount = exceeded
     facts = {"requested": amount, "used": usage.usage[name], "limit": usage.quotas[name].limit or 0}
     requested, used, limit = map(usage.quotas[name].text, facts.values())
-    return Missing(
+    return Shortfall(
         name, f"{subject}needs {requested} {name}, whose quota is {limit} with {used} in use", facts=facts
     )
 
@@ -49,7 +49,7 @@ class QueueQuota(FilterPlugin):
 
     name: ClassVar[str] = names.QUEUE_QUOTA
 
-    def is_settled(self, i: int) -> bool:
+    def is_state_independent(self, i: int) -> bool:
         """Whether the pod needs no quota."""
         return not is_charged(self.cluster, i)
 
@@ -69,15 +69,15 @@ class QueueQuota(FilterPlugin):
         """Return every node's verdict."""
         return (data.of_node >= 0).astype(np.uint8)
 
-    def fork(self, data: _Shortfalls, state: "State", i: int, n: int) -> Missing | None:
+    def fork(self, data: _Shortfalls, state: "State", i: int, n: int) -> Shortfall | None:
         """Return the node's shortfall."""
         return data.missing[int(data.of_node[n])] if data.of_node[n] >= 0 else None
 
-    def check(self, fork: Missing | None) -> int:
+    def check(self, fork: Shortfall | None) -> int:
         """Return the node's verdict."""
         return int(fork is not None)
 
-    def reasons(self, fork: Missing, verdict: int) -> tuple[str, ...]:
+    def reasons(self, fork: Shortfall, verdict: int) -> tuple[str, ...]:
         """Name the quota."""
         return (f"Insufficient quota for {fork.what}",)
 
@@ -85,6 +85,6 @@ class QueueQuota(FilterPlugin):
         """Return a key that is equal for nodes on which the same quota is exceeded."""
         return data.of_node[nodes] + 1
 
-    def missing(self, fork: Missing, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
+    def shortfalls(self, fork: Shortfall, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
         """Return the exceeded quota with the requested, used and allowed amounts."""
         return (fork,)

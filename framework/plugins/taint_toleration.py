@@ -14,7 +14,7 @@ import numpy as np
 from ..definitions import names
 from ..definitions.arrays import Ints
 from ..index.caches import Dependency, cached
-from ..index.shortfalls import Missing
+from ..index.shortfalls import Shortfall
 from ..index.taints import count_soft_untolerated, first_untolerated
 from ..rules.tolerations import tolerated_mask
 from .base import ScorePlugin, StaticFilter, Verdicts, default_normalize
@@ -45,7 +45,7 @@ class TaintToleration(StaticFilter, ScorePlugin):
             verdicts = self._by_tolerations[tolerations] = (~tolerated).astype(np.uint8)
         return verdicts
 
-    def follow_taints(self, nodes: Ints) -> None:
+    def update_taints(self, nodes: Ints) -> None:
         """Update the cached verdicts of the nodes whose taints have changed."""
         cluster = self.cluster
         self._first_node_with_same_taints = None
@@ -73,7 +73,7 @@ class TaintToleration(StaticFilter, ScorePlugin):
             return ()
         return (self.cluster.release.untolerated_taint.format(key=taint.key, value=taint.value),)
 
-    def lacking(self, i: int, n: int, verdict: int) -> tuple[Missing, ...]:
+    def node_shortfalls(self, i: int, n: int, verdict: int) -> tuple[Shortfall, ...]:
         """List every taint that the pod does not tolerate."""
         tolerations, gates = self.cluster.pods[i].pod.spec.tolerations, self.cluster.gates
         untolerated = [
@@ -84,7 +84,7 @@ class TaintToleration(StaticFilter, ScorePlugin):
             value = f"={taint.value}" if taint.value else ""
             text = f"{taint.key}{value}:{taint.effect}"
             shortfalls.append(
-                Missing(f"toleration of {taint.key}", f"no toleration of {text}", facts={"taint": text})
+                Shortfall(f"toleration of {taint.key}", f"no toleration of {text}", facts={"taint": text})
             )
         return tuple(shortfalls)
 

@@ -18,7 +18,7 @@ from ...models.kubernetes.config import PluginArgs, UtilizationShapePoint, Volum
 from ..definitions import names
 from ..definitions.arrays import Bools, Ints
 from ..definitions.status import Code, Status
-from ..index.shortfalls import Missing
+from ..index.shortfalls import Shortfall
 from ..volumes.binding import ALL, INACCESSIBLE, NO_VOLUME, VOLUME_MISSING, BindingRequest, binder_of
 from ..volumes.claims import claims_of
 from ..volumes.pod_volumes import uses_of
@@ -89,7 +89,7 @@ class VolumeBinding(FilterPlugin, ScorePlugin):
                 scores[k] = (2 * self._shape[used].sum() + len(used)) // (2 * len(used))
         return scores
 
-    def is_settled(self, i: int) -> bool:
+    def is_state_independent(self, i: int) -> bool:
         """Whether the pod uses no claims."""
         return claims_of(self.cluster).of(i) is None
 
@@ -103,12 +103,12 @@ class VolumeBinding(FilterPlugin, ScorePlugin):
         assert state.volumes is not None
         return binder_of(self.cluster).request_for(claims, state.volumes.assumed)
 
-    def possible(self, i: int) -> Bools | None:
+    def possible_nodes(self, i: int) -> Bools | None:
         """Return which nodes can take the pod while every volume is free."""
         claims = claims_of(self.cluster).of(i)
         return None if claims is None else binder_of(self.cluster).possible(claims)
 
-    def refuses(self, i: int) -> bool:
+    def always_rejects(self, i: int) -> bool:
         """Whether a claim of the pod cannot be bound."""
         claims = claims_of(self.cluster).of(i)
         return claims is not None and bool(claims.rejection_reason)
@@ -125,7 +125,7 @@ class VolumeBinding(FilterPlugin, ScorePlugin):
         """Return the node's verdict."""
         return binder_of(self.cluster).verdict(fork.claims, fork.node)
 
-    def missing(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
+    def shortfalls(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
         """Name the claims that may have caused the verdict: inaccessible bound ones, or unbound ones."""
         claims = claims_of(self.cluster).of(i)
         assert claims is not None
@@ -136,9 +136,9 @@ class VolumeBinding(FilterPlugin, ScorePlugin):
         shortfalls = []
         for key in keys:
             if key in unbound and about_unbound:
-                shortfalls.append(Missing(key, f"claim {key} is not bound yet", facts={"claim": key}))
+                shortfalls.append(Shortfall(key, f"claim {key} is not bound yet", facts={"claim": key}))
             elif key not in unbound and about_bound:
-                shortfalls.append(Missing(key, f"claim {key} is bound to a volume", facts={"claim": key}))
+                shortfalls.append(Shortfall(key, f"claim {key} is bound to a volume", facts={"claim": key}))
         return tuple(shortfalls)
 
     def reasons(self, fork: _Fork, verdict: int) -> tuple[str, ...]:

@@ -18,7 +18,7 @@ import numpy as np
 from ..definitions import names
 from ..definitions.arrays import Bools
 from ..definitions.status import Code, Status
-from ..index.shortfalls import Missing, named
+from ..index.shortfalls import Shortfall, format_pod_names
 from ..volumes.claims import not_found
 from ..volumes.disks import Disk, conflict
 from ..volumes.pod_volumes import uses_of, with_volumes
@@ -65,7 +65,7 @@ class VolumeRestrictions(FilterPlugin):
     fixed_reasons: ClassVar[bool] = True
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, Code.UNSCHEDULABLE, Code.UNSCHEDULABLE)
 
-    def is_settled(self, i: int) -> bool:
+    def is_state_independent(self, i: int) -> bool:
         """Whether the pod has no volumes."""
         return not self.cluster.pods[i].pod.spec.volumes
 
@@ -95,7 +95,7 @@ class VolumeRestrictions(FilterPlugin):
                     disk_conflicts[n] = disk_conflicts.get(n, 0) + 1
         return _VolumeConflicts(uses.disks, frozenset(exclusive), in_use, disk_conflicts)
 
-    def refuses(self, i: int) -> bool:
+    def always_rejects(self, i: int) -> bool:
         """Whether a claim of the pod does not exist."""
         claims = storage_of(self.cluster).claims
         return any(use.key not in claims for use in uses_of(self.cluster).of(i).named_claims)
@@ -134,7 +134,7 @@ class VolumeRestrictions(FilterPlugin):
             return _DISK
         return _IN_USE if fork.in_use > 0 else 0
 
-    def missing(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Missing, ...]:
+    def shortfalls(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
         """Name the pods that have the disks, or the claims that others use."""
         cluster, uses = self.cluster, uses_of(self.cluster)
         if verdict == _DISK:
@@ -143,8 +143,10 @@ class VolumeRestrictions(FilterPlugin):
             ]
             facts = {"pods": [cluster.pods[j].key for j in holders_on_node]}
             return (
-                Missing(
-                    "disk", f"a disk of the pod is held by {named(cluster, holders_on_node)}", facts=facts
+                Shortfall(
+                    "disk",
+                    f"a disk of the pod is held by {format_pod_names(cluster, holders_on_node)}",
+                    facts=facts,
                 ),
             )
         claim_keys = dict.fromkeys(u.key for u in uses.of(i).named_claims if u.name in fork.conflicts.names)
@@ -152,8 +154,8 @@ class VolumeRestrictions(FilterPlugin):
         for key in claim_keys:
             holders = [j for j in uses.users.get(key, ()) if state.node_of[j] >= 0]
             if holders:
-                text = f"claim {key} is held by {named(cluster, holders)}"
-                shortfalls.append(Missing(key, text, facts={"claim": key}))
+                text = f"claim {key} is held by {format_pod_names(cluster, holders)}"
+                shortfalls.append(Shortfall(key, text, facts={"claim": key}))
         return tuple(shortfalls)
 
     def reasons(self, fork: _Fork, verdict: int) -> tuple[str, ...]:

@@ -17,7 +17,7 @@ from ...models.kubernetes.node import ZONE
 from ..definitions import names
 from ..definitions.arrays import Bools
 from ..definitions.status import Code, Status
-from ..index.shortfalls import Missing, label_of
+from ..index.shortfalls import Shortfall, format_label
 from ..volumes.claims import not_found
 from ..volumes.migration import OLD_REGION, OLD_ZONE, REGION
 from ..volumes.pod_volumes import uses_of
@@ -85,10 +85,10 @@ class VolumeZone(StaticFilter):
         is_listed = np.array([value in values for value in domains.values], dtype=np.bool_)
         return domains.to_nodes(is_listed, missing=False)
 
-    def lacking(self, i: int, n: int, verdict: int) -> tuple[Missing, ...]:
+    def node_shortfalls(self, i: int, n: int, verdict: int) -> tuple[Shortfall, ...]:
         """Report the location of each volume in another zone, and that of the node."""
         storage, labels = storage_of(self.cluster), self.cluster.nodes[n].metadata.labels
-        shortfalls: list[Missing] = []
+        shortfalls: list[Shortfall] = []
         for use in uses_of(self.cluster).of(i).named_claims:
             name = storage.claims[use.key].spec.volume_name
             if not name:
@@ -98,11 +98,10 @@ class VolumeZone(StaticFilter):
                 node_key = key if key in labels else _CURRENT_LABEL_OF.get(key, key)
                 if labels.get(node_key) not in places:
                     zones = " or ".join(sorted(places))
-                    text = (
-                        f"volume {volume.name} is in {key}={zones}, the node has {label_of(labels, node_key)}"
-                    )
+                    node_label = format_label(labels, node_key)
+                    text = f"volume {volume.name} is in {key}={zones}, the node has {node_label}"
                     facts = {"volume": volume.name, "topologyKey": key, "domains": sorted(places)}
-                    shortfalls.append(Missing(key, text, facts=facts))
+                    shortfalls.append(Shortfall(key, text, facts=facts))
         return tuple(shortfalls)
 
     def explain(self, i: int, n: int, verdict: int) -> tuple[str, ...]:

@@ -51,7 +51,7 @@ class Gangs:
         if not self.enabled or name is None:
             return ""
         if self.trees.is_part(name):
-            return self.trees.waits(name)
+            return self.trees.waiting_reason(name)
         spec = self._spec(name)
         has_workload = self._objects.get(Workload, f"{name.namespace}/{name.workload}") is not None
         gang = spec.scheduling_policy.gang if spec is not None else None
@@ -72,7 +72,7 @@ class Gangs:
 
     def _counts_as_member(self, pod: Pod) -> bool:
         return (
-            not self._cycle.counts_schedulable
+            not self._cycle.counts_only_schedulable_members
             or bool(pod.spec.node_name)
             or pod.spec.scheduler_name in self._schedulers
         )

@@ -53,7 +53,7 @@ class EventHandlers:
         emitted = occurrences(old, new, self._queue.gates)
         if not emitted:
             return ()
-        if not self._queue.trees.known and isinstance(new or old, CompositePodGroup):
+        if not self._queue.trees.enabled and isinstance(new or old, CompositePodGroup):
             return ()  # a scheduler without group trees does not watch them
         updated = False
         for occurrence in emitted:
@@ -156,7 +156,7 @@ class EventHandlers:
         if isinstance(changed, Pod) and event.resource is Resource.ASSIGNED_POD and not scaled:
             return [item for item in waiting if self._depends_on(item, changed)]
         if occurrence.audience is Audience.LOWER_OR_EQUAL:
-            return [item for item in waiting if occurrence.offered(item.pod)]
+            return [item for item in waiting if occurrence.is_evaluated_for(item.pod)]
         return None
 
     def _depends_on(self, item: QueuedPod, other: Pod) -> bool:
@@ -166,4 +166,6 @@ class EventHandlers:
         namespace = self._queue.objects.get(Namespace, other.namespace)
         namespaces = {other.namespace: namespace.metadata.labels if namespace is not None else {}}
         terms = parse_terms(item.pod, namespaces).required_affinity
-        return any(term.accepts(other.namespace, other.metadata.labels, namespaces) for term in terms)
+        return any(
+            term.matches_incoming_pod(other.namespace, other.metadata.labels, namespaces) for term in terms
+        )

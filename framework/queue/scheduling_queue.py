@@ -21,6 +21,7 @@ from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 from ...models.kubernetes.pod import Pod
+from ...models.released_names import with_released_names
 from ..definitions.profile import profiles_of
 from ..definitions.releases import RELEASES
 from ..events import events
@@ -60,6 +61,7 @@ class Popped:
     early: bool
 
 
+@with_released_names
 class SchedulingQueue:
     """All pods that wait to be scheduled.
 
@@ -203,7 +205,7 @@ class SchedulingQueue:
                 self._in_flight.record(Occurrence(events.FORCE_ACTIVATE, None, pod))
             self._cycle_of_latest_event = self.cycle
 
-    def punish(self, pod: Pod) -> None:
+    def retry_after_error(self, pod: Pod) -> None:
         """Retry a pending pod as after an error, because an operation started for it has failed.
 
         Its backoff counts from now, and it is never popped from backoffQ early. A pod in flight is retried
@@ -248,7 +250,7 @@ class SchedulingQueue:
 
         Upstream pops them from any queue, even during their backoff (PopSpecificPod). Gated pods stay.
         """
-        unit = self.trees.unit(item.pod)
+        unit = self.trees.unit_of_pod(item.pod)
         if unit is None:
             return []
         others = [pod.key for pod in self.trees.members(unit) if pod.key != item.key]

@@ -12,16 +12,16 @@ from ..index.affinity import AffinityTerm
 from ..index.cluster import Cluster
 
 
-def matches_incoming(cluster: Cluster, term: AffinityTerm, j: int) -> bool:
+def incoming_term_matches(cluster: Cluster, term: AffinityTerm, j: int) -> bool:
     """Whether a term of an incoming pod matches pod j."""
     info = cluster.pods[j]
-    return term.matches(info.namespace, info.labels)
+    return term.matches_existing_pod(info.namespace, info.labels)
 
 
-def matches_existing(cluster: Cluster, term: AffinityTerm, i: int) -> bool:
+def existing_term_matches(cluster: Cluster, term: AffinityTerm, i: int) -> bool:
     """Whether a term of an existing pod matches incoming pod i."""
     info = cluster.pods[i]
-    return term.accepts(info.namespace, info.labels, cluster.namespaces)
+    return term.matches_incoming_pod(info.namespace, info.labels, cluster.namespaces)
 
 
 def required_affinity(cluster: Cluster, i: int) -> tuple[AffinityTerm, ...]:
@@ -46,4 +46,4 @@ def preferred_anti_affinity(cluster: Cluster, i: int) -> tuple[AffinityTerm, ...
 
 def matches_all(cluster: Cluster, terms: Iterable[AffinityTerm], j: int) -> bool:
     """Whether pod j satisfies every one of an incoming pod's terms."""
-    return all(matches_incoming(cluster, term, j) for term in terms)
+    return all(incoming_term_matches(cluster, term, j) for term in terms)

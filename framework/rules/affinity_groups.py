@@ -31,15 +31,15 @@ class TermGroup:
 @cached(Dependency.NODES)
 def term_groups(cluster: "Cluster", kind: TermKind) -> tuple[TermGroup, ...]:
     """Return the distinct terms of one kind over all pods of the cluster."""
-    # For each term, how often the pods of each count class (`PodInfo.unit`) carry it.
+    # For each term, how often the pods of each count class (`PodInfo.count_class`) carry it.
     weights: dict[AffinityTerm, dict[int, int]] = {}
-    for unit, j in enumerate(cluster.unit_pods):
+    for unit, j in enumerate(cluster.count_class_representatives):
         terms: tuple[AffinityTerm, ...] = getattr(cluster.pods[j].terms, kind)
         for term in terms:
             carried = weights.setdefault(term, {})
             carried[unit] = carried.get(unit, 0) + 1
     return tuple(
-        TermGroup(term, cluster.units.made(("carriers", kind, term), carried))
+        TermGroup(term, cluster.matchers.from_weights(("carriers", kind, term), carried))
         for term, carried in weights.items()
     )
 
@@ -51,12 +51,13 @@ def matching_term_groups(cluster: "Cluster", kind: TermKind, i: int) -> tuple[Te
         return ()
     info = cluster.pods[i]
     # The index uses `term.namespaces`. If that is None (all namespaces), an existing pod's term may cover
-    # fewer, so `accepts` decides.
+    # fewer, so `matches_incoming_pod` decides.
     candidates = _term_index(cluster, kind).matching(info.namespace, info.labels)
     return tuple(
         g
         for g in candidates
-        if g.term.namespaces is not None or g.term.accepts(info.namespace, info.labels, cluster.namespaces)
+        if g.term.namespaces is not None
+        or g.term.matches_incoming_pod(info.namespace, info.labels, cluster.namespaces)
     )
 
 
@@ -65,7 +66,7 @@ def term_matcher(cluster: "Cluster", *terms: AffinityTerm) -> Matcher | None:
     pairs = [(term.namespaces, term.selector) for term in terms if term.selector is not None]
     if len(pairs) < len(terms):
         return None
-    return cluster.units.all_of(pairs)
+    return cluster.matchers.all_of(pairs)
 
 
 @cached(Dependency.NODES)

@@ -49,11 +49,11 @@ class Composite(Group):
             else:
                 yield child
 
-    def inner(self) -> Iterator["Composite"]:
+    def composites_in_subtree(self) -> Iterator["Composite"]:
         """Yield the CompositePodGroups below it, children before parents, and itself at the end."""
         for child in self.children:
             if isinstance(child, Composite):
-                yield from child.inner()
+                yield from child.composites_in_subtree()
         yield self
 
 
@@ -76,7 +76,7 @@ def tree_of(cluster: "Cluster", group: Group) -> Composite | None:
     return _by_leaf(cluster).get(group.index)
 
 
-def above(cluster: "Cluster", group: Group) -> tuple[Composite, ...]:
+def ancestors_of(cluster: "Cluster", group: Group) -> tuple[Composite, ...]:
     """Return the CompositePodGroups above a PodGroup, the root last."""
     return _above(cluster).get(group.index, ())
 
@@ -86,7 +86,7 @@ def gang_of(cluster: "Cluster", i: int) -> int | None:
     group = group_of(cluster, i)
     if group is None:
         return None
-    gangs = [item.index for item in above(cluster, group) if item.gang]
+    gangs = [item.index for item in ancestors_of(cluster, group) if item.gang]
     if gangs:
         return gangs[-1]
     return None if group.min_count is None else group.index
@@ -101,7 +101,7 @@ def _by_leaf(cluster: "Cluster") -> dict[int, Composite]:
 def _above(cluster: "Cluster") -> dict[int, tuple[Composite, ...]]:
     ancestors: dict[int, tuple[Composite, ...]] = {}
     for root in composites(cluster):
-        for item in root.inner():
+        for item in root.composites_in_subtree():
             for leaf in item.leaves():
                 ancestors[leaf.index] = (*ancestors.get(leaf.index, ()), item)
     return ancestors
@@ -138,7 +138,7 @@ class _TreeBuilder:
         item = self._trees.composites[key]
         index = self._next_index
         self._next_index += 1
-        waits = next((leaf.waits for leaf in below if leaf.waits is not None), None)
+        waits = next((leaf.waiting_reason for leaf in below if leaf.waiting_reason is not None), None)
         running = tuple(i for leaf in below for i in leaf.running)
         pending = [i for leaf in below for i in leaf.pending]
         is_atomic = is_evicted_whole(self._cluster, item.spec)
@@ -152,15 +152,15 @@ class _TreeBuilder:
             pending=tuple(sorted(pending, key=self._queue_position.__getitem__)),
             deleted=(),
             gated=tuple(i for leaf in below for i in leaf.gated),
-            known=tuple(i for leaf in below for i in leaf.known),
+            counted_members=tuple(i for leaf in below for i in leaf.counted_members),
             min_count=None,
             desired_count=None,
             topology_keys=required_keys(self._cluster, item.spec),
             preferred_keys=(),
-            waits=waits,
+            waiting_reason=waits,
             enqueued=all(leaf.enqueued for leaf in below),
             evicted_whole=is_atomic,
-            unit=tuple(i for i in running if is_atomic and not self._cluster.pods[i].terminating),
+            evicted_together=tuple(i for i in running if is_atomic and not self._cluster.pods[i].terminating),
             priority=item.spec.priority,
             cycle=V1_37,
             parent=item.spec.parent_composite_pod_group_name or "",

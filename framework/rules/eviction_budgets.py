@@ -81,21 +81,21 @@ def eviction_budgets(cluster: Cluster) -> tuple[EvictionBudget, ...]:
 
 
 @cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].label_cls)
-def covering(cluster: Cluster, i: int) -> tuple[EvictionBudget, ...]:
+def budgets_covering(cluster: Cluster, i: int) -> tuple[EvictionBudget, ...]:
     """Return the budgets that cover pod i, in input order."""
     info = cluster.pods[i]
 
     return tuple(_budget_index(cluster).matching(info.namespace, info.labels))
 
 
-def charged(cluster: Cluster, i: int) -> tuple[EvictionBudget, ...]:
+def budgets_charged_for(cluster: Cluster, i: int) -> tuple[EvictionBudget, ...]:
     """Return the budgets that lose a disruption if pod i is evicted."""
-    return tuple(budget for budget in covering(cluster, i) if budget.charges(cluster, i))
+    return tuple(budget for budget in budgets_covering(cluster, i) if budget.charges(cluster, i))
 
 
 def possible_gains(cluster: Cluster, pods: Iterable[int]) -> Counter[int]:
     """Return how many healthy pods each budget (by index) can gain if these pods are replaced."""
-    unhealthy = [(b, i) for i in pods for b in covering(cluster, i) if not b.is_healthy(cluster, i)]
+    unhealthy = [(b, i) for i in pods for b in budgets_covering(cluster, i) if not b.is_healthy(cluster, i)]
     gains: Counter[int] = Counter()
     # Each replaced unhealthy pod may unblock the eviction of others, so repeat until nothing changes.
     while True:
@@ -108,7 +108,7 @@ def possible_gains(cluster: Cluster, pods: Iterable[int]) -> Counter[int]:
 def never_evictable(cluster: Cluster, pods: Collection[int]) -> dict[int, EvictionBudget]:
     """Return the pods that a budget protects in every order of replacement."""
     gains = possible_gains(cluster, pods)
-    return {i: b for i in pods for b in covering(cluster, i) if b.refuses(cluster, i, gains[b.index])}
+    return {i: b for i in pods for b in budgets_covering(cluster, i) if b.refuses(cluster, i, gains[b.index])}
 
 
 @cached(Dependency.STRUCTURE)

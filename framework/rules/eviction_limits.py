@@ -26,8 +26,8 @@ def never_evict_mask(cluster: Cluster) -> Bools | None:
     A pod that terminates in the input leaves in any case, so it is not among them.
     """
     limits = cluster.snapshot.limits
-    # `kept` are the pods that the caller does not want to lose their place.
-    protected = cluster.kept.union(
+    # `protected_pods` are the pods that the caller does not want to lose their place.
+    protected = cluster.protected_pods.union(
         info.index for info in cluster.pods if NON_PREEMPTIBLE in info.pod.metadata.annotations
     )
     if not limits.never and limits.evictions != 0 and not protected:

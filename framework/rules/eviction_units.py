@@ -16,7 +16,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ..index.caches import Dependency, cached
-from .composites import above
+from .composites import ancestors_of
 from .groups import groups
 from .queue_preemption import victim_class
 
@@ -25,18 +25,20 @@ if TYPE_CHECKING:
     from .groups import Group
 
 
-def evicted_with(cluster: Cluster, group: Group) -> Group | None:
+def eviction_unit_of(cluster: Cluster, group: Group) -> Group | None:
     """Return the eviction unit of a PodGroup's members: the group, an ancestor, or None if individual."""
-    atomic = [item for item in (group, *above(cluster, group)) if item.evicted_whole]
+    atomic = [item for item in (group, *ancestors_of(cluster, group)) if item.evicted_whole]
     return atomic[-1] if atomic else None
 
 
 @cached(Dependency.STRUCTURE)
-def units(cluster: Cluster) -> tuple[Group, ...]:
+def eviction_units(cluster: Cluster) -> tuple[Group, ...]:
     """Return the groups and composite groups whose running pods are evicted all together or not at all."""
-    topmost = [evicted_with(cluster, group) for group in groups(cluster)]
+    topmost = [eviction_unit_of(cluster, group) for group in groups(cluster)]
     distinct = {group.index: group for group in topmost if group is not None}
-    return tuple(group for group in distinct.values() if group.unit)  # `unit` lists its running pods
+    return tuple(
+        group for group in distinct.values() if group.evicted_together
+    )  # `evicted_together` lists its running pods
 
 
 def unit_group(cluster: Cluster, i: int) -> Group | None:
@@ -56,12 +58,12 @@ def preemptor_nodes(cluster: Cluster, i: int) -> tuple[int, ...]:
 
 @cached(Dependency.STRUCTURE, key=lambda _cluster, group: group.index)
 def _nodes_of(cluster: Cluster, group: Group) -> tuple[int, ...]:
-    return tuple(sorted({cluster.pods[i].initial_node for i in group.unit}))
+    return tuple(sorted({cluster.pods[i].initial_node for i in group.evicted_together}))
 
 
 @cached(Dependency.STRUCTURE)
 def _by_pod(cluster: Cluster) -> dict[int, Group]:
-    return {i: unit for unit in units(cluster) for i in unit.unit}
+    return {i: unit for unit in eviction_units(cluster) for i in unit.evicted_together}
 
 
 @cached(Dependency.NODES)

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ..state.state import State
 
 TOO_FEW: Final = "waiting for minCount pods from a gang to appear in scheduling queue"
-OFF_KEY: Final = -1
+NO_DOMAIN: Final = -1
 """The domain of a node without the label, in `pinned_domains`."""
 
 # Versions in which all pods of a group must have the group's priority (KEP-5710, beta).
@@ -63,7 +63,7 @@ class Group:
         Members that wait in the queue while they are being deleted, in its order.
     gated : tuple of int
         Members with scheduling gates.
-    known : tuple of int
+    counted_members : tuple of int
         Members that count towards `min_count` before any is attempted.
     min_count : int or None
         How many members, running ones included, must be placed for one to be placed; None without a gang.
@@ -73,17 +73,17 @@ class Group:
         Node labels: all members, running ones included, are in one domain of each.
     preferred_keys : tuple of str
         Node labels for which a single domain is preferred but not required.
-    waits : str or None
+    waiting_reason : str or None
         Upstream's message, if no member can be placed in any cluster state.
     enqueued : bool
         Whether PreEnqueue admits the members to the active queue. If `waits` is also set, their cycle ends in
         an error.
     evicted_whole : bool
         Whether running members may only be evicted all together (disruptionMode `all`).
-    unit : tuple of int
+    evicted_together : tuple of int
         The running members that the group's own mode evicts all together or not at all, excluding those that
-        terminate in the input. Empty if members may be evicted individually. `eviction_units.units` gives the
-        effective units, since a composite group absorbs those of the groups below it.
+        terminate in the input. Empty if members may be evicted individually. `eviction_units.eviction_units`
+        gives the effective units, since a composite group absorbs those of the groups below it.
     priority : int or None
         The group's own priority, None if it states none.
     cycle : WorkloadCycle
@@ -102,15 +102,15 @@ class Group:
     pending: tuple[int, ...]
     deleted: tuple[int, ...]
     gated: tuple[int, ...]
-    known: tuple[int, ...]
+    counted_members: tuple[int, ...]
     min_count: int | None
     desired_count: int | None
     topology_keys: tuple[str, ...]
     preferred_keys: tuple[str, ...]
-    waits: str | None
+    waiting_reason: str | None
     enqueued: bool
     evicted_whole: bool
-    unit: tuple[int, ...]
+    evicted_together: tuple[int, ...]
     priority: int | None
     cycle: WorkloadCycle
     parent: str
@@ -121,7 +121,7 @@ class Group:
         return self.min_count or 1
 
     @property
-    def constrained(self) -> bool:
+    def is_constrained(self) -> bool:
         """Whether the group must start together or stay in one domain."""
         return self.min_count is not None or bool(self.topology_keys)
 
@@ -146,10 +146,10 @@ def group_of(cluster: "Cluster", i: int) -> Group | None:
 
 
 def pinned_domains(cluster: "Cluster", state: "State", group: Group, key: str) -> frozenset[int]:
-    """Return the domains of a key that members occupy, with `OFF_KEY` for nodes without the label.
+    """Return the domains of a key that members occupy, with `NO_DOMAIN` for nodes without the label.
 
     If the set is empty, the domain is still open. If it has one domain, all further members must go there.
-    If it has several, or `OFF_KEY`, no further member can be placed.
+    If it has several, or `NO_DOMAIN`, no further member can be placed.
     """
     ids = cluster.domains(key).ids
     return frozenset(int(ids[n]) for n in (state.node_of[i] for i in group.members) if n >= 0)
@@ -214,8 +214,12 @@ class _GroupBuilder:
         running = tuple(i for i in pods if cluster.pods[i].initial_node >= 0)
         queued = sorted((i for i in pods if i in self._queue_position), key=self._queue_position.__getitem__)
         cycle = _cycle_of(cluster, queued or pods)
-        deleted = _deleted(cluster, pods) if cycle.deleted_lead else []
-        known = [i for i in pods if _is_schedulable(cluster, i)] if cycle.counts_schedulable else pods
+        deleted = _deleted(cluster, pods) if cycle.deleted_member_can_lead else []
+        known = (
+            [i for i in pods if _is_schedulable(cluster, i)]
+            if cycle.counts_only_schedulable_members
+            else pods
+        )
 
         # PreEnqueue may keep the group out of the queue. If not, its cycle may still end in an error.
         pre_enqueue = _pre_enqueue_message(cluster, reference, definition, min_count, len(known), self._trees)
@@ -234,15 +238,15 @@ class _GroupBuilder:
             pending=tuple(queued),
             deleted=tuple(deleted),
             gated=tuple(i for i in pods if i in self._gated),
-            known=tuple(known),
+            counted_members=tuple(known),
             min_count=min_count,
             desired_count=desired_count,
             topology_keys=_keys(topology, "Required"),
             preferred_keys=_keys(topology, "Preferred"),
-            waits=waits,
+            waiting_reason=waits,
             enqueued=pre_enqueue is None,
             evicted_whole=evicted_whole,
-            unit=tuple(i for i in running if evicted_whole and not cluster.pods[i].terminating),
+            evicted_together=tuple(i for i in running if evicted_whole and not cluster.pods[i].terminating),
             priority=spec.priority,
             cycle=cycle,
             parent=self._trees.parent(spec),
@@ -323,12 +327,12 @@ class _Trees:
             return ""
         return (spec.parent_composite_pod_group_name or "") if self._native or spec.translated_from else ""
 
-    def waits(self, reference: GroupName) -> str | None:
+    def waiting_reason(self, reference: GroupName) -> str | None:
         """Return why the tree of a PodGroup waits."""
         assert self._hierarchy is not None  # only a tree's PodGroup has a parent
         top = self._hierarchy.path(reference.key)[-1]
         if top not in self._waits:
-            self._waits[top] = self._hierarchy.waits(reference.key, self._member_counts)
+            self._waits[top] = self._hierarchy.waiting_reason(reference.key, self._member_counts)
         return self._waits[top]
 
     def inconsistency(self, reference: GroupName) -> str | None:
@@ -367,7 +371,7 @@ def _pre_enqueue_message(
     if not cluster.gates.enabled("GangScheduling"):
         return None
     if definition is not None and trees.parent(definition.spec):
-        return trees.waits(reference)
+        return trees.waiting_reason(reference)
     has_workload = f"{reference.namespace}/{reference.workload}" in _workload_keys(cluster)
     return missing_of_group(
         reference,

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 _GATE: Final = "CompositePodGroup"
 _TRANSLATED_LEVELS: Final = 32
 """The depth limit of a tree that kubestow translated from another scheduler's objects."""
-QUORUM: Final = "tree to meet quorum"
+NO_QUORUM_SUFFIX: Final = "tree to meet quorum"
 """The end of upstream's message for a tree that lacks groups, or a group that it refers to."""
 
 
@@ -79,7 +79,7 @@ class Hierarchy:
         """Whether a path ends at a root: every parent exists, and none comes twice."""
         return path[-1] in self.composites and not parent_of(self.composites[path[-1]])
 
-    def waits(self, key: str, member_counts: Mapping[str, int]) -> str | None:
+    def waiting_reason(self, key: str, member_counts: Mapping[str, int]) -> str | None:
         """Return why a PodGroup with a parent waits; None if its tree may be tried.
 
         Parameters
@@ -208,7 +208,7 @@ def _order(item: CompositePodGroup | PodGroup) -> tuple[bool, float, str]:
 
 
 def _waiting_message(key: str) -> str:
-    return f"waiting for composite pod group {_quoted_name(key)} {QUORUM}"
+    return f"waiting for composite pod group {_quoted_name(key)} {NO_QUORUM_SUFFIX}"
 
 
 def _quoted_name(key: str) -> str:

@@ -27,8 +27,8 @@ from ...models.lifecycle.restarts import Restarts, restarts_of
 from ...models.lifecycle.unreplaced import finished_queue_workers, unready_predecessors
 from ..index.caches import Dependency, cached
 from ..index.podinfo import without_gated_fields
-from .eviction_budgets import covering
-from .eviction_units import units
+from .eviction_budgets import budgets_covering
+from .eviction_units import eviction_units
 from .protection import do_not_disrupt, local_data
 from .shared_volumes import merged_sets, volume_sharers
 
@@ -64,7 +64,7 @@ UnmovableReason = Literal[
 ]
 """Why a running pod may not move."""
 
-WITH_NODE: Final[frozenset[UnmovableReason]] = frozenset(
+DELETED_WITH_NODE: Final[frozenset[UnmovableReason]] = frozenset(
     {"daemon", "mirror", "terminating", "stops-with-node"}
 )
 """The reasons of pods that go away with their node, and so do not prevent emptying it."""
@@ -103,16 +103,16 @@ class Movable:
     ----------
     pods : tuple of int
         Those that may move, in input order.
-    reasons : mapping
+    unmovable_reasons : mapping
         Why each of the others may not.
     """
 
     pods: tuple[int, ...]
-    reasons: Mapping[int, UnmovableReason]
+    unmovable_reasons: Mapping[int, UnmovableReason]
 
     def blocking(self) -> dict[int, UnmovableReason]:
         """Return the pods that stay and keep their node from being emptied."""
-        return {i: reason for i, reason in self.reasons.items() if reason not in WITH_NODE}
+        return {i: reason for i, reason in self.unmovable_reasons.items() if reason not in DELETED_WITH_NODE}
 
 
 def movable(
@@ -184,7 +184,7 @@ def atomic_units(cluster: Cluster) -> list[tuple[int, ...]]:
     snapshot = cluster.snapshot
     translated = {group.key for group in snapshot.pod_groups if group.spec.translated_from}
     translated |= {group.key for group in snapshot.composite_pod_groups if group.spec.translated_from}
-    return [group.unit for group in units(cluster) if group.key not in translated]
+    return [group.evicted_together for group in eviction_units(cluster) if group.key not in translated]
 
 
 def restart_sets(cluster: Cluster, evicted: Iterable[int]) -> list[tuple[int, ...]]:
@@ -207,7 +207,7 @@ def quota_limits(cluster: Cluster, moved: Iterable[int]) -> list[QuotaLimit]:
 def replacement_requests(cluster: Cluster, i: int) -> Mapping[str, int]:
     """Return the requests of running pod i's replacement, which comes from the current template."""
     replacement = without_gated_fields(_factory(cluster).replacement(cluster.pods[i].pod), cluster.gates)
-    return cluster.readings.requests.of(replacement, on_node=False).request
+    return cluster.parse_cache.requests.of(replacement, on_node=False).request
 
 
 @cached(Dependency.INPUT)
@@ -254,7 +254,7 @@ def why_not(cluster: Cluster, i: int, options: MoveOptions) -> UnmovableReason |
     for reason, holds in rules:
         if holds:
             return reason
-    if len(covering(cluster, i)) > 1 and not ignores_budgets(pod):
+    if len(budgets_covering(cluster, i)) > 1 and not ignores_budgets(pod):
         return "several-budgets"
     return "not-admitted" if factory.rejects_replacement(pod) else None
 

@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 
 from ...models.kubernetes.config import ResourceSpec
 from ..definitions.arrays import Bools, Ints
-from ..definitions.resources import CPU, EPHEMERAL_STORAGE, MEMORY, Rows, block, rows_of
+from ..definitions.resources import CPU, EPHEMERAL_STORAGE, MEMORY, Rows, rows_of, submatrix
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -92,12 +92,12 @@ class ScoredResources:
         requested : int[R, K]
             The amount requested on the node, including this pod.
         """
-        allocatable = block(cluster.allocatable, self.rows, nodes)
+        allocatable = submatrix(cluster.allocatable, self.rows, nodes)
         if len(self.defaulted) == len(self.numbers):
-            requested = block(state.nonzero, self.rows, nodes)
+            requested = submatrix(state.nonzero, self.rows, nodes)
         else:
-            requested = block(state.requested, self.rows, nodes)
+            requested = submatrix(state.requested, self.rows, nodes)
             if len(self.defaulted):
-                requested[self.defaulted] = block(state.nonzero, self.numbers[self.defaulted], nodes)
+                requested[self.defaulted] = submatrix(state.nonzero, self.numbers[self.defaulted], nodes)
         has: Bools = np.asarray(allocatable > 0, dtype=np.bool_)
         return has, np.maximum(allocatable, 1), requested + self.request

@@ -3,7 +3,7 @@
 `constraints_of` returns the constraints of pod `i`, an index into `Cluster.pods`. A constraint is *hard* if
 it filters and *soft* if it only scores. A DoNotSchedule constraint *falls back* to soft once all its
 `fallbackCriteria` hold. Masks over the N nodes that are marked *shared* are cached, so do not modify them.
-Caches are keyed by the pod's class of equivalent pods, `PodInfo.but_claims`.
+Caches are keyed by the pod's class of equivalent pods, `PodInfo.cls_ignoring_claims`.
 
 Sources: kube-scheduler 1.34.1 plugins/podtopologyspread (common.go, filtering.go), KEP-895, KEP-3022,
 KEP-3094, KEP-3243, KEP-3990.
@@ -117,7 +117,7 @@ def _parse(
         affinity_policy=constraint.node_affinity_policy if honours_policies else "Honor",
         taints_policy=constraint.node_taints_policy if honours_policies else "Ignore",
         criteria=criteria,
-        fallen_back=falls_back(criteria, info.held),
+        fallen_back=falls_back(criteria, info.fallback_criteria_met),
         self_match=selector is not None and selector.matches(info.labels),
         index=index,
         namespace=info.namespace,
@@ -140,7 +140,7 @@ def _args(cluster: "Cluster", info: PodInfo) -> PodTopologySpreadArgs | None:
     return cast("PodTopologySpreadArgs", profile.args(names.POD_TOPOLOGY_SPREAD))
 
 
-@cached(Dependency.NODES, key=lambda cluster, i: cluster.pods[i].but_claims)
+@cached(Dependency.NODES, key=lambda cluster, i: cluster.pods[i].cls_ignoring_claims)
 def constraints_of(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]:
     """Return all constraints of pod i in the order written: its own, or its profile's defaults.
 
@@ -184,7 +184,7 @@ def fallen_back_constraints(cluster: "Cluster", i: int) -> tuple[SpreadConstrain
     Empty if the pod's profile does not filter with PodTopologySpread, since they then never rejected a pod.
     """
     info = cluster.pods[i]
-    profile = cluster.profiles.get(info.scheduler) if info.held else None
+    profile = cluster.profiles.get(info.scheduler) if info.fallback_criteria_met else None
     if profile is None or not profile.filters(names.POD_TOPOLOGY_SPREAD):
         return ()
     return tuple(c for c in constraints_of(cluster, i) if c.fallen_back)
@@ -225,7 +225,7 @@ def policy_mask(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> Boo
 
 @cached(
     Dependency.NODES | Dependency.TAINTS,
-    key=lambda cluster, i, constraint: (cluster.pods[i].but_claims, constraint.index),
+    key=lambda cluster, i, constraint: (cluster.pods[i].cls_ignoring_claims, constraint.index),
 )
 def eligible_nodes(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> Bools:
     """Return which nodes take part in the count of one of pod i's DoNotSchedule constraints.
@@ -268,7 +268,7 @@ def count_matcher(cluster: "Cluster", constraint: SpreadConstraint) -> Matcher |
     """
     if constraint.selector is None or constraint.selector.is_empty:
         return None
-    return cluster.units.pods(frozenset((constraint.namespace,)), constraint.selector)
+    return cluster.matchers.pods(frozenset((constraint.namespace,)), constraint.selector)
 
 
 def spread_matches(cluster: "Cluster", constraint: SpreadConstraint, i: int, j: int) -> bool:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ...models.errors import KubestowError
 from ..definitions import names
-from ..definitions.default_plugins import PRE_BIND, RESERVE, spelled
+from ..definitions.default_plugins import PRE_BIND, RESERVE, configuration_name
 from ..dra.index import device_index
 
 if TYPE_CHECKING:
@@ -49,7 +49,7 @@ def _incomplete_dra_profiles(cluster: "Cluster") -> Iterator[str]:
             continue
         for i in cluster.pending:
             if cluster.pods[i].scheduler == profile.scheduler_name and index.requests_devices(i):
-                where = f"profile {profile.scheduler_name}: plugins.{spelled(off[0])}"
+                where = f"profile {profile.scheduler_name}: plugins.{configuration_name(off[0])}"
                 yield (
                     f"KubeSchedulerConfiguration: {where}: {names.DYNAMIC_RESOURCES} is off here but not "
                     f"at filter, and Pod {cluster.pods[i].key} needs devices: enable it at reserve and "

@@ -41,9 +41,9 @@ def victim_priorities(cluster: Cluster) -> dict[int, list[int]]:
     levels = cluster.levels
     pairs = {(charged_level(levels, priority), priority) for priority in cluster.priorities}
     pairs |= {
-        (charged_level(levels, info.priority, info.guard), info.priority)
+        (charged_level(levels, info.priority, info.min_priority_to_violate_pdb), info.priority)
         for info in cluster.pods
-        if info.guard is not None and charged_budgets(cluster, info.index)
+        if info.min_priority_to_violate_pdb is not None and charged_budgets(cluster, info.index)
     }
     return {
         level: sorted((priority for charged, priority in pairs if charged == level), reverse=True)

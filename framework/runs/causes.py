@@ -26,9 +26,9 @@ def terminating_in_the_way(
 ) -> list[int]:
     """Return the pods that are being deleted on node n if the pod of `result` fits once they are gone."""
     terminating = [j for j in state.pods_on(n) if state.terminating[j]]
-    if not terminating or result.cycle.rejected is not None:
+    if not terminating or result.cycle_state.rejected is not None:
         return []
-    node = NodeFilter(cluster, state, result.cycle, n)
+    node = NodeFilter(cluster, state, result.cycle_state, n)
     for j in terminating:
         node.remove(j)
     if not node.passes(nominated):

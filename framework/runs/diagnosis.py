@@ -110,7 +110,7 @@ def _pdbs_after_evictions(cluster: "Cluster", state: "State") -> PdbTracker:
         bound = _bound_pods(cluster)
         evicted = [j for j in bound[state.node_of[bound] < 0].tolist() if not cluster.pods[j].terminating]
         pdb_tracker.charge(evicted)
-        pdb_tracker.count(evicted)
+        pdb_tracker.count_evictions(evicted)
     return latest[state.version]
 
 

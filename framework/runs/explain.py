@@ -20,21 +20,21 @@ from ...models.kubernetes.queueing import UNQUEUED
 from ...models.progress import ProgressListener, ignore_progress
 from ...models.snapshot import Snapshot
 from ..build import build_cluster
-from ..cycle.cycle import Cycle, apply, complete, schedule_one
+from ..cycle.cycle import Cycle, apply, fill_in_details, schedule_one
 from ..cycle.filter_result import STATUS_OUTSIDE, FilterResult
 from ..cycle.pdb_tracker import PdbTracker
 from ..cycle.preemption import NOT_HELPFUL, dry_run
 from ..cycle.runtime import Framework, framework_for
 from ..definitions.status import Code, Status
 from ..index.cluster import Cluster
-from ..index.shortfalls import Missing
+from ..index.shortfalls import Shortfall
 from ..plugins.scheduling_gates import gates_message
 from ..rules.groups import Group, group_of
 from ..rules.supported import require_supported
 from ..state.state import State
 from ..workload.cycle import schedule_group
 from ..workload.outcome import Member
-from ..workload.units import initial_state, units
+from ..workload.units import initial_state, scheduling_units
 from .causes import causes, terminating_in_the_way
 from .quota_causes import quota_causes
 
@@ -58,7 +58,7 @@ class Rejection:
     """
 
     status: Status
-    missing: tuple[Missing, ...]
+    missing: tuple[Shortfall, ...]
 
     def document(self) -> dict[str, Any]:
         """Return it as a JSON value."""
@@ -114,7 +114,7 @@ def explain(
     i = find_pod(cluster, name)
     info = cluster.pods[i]
     document: dict[str, Any] = {"instance": snapshot.name, "pod": info.key, "priority": info.priority}
-    if (limits := snapshot.limits.words()) is not None:
+    if (limits := snapshot.limits.document()) is not None:
         document["limits"] = limits.model_dump(by_alias=True)
     queueing = info.pod.spec.queueing or UNQUEUED
     if queueing.status:
@@ -207,7 +207,7 @@ def _untried(cluster: Cluster, i: int) -> dict[str, Any]:
         return {"result": "gated", "node": None, "message": gates_message(info.pod)}
     group = group_of(cluster, i)
     if group is not None and not group.enqueued:
-        return {"result": "untried", "node": None, "message": group.waits}
+        return {"result": "untried", "node": None, "message": group.waiting_reason}
     message = f"no scheduler profile matches the pod's schedulerName {info.scheduler!r}"
     return {"result": "untried", "node": None, "message": message}
 
@@ -219,7 +219,7 @@ def _turn(cluster: Cluster, i: int, *, alone: bool) -> _Turn:
     """Schedule the pods ahead of pod i in the queue, then try pod i."""
     state, pdb_tracker = initial_state(cluster), PdbTracker(cluster)
     if not alone:
-        for unit in units(cluster, cluster.pending):
+        for unit in scheduling_units(cluster, cluster.pending):
             if isinstance(unit, Group):
                 group = schedule_group(cluster, state, unit, pdb_tracker)
                 if group is None:
@@ -236,7 +236,7 @@ def _turn(cluster: Cluster, i: int, *, alone: bool) -> _Turn:
                 apply(state, earlier_cycle, pdb_tracker)
     framework = framework_for(cluster, i)
     cycle = schedule_one(framework, state, i, pdb_tracker)
-    complete(framework, state, cycle)
+    fill_in_details(framework, state, cycle)
     return _Turn(state, cycle, pdb_tracker, cycle.message(cluster.n_nodes))
 
 
@@ -269,9 +269,9 @@ def _nodes(cluster: Cluster, turn: _Turn) -> list[dict[str, Any]]:
         return []
     framework = framework_for(cluster, cycle.pod)
     result = cycle.result or framework.filter_all(state, cycle.pod, nominated=True)
-    if result.error(cycle.within):
+    if result.error(cycle.considered_nodes):
         return []
-    nominations = state.nominations.all_beside(cycle.pod)
+    nominations = state.nominations.competitors_by_node(cycle.pod)
     # Each row comes with its sort key, which starts with 0 for a feasible node and 1 for a rejected one.
     rows: list[tuple[tuple[float, ...], dict[str, Any]]] = []
     for n, rejections in _rejections(framework, state, cycle, result, nominations):
@@ -283,7 +283,7 @@ def _nodes(cluster: Cluster, turn: _Turn) -> list[dict[str, Any]]:
             document["nominated"] = [cluster.pods[j].key for j in nominations.get(n, ())]
             document["preemption"] = _preemption(cluster, turn, result, n)
             terminating = terminating_in_the_way(
-                cluster, state, result, n, state.nominations.beside(cycle.pod, n)
+                cluster, state, result, n, state.nominations.competitors_on(cycle.pod, n)
             )
             document["terminating"] = [cluster.pods[j].key for j in terminating]
             rows.append(((1.0, *_near_miss_key(rejections), rank), document))
@@ -319,16 +319,16 @@ def _rejections(
 ) -> Iterator[tuple[int, list[Rejection]]]:
     """Run every filter on every node. The first rejection of each node is the one upstream reports.
 
-    An expensive filter (`FilterPlugin.in_turn`) reports only on nodes that pass the others.
+    An expensive filter (`FilterPlugin.skips_rejected_nodes`) reports only on nodes that pass the others.
     """
     i = cycle.pod
     rejection = result.pre_filter
     for n in range(framework.cluster.n_nodes):
-        if cycle.within is not None and not cycle.within[n]:
+        if cycle.considered_nodes is not None and not cycle.considered_nodes[n]:
             continue
         if rejection is not None:
             yield n, [Rejection(rejection, ())]
-        elif result.cycle.outside is not None and result.cycle.outside[n]:
+        elif result.cycle_state.excluded_nodes is not None and result.cycle_state.excluded_nodes[n]:
             yield n, [Rejection(STATUS_OUTSIDE, ())]
         else:
             rejections = _filter_node(result, state, i, n, nominations.get(n, ()))
@@ -343,8 +343,8 @@ def _filter_node(
 ) -> list[Rejection]:
     """Run all filters on node n, with the given nominated pods added to it."""
     rejections: list[Rejection] = []
-    for plugin, data in result.cycle.entries:
-        if plugin.in_turn and rejections:
+    for plugin, data in result.cycle_state.active_filters:
+        if plugin.skips_rejected_nodes and rejections:
             continue
         fork = plugin.fork(data, state, i, n)
         for j in nominees:
@@ -352,7 +352,7 @@ def _filter_node(
         verdict = plugin.check(fork)
         if verdict:
             rejections.append(
-                Rejection(plugin.status(fork, verdict), plugin.missing(fork, verdict, state, i))
+                Rejection(plugin.status(fork, verdict), plugin.shortfalls(fork, verdict, state, i))
             )
     return rejections
 

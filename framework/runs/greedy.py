@@ -25,7 +25,7 @@ from ...models.progress import ProgressListener, ignore_progress
 from ..cycle.cycle import Cycle, apply, schedule_one
 from ..cycle.equivalent_pods import kind_of
 from ..cycle.pdb_tracker import PdbTracker
-from ..cycle.preemption import WAITING
+from ..cycle.preemption import WAITING_FOR_VICTIM_MESSAGE
 from ..cycle.runtime import framework_for
 from ..dra.index import claim_keys
 from ..rules.groups import Group
@@ -33,7 +33,7 @@ from ..state.moves import Bind, Deallocate, Leave, Mark, Move
 from ..state.state import State
 from ..workload.composite_rules import gaining_groups_have_quorum
 from ..workload.cycle import schedule_group
-from ..workload.units import initial_state, units
+from ..workload.units import initial_state, scheduling_units
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -106,7 +106,9 @@ class _GreedyRun:
         self._awaiting_victims.clear()
         n_tried = 0
         phase = f"greedy, pass {self.outcome.passes}: pods"
-        for number, unit in enumerate(units(self._cluster, self._pending, first=self.outcome.passes == 1), 1):
+        for number, unit in enumerate(
+            scheduling_units(self._cluster, self._pending, first=self.outcome.passes == 1), 1
+        ):
             if number % _CYCLES_PER_COLLECTION == 0:
                 collect_young()
             self._listener(phase, n_tried, len(self._pending))
@@ -141,7 +143,7 @@ class _GreedyRun:
             self._failed_attempts.add(key)
         if cycle.outcome == "nominated":
             self._victims_of[i] = cycle.victims
-        elif cycle.preemption is not None and cycle.preemption.ineligible == WAITING:
+        elif cycle.preemption is not None and cycle.preemption.ineligible == WAITING_FOR_VICTIM_MESSAGE:
             self._awaiting_victims.add(i)
         self._record_victims([(j, i) for j in cycle.victims], victims)
         apply(state, cycle, self._pdb_tracker)
@@ -177,7 +179,7 @@ class _GreedyRun:
 
     def _record_victims(self, evictions: Sequence[tuple[int, int]], victims: dict[int, int]) -> None:
         """Add (victim, preemptor) pairs to the pass's `victims`, with a step for each new eviction."""
-        self._pdb_tracker.count(j for j, _ in evictions)
+        self._pdb_tracker.count_evictions(j for j, _ in evictions)
         for j, i in evictions:
             if not self._state.terminating[j] and j not in victims:
                 self.outcome.steps.append(Mark(j))
@@ -210,7 +212,9 @@ class _GreedyRun:
         """Bind nominated pods that still fit their node; return whether any lost its nomination."""
         lost = False
         nominated = {i for i in self._pending if i in self._state.nominated}
-        for unit in units(self._cluster, [i for i in self._pending if i in nominated], first=False):
+        for unit in scheduling_units(
+            self._cluster, [i for i in self._pending if i in nominated], first=False
+        ):
             if isinstance(unit, Group) and unit.cycle.binds_in_cycle:
                 continue
             together = [i for i in unit.pending if i in nominated] if isinstance(unit, Group) else [unit]
@@ -243,7 +247,7 @@ class _GreedyRun:
         nodes = {i: state.nominated[i] for i in pods}
         if group is not None:  # members are scheduled together, so they ignore each other's nominations
             for i in pods:
-                state.withdraw(i)
+                state.withdraw_nomination(i)
         for i, node in nodes.items():
             framework = framework_for(self._cluster, i)
             passes = framework.filter_nominated(state, i, node).ok and not framework.binding_error(state, i)
@@ -251,7 +255,7 @@ class _GreedyRun:
                 waiting += 1
                 continue
             if group is None:
-                state.withdraw(i)
+                state.withdraw_nomination(i)
             if passes:
                 state.place(i, node, framework.reserve(state, i, node))
                 bound.append((i, node))

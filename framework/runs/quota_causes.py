@@ -23,10 +23,10 @@ if TYPE_CHECKING:
 
     from ...models.quota_tree import QuotaUsage
     from ..index.cluster import Cluster
-    from ..index.shortfalls import Missing
+    from ..index.shortfalls import Shortfall
 
 
-def starting_with(cluster: Cluster, i: int) -> list[int]:
+def pods_starting_together(cluster: Cluster, i: int) -> list[int]:
     """Return the fewest pending pods that must start for pod i's gang to start; `[i]` without a gang."""
     if (gang := gang_of(cluster, i)) is None:
         return [i]
@@ -60,7 +60,7 @@ def over_quota(cluster: Cluster, state: State, pods: Iterable[int]) -> set[int]:
     for i in pods:
         if i in admitted or i in rejected or not is_charged(cluster, i):
             continue
-        minimum = starting_with(cluster, i)
+        minimum = pods_starting_together(cluster, i)
         if minimum[0] in rejected:  # the minimum is admitted or rejected together, so one pod tells
             rejected.add(i)
             continue
@@ -99,7 +99,7 @@ def demands(cluster: Cluster, pods: Iterable[int]) -> list[Counter[str]]:
 
 def quotas_after(
     cluster: Cluster, placed: Mapping[str, str], evicted: Iterable[str], key: str
-) -> list[Missing]:
+) -> list[Shortfall]:
     """Return the `quota_causes` of the pod `key` after a plan's changes.
 
     `placed` maps pod keys to node names, and `evicted` lists pod keys.
@@ -113,14 +113,14 @@ def quotas_after(
     for j, n, sign in changes:
         if is_charged(cluster, j):
             usage.charge(charges_on(cluster, j, n), sign)
-    return _shortfalls(cluster, usage, starting_with(cluster, index[key]))
+    return _shortfalls(cluster, usage, pods_starting_together(cluster, index[key]))
 
 
-def quota_causes(cluster: Cluster, state: State, i: int) -> list[Missing]:
+def quota_causes(cluster: Cluster, state: State, i: int) -> list[Shortfall]:
     """Return an exceeded quota for each flavor of pod i's gang; nothing if one flavor has enough."""
     if state.quotas is None:
         return []
-    waiting = starting_with(cluster, i)
+    waiting = pods_starting_together(cluster, i)
     usage = state.quotas.usage.copy()
     for j in waiting:  # members may have been placed on trial
         if state.node_of[j] >= 0 and is_charged(cluster, j):
@@ -128,7 +128,7 @@ def quota_causes(cluster: Cluster, state: State, i: int) -> list[Missing]:
     return _shortfalls(cluster, usage, waiting)
 
 
-def _shortfalls(cluster: Cluster, usage: QuotaUsage, waiting: list[int]) -> list[Missing]:
+def _shortfalls(cluster: Cluster, usage: QuotaUsage, waiting: list[int]) -> list[Shortfall]:
     """Return the quota that the pods exceed in each flavor; nothing if they fit in any flavor."""
     subject = f"its gang of {len(waiting)} pods" if len(waiting) > 1 else "it"
     causes = [shortfall(usage, total.items(), f"{subject} ") for total in demands(cluster, waiting)]

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 from ...models.progress import ProgressListener, ignore_progress
 from ...models.snapshot import Snapshot
 from ..build import build_cluster
-from ..cycle.cycle import Cycle, apply, complete, schedule_one
+from ..cycle.cycle import Cycle, apply, fill_in_details, schedule_one
 from ..cycle.pdb_tracker import PdbTracker
 from ..cycle.runtime import framework_for
 from ..definitions.arrays import Bools
@@ -24,7 +24,7 @@ from ..rules.groups import Group, groups
 from ..rules.supported import require_supported
 from ..state.state import State
 from ..workload.cycle import schedule_group
-from ..workload.units import initial_state, units
+from ..workload.units import initial_state, scheduling_units
 
 if TYPE_CHECKING:
     from ..cycle.filter_result import FilterResult
@@ -49,7 +49,7 @@ def trace_cluster(cluster: Cluster, watch: ProgressListener = ignore_progress) -
     state, pdb_tracker = initial_state(cluster), PdbTracker(cluster)
     cycles: list[dict[str, Any]] = []
     group_entries: list[dict[str, Any]] = []
-    for unit in units(cluster, cluster.pending):
+    for unit in scheduling_units(cluster, cluster.pending):
         watch("tracing: cycles", len(cycles), len(cluster.pending))
         if isinstance(unit, Group):
             group = schedule_group(cluster, state, unit, pdb_tracker)
@@ -101,13 +101,13 @@ def _describe_and_apply_group(
 
 def _describe_cycle(cluster: Cluster, state: State, cycle: Cycle) -> dict[str, Any]:
     """Describe one cycle; the state must be unchanged."""
-    complete(framework_for(cluster, cycle.pod), state, cycle)
+    fill_in_details(framework_for(cluster, cycle.pod), state, cycle)
     names = cluster.node_names
     result = cycle.result
     document: dict[str, Any] = {"pod": cluster.pods[cycle.pod].key}
     if result is not None and result.pre_filter is not None:
         document["preFilter"] = _status(result.pre_filter)
-    document["filter"] = {} if result is None else _rejections(cluster, result, cycle.within)
+    document["filter"] = {} if result is None else _rejections(cluster, result, cycle.considered_nodes)
     feasible = cycle.feasible.tolist()
     document["feasible"] = [names[n] for n in feasible]
     if cycle.scores:

@@ -15,7 +15,7 @@ import numpy as np
 
 from ..definitions.arrays import Bools, Ints
 from ..definitions.domains import Bins
-from ..index.matchers import Matcher, UnitMembers
+from ..index.matchers import CountClassMembers, Matcher
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -50,7 +50,7 @@ class Counters:
     __slots__ = ("_cells", "_counters", "_keys_of_unit", "_members", "_n_nodes", "_updates")
 
     def __init__(self, unit_of: Ints, n_nodes: int) -> None:
-        self._members = UnitMembers(unit_of)
+        self._members = CountClassMembers(unit_of)
         self._n_nodes = n_nodes
         self._cells = 0
         self._counters: dict[_Key, tuple[Matcher, Ints]] = {}
@@ -95,7 +95,7 @@ class Counters:
                 self._updates = {}
             entry = self._counters[key] = (matcher, self._count(matcher, bins, node_of, terminating))
             self._cells += len(entry[1])
-            for unit in matcher.by_unit:
+            for unit in matcher.weight_by_count_class:
                 self._keys_of_unit[unit] = (*self._keys_of_unit.get(unit, ()), key)
                 self._updates.pop((unit, excludes_terminating), None)
         return entry[1]
@@ -129,14 +129,18 @@ class Counters:
                 _, excludes_terminating, bins = key
                 if excludes_terminating == alive:
                     matcher, counts = self._counters[key]
-                    entries.append(_Update(counts, None if bins is None else bins.of, matcher.by_unit[unit]))
+                    entries.append(
+                        _Update(
+                            counts, None if bins is None else bins.of, matcher.weight_by_count_class[unit]
+                        )
+                    )
             updates = self._updates[unit, alive] = tuple(entries)
         for counts, bin_of_node, weight in updates:
             counts[n if bin_of_node is None else bin_of_node[n]] += by * weight
 
-    def follow(self, unit_of: Ints) -> None:
+    def register_pods(self, unit_of: Ints) -> None:
         """Register additional pods, which are not on any node yet."""
-        self._members = UnitMembers(unit_of)
+        self._members = CountClassMembers(unit_of)
 
     def copy(self) -> "Counters":
         """Return independent counters."""

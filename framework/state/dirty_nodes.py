@@ -33,7 +33,7 @@ class DirtyNodes:
         self._series = next(_series)
         self._moment: Moment | None = None  # several caches ask between two changes
 
-    def note(self, n: int) -> None:
+    def record(self, n: int) -> None:
         """Record that node n has changed."""
         if len(self._nodes) >= _LONGEST:
             self._nodes.clear()

@@ -54,7 +54,7 @@ class Nominees(NamedTuple):
     """The nominated pods that a pod must respect on a node, and the number of empty placeholders."""
 
     pods: list[int]
-    empty: int
+    n_without_requests: int
 
 
 class Nominations:
@@ -95,7 +95,7 @@ class Nominations:
         self.in_flight: frozenset[int] = frozenset()
         self.dirty_nodes = DirtyNodes()
 
-    def fly(self, pods: Iterable[int]) -> None:
+    def set_in_flight(self, pods: Iterable[int]) -> None:
         """Set the pods that are in flight."""
         self.in_flight = frozenset(pods)
         self._usage_by_min_priority.clear()
@@ -128,12 +128,12 @@ class Nominations:
         nominees = self._pods_on.get(n, ())
         return tuple(j for j in nominees if j not in self.in_flight) if self.in_flight else nominees
 
-    def beside(self, i: int, n: int) -> Nominees:
+    def competitors_on(self, i: int, n: int) -> Nominees:
         """Return the nominated pods on node n that pod i must respect: others of equal or higher priority."""
         return self._beside(i, self._pods_on.get(n, ()), self.in_flight)
 
-    def beside_now(self, i: int, nodes: Iterable[int]) -> Callable[[int], Nominees]:
-        """Return `beside` as a function of the node, frozen at the current nominations of `nodes`."""
+    def frozen_competitors(self, i: int, nodes: Iterable[int]) -> Callable[[int], Nominees]:
+        """Return `competitors_on` as a function of the node, frozen at the current nominations of `nodes`."""
         on, in_flight = {n: self._pods_on[n] for n in nodes}, self.in_flight
         return lambda n: self._beside(i, on.get(n, ()), in_flight)
 
@@ -148,11 +148,11 @@ class Nominations:
             empty = len([j for j in nominees if j != i and j in in_flight])
         return Nominees(respected, empty)
 
-    def all_beside(self, i: int) -> dict[int, list[int]]:
-        """Return the pods of `beside` for every node that has any, in input order."""
-        return {n: pods for n in sorted(self._pods_on) if (pods := self.beside(i, n).pods)}
+    def competitors_by_node(self, i: int) -> dict[int, list[int]]:
+        """Return the pods of `competitors_on` for every node that has any, in input order."""
+        return {n: pods for n in sorted(self._pods_on) if (pods := self.competitors_on(i, n).pods)}
 
-    def among(self, i: int, pods: Ints) -> tuple[Ints, Ints]:
+    def competitors_among(self, i: int, pods: Ints) -> tuple[Ints, Ints]:
         """Return those of `pods` whose nominations pod i must respect, and their nodes; int64[K] both."""
         respected = pods[self._node_array[pods] >= 0]
         respected = respected[(self._priorities[respected] >= self._pods[i].priority) & (respected != i)]
@@ -160,7 +160,7 @@ class Nominations:
             respected = respected[~np.isin(respected, list(self.in_flight))]
         return respected, self._node_array[respected].astype(np.int64)
 
-    def expected(self, i: int) -> NominatedUsage:
+    def competing_usage(self, i: int) -> NominatedUsage:
         """Return the total usage, by node, of the nominated pods that pod i must respect; read-only."""
         min_priority = self._pods[i].priority
         # Removing and reinserting the entry keeps the dictionary in order of last use.
@@ -191,7 +191,7 @@ class Nominations:
         return expected
 
     def _change(self, i: int, n: int, by: int) -> None:
-        self.dirty_nodes.note(n)
+        self.dirty_nodes.record(n)
         for min_priority, expected in self._usage_by_min_priority.items():
             if self._priority(i) >= min_priority:
                 expected.change(n, self._usage_of(i), by)

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 
 from ...models.quota_tree import QuotaUsage
+from ...models.released_names import with_released_names
 from ..dra.state import ClaimState
 from ..index.caches import Dependency, cached
 from ..index.quota_charges import charges_on, is_charged
@@ -74,6 +75,7 @@ class QuotaState:
         return other
 
 
+@with_released_names
 class State:
     """Pods on nodes.
 
@@ -129,7 +131,7 @@ class State:
         self.pod_count: Ints = np.zeros(n, dtype=np.int64)
         self.nominations = Nominations(cluster)
         self._pods_on: list[dict[int, None]] = [{} for _ in range(n)]  # sets in order of arrival
-        self._counters = Counters(cluster.unit_of, n)
+        self._counters = Counters(cluster.count_class_of, n)
         self.dirty_nodes = DirtyNodes()
         self.volumes = VolumeState.of(cluster)
         self.claims = ClaimState.of(cluster)
@@ -189,7 +191,7 @@ class State:
         requested += cluster.usage[i]
         nonzero += cluster.nonzero[i]
         self.pod_count[n] += 1
-        unit = cluster.pods[i].unit
+        unit = cluster.pods[i].count_class
         # `alive` selects the counters that exclude terminating pods; the others count every pod.
         self._counters.change(unit, n, 1, alive=False)
         if not self.terminating[i]:
@@ -200,7 +202,7 @@ class State:
             self.claims.place(i, allocations)
         if self.quotas is not None:
             self.quotas.place(cluster, i, n)
-        self.dirty_nodes.note(n)
+        self.dirty_nodes.record(n)
         self.version = next(_versions)
 
     def remove(self, i: int, *, devices: bool = True) -> None:
@@ -249,7 +251,7 @@ class State:
         requested -= cluster.usage[i]
         nonzero -= cluster.nonzero[i]
         self.pod_count[n] -= 1
-        unit = cluster.pods[i].unit
+        unit = cluster.pods[i].count_class
         self._counters.change(unit, n, -1, alive=False)
         if not self.terminating[i]:
             self._counters.change(unit, n, -1, alive=True)
@@ -257,7 +259,7 @@ class State:
             self.quotas.remove(i)
         self.node_of[i] = -1
         self.terminating[i] = False
-        self.dirty_nodes.note(n)
+        self.dirty_nodes.record(n)
         self.version = next(_versions)
         return n
 
@@ -268,12 +270,12 @@ class State:
             () if self.claims is None else self.claims.bindings(),
         )
 
-    def mark(self, i: int) -> None:
+    def mark_terminating(self, i: int) -> None:
         """Mark pod i as terminating; marking it again changes nothing."""
         self._set_terminating(i, terminating=True)
 
-    def unmark(self, i: int) -> None:
-        """Undo `mark`."""
+    def unmark_terminating(self, i: int) -> None:
+        """Undo `mark_terminating`."""
         self._set_terminating(i, terminating=False)
 
     def _set_terminating(self, i: int, *, terminating: bool) -> None:
@@ -282,8 +284,8 @@ class State:
         self.terminating[i] = terminating
         n = int(self.node_of[i])
         if n >= 0:
-            self._counters.change(self.cluster.pods[i].unit, n, -1 if terminating else 1, alive=True)
-            self.dirty_nodes.note(n)
+            self._counters.change(self.cluster.pods[i].count_class, n, -1 if terminating else 1, alive=True)
+            self.dirty_nodes.record(n)
         self.version = next(_versions)
 
     @property
@@ -296,14 +298,14 @@ class State:
         self.nominations.nominate(i, n)
         self.nominations_version = next(_versions)
 
-    def withdraw(self, i: int) -> None:
+    def withdraw_nomination(self, i: int) -> None:
         """Withdraw the nomination of pod i, if there is one."""
         if self.nominations.withdraw(i):
             self.nominations_version = next(_versions)
 
-    def fly(self, pods: Iterable[int]) -> None:
+    def set_in_flight(self, pods: Iterable[int]) -> None:
         """Set the pods that are being scheduled; their nominations then reserve only a pod slot each."""
-        self.nominations.fly(pods)
+        self.nominations.set_in_flight(pods)
         self.nominations_version = next(_versions)
 
     def pods_on(self, n: int) -> list[int]:
@@ -371,7 +373,7 @@ class State:
         """Return a copy without nominations."""
         other = self.copy()
         for i in self.nominated:
-            other.withdraw(i)
+            other.withdraw_nomination(i)
         return other
 
 

@@ -24,11 +24,11 @@ class FreeVolumes:
     ----------
     groups : dict
         The free volumes of each group, in order of preference; empty groups are omitted.
-    accessible_groups : int32[N]
+    n_accessible_groups : int32[N]
         The number of groups with a free volume that each node can access.
     """
 
-    __slots__ = ("_group_of", "_unbound", "accessible_groups", "groups")
+    __slots__ = ("_group_of", "_unbound", "groups", "n_accessible_groups")
 
     def __init__(
         self, unbound: UnboundVolumes, requirements: VolumeRequirements, used: Mapping[int, Any]
@@ -36,13 +36,13 @@ class FreeVolumes:
         self._unbound = unbound
         self._group_of: dict[int, int] = {}
         self.groups: dict[int, list[int]] = {}
-        self.accessible_groups: NDArray[np.int32] = np.zeros(unbound.n_nodes, dtype=np.int32)
+        self.n_accessible_groups: NDArray[np.int32] = np.zeros(unbound.n_nodes, dtype=np.int32)
         for g, members in unbound.groups(requirements).items():
             self._group_of.update(dict.fromkeys(members, g))
             free = [v for v in members if v not in used]
             if free:
                 self.groups[g] = free
-                self.accessible_groups += unbound.masks[g]
+                self.n_accessible_groups += unbound.masks[g]
 
     def take(self, v: int) -> None:
         """Remove a volume from the free ones, if it matches."""
@@ -51,7 +51,7 @@ class FreeVolumes:
             self.groups[g].remove(v)
             if not self.groups[g]:
                 del self.groups[g]
-                self.accessible_groups -= self._unbound.masks[g]
+                self.n_accessible_groups -= self._unbound.masks[g]
 
     def restore(self, v: int) -> None:
         """Put a volume back, if it belongs here."""
@@ -59,7 +59,7 @@ class FreeVolumes:
         if g >= 0:
             if g not in self.groups:
                 self.groups[g] = []
-                self.accessible_groups += self._unbound.masks[g]
+                self.n_accessible_groups += self._unbound.masks[g]
             self.groups[g].append(v)
             self.groups[g].sort(key=self._unbound.rank.__getitem__)
 

@@ -133,7 +133,7 @@ class Attachments:
                 held.setdefault(attacher, {}).setdefault(n, set()).add(source.volume_handle)
         return held
 
-    def of(self, i: int) -> tuple[Attached, ...]:
+    def limited_volumes(self, i: int) -> tuple[Attached, ...]:
         """Return the volumes of limited drivers that pod i uses, each once.
 
         Claims that do not exist, and those of ephemeral volumes that are another pod's, do not count.
@@ -165,7 +165,7 @@ class Attachments:
         exclusive = {driver: np.zeros(size, dtype=np.int64) for driver in self.limits}
         others: Ints = np.zeros(size, dtype=np.int64)
         for i in uses_of(self._cluster).pods:
-            pod_volumes = self.of_pod(i)
+            pod_volumes = self.exclusive_and_shared(i)
             others[i] = len(pod_volumes.shared)
             for driver, plugin, count in pod_volumes.exclusive:
                 if plugin:
@@ -181,19 +181,19 @@ class Attachments:
             counts[n] = len(handles)
         return counts
 
-    def is_held(self, volume: Attached, n: int) -> bool:
+    def has_attachment_on(self, volume: Attached, n: int) -> bool:
         """Whether a VolumeAttachment names a volume on node n."""
         return volume.handle in self.held.get(volume.driver, {}).get(n, ())
 
-    def is_known(self, volume: Attached) -> bool:
+    def has_any_attachment(self, volume: Attached) -> bool:
         """Whether a VolumeAttachment on any node names a volume."""
         return volume.identity in self._attached_identities
 
     def counts_on(self, plugin: str, n: int) -> bool:
         """Whether volumes of an in-tree plugin, or of none, count on node n."""
-        return not plugin or bool(self.counts(plugin)[n])
+        return not plugin or bool(self.nodes_that_count(plugin)[n])
 
-    def counts(self, plugin: str) -> Bools:
+    def nodes_that_count(self, plugin: str) -> Bools:
         """Return on which nodes volumes of an in-tree plugin, or of none, count; bool[N], shared."""
         mask = self._counting_nodes.get(plugin)
         if mask is None:
@@ -204,12 +204,14 @@ class Attachments:
     def is_exclusive(self, volume: Attached) -> bool:
         """Whether only one pod uses a volume."""
         if self._n_users is None:
-            self._n_users = Counter(v.identity for i in uses_of(self._cluster).pods for v in self.of(i))
+            self._n_users = Counter(
+                v.identity for i in uses_of(self._cluster).pods for v in self.limited_volumes(i)
+            )
         return self._n_users[volume.identity] <= 1 and volume.identity not in self._attached_identities
 
-    def of_pod(self, i: int) -> PodAttachments:
+    def exclusive_and_shared(self, i: int) -> PodAttachments:
         """Return the volumes of `of`, split into the pod's exclusive volumes and its shared ones."""
-        volumes = self.of(i)
+        volumes = self.limited_volumes(i)
         exclusive = Counter((volume.driver, volume.plugin) for volume in volumes if self.is_exclusive(volume))
         return PodAttachments(
             tuple((driver, plugin, count) for (driver, plugin), count in exclusive.items()),

@@ -20,7 +20,7 @@ from numpy.typing import NDArray
 from ..index.caches import Dependency, cached
 from .assumed import AssumedBindings, FreeVolumes
 from .claims import ANY_NODE, MISSING, PodClaims, Unbound, claims_of
-from .provisioning import NO_SPACE, NOWHERE, provisioning
+from .provisioning import NO_SPACE, NOWHERE, provisioning_verdicts
 from .unbound_volumes import unbound_volumes_of
 
 if TYPE_CHECKING:
@@ -111,9 +111,9 @@ class Binder:
             *(claim.requirements for claim in request.pinned),
             *(claim.requirements for claim, _ in request.unmatched),
         ):
-            failures = np.where(failures == 0, provisioning(self._cluster, requirements), failures).astype(
-                np.uint8
-            )
+            failures = np.where(
+                failures == 0, provisioning_verdicts(self._cluster, requirements), failures
+            ).astype(np.uint8)
         nodes_with_volume = [
             self._nodes_with_volume(claim, free_volumes) for claim, free_volumes in request.unmatched
         ]
@@ -143,7 +143,7 @@ class Binder:
         """Return which nodes can take a pod with these claims as long as every volume is free; bool[N]."""
         mask: NDArray[np.bool_] = self._bound_verdicts(claims.bound) == 0
         for claim in claims.unbound:
-            provisionable = provisioning(self._cluster, claim.requirements) == 0
+            provisionable = provisioning_verdicts(self._cluster, claim.requirements) == 0
             if claim.selected != ANY_NODE:
                 selected = np.zeros(self._cluster.n_nodes, dtype=np.bool_)
                 if claim.selected >= 0:
@@ -158,7 +158,7 @@ class Binder:
         """Return the nodes that have a volume for a claim, ignoring the pod's other claims; bool[N]."""
         if claim.reserved is not None:
             return self._claims.storage.nodes_of(claim.reserved)
-        return free_volumes.accessible_groups > 0
+        return free_volumes.n_accessible_groups > 0
 
     def _bound_verdicts(self, bound: Sequence[int], assumed_volumes: Sequence[int] = ()) -> NDArray[np.uint8]:
         """Filter every node by the bound and assumed volumes; the first failing volume gives the verdict."""
@@ -190,7 +190,7 @@ class Binder:
                 chosen.add(v)
                 bound.append((claim.key, v))
         for claim in to_provision:
-            failure = int(provisioning(self._cluster, claim.requirements)[n])
+            failure = int(provisioning_verdicts(self._cluster, claim.requirements)[n])
             if failure:
                 return failure, Bindings()
         return 0, Bindings(tuple(bound), tuple(claim.key for claim in to_provision))
@@ -200,7 +200,7 @@ class Binder:
         if claim.reserved is not None:
             v = claim.reserved
             return v if v not in chosen and self._claims.storage.nodes_of(v)[n] else None
-        if not free_volumes.accessible_groups[n]:
+        if not free_volumes.n_accessible_groups[n]:
             return None
         rank = self._volumes.rank
         best: int | None = None

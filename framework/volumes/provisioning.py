@@ -35,7 +35,7 @@ NO_SPACE: Final = 4
 
 
 @cached(Dependency.STRUCTURE)
-def provisioning(cluster: "Cluster", requirements: VolumeRequirements) -> NDArray[np.uint8]:
+def provisioning_verdicts(cluster: "Cluster", requirements: VolumeRequirements) -> NDArray[np.uint8]:
     """Return on which nodes a volume can be provisioned for a claim.
 
     Returns

@@ -37,7 +37,7 @@ class VolumeSignatures:
         uses = self._uses.pods.get(i)
         if uses is None:
             return ()
-        exclusive = self._attachments.of_pod(i).exclusive
+        exclusive = self._attachments.exclusive_and_shared(i).exclusive
         return tuple(self._claim(i, use) for use in uses.claims), exclusive, uses.disks, uses.inline
 
     def _claim(self, i: int, use: ClaimUse) -> Hashable:

@@ -64,7 +64,7 @@ class VolumeState:
             self.users[key] = self.users.get(key, 0) + 1
         if uses.disks:
             self.disks[i] = n
-        for volume in attachments_of(self._cluster).of(i):
+        for volume in attachments_of(self._cluster).limited_volumes(i):
             self._attach(volume, n)
 
     def remove(self, i: int, n: int) -> None:
@@ -77,7 +77,7 @@ class VolumeState:
             self.users[key] -= 1
         if uses.disks:
             del self.disks[i]
-        for volume in attachments_of(self._cluster).of(i):
+        for volume in attachments_of(self._cluster).limited_volumes(i):
             self._detach(volume, n)
 
     def take_back(self, i: int, n: int) -> None:
@@ -151,7 +151,7 @@ class VolumeState:
             return
         nodes = self.attached.setdefault(volume.identity, {})
         nodes[n] = nodes.get(n, 0) + 1
-        if nodes[n] == 1 and not attachments.is_held(volume, n):
+        if nodes[n] == 1 and not attachments.has_attachment_on(volume, n):
             self.counts[volume.driver][n] += 1
 
     def _detach(self, volume: Attached, n: int) -> None:
@@ -162,5 +162,5 @@ class VolumeState:
         nodes[n] -= 1
         if not nodes[n]:
             del nodes[n]
-            if not attachments.is_held(volume, n):
+            if not attachments.has_attachment_on(volume, n):
                 self.counts[volume.driver][n] -= 1

@@ -1,7 +1,7 @@
 """Try a group in one placement (a candidate set of nodes), pod by pod and without backtracking.
 
-`walk` runs the cycles of the group's pods (its *members*), and `attempt` runs it on a copy of the state and
-judges the result. The *variant* is the version of the group algorithm (`variants`).
+`place_members` runs the cycles of the group's pods (its *members*), and `try_placement` runs it on a copy of
+the state and judges the result. The *variant* is the version of the group algorithm (`variants`).
 
 Source: KEP-5732, "Pod-Level Filtering and Feasibility Check"; kube-scheduler schedule_one_podgroup.go
 (podGroupSchedulingDefaultAlgorithm).
@@ -48,7 +48,7 @@ class PlacementAttempt:
         return {cycle.pod: cycle.node for cycle in self.cycles if cycle.outcome == "bound"}
 
 
-def walk(
+def place_members(
     variant: WorkloadCycleVariant,
     state: "State",
     info: PodGroupInfo,
@@ -91,7 +91,7 @@ def _repeated_failure(
     return replace(cycle, pod=i)
 
 
-def attempt(
+def try_placement(
     variant: WorkloadCycleVariant,
     state: "State",
     info: PodGroupInfo,
@@ -100,10 +100,10 @@ def attempt(
 ) -> PlacementAttempt:
     """Try a group in a placement; the state is left as it was."""
     trial = state.copy()
-    rejection = assume(variant, trial, info, placement)
+    rejection = assume_on_plugins(variant, trial, info, placement)
     if rejection:
         return PlacementAttempt(placement, (), rejection)
-    cycles = _with_devices(walk(variant, trial, info, placement, pdb_tracker), placement)
+    cycles = _with_devices(place_members(variant, trial, info, placement, pdb_tracker), placement)
     for plugin in reversed(variant.states):
         plugin.revert_placement(trial, info, placement)
     if cycles and cycles[-1].error:
@@ -123,7 +123,9 @@ def _with_devices(cycles: Iterable[Cycle], placement: Placement) -> tuple[Cycle,
     return tuple(done)
 
 
-def assume(variant: WorkloadCycleVariant, state: "State", info: PodGroupInfo, placement: Placement) -> str:
+def assume_on_plugins(
+    variant: WorkloadCycleVariant, state: "State", info: PodGroupInfo, placement: Placement
+) -> str:
     """Call `assume_placement` on the state plugins; return the failure message, or an empty string."""
     for k, plugin in enumerate(variant.states):
         status = plugin.assume_placement(state, info, placement)

@@ -19,9 +19,9 @@ from ..cycle.cycle import Cycle, apply
 from ..definitions.status import Code, Status
 from ..rules.composites import Composite
 from ..rules.groups import Group
-from .attempt import PlacementAttempt, attempt
-from .feasible import infeasible
-from .placement import Placement, PodGroupInfo, info_of
+from .attempt import PlacementAttempt, try_placement
+from .feasible import why_infeasible
+from .placement import Placement, PodGroupInfo, current_group_info
 from .placement_cycle import feasible_attempts, generate
 from .variants import Candidate, WorkloadCycleVariant
 
@@ -94,9 +94,9 @@ class TreeWalk:
 
     def attempt(self, state: "State", group: Group, within: Placement) -> SubtreeOutcome:
         """Try a group or composite group within the placement in which its parent is being tried."""
-        info = info_of(self._variant.cluster, state, group, self._evicted)
+        info = current_group_info(self._variant.cluster, state, group, self._evicted)
         if not isinstance(group, Composite) and not info.pods:
-            rejection_reason = infeasible(self._variant.needed(info), len(info.scheduled), 0)
+            rejection_reason = why_infeasible(self._variant.needed(info), len(info.scheduled), 0)
             return SubtreeOutcome(
                 info, None, rejection_reason=rejection_reason, hopeless=bool(rejection_reason)
             )
@@ -122,7 +122,7 @@ class TreeWalk:
         if attempts:
             chosen = self._best(state, info, attempts)
             return SubtreeOutcome(info, chosen.placement, chosen.cycles)
-        first = attempt(self._variant, state, info, placements[0], self._pdb_tracker)
+        first = try_placement(self._variant, state, info, placements[0], self._pdb_tracker)
         if first.error:
             return SubtreeOutcome(
                 info, first.placement, first.cycles, rejection_reason=first.rejection_reason, error=True
@@ -203,7 +203,9 @@ class TreeWalk:
             info,
             placement,
             children=tuple(children),
-            rejection_reason=infeasible(item.needed_groups, scheduled, len(item.children) - len(children)),
+            rejection_reason=why_infeasible(
+                item.needed_groups, scheduled, len(item.children) - len(children)
+            ),
             hopeless=len(item.children) - n_hopeless < item.needed_groups,
         )
 

@@ -14,14 +14,14 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from ..cycle.cycle import Cycle, apply, complete
+from ..cycle.cycle import Cycle, apply, fill_in_details
 from ..cycle.runtime import framework_for
 from ..definitions.message import NO_NODES
 from ..rules.composites import Composite
-from .attempt import PlacementAttempt, walk
+from .attempt import PlacementAttempt, place_members
 from .composite import SubtreeOutcome, TreeWalk
 from .outcome import Member
-from .placement import Assignment, Placement, info_of
+from .placement import Assignment, Placement, current_group_info
 from .placement_cycle import WAITING, PlacedCycle, nominated_member
 from .preemption import find_victims
 from .variant_selection import variant_of_trees
@@ -82,12 +82,12 @@ def schedule_tree(
     evicted: Collection[int] = (),
 ) -> TreeCycle | None:
     """Try to place a tree; changes nothing. Parameters and result as for `schedule_group`."""
-    info = info_of(cluster, state, root, evicted)
+    info = current_group_info(cluster, state, root, evicted)
     if not info.pods:
         return None
     variant = variant_of_trees(cluster, info.pods[0])
-    if root.waits is not None:
-        return TreeCycle(variant, info, root.waits, error=True)
+    if root.waiting_reason is not None:
+        return TreeCycle(variant, info, root.waiting_reason, error=True)
     if not cluster.n_nodes:
         return TreeCycle(variant, info, NO_NODES, error=True)
     everywhere = Placement("", np.ones(cluster.n_nodes, dtype=np.bool_))
@@ -118,7 +118,7 @@ def _is_in_other_domain(
     cluster: "Cluster", state: "State", root: Composite, j: int, assignment: Assignment
 ) -> bool:
     """Whether a running member is in another domain than the new members of a group that it is below."""
-    for group in (*root.leaves(), *root.inner()):
+    for group in (*root.leaves(), *root.composites_in_subtree()):
         if j in group.members:
             for key in group.topology_keys:
                 ids = cluster.domains(key).ids
@@ -161,10 +161,10 @@ class _MemberOutcomes:
         cycle, key = self._cycle, node.info.group.key
         reported = 0
         if node.placement is not None:
-            steps = walk(cycle.variant, state, node.info, node.placement, self._pdb_tracker)
+            steps = place_members(cycle.variant, state, node.info, node.placement, self._pdb_tracker)
             for member_cycle, attempted in zip(steps, node.cycles, strict=False):
                 reported += 1
-                complete(framework_for(cycle.variant.cluster, member_cycle.pod), state, member_cycle)
+                fill_in_details(framework_for(cycle.variant.cluster, member_cycle.pod), state, member_cycle)
                 message = member_cycle.message(cycle.variant.cluster.n_nodes)
                 with_devices = replace(member_cycle, allocations=attempted.allocations)
                 yield _member_outcome(
@@ -185,13 +185,17 @@ def _member_outcome(
     if tree.error:
         text = member_cycle.error or tree.rejection_reason
         failed = replace(member_cycle, outcome="unschedulable", node=-1, error=text)
-        return Member(failed, text, group, placement, of_group=not member_cycle.error)
+        return Member(failed, text, group, placement, has_group_message=not member_cycle.error)
     if tree.placed and not rejection_reason:
         return Member(member_cycle, message, group, placement)
     preemption = tree.preemption
     if preemption is not None and member_cycle.pod in preemption.assignment:
         return Member(
-            nominated_member(preemption, member_cycle), tree.rejection_reason, group, placement, of_group=True
+            nominated_member(preemption, member_cycle),
+            tree.rejection_reason,
+            group,
+            placement,
+            has_group_message=True,
         )
     unscheduled = replace(member_cycle, outcome="unschedulable", node=-1)
     return Member(
@@ -199,7 +203,7 @@ def _member_outcome(
         message or rejection_reason or tree.rejection_reason,
         group,
         placement,
-        of_group=not message,
+        has_group_message=not message,
     )
 
 

@@ -5,7 +5,7 @@ including running ones, must be in one domain of each required key. A PodGroup i
 members, and a CompositePodGroup with `minGroupCount` scheduled children; without a gang policy, one suffices.
 
 A group has its *quorum* if it is scheduled in this sense. `node_of` maps the members that are on nodes to
-their nodes, and `OFF_KEY` is the domain of a node that lacks a topology label.
+their nodes, and `NO_DOMAIN` is the domain of a node that lacks a topology label.
 
 Sources: KEP-6012; docs/reference/groups.md.
 """
@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ..definitions.arrays import Bools, Ints
-from ..rules.composites import Composite, above
-from ..rules.groups import OFF_KEY, Group, pinned_domains
+from ..rules.composites import Composite, ancestors_of
+from ..rules.groups import NO_DOMAIN, Group, pinned_domains
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -85,29 +85,29 @@ def faults_of_domains(cluster: "Cluster", group: Group, node_of: Mapping[int, in
     """Report each required key for which a group's members are not in one domain."""
     for key in group.topology_keys:
         ids = cluster.domains(key).ids
-        on_unlabelled_node = next((i for i, n in node_of.items() if ids[n] == OFF_KEY), None)
+        on_unlabelled_node = next((i for i, n in node_of.items() if ids[n] == NO_DOMAIN), None)
         if on_unlabelled_node is not None:
             pod = cluster.pods[on_unlabelled_node].key
             node = cluster.node_names[node_of[on_unlabelled_node]]
             yield f"{title(group)}: {pod} is on {node}, which lacks the label {key}"
         values = cluster.domains(key).values
-        occupied = sorted({values[ids[n]] for n in node_of.values() if ids[n] != OFF_KEY})
+        occupied = sorted({values[ids[n]] for n in node_of.values() if ids[n] != NO_DOMAIN})
         if len(occupied) > 1:
             yield f"{title(group)} is in more than one domain of {key}: {', '.join(occupied)}"
 
 
 def joint_domains(cluster: "Cluster", *groups: Group) -> Ints:
-    """Number the domains of all the groups' topology keys together; `OFF_KEY` for a node that lacks one."""
+    """Number the domains of all the groups' topology keys together; `NO_DOMAIN` for a node that lacks one."""
     joint_ids = np.zeros(cluster.n_nodes, dtype=np.int64)
     keys = [key for group in groups for key in group.topology_keys]
     for key in keys:
         ids = cluster.domains(key).ids
-        has_all_keys = (joint_ids != OFF_KEY) & (ids != OFF_KEY)
+        has_all_keys = (joint_ids != NO_DOMAIN) & (ids != NO_DOMAIN)
         # Combine each node's number so far with its domain of this key, and renumber the pairs from 0.
         joint_ids[has_all_keys] = np.unique(
             (joint_ids * cluster.n_nodes + ids)[has_all_keys], return_inverse=True
         )[1]
-        joint_ids[~has_all_keys] = OFF_KEY
+        joint_ids[~has_all_keys] = NO_DOMAIN
     return joint_ids
 
 
@@ -116,13 +116,13 @@ def nodes_in_domains(cluster: "Cluster", state: "State", group: Group) -> Bools:
     mask = np.ones(cluster.n_nodes, dtype=np.bool_)
     for key in group.topology_keys:
         ids = cluster.domains(key).ids
-        mask &= ids != OFF_KEY
+        mask &= ids != NO_DOMAIN
         for domain in pinned_domains(cluster, state, group, key):
             mask &= ids == domain
     return mask
 
 
-def nodes_above(cluster: "Cluster", state: "State", group: Group) -> Bools:
+def nodes_allowed_by_ancestors(cluster: "Cluster", state: "State", group: Group) -> Bools:
     """Return the nodes on which one more member can join a PodGroup under its ancestors' rules; bool[N].
 
     The group itself is assumed to have its quorum with that member. No node qualifies if a group above it
@@ -130,7 +130,7 @@ def nodes_above(cluster: "Cluster", state: "State", group: Group) -> Bools:
     """
     mask = np.ones(cluster.n_nodes, dtype=np.bool_)
     joined = {group.index}
-    for composite in above(cluster, group):
+    for composite in ancestors_of(cluster, group):
         node_of = {i: int(state.node_of[i]) for i in composite.members if state.node_of[i] >= 0}
         children = sum(child.index in joined or has_quorum(child, node_of) for child in composite.children)
         if children < composite.needed_groups:

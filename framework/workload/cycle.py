@@ -13,7 +13,7 @@ from ..rules.composites import Composite
 from ..rules.groups import Group
 from .composite_cycle import schedule_tree
 from .outcome import GroupCycle
-from .placement import info_of
+from .placement import current_group_info
 from .placement_cycle import PlacedCycle, place_group
 from .v1_36.cycle import try_group
 from .v1_36.variant import V1_36
@@ -49,12 +49,12 @@ def schedule_group(
     """
     if isinstance(group, Composite):
         return schedule_tree(cluster, state, group, pdb_tracker, evicted)
-    info = info_of(cluster, state, group, evicted)
+    info = current_group_info(cluster, state, group, evicted)
     if not info.pods or not info.enough_known:
         return None
     variant = variant_for(cluster, info.pods[0])
-    if group.waits is not None:
-        return PlacedCycle(variant, info, group.waits, error=True)
+    if group.waiting_reason is not None:
+        return PlacedCycle(variant, info, group.waiting_reason, error=True)
     if isinstance(variant, V1_36):
         return try_group(variant, state, info, pdb_tracker)
     return place_group(variant, state, info, pdb_tracker)

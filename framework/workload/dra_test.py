@@ -17,7 +17,7 @@ import numpy as np
 
 from ..definitions import names
 from ..definitions.status import SUCCESS, Code, Status
-from ..dra.allocation import Allocation, write
+from ..dra.allocation import Allocation, allocation_from_picks
 from ..dra.index import DeviceIndex, device_index
 from ..dra.pod_claims import ClaimProblem
 from ..dra.search import InvalidPoolsError, SearchError, SearchTimeout, allocate
@@ -64,7 +64,8 @@ class DRATestPlugin(PlacementGenerator, PlacementState):
             if picks is not None:
                 node = self.cluster.node_names[n]
                 allocations = tuple(
-                    write(key, claim_picks, node) for key, claim_picks in zip(keys, picks, strict=True)
+                    allocation_from_picks(key, claim_picks, node)
+                    for key, claim_picks in zip(keys, picks, strict=True)
                 )
                 distinct[allocations] = None
         placements: list[Placement] = []

@@ -6,7 +6,7 @@ Source: kube-scheduler plugins/gangscheduling (PlacementFeasible).
 """
 
 
-def infeasible(needed: int, scheduled: int, remaining: int) -> str:
+def why_infeasible(needed: int, scheduled: int, remaining: int) -> str:
     """Return why a placement is not, or not yet, feasible; empty if it is.
 
     Parameters

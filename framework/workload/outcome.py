@@ -31,7 +31,7 @@ class Member(NamedTuple):
         Key of its PodGroup.
     placement : str
         The name of the placement in which it was tried; empty for the whole cluster, or if there was none.
-    of_group : bool
+    has_group_message : bool
         Whether `message` is the group's message instead of the pod's own.
     """
 
@@ -39,7 +39,7 @@ class Member(NamedTuple):
     message: str
     group: str
     placement: str
-    of_group: bool = False
+    has_group_message: bool = False
 
 
 @dataclass(frozen=True, slots=True, eq=False)

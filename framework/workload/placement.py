@@ -64,18 +64,20 @@ class PodGroupInfo:
     enough_known: bool = True
 
 
-def info_of(cluster: "Cluster", state: "State", group: Group, evicted: Collection[int] = ()) -> PodGroupInfo:
+def current_group_info(
+    cluster: "Cluster", state: "State", group: Group, evicted: Collection[int] = ()
+) -> PodGroupInfo:
     """Return a group's current state: unplaced queued members, except `evicted`, are to be placed."""
     pods = tuple(i for i in group.pending if state.node_of[i] < 0 and i not in evicted)
     sets: dict[tuple[int, frozenset[tuple[str, str]]], list[int]] = {}
     for i in pods:
         info = cluster.pods[i]
         sets.setdefault((info.cls, frozenset(info.labels.items())), []).append(i)
-    n_remaining = len(group.known) - len(frozenset(group.known).intersection(evicted))
+    n_remaining = len(group.counted_members) - len(frozenset(group.counted_members).intersection(evicted))
     return PodGroupInfo(
         group=group,
         pods=pods,
         scheduled=tuple(i for i in group.members if state.node_of[i] >= 0),
         pod_sets=tuple(map(tuple, sets.values())),
-        enough_known=not group.cycle.counts_schedulable or n_remaining >= group.quorum,
+        enough_known=not group.cycle.counts_only_schedulable_members or n_remaining >= group.quorum,
     )

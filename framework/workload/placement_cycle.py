@@ -18,12 +18,12 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from ..cycle.candidate_cost import Candidate as NodeVictims
-from ..cycle.cycle import Cycle, complete
+from ..cycle.cycle import Cycle, fill_in_details
 from ..cycle.preemption import Preemption
 from ..cycle.runtime import framework_for
 from ..definitions.message import NO_NODES
 from ..definitions.status import Code, Status
-from .attempt import PlacementAttempt, assume, attempt, walk
+from .attempt import PlacementAttempt, assume_on_plugins, place_members, try_placement
 from .outcome import GroupCycle, Member
 from .placement import Assignment, Placement, PodGroupInfo
 from .preemption import GroupPreemption, find_victims
@@ -66,19 +66,21 @@ class PlacedCycle(GroupCycle):
     def members(self, state: "State", pdb_tracker: "PdbTracker") -> Iterator[Member]:
         """Yield the outcome for each pod, in the order in which they were tried.
 
-        The attempt is replayed, because a pod's reasons can only be read from the state at its turn: `assume`
-        reserves the placement, `walk` schedules the members one by one, and `complete` adds the verdict and
-        score of every node to a member's cycle.
+        The attempt is replayed, because a pod's reasons can only be read from the state at its turn:
+        `assume_on_plugins` reserves the placement, `place_members` schedules the members one by one, and
+        `fill_in_details` adds the verdict and score of every node to a member's cycle.
         """
         n_tried = 0
         if self.attempt is not None:
             trial = state.copy()
             placement = self.attempt.placement
-            assume_failure = assume(self.variant, trial, self.info, placement)
+            assume_failure = assume_on_plugins(self.variant, trial, self.info, placement)
             if not assume_failure:
-                for member_cycle in walk(self.variant, trial, self.info, placement, pdb_tracker):
+                for member_cycle in place_members(self.variant, trial, self.info, placement, pdb_tracker):
                     n_tried += 1
-                    complete(framework_for(self.variant.cluster, member_cycle.pod), trial, member_cycle)
+                    fill_in_details(
+                        framework_for(self.variant.cluster, member_cycle.pod), trial, member_cycle
+                    )
                     message = member_cycle.message(self.variant.cluster.n_nodes)
                     with_devices = replace(
                         member_cycle, allocations=self.attempt.cycles[n_tried - 1].allocations
@@ -103,7 +105,7 @@ class PlacedCycle(GroupCycle):
         Return None for a group that no cluster state admits, if its cycle failed before trying a placement.
         """
         cluster, chosen = self.variant.cluster, self.attempt
-        is_never_schedulable = self.info.group.waits is not None
+        is_never_schedulable = self.info.group.waiting_reason is not None
         if self.error and chosen is None and is_never_schedulable:
             return None
         document: dict[str, Any] = {
@@ -186,7 +188,7 @@ def place_group(
         return PlacedCycle(variant, info, placements.message, error=placements.code is Code.ERROR)
     attempts = feasible_attempts(variant, state, info, placements, pdb_tracker)
     if not attempts:
-        first = attempt(variant, state, info, placements[0], pdb_tracker)
+        first = try_placement(variant, state, info, placements[0], pdb_tracker)
         return _rejected(variant, state, info, first, len(placements), pdb_tracker)
     failed = next((each for each in attempts if each.error), None)
     if failed is not None:
@@ -237,7 +239,7 @@ def feasible_attempts(
     for rank_bound, k, placement in sorted(promising, key=lambda entry: entry[0], reverse=True):
         if best is not None and (rank_bound, -k) < best:
             continue
-        outcome = attempt(variant, state, info, placement, pdb_tracker)
+        outcome = try_placement(variant, state, info, placement, pdb_tracker)
         if outcome.error:
             return [outcome]
         if not outcome.rejection_reason:

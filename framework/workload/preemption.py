@@ -21,13 +21,13 @@ import numpy as np
 from ..cycle.cycle import apply, find_node
 from ..cycle.group_victims import units_of
 from ..cycle.preemption import (
-    LIMITED,
-    NEVER,
+    EVICTION_LIMIT_MESSAGE,
     NO_EVICTIONS,
     NO_VICTIMS,
     NOT_HELPFUL,
-    QUEUED,
-    guarded_by,
+    POLICY_NEVER_MESSAGE,
+    QUEUEING_SYSTEM_MESSAGE,
+    protected_victims_status,
 )
 from ..cycle.reprieve_order import protected, violating
 from ..cycle.runtime import framework_for
@@ -123,7 +123,7 @@ def find_victims(
                 for j in unit.pods:
                     trial.remove(j, devices=False)
         helpful = bool(protected_pods) and bool(place(trial))
-        why = guarded_by(cluster, protected_pods) if helpful else NOT_HELPFUL
+        why = protected_victims_status(cluster, protected_pods) if helpful else NOT_HELPFUL
         return f"pod group preemption: {why.message}"
     violating_pods = violating(cluster, state, removed, priority, pdb_tracker)
     reprieve = _Reprieve(variant, state, trial, assignment, pdb_tracker)
@@ -133,7 +133,7 @@ def find_victims(
             evicted.update(unit.pods)
     victims = tuple(j for j in removed if j in evicted)
     if not pdb_tracker.within_limits(victims):
-        return f"pod group preemption: {LIMITED}"
+        return f"pod group preemption: {EVICTION_LIMIT_MESSAGE}"
     victims_of = _victims_by_member(state, assignment, victims)
     return GroupPreemption(assignment, victims, violating_pods & evicted, victims_of)
 
@@ -141,9 +141,9 @@ def find_victims(
 def _why_ineligible(cluster: "Cluster", state: "State", info: PodGroupInfo) -> str:
     """Return why a group may not preempt; empty if it may."""
     if not all(cluster.pods[i].preempts for i in info.pods):
-        return NEVER
+        return POLICY_NEVER_MESSAGE
     if not all(preempts_by_priority(cluster, i) for i in info.pods):
-        return QUEUED
+        return QUEUEING_SYSTEM_MESSAGE
     if cluster.snapshot.limits.evictions == 0 and not state.terminating.any():
         return NO_EVICTIONS
     return ""
@@ -186,7 +186,7 @@ class _Reprieve:
         for j in pods:
             self._trial.place(j, int(self._state.node_of[j]))
             if self._state.terminating[j]:
-                self._trial.mark(j)
+                self._trial.mark_terminating(j)
         if self._all_pass(concerned):
             return True
         for j in pods:

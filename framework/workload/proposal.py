@@ -28,7 +28,7 @@ class Proposal(WorkloadCycleVariant):
 
     def applies(self, group: Group) -> bool:
         """Whether the group is a gang or has a topology constraint."""
-        return group.constrained
+        return group.is_constrained
 
     def needed(self, info: PodGroupInfo) -> int:
         """Return `minCount`, or the number of all members if the group is no gang."""

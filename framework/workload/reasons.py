@@ -32,7 +32,7 @@ def reasons_of_group(
         The current state of the PDBs.
     """
     if not group.enqueued:
-        return {i: (group.waits or "", (names.GANG_SCHEDULING,)) for i in group.pending}
+        return {i: (group.waiting_reason or "", (names.GANG_SCHEDULING,)) for i in group.pending}
     cycle = schedule_group(cluster, state, group, pdb_tracker)
     if cycle is None:
         return {}
@@ -47,12 +47,12 @@ def _reason(cluster: "Cluster", cycle: GroupCycle, member: Member) -> Reason:
     member_cycle, message = member.cycle, member.message
     if member_cycle.error:
         return member_cycle.error, (names.GANG_SCHEDULING,)
-    if member.of_group:
+    if member.has_group_message:
         generators = cycle.variant.generators if cycle.constrained else ()
         return message, (names.GANG_SCHEDULING, *(generator.name for generator in generators))
     result = member_cycle.result
     if result is None:
         return message, ()
-    rejectors = result.plugins_in(member_cycle.within)
+    rejectors = result.plugins_in(member_cycle.considered_nodes)
     profile = framework_for(cluster, member_cycle.pod).profile
     return message, tuple(name for name in profile.rejectors if name in rejectors)

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, ClassVar
 from ..definitions import names
 from ..definitions.domains import Domains
 from ..definitions.status import Code, Status
-from ..rules.groups import OFF_KEY, pinned_domains
+from ..rules.groups import NO_DOMAIN, pinned_domains
 from .interfaces import PlacementGenerator
 from .placement import Placement, PodGroupInfo
 
@@ -53,8 +53,8 @@ class TopologyPlacement(PlacementGenerator):
         occupied = pinned_domains(self.cluster, state, info.group, key)
         if not occupied:
             return None
-        if OFF_KEY in occupied:
-            unlabelled = next(i for i in info.scheduled if domains.ids[state.node_of[i]] == OFF_KEY)
+        if NO_DOMAIN in occupied:
+            unlabelled = next(i for i in info.scheduled if domains.ids[state.node_of[i]] == NO_DOMAIN)
             return self._domain_error(f"no topology domain found for pod {self.cluster.pods[unlabelled].key}")
         values = sorted(domains.values[d] for d in occupied)
         if len(values) > 1:
@@ -74,7 +74,7 @@ class TopologyPlacementGenerator(TopologyPlacement):
 
 def _divide(parent: Placement, domains: Domains, numbers: set[int] | None) -> list[Placement]:
     """Return the parts of a placement that lie in a domain, in the order of the domains' names."""
-    present = {int(d) for d in domains.ids[parent.nodes] if d != OFF_KEY}
+    present = {int(d) for d in domains.ids[parent.nodes] if d != NO_DOMAIN}
     if numbers is not None:
         present &= numbers
     return [

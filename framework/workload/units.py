@@ -25,7 +25,7 @@ def initial_state(cluster: "Cluster") -> State:
         keeps_nominations = group.enqueued or group.cycle.gated_nominate
         if not keeps_nominations:
             for i in group.pending:
-                state.withdraw(i)
+                state.withdraw_nomination(i)
     return state
 
 
@@ -38,11 +38,11 @@ def group_in_cycle(cluster: "Cluster", i: int) -> Group | None:
     if group is None:
         return None
     # A group that cannot be placed in any state is rejected as a unit, even if it has no group cycle.
-    is_blocked = group.waits is not None
+    is_blocked = group.waiting_reason is not None
     return group if is_blocked or variant_for(cluster, i).applies(group) else None
 
 
-def units(cluster: "Cluster", pods: Iterable[int], *, first: bool = True) -> Iterator[int | Group]:
+def scheduling_units(cluster: "Cluster", pods: Iterable[int], *, first: bool = True) -> Iterator[int | Group]:
     """Return the scheduling units in order, given pending pods in queue order.
 
     A group is skipped if PreEnqueue keeps it out of the active queue: its PodGroup object does not exist yet,

@@ -16,7 +16,7 @@ from math import inf
 from typing import TYPE_CHECKING, ClassVar
 
 from ..rules.groups import Group
-from .feasible import infeasible
+from .feasible import why_infeasible
 from .interfaces import PlacementGenerator, PlacementScorer, PlacementState
 from .placement import Assignment, Placement, PodGroupInfo
 
@@ -96,7 +96,7 @@ class WorkloadCycleVariant(ABC):
         remaining : int
             Members that are still to be tried.
         """
-        rejection_reason = infeasible(self.needed(info), scheduled, remaining)
+        rejection_reason = why_infeasible(self.needed(info), scheduled, remaining)
         if rejection_reason:
             return rejection_reason
         placed_none = scheduled == len(info.scheduled)  # `info.scheduled` were on nodes before this cycle

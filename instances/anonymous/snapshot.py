@@ -85,10 +85,10 @@ class Anonymiser:
 
     def _note_preserved_names(self) -> None:
         """Keep the strings whose spelling a device selector inspects, and report all names that stay."""
-        if self._rewriter.opaque:
+        if self._rewriter.string_inspecting_selectors:
             preserved = self._pseudonyms.device_strings()
             self._pseudonyms.preserve(preserved)
-            shown = "; ".join(list(self._rewriter.opaque)[:_SHOWN])
+            shown = "; ".join(list(self._rewriter.string_inspecting_selectors)[:_SHOWN])
             self.notes.append(
                 f"{len(preserved)} driver names and attribute values are not anonymised, because a device "
                 f"selector inspects their contents: {shown}"

@@ -109,15 +109,15 @@ class StringRewriter:
 
     Attributes
     ----------
-    numeric : set of str
+    numeric_keys : set of str
         Keys of labels and taints whose values are compared as numbers. Their numeric values are kept.
-    opaque : dict
+    string_inspecting_selectors : dict
         The distinct device selectors that inspect parts of strings.
     """
 
     def __init__(self, pseudonyms: Pseudonyms) -> None:
-        self.numeric: set[str] = {gpu_sharing.CARD_MEMORY}
-        self.opaque: dict[str, None] = {}
+        self.numeric_keys: set[str] = {gpu_sharing.CARD_MEMORY}
+        self.string_inspecting_selectors: dict[str, None] = {}
         self._pseudonyms = pseudonyms
         self._words_in_selectors: set[str] = set()  # attribute names that CEL mentions have to stay
         self._string_rewriters: dict[str, Callable[[str], str]] = {
@@ -142,7 +142,7 @@ class StringRewriter:
             "priority": self._priority,
         }
         self._map_rewriters: dict[str, Callable[[str, Any], tuple[str, Any]]] = {
-            "labels": lambda key, value: (self.key(key), self.value(key, value)),
+            "labels": lambda key, value: (self.key(key), self.label_value(key, value)),
             "amounts": lambda name, amount: (self._resource(name), amount),
             "flavors": lambda name, flavor: (self._resource(name), pseudonyms.get("name", flavor or "")),
             "quotas": lambda name, amount: (self._quota(name), amount),
@@ -172,9 +172,9 @@ class StringRewriter:
         rewrite = self._string_rewriters.get(role)
         return rewrite(value) if rewrite is not None else self._pseudonyms.get(role, value)
 
-    def value(self, key: str, text: Any) -> Any:
+    def label_value(self, key: str, text: Any) -> Any:
         """Return the new value of a label or taint."""
-        if not isinstance(text, str) or (key in self.numeric and int64(text) is not None):
+        if not isinstance(text, str) or (key in self.numeric_keys and int64(text) is not None):
             return text
         if key == PREEMPTABLE and text in ("true", "false"):
             return text
@@ -276,7 +276,11 @@ class StringRewriter:
     def _qualified_name(self, name: str) -> str:
         """Anonymise the name of a device attribute or capacity, and its driver's domain if it has one."""
         domain, slash, local_name = name.rpartition("/")
-        if not self.opaque and local_name not in self._words_in_selectors and domain != STANDARD_ATTRIBUTES:
+        if (
+            not self.string_inspecting_selectors
+            and local_name not in self._words_in_selectors
+            and domain != STANDARD_ATTRIBUTES
+        ):
             local_name = self._pseudonyms.get("identifier", local_name)
         return f"{self._driver(domain)}/{local_name}" if slash else local_name
 
@@ -285,7 +289,7 @@ class StringRewriter:
         selector = CelSelector(text)
         self._words_in_selectors.update(re.findall(r"\w+", text), re.findall(r"[\w-]+", text))
         if selector.opaque and not self._pseudonyms.assigned:
-            self.opaque[text] = None
+            self.string_inspecting_selectors[text] = None
         return selector.rewritten(self._driver, lambda literal: self._pseudonyms.get("attribute", literal))
 
     def _ebs(self, text: str) -> str:

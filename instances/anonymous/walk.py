@@ -20,7 +20,7 @@ from ...models.kubernetes.scheduling import PodGroupSpec
 from ...models.kubernetes.storage import PersistentVolumeSpec
 from ...models.kubernetes.upstream_fields import UNMODELLED_FIELDS
 from ...models.kubernetes.volumes import VOLUME_SOURCES, Volume
-from ..parsing.field_pruning import keep_stored
+from ..parsing.field_pruning import preserve_stored_marker
 from ..parsing.unknown_fields import Part, field_aliases, shape_of
 from .roles import DROP, NAME_ROLES, holds_text, role_of
 from .strings import StringRewriter
@@ -47,7 +47,7 @@ def rewritten(rewriter: StringRewriter, model: type[BaseModel], raw: Mapping[str
     name_role = NAME_ROLES.get(kind)
     if name_role is not None and isinstance(name, str):
         written["metadata"]["name"] = rewriter.rewritten(name_role, name)
-    return keep_stored(raw, written)
+    return preserve_stored_marker(raw, written)
 
 
 def _as_current_version(model: type[BaseModel], raw: Mapping[str, Any]) -> Mapping[str, Any]:
@@ -136,12 +136,12 @@ def _rewrite_label_value(rewriter: StringRewriter, raw: Mapping[str, Any], name:
     """Return the new value, or values, that belong to the key of a label or taint."""
     key = str(raw.get("key", ""))
     if raw.get("operator") in _NUMERIC_OPERATORS:
-        rewriter.numeric.add(key)
+        rewriter.numeric_keys.add(key)
     if key == "metadata.name":
         return rewriter.rewritten("node", value)
     if isinstance(value, list):
-        return [rewriter.value(key, item) for item in value]
-    return rewriter.value(key, value)
+        return [rewriter.label_value(key, item) for item in value]
+    return rewriter.label_value(key, value)
 
 
 @cache

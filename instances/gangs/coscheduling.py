@@ -13,7 +13,7 @@ def translate(translation: Translation) -> None:
     groups = translation.objects(CoschedulingPodGroup)
     for key, pods in translation.pods_by_reference(GROUP_LABEL).items():
         if (group := groups.get(key)) is None:
-            translation.hold(
+            translation.keep_pending(
                 "the input lacks the gang's PodGroup; add podgroups.scheduling.x-k8s.io", pods, certain=False
             )
             continue

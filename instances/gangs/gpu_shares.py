@@ -16,7 +16,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ...models.kubernetes import gpu_sharing
-from ...models.kubernetes.gpu_sharing import CLAIM, HAMI, VOLCANO, Card
+from ...models.kubernetes.gpu_sharing import HAMI, SHARE_CLAIM, VOLCANO, Card
 from ...models.kubernetes.meta import ObjectMeta
 from ...models.kubernetes.pod import PodResourceClaim, PodResourceClaimStatus
 from ...models.kubernetes.resource_api import ResourceClaim, ResourceClaimTemplate
@@ -51,7 +51,7 @@ def translate(translation: Translation) -> None:
     claims = _ClaimBuilder(translation, cards, systems)
     # Pods whose cards are known go first, and the others take what is left.
     for pod in sorted(translation.pods, key=lambda pod: not _card_names(pod)):
-        if all(entry.name != CLAIM for entry in pod.spec.resource_claims):
+        if all(entry.name != SHARE_CLAIM for entry in pod.spec.resource_claims):
             claims.add(pod)
     templates = {item.key: item for item in (*snapshot.resource_claim_templates, *claims.templates.values())}
     translation.snapshot = replace(
@@ -132,15 +132,17 @@ class _ClaimBuilder:
             return
         translation = self._translation
         template = self._template(pod.namespace, system, tuple(shares))
-        claim = device_claim(pod, CLAIM, template.spec.spec, ObjectMeta())
+        claim = device_claim(pod, SHARE_CLAIM, template.spec.spec, ObjectMeta())
         node_system, node_cards = self._cards.get(pod.spec.node_name or "", ("", []))
         if node_system == system and node_cards:
             claim = ResourceClaim.model_validate(
                 claim.to_manifest() | {"status": self._claim_status(pod, system, shares)}
             )
         self.claims.append(claim)
-        entry = PodResourceClaim(name=CLAIM, resource_claim_template_name=template.name)
-        translation.add_claim(pod, entry, PodResourceClaimStatus(name=CLAIM, resource_claim_name=claim.name))
+        entry = PodResourceClaim(name=SHARE_CLAIM, resource_claim_template_name=template.name)
+        translation.add_claim(
+            pod, entry, PodResourceClaimStatus(name=SHARE_CLAIM, resource_claim_name=claim.name)
+        )
         if pod.spec.scheduler_name == gpu_sharing.HAMI_SCHEDULER:
             translation.schedulers.add(gpu_sharing.HAMI_SCHEDULER)
         if system in self._systems_with_mig:
@@ -150,7 +152,7 @@ class _ClaimBuilder:
         """Return the claim template for some shares, which pods with equal shares have in common."""
         if (namespace, system, shares) not in self.templates:
             requests = [self._request(f"share-{k}", system, share) for k, share in enumerate(shares)]
-            name = f"{CLAIM}-{stable_uid(system, namespace, str(requests))[:8]}"
+            name = f"{SHARE_CLAIM}-{stable_uid(system, namespace, str(requests))[:8]}"
             self.templates[namespace, system, shares] = ResourceClaimTemplate.model_validate(
                 {
                     "metadata": {"name": name, "namespace": namespace},

@@ -2,7 +2,7 @@
 
 from ...models.lifecycle.owners import owner_key
 from .gang import Gang
-from .translation import Translation, grouped
+from .translation import Translation, group_pods_by
 
 
 def translate(translation: Translation) -> None:
@@ -11,7 +11,7 @@ def translate(translation: Translation) -> None:
     jobs = [(job, job.spec.scheduling) for job in snapshot.jobs if job.spec.scheduling]
     if not jobs or not snapshot.feature_gates.enabled("WorkloadWithJob"):
         return
-    owned = grouped(translation.pods, owner_key)
+    owned = group_pods_by(translation.pods, owner_key)
     for job, spec in jobs:
         pods, policy = owned["Job", job.key], spec.scheduling_policy.gang
         if existing := next((pod.spec.scheduling_group for pod in pods if pod.spec.scheduling_group), None):

@@ -19,7 +19,7 @@ from ...models.lifecycle.owners import owner_key
 from .gang import Gang
 from .kai_queues import KaiJob, translate_queues
 from .node_affinity import with_required_terms
-from .translation import Translation, annotation_or_label, grouped
+from .translation import Translation, annotation_or_label, group_pods_by
 
 if TYPE_CHECKING:
     from ...models.kubernetes.controllers import Job, StatefulSet
@@ -45,7 +45,7 @@ def translate(translation: Translation) -> None:
         )
         preemptible = spec.preemptibility == "preemptible" or not (spec.preemptibility or high_priority)
         if not preemptible:
-            translation.protect(pods)
+            translation.protect_from_eviction(pods)
         for pod in pods:
             _restrict_to_pool(translation, group, pod, has_pools=has_pools)
         gang = replace(_tree(translation, spec, pods, topologies), name=group.name)
@@ -78,7 +78,7 @@ def _groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Po
         if key in groups:
             yield groups[key], pods
         else:
-            translation.hold(
+            translation.keep_pending(
                 "the input lacks the gang's PodGroup; add podgroups.scheduling.run.ai", pods, certain=False
             )
     yield from _future_groups(translation)
@@ -97,7 +97,7 @@ def _future_groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, 
         for job in owners
         if annotation_or_label(job, *keys) or annotation_or_label(job.spec.template, *keys)
     ]
-    owned = grouped(
+    owned = group_pods_by(
         (
             pod
             for pod in translation.pods
@@ -124,7 +124,7 @@ def _future_groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, 
     for pod in (pod for pods in owned.values() for pod in pods if annotation_or_label(pod, kai.QUEUE)):
         spec = kai.KaiGroupSpec(priority_class_name=annotation_or_label(pod, kai.PRIORITY_CLASS))
         # If the pod belongs to an operator's workload that starts together, `operators` adds its gang.
-        unit = table.unit_of(pod)
+        unit = table.workload_unit_of(pod)
         has_operator_gang = unit and unit[0].starts_together
         owner = pod.metadata.controller
         if owner and owner.kind != "ReplicaSet" and not has_operator_gang:
@@ -136,7 +136,9 @@ def _tree(
     translation: Translation, spec: kai.KaiGroupSpec, pods: list[Pod], topologies: Mapping[str, TopologySpec]
 ) -> Gang:
     """Build the gang of a PodGroup, with a child for each subgroup."""
-    members = grouped(pods, lambda pod: annotation_or_label(pod, kai.SUBGROUP) if spec.sub_groups else "")
+    members = group_pods_by(
+        pods, lambda pod: annotation_or_label(pod, kai.SUBGROUP) if spec.sub_groups else ""
+    )
 
     def label_keys(topology: str, level: str) -> tuple[str, ...]:
         """Return the node labels that identify a domain of a level, from the top of the Topology down."""
@@ -165,5 +167,7 @@ def _tree(
 
     root = build("", spec)
     for unmatched in members.values():
-        translation.hold(f"the label {kai.SUBGROUP} names no leaf subgroup of the PodGroup", unmatched)
+        translation.keep_pending(
+            f"the label {kai.SUBGROUP} names no leaf subgroup of the PodGroup", unmatched
+        )
     return root

@@ -48,13 +48,13 @@ def translate_queues(translation: Translation, jobs: list[KaiJob]) -> None:
     card_memory = _smallest_card_memory(translation) if queues else _UNKNOWN_CARD_MEMORY
     for job in jobs:
         translation.set_queueing(job.pending, evicts_below=NO_PRIORITY)  # no preemption by kube-scheduler
-        translation.prioritise(job.pending, job.priority)
+        translation.set_priority(job.pending, job.priority)
         if job.queue in queues:
             for pod in job.pods:
                 amounts = _amounts(job, pod, kai_fraction(translation, pod), card_memory)
                 translation.set_queueing([pod], charges=((Charge(node_labels=(), amounts=amounts),),))
         elif queues and job.queue:
-            translation.hold(f"Queue {job.queue} does not exist", job.pending)
+            translation.keep_pending(f"Queue {job.queue} does not exist", job.pending)
         else:
             translation.caveat("not modelled: KAI's quota, as the input lacks the Queue", job.pending)
     _add_preemption(translation, jobs, queues)

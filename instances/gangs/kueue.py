@@ -18,7 +18,7 @@ from .gang import Gang
 from .kueue_admission import KueueAdmission, QueuedSet
 from .kueue_flavors import HOSTNAME, FlavorChoice, Flavors
 from .kueue_workloads import Members, desired_pod_count, request_of, workloads_with_pods
-from .translation import Translation, grouped
+from .translation import Translation, group_pods_by
 
 
 def translate(translation: Translation) -> None:
@@ -93,7 +93,7 @@ class _Adapter:
         """Pin pending pods to the domains that Kueue assigned, filling the places that are not yet used."""
         sets = workload.status.admission.pod_set_assignments if workload.status.admission else ()
         if assignment := next((item.topology_assignment for item in sets if item.name == pod_set.name), None):
-            pods_by_domain = grouped(pods, partial(self._domain, keys=assignment.levels))
+            pods_by_domain = group_pods_by(pods, partial(self._domain, keys=assignment.levels))
             unassigned = iter(
                 sorted((pod for pod in pods_by_domain[()] if not pod.spec.node_name), key=_index_order)
             )
@@ -122,8 +122,8 @@ class _Adapter:
                 gates = tuple(gate for gate in pod.spec.scheduling_gates if gate.name not in kueue.GATES)
                 self._translation.edit_at_admission(pod, scheduling_gates=gates)
         if request.pod_set_slice_required_topology and not request.layers and len(pods) > 1:
-            self._translation.hold(f"a slice topology has no size; set {kueue.SLICE_SIZE}", pods)
-        keys_of_level = partial(self._flavors.keys, choices, pods)
+            self._translation.keep_pending(f"a slice topology has no size; set {kueue.SLICE_SIZE}", pods)
+        keys_of_level = partial(self._flavors.label_keys_of_level, choices, pods)
         same_flavor = tuple(key for choice in choices for key in self._flavors.restrict(choice, pods))
         gang.required = same_flavor + keys_of_level(request.required)
         gang.preferred = keys_of_level(request.preferred)
@@ -139,7 +139,7 @@ class _Adapter:
         if not layers or len(gang.pods) < gang.minimum:
             return
         size, keys = layers[0]
-        domains = grouped(gang.pods, partial(self._domain, keys=keys))
+        domains = group_pods_by(gang.pods, partial(self._domain, keys=keys))
         unassigned = iter(sorted(domains.pop((), []), key=_index_order))
         slices = [pods[k : k + size] for pods in domains.values() for k in range(0, len(pods), size)]
         for pods in slices:

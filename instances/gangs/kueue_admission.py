@@ -17,7 +17,7 @@ from itertools import combinations, islice, product
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...models.kubernetes import kueue
-from ...models.kubernetes.gpu_sharing import CLAIM
+from ...models.kubernetes.gpu_sharing import SHARE_CLAIM
 from ...models.kubernetes.kueue_queues import ClusterQueue, LocalQueue, WorkloadPriorityClass
 from ...models.kubernetes.queueing import ALL_PRIORITIES, NO_PRIORITY, Charge
 from ...models.kubernetes.requests import in_units, pod_requests
@@ -79,7 +79,7 @@ class KueueAdmission:
         translation.record_waiting_reason(workload, workload.status.conditions, pods)
         queue = self._flavors.queue_of(workload)
         if not admitted and (reason := self._ineligible(workload, queue, pods)):
-            translation.hold(reason, pods)
+            translation.keep_pending(reason, pods)
             return
         created = workload.metadata.creation_timestamp or translation.snapshot.now
         times = (c.last_transition_time for c in workload.status.conditions if c.type == "QuotaReserved")
@@ -99,7 +99,7 @@ class KueueAdmission:
         for pod in job.pending:
             never_evicts = job.uses_topology or pod.spec.preemption_policy == "Never"
             translation.set_queueing([pod], evicts_below=NO_PRIORITY if never_evicts else pod.priority)
-        translation.prioritise(job.pending, job.priority)
+        translation.set_priority(job.pending, job.priority)
         if queue and queue.spec.has_quotas:
             (self._admitted if admitted else self._pending).append(_QueueEntry(workload, sets, queue, job))
             self._add_caveats(workload, queue, job)
@@ -163,7 +163,7 @@ class KueueAdmission:
         if self._tree.shares_fairly(job.queue):
             caveat("not modelled: Kueue's fair sharing", job.pods)
         with_claims = (
-            pod for pod in job.pods if any(entry.name != CLAIM for entry in pod.spec.resource_claims)
+            pod for pod in job.pods if any(entry.name != SHARE_CLAIM for entry in pod.spec.resource_claims)
         )
         caveat("not modelled: Kueue's quota for ResourceClaims", with_claims, "placed")
 
@@ -197,7 +197,7 @@ class KueueAdmission:
             return
         above_pending = min(self._pending[0].job.priority + 1, ALL_PRIORITIES - 1)
         for entry in self._admitted:
-            self._translation.prioritise(entry.job.pending, max(entry.job.priority, above_pending))
+            self._translation.set_priority(entry.job.pending, max(entry.job.priority, above_pending))
 
     def _add_quotas(self) -> None:
         """Add the quotas to the translation, each with the usage that admitted Workloads have reserved."""
@@ -247,7 +247,7 @@ class KueueAdmission:
         self._translation.set_queueing(
             pods[:count], charges=((Charge((), tuple(amounts.items())),),), reserved=True
         )
-        if annotation_or_label(workload, kueue.SLICE_NAME):
+        if annotation_or_label(workload, kueue.WORKLOAD_SLICE_NAME):
             added = (pod for pod in pods[count:] if not pod.spec.node_name)
             self._translation.set_queueing(added, charges=((Charge((), tuple(amounts.items())),),))
 
@@ -278,7 +278,7 @@ class KueueAdmission:
                 )
             self._translation.set_queueing(item.pods, charges=tuple(charges))
         combined = islice(product(*demands), _MAX_FLAVOR_COMBINATIONS)
-        job.requests = [total for parts in combined if (total := sum(parts, Counter[str]()))]
+        job.alternative_requests = [total for parts in combined if (total := sum(parts, Counter[str]()))]
 
     def _alternative_charges(
         self,
@@ -338,10 +338,10 @@ class KueueAdmission:
             job.queue: self._tree.path(job.queue)[-1]
             for _workload, _sets, queue, job in self._pending
             if queue.spec.preemption.reclaim_within_cohort != "Any"
-            and all(usage.exceeded(request.items()) for request in job.requests)
+            and all(usage.exceeded(request.items()) for request in job.alternative_requests)
             and (
                 queue.spec.preemption.borrow_within_cohort.policy != "Never"
-                or any(map(could_preempt, job.requests))
+                or any(map(could_preempt, job.alternative_requests))
             )
         }
         for job in (entry.job for entry in self._pending):
@@ -349,7 +349,7 @@ class KueueAdmission:
             lenders = (
                 name for name in waiting_cohorts if waiting_cohorts[name] == root and name != job.queue
             )
-            if (lender := next(lenders, None)) and any(map(borrows, job.requests)):
+            if (lender := next(lenders, None)) and any(map(borrows, job.alternative_requests)):
                 text = f"not modelled: the quota that Kueue keeps free for a Workload of {lender}"
                 self._translation.caveat(text, job.pods, "placed")
 
@@ -370,7 +370,7 @@ class KueueAdmission:
             job = entry.job
             by_age = entry.queue.spec.preemption.within_cluster_queue.startswith("LowerOr")
             created = job.created if by_age else None  # only LowerOrNewerEqualPriority compares ages
-            requests = tuple(tuple(request.items()) for request in job.requests)
+            requests = tuple(tuple(request.items()) for request in job.alternative_requests)
             key = (job.queue, job.priority, requests, job.uses_topology, created)
             equivalent.setdefault(key, []).append(entry)
         preemption_rules = []
@@ -393,7 +393,7 @@ class KueueAdmission:
     def _warn_joint_reclaiming(self, reclaiming: Mapping[str, list[KueueJob]]) -> None:
         """Add a caveat if a queue's Workloads that preempt in others together exceed its nominal quota."""
         for queue, jobs in reclaiming.items():
-            demand = sum((job.requests[0] for job in jobs), Counter[str]())
+            demand = sum((job.alternative_requests[0] for job in jobs), Counter[str]())
             usage = self._usage
             if len(jobs) > 1 and any(
                 usage.usage[name] + n > usage.quotas[name].nominal for name, n in demand.items()

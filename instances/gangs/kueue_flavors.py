@@ -6,7 +6,7 @@ from each group that it uses. A flavor may name a Topology, whose *levels* are n
 rack.
 
 `Flavors.choices` finds the eligible flavors, `restrict` limits the pods to their nodes, and `keys` resolves a
-level. `Translation` explains `hold`, `caveat` and `edit`.
+level. `Translation` explains `keep_pending`, `caveat` and `edit`.
 """
 
 from collections.abc import Mapping, Sequence
@@ -143,7 +143,7 @@ class Flavors:
         ]
         if not all(choice.flavors for choice in choices):
             reason = "no Kueue ResourceFlavor matches the topology request, node selector and tolerations"
-            self._translation.hold(reason, pods)
+            self._translation.keep_pending(reason, pods)
             return []
         return choices
 
@@ -168,7 +168,9 @@ class Flavors:
         )
         return has_levels and matches_selector and tolerates_taints
 
-    def keys(self, choices: Sequence[FlavorChoice], pods: list[Pod], level: str) -> tuple[str, ...]:
+    def label_keys_of_level(
+        self, choices: Sequence[FlavorChoice], pods: list[Pod], level: str
+    ) -> tuple[str, ...]:
         """Return the node labels that identify a domain of a level: those of the level and the levels above.
 
         If the flavors' Topologies disagree, only the labels that they share are returned, with a caveat on

@@ -35,7 +35,7 @@ class KueueJob(QueuedJob):
     ----------
     created, reserved_at : datetime
         When it was created, and when it got its quota.
-    requests : list of Counter
+    alternative_requests : list of Counter
         If it is pending, its total request for each choice of flavors (kinds of node) and pod count.
     uses_topology : bool
         Whether topology-aware scheduling applies, in which Kueue also checks the capacity of nodes.
@@ -43,7 +43,7 @@ class KueueJob(QueuedJob):
 
     created: datetime
     reserved_at: datetime
-    requests: list[Counter[str]] = field(default_factory=list)
+    alternative_requests: list[Counter[str]] = field(default_factory=list)
     uses_topology: bool = False
 
 
@@ -67,7 +67,9 @@ class PreemptionCandidates:
     def of(self, job: KueueJob, policy: QueuePreemption) -> list[KueueJob]:
         """Return the possible victims of a pending Workload."""
         victims = (
-            victim for request in job.requests for victim in self._victims_for_request(job, policy, request)
+            victim
+            for request in job.alternative_requests
+            for victim in self._victims_for_request(job, policy, request)
         )
         return list(dict.fromkeys(victims))
 

@@ -2,7 +2,7 @@
 
 A *Workload* is Kueue's record of a job, and consists of *pod sets* of equal pods. An *elastic* job can be
 resized, and gets a new Workload (a *slice*) for each size. `workloads_with_pods` is the entry point;
-`Translation` explains `create`, `hold` and `caveat`.
+`Translation` explains `create`, `keep_pending` and `caveat`.
 """
 
 from collections.abc import Iterator, Mapping
@@ -21,7 +21,7 @@ from ...models.kubernetes.requests import pod_requests
 from ...models.lifecycle.jobs import job_labels
 from ...models.lifecycle.owners import Owners, owner_key
 from ...models.validation.reading import first_error
-from .translation import PodDemand, Translation, annotation_or_label, grouped
+from .translation import PodDemand, Translation, annotation_or_label, group_pods_by
 
 Members = Mapping[str, list[Pod]]
 """Pods by the name of their pod set."""
@@ -37,11 +37,11 @@ def workloads_with_pods(translation: Translation) -> Iterator[tuple[KueueWorkloa
         yield from _workloads_of_plain_pods(translation, translation.pods)
         return
     active = {key: item for key, item in index.workloads.items() if _is_active(item)}
-    pods = grouped(translation.pods, index.workload_of)
+    pods = group_pods_by(translation.pods, index.workload_of)
     translation.create(
         demand for key, item in active.items() for demand in index.demands(key, item, pods[key])
     )
-    pods = grouped(translation.pods, index.workload_of)  # again, with the new pods; "" has all others
+    pods = group_pods_by(translation.pods, index.workload_of)  # again, with the new pods; "" has all others
     for key, item in active.items():
         members = _pods_by_set(item, pods[key])
         translation.caveat(
@@ -56,7 +56,9 @@ def desired_pod_count(workload: KueueWorkload, pod_set: PodSet) -> int:
     status = workload.status
     admitted = status.admission.pod_set_assignments if status.admission else ()
     total = next((item.count for item in admitted if item.name == pod_set.name and item.count), pod_set.count)
-    if annotation_or_label(workload, kueue.SLICE_NAME):  # an elastic job may grow beyond its admission
+    if annotation_or_label(
+        workload, kueue.WORKLOAD_SLICE_NAME
+    ):  # an elastic job may grow beyond its admission
         total = pod_set.count
     finished = sum(item.count or 0 for item in status.reclaimable_pods if item.name == pod_set.name)
     return max(min(total, pod_set.count - finished), 0)
@@ -117,7 +119,7 @@ def _merged_slices(workloads: list[KueueWorkload]) -> tuple[dict[str, KueueWorkl
     slices: dict[str, list[KueueWorkload]] = {}
     for item in workloads:
         slices.setdefault(
-            f"{item.namespace}/{annotation_or_label(item, kueue.SLICE_NAME) or item.name}", []
+            f"{item.namespace}/{annotation_or_label(item, kueue.WORKLOAD_SLICE_NAME) or item.name}", []
         ).append(item)
     for first_slice_key, items in slices.items():
         active = list(filter(_is_active, items)) or items
@@ -223,7 +225,7 @@ def _pods_by_set(workload: KueueWorkload, pods: list[Pod]) -> Members:
         labels = (annotation_or_label(pod, key) for key in (*kueue.POD_SET_LABELS, kueue.ROLE_HASH))
         return names[0] if len(names) == 1 else next((name for name in labels if name in names), "")
 
-    return grouped(pods, pod_set)
+    return group_pods_by(pods, pod_set)
 
 
 def _workloads_of_plain_pods(
@@ -262,13 +264,13 @@ def _workloads_of_plain_pods(
         if not (marks.isdisjoint(pod.metadata.labels) and marks.isdisjoint(pod.metadata.annotations))
         or (owners_name_queues and inherited(pod, kueue.QUEUE))
     )
-    for (_, name), members in grouped(managed, gang_of).items():
+    for (_, name), members in group_pods_by(managed, gang_of).items():
         first = members[0]
         started = any(pod.spec.node_name for pod in members)
         if len(members) < (translation.read_count(first, kueue.GROUP_TOTAL) or 0) and not started:
-            translation.hold(f"the gang has fewer pods than {kueue.GROUP_TOTAL}", members)
+            translation.keep_pending(f"the gang has fewer pods than {kueue.GROUP_TOTAL}", members)
             continue
-        roles = {str(k): role for k, role in enumerate(grouped(members, role_of).values())}
+        roles = {str(k): role for k, role in enumerate(group_pods_by(members, role_of).values())}
         sets = (
             PodSet(name=k, count=len(role), template=PodTemplateSpec(metadata=role[0].metadata))
             for k, role in roles.items()

@@ -67,7 +67,7 @@ def allow_preemption(translation: Translation, system: str, rules: Iterable[Pree
         victim_priorities += [pod.priority for pod in victim.running]
         translation.set_queueing(victim.running, victim_class=name, reserved=False)
         priority = min(victim.priority, *(lowest_preemptor[rule_index] - 1 for rule_index in rule_indices))
-        translation.prioritise(victim.running, max(priority, NO_PRIORITY))
+        translation.set_priority(victim.running, max(priority, NO_PRIORITY))
     for rule_index, (preemptors, _) in enumerate(rules):
         names = tuple(name for rule_indices, name in class_by_rules.items() if rule_index in rule_indices)
         translation.set_queueing((pod for job in preemptors for pod in job.pending), preempts=names)

@@ -1,8 +1,8 @@
 """Build the template that `fit` copies from a gang of another system, such as a Kueue or Volcano job.
 
-`fit` counts how many copies of a `Template` fit. `new_gang_template` builds one from a job's manifests, and
-`gang_template` from a gang in the cluster. To *translate* is to turn such jobs into native PodGroups
-(`translate`).
+`fit` counts how many copies of a `Template` fit. `template_of_new_gang` builds one from a job's manifests,
+and `template_of_existing_gang` from a gang in the cluster. To *translate* is to turn such jobs into native
+PodGroups (`translate`).
 """
 
 from collections.abc import Sequence
@@ -25,10 +25,10 @@ from ...models.validation import title
 from ..size_limits import MAX_PODS
 from .gang import Gang
 from .translate import translated, unqueued
-from .translation import Translation, grouped
+from .translation import Translation, group_pods_by
 
 
-def new_gang_template(
+def template_of_new_gang(
     snapshot: Snapshot, sources: Sequence[KubeObject], pods: Sequence[Pod], custom: Sequence[CustomResource]
 ) -> Template | None:
     """Return the template of a job that is not in the cluster yet; None if no gang system affects it.
@@ -77,7 +77,7 @@ def new_gang_template(
     if roots > 1:
         raise InputError(snapshot.name, "", "", f"has {roots} gangs; exactly one is needed as the template")
     member = next(filter(_group_name, job_snapshot.pods), job_snapshot.pods[0])
-    template = gang_template(job_snapshot, member) or Template(member)
+    template = template_of_existing_gang(job_snapshot, member) or Template(member)
     owner = sources[0] if len(sources) == 1 else None
     return replace(
         template,
@@ -133,7 +133,7 @@ def _one_new_unit(item: CustomWorkload) -> CustomWorkload:
     return item.model_copy(update={"metadata": metadata, "spec": spec})
 
 
-def gang_template(snapshot: Snapshot, member: Pod) -> Template | None:
+def template_of_existing_gang(snapshot: Snapshot, member: Pod) -> Template | None:
     """Return a template with the minimum members of a pod's translated gang; None if it has no gang."""
     all_groups: list[PodGroup | CompositePodGroup] = [*snapshot.pod_groups, *snapshot.composite_pod_groups]
     groups = {
@@ -145,7 +145,7 @@ def gang_template(snapshot: Snapshot, member: Pod) -> Template | None:
         return None
     while parent := root.spec.parent_composite_pod_group_name:
         root = groups[parent]
-    members = grouped((pod for pod in snapshot.pods if pod.namespace == member.namespace), _group_name)
+    members = group_pods_by((pod for pod in snapshot.pods if pod.namespace == member.namespace), _group_name)
     factory = PodFactory(snapshot)
     tree = [root]
     pods = []

@@ -71,7 +71,7 @@ def retranslated(snapshot: Snapshot, creating: Collection[KubeObject] | None = N
 
 
 def unqueued(pod: Pod) -> Pod:
-    """Return a pod with its own priority, and without `queueing` and the gate that `hold` adds."""
+    """Return a pod with its own priority, and without `queueing` and the gate that `keep_pending` adds."""
     if (queueing := pod.spec.queueing) is None:
         return pod
     priority = pod.spec.priority if queueing.pod_priority is None else queueing.pod_priority

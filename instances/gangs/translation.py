@@ -47,7 +47,7 @@ _Object = TypeVar("_Object", bound=KubeObject)
 _Key = TypeVar("_Key", bound="Hashable")
 _WAITING_CONDITIONS: Final = ("QuotaReserved", "Admitted", "Unschedulable", "UnschedulableOnNodePool")
 HELD: Final = PodSchedulingGate(name="kubestow/gang-not-ready")
-"""The scheduling gate by which `Translation.hold` keeps a pod pending."""
+"""The scheduling gate by which `Translation.keep_pending` keeps a pod pending."""
 
 
 def annotation_or_label(item: KubeObject | PodTemplateSpec, *keys: str) -> str:
@@ -71,7 +71,7 @@ def _metadata_keys(pods: Iterable[Pod]) -> set[str]:
     return keys
 
 
-def grouped(pods: Iterable[Pod], key: Callable[[Pod], _Key]) -> defaultdict[_Key, list[Pod]]:
+def group_pods_by(pods: Iterable[Pod], key: Callable[[Pod], _Key]) -> defaultdict[_Key, list[Pod]]:
     """Group pods by a key, in input order."""
     groups: defaultdict[_Key, list[Pod]] = defaultdict(list)
     for pod in pods:
@@ -130,7 +130,7 @@ class Translation:
             if self._metadata_keys.isdisjoint(keys)
             else (pod for pod in self.pods if annotation_or_label(pod, *keys))
         )
-        return grouped(members, lambda pod: f"{pod.namespace}/{annotation_or_label(pod, *keys)}")
+        return group_pods_by(members, lambda pod: f"{pod.namespace}/{annotation_or_label(pod, *keys)}")
 
     def read_count(self, item: KubeObject, key: str) -> int | None:
         """Read an annotation that holds a count."""
@@ -184,7 +184,7 @@ class Translation:
                 self._shared.add(id(self._queueings[key]))
             self.edit(pod, queueing=self._queueings[key])
 
-    def prioritise(self, pods: Iterable[Pod], priority: int) -> None:
+    def set_priority(self, pods: Iterable[Pod], priority: int) -> None:
         """Replace the pods' priority by their job's, and remember the original."""
         for pod in map(self.current, pods):
             if pod.priority != priority:
@@ -268,7 +268,7 @@ class Translation:
         )
         self.edit_at_admission(pod, resource_claims=(*pod.spec.resource_claims, entry))
 
-    def protect(self, pods: Iterable[Pod]) -> None:
+    def protect_from_eviction(self, pods: Iterable[Pod]) -> None:
         """Keep pods from being evicted or moved."""
         self._annotate(pods, NON_PREEMPTIBLE)
 
@@ -284,7 +284,7 @@ class Translation:
                 if not (pod.spec.priority_class_name or pod.priority):
                     self.edit(pod, priority=priority_class.value)
 
-    def hold(self, reason: str, pods: Iterable[Pod], *, certain: bool = True) -> None:
+    def keep_pending(self, reason: str, pods: Iterable[Pod], *, certain: bool = True) -> None:
         """Keep the pending ones among some pods unscheduled, and report why.
 
         Unset `certain` if their own system might schedule them; the outcome then gets a caveat.
@@ -313,7 +313,7 @@ class Translation:
             return core
         if not core.is_running:  # a parent counts children, so an optional one could replace a required one
             reason = "optional subgroups are only placed once the required ones run"
-            self.hold(reason, (pod for child in optional for pod in child.members), certain=False)
+            self.keep_pending(reason, (pod for child in optional for pod in child.members), certain=False)
             return core
         return Gang(name, 0, children=[*needed, *optional])
 

@@ -21,7 +21,7 @@ from ...models.lifecycle.owners import Owners, owner_key
 from .gang import Gang
 from .hypernodes import tier_label, with_tier_labels
 from .queued_jobs import QueuedJob
-from .translation import PodDemand, Translation, annotation_or_label, grouped
+from .translation import PodDemand, Translation, annotation_or_label, group_pods_by
 from .volcano_queues import translate_queues
 
 
@@ -41,14 +41,14 @@ def translate(translation: Translation) -> None:
     jobs = []
     for key, pods in members.items():
         if (spec := specs.get(key)) is None:
-            translation.hold(
+            translation.keep_pending(
                 "the input lacks the gang's PodGroup; add podgroups.scheduling.volcano.sh",
                 pods,
                 certain=False,
             )
             continue
         translation.inherit_priority(pods, spec.priority_class_name)
-        translation.protect(
+        translation.protect_from_eviction(
             pod
             for pod in pods
             if annotation_or_label(pod, volcano.PREEMPTABLE) not in volcano.PREEMPTABLE_VALUES
@@ -231,7 +231,7 @@ def _split_gang(
     """Split a gang by subgroup policies, and its remaining pods by task."""
     rest, children = gang.pods, []
     for policy in spec.sub_group_policy:
-        parts = grouped(rest, partial(_subgroup, policy))
+        parts = group_pods_by(rest, partial(_subgroup, policy))
         rest = parts.pop(None, [])
         subgroups = [
             _with_topology(
@@ -245,7 +245,7 @@ def _split_gang(
     tasks_in_subgroups = {
         annotation_or_label(pod, volcano.TASK) for child in children for pod in child.members
     }
-    tasks = grouped(rest, lambda pod: annotation_or_label(pod, volcano.TASK))
+    tasks = group_pods_by(rest, lambda pod: annotation_or_label(pod, volcano.TASK))
     children += [
         Gang(name, n, tasks.pop(name, []))
         for name, n in minimums.items()
@@ -281,7 +281,7 @@ def _with_topology(
     elif highest is None:  # Volcano ignores a hard mode without a tier
         return gang
     elif not any(tier <= highest for tier in numbers):
-        translation.hold(
+        translation.keep_pending(
             "the input has no HyperNode of the gang's tier; add hypernodes.topology.volcano.sh",
             gang.members,
             certain=False,

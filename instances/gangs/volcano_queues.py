@@ -49,7 +49,7 @@ def translate_queues(translation: Translation, jobs: list[QueuedJob]) -> None:
                 )
                 translation.set_queueing([pod], charges=((Charge(node_labels=(), amounts=tuple(amounts)),),))
         if queue and queue.status.state in ("Closed", "Closing"):
-            translation.hold(f"Queue {job.queue} is closed", pending)
+            translation.keep_pending(f"Queue {job.queue} is closed", pending)
         elif queue is None and job.queue != DEFAULT_QUEUE:
             translation.caveat(
                 "not modelled: Volcano's quota, as the input lacks the Queue", pending, "placed"

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from ...models.inputs.step_costs import DEFAULT_COSTS, NEVER, StepCosts
 from ..parsing.documents import load_document
 from ..parsing.field_reader import Section
-from ..parsing.raw_objects import plain
+from ..parsing.raw_objects import to_json_value
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -27,7 +27,7 @@ def load_costs(path: str | Path) -> StepCosts:
         If the file is invalid.
     """
     file, document = load_document(path, "step costs", "one cost file")
-    top = Section(file, "", plain(document))
+    top = Section(file, "", to_json_value(document))
     if top.text("kind", _KIND) != _KIND:
         raise top.error("kind", f"must be {_KIND}")
     top.text("apiVersion", "")

@@ -22,10 +22,10 @@ from ...models.lifecycle.daemons import pinned_to
 from ...models.lifecycle.jobs import job_labels
 from ...models.lifecycle.owners import PodOwner, owner_key
 from ...models.lifecycle.pod_factory import PodFactory, from_template
-from ..gangs.template import as_new_job, gang_template, new_gang_template
+from ..gangs.template import as_new_job, template_of_existing_gang, template_of_new_gang
 from ..parsing.files import read_files
 from ..parsing.objects import Objects
-from ..what_if.references import find, names_kind
+from ..what_if.references import find, has_kind_prefix
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -66,7 +66,7 @@ def load_template(path: str | Path, snapshot: Snapshot) -> Template:
         runtime_classes=(*snapshot.runtime_classes, *objects.of(RuntimeClass)),
     )
     pods = [_new_pod(source, snapshot, name) for source in sources]
-    if gang := new_gang_template(replace(snapshot, name=name), sources, pods, objects.custom_resources()):
+    if gang := template_of_new_gang(replace(snapshot, name=name), sources, pods, objects.custom_resources()):
         for member in gang.members or (gang.pod,):
             _require_claim_sources(
                 name,
@@ -126,13 +126,17 @@ def template_of(snapshot: Snapshot, name: str) -> Template:
         If there is no such pod, or it is a member of a group that is not a gang.
     """
     matches = [pod for pod in snapshot.pods if name in (pod.key, pod.name)]
-    if not matches and names_kind(name):
+    if not matches and has_kind_prefix(name):
         source = find(snapshot, name, ("Pod", *(kind.__name__ for kind in get_args(PodOwner))))
         member = next(
             (p for p in snapshot.pods if p is source or owner_key(p) == (source.kind, source.key)), None
         )
         pod = _new_pod(source, snapshot, snapshot.name)
-        gang = gang_template(snapshot, member) if member else new_gang_template(snapshot, [source], [pod], ())
+        gang = (
+            template_of_existing_gang(snapshot, member)
+            if member
+            else template_of_new_gang(snapshot, [source], [pod], ())
+        )
         if gang:
             return gang
         return replace(_template(snapshot.name, pod, snapshot.pod_groups, snapshot), owner=source)
@@ -142,7 +146,7 @@ def template_of(snapshot: Snapshot, name: str) -> Template:
         raise KubestowError(
             f"--pod: '{name}' is ambiguous; choose from {', '.join(pod.key for pod in matches)}"
         )
-    if gang := gang_template(snapshot, matches[0]):
+    if gang := template_of_existing_gang(snapshot, matches[0]):
         return gang
     factory = PodFactory(snapshot)
     template = _template(

@@ -14,7 +14,7 @@ from ...models.kubernetes.kinds import CUSTOM_KINDS, KINDS, OPERATOR_KINDS
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.snapshot_info import SnapshotInfo
 from ...models.kubernetes.workload_kinds import WorkloadKind
-from ..dump import resource
+from ..dump import kubectl_resource_name
 from .client import ApiError, Client
 
 
@@ -31,12 +31,14 @@ def _requested_kinds() -> Iterator[RequestedKind]:
     for kind, model in KINDS.items():
         if issubclass(model, KubeObject) and model not in (KubeSchedulerConfiguration, SnapshotInfo):
             version: str = model.model_fields["api_version"].default
-            yield RequestedKind(kind, version.rpartition("/")[0], resource(kind).partition(".")[0], model)
+            yield RequestedKind(
+                kind, version.rpartition("/")[0], kubectl_resource_name(kind).partition(".")[0], model
+            )
     for (kind, group), custom in CUSTOM_KINDS.items():
         if custom is not WorkloadKind:
-            yield RequestedKind(kind, group, resource(kind).partition(".")[0], custom)
+            yield RequestedKind(kind, group, kubectl_resource_name(kind).partition(".")[0], custom)
     for kind, group in OPERATOR_KINDS:
-        yield RequestedKind(kind, group, resource(kind), CustomWorkload)
+        yield RequestedKind(kind, group, kubectl_resource_name(kind), CustomWorkload)
 
 
 REQUESTED_KINDS: Final = tuple(_requested_kinds())
@@ -72,7 +74,9 @@ def discover(client: Client, kinds: Sequence[WorkloadKind] = ()) -> list[ServedK
         If discovery fails.
     """
     rows = (item.spec for item in kinds if item.spec.pod_sets or item.spec.wraps)
-    user_kinds = (RequestedKind(row.kind, row.group, resource(row.kind), CustomWorkload) for row in rows)
+    user_kinds = (
+        RequestedKind(row.kind, row.group, kubectl_resource_name(row.kind), CustomWorkload) for row in rows
+    )
     requested = tuple(dict.fromkeys((*REQUESTED_KINDS, *user_kinds)))
     try:
         versions = _versions(client)

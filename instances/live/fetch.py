@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from ...models.errors import KubestowError
 from ...models.kubernetes.custom import CustomResource
-from ...models.kubernetes.custom_workloads import CustomWorkload, reduced
+from ...models.kubernetes.custom_workloads import CustomWorkload, to_custom_workload
 from ...models.kubernetes.field_paths import PathError
 from ...models.kubernetes.snapshot_info import SnapshotInfo
 from ...models.kubernetes.workload_kinds import KindTable, WorkloadKind
@@ -132,7 +132,7 @@ class ClusterReader:
 
     def _reduced(self, raw: dict[str, Any]) -> dict[str, Any] | None:
         try:
-            return reduced(raw, self._table)
+            return to_custom_workload(raw, self._table)
         except PathError as error:
             self.notes.append(f"skipped a {raw['kind']}: {': '.join(error.args)}")
             return None

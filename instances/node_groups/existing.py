@@ -8,7 +8,7 @@ from fractions import Fraction
 from typing import TYPE_CHECKING, Final
 
 from ...models.errors import KubestowError
-from ...models.inputs.purchases import MILLION, Catalogue, GroupLimits, Offer
+from ...models.inputs.purchases import PRICE_SCALE, Catalogue, GroupLimits, Offer
 from ...models.kubernetes.karpenter import NODE_POOL
 from ...models.kubernetes.node import HOSTNAME, ZONE, Node
 from ...models.lifecycle.node_factory import NodeFactory, is_control_plane
@@ -74,4 +74,4 @@ def _price(node: Node, file: str) -> int:
     if system != KAI:
         gpus = Fraction(len(cards))
     price = amounts["cpu"] * Fraction("0.03") + amounts["memory"] / _GIB * Fraction("0.004") + gpus
-    return max(round(price * 1000), 1) * MILLION // 1000
+    return max(round(price * 1000), 1) * PRICE_SCALE // 1000

@@ -20,7 +20,7 @@ from ..parsing.documents import read_documents, single_document
 from ..parsing.field_reader import Section, non_negative_integer
 from ..parsing.files import read_file
 from ..parsing.objects import Objects, first_few
-from ..parsing.raw_objects import plain
+from ..parsing.raw_objects import to_json_value
 from ..size_limits import MAX_NODES
 from .bundled import locate
 from .karpenter import offers_of
@@ -83,7 +83,7 @@ def _is_kubernetes_object(document: Any) -> bool:
 
 def read_catalogue(file: str, document: Any) -> Catalogue:
     """Read a document of node groups."""
-    raw = plain(document)
+    raw = to_json_value(document)
     if isinstance(raw, list):
         return offers_of(file, raw)
     top = Section(file, "", raw)

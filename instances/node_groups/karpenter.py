@@ -14,7 +14,7 @@ from dataclasses import replace
 from fractions import Fraction
 from typing import TYPE_CHECKING, Any, Final
 
-from ...models.inputs.purchases import MILLION, Catalogue, GroupLimits, Offer, in_millionths
+from ...models.inputs.purchases import PRICE_SCALE, Catalogue, GroupLimits, Offer, in_millionths
 from ...models.kubernetes.node import ZONE, Node
 from ...models.kubernetes.quantity import format_quantity
 from ...models.validation import read
@@ -47,7 +47,7 @@ def offers_of(file: str, raw: Sequence[Any]) -> Catalogue:
     unpriced = [offer.name for offer in offers if offer.price == _NO_PRICE]
     notes = []
     if unpriced and len(unpriced) == len(offers):
-        offers = [replace(offer, price=MILLION) for offer in offers]
+        offers = [replace(offer, price=PRICE_SCALE) for offer in offers]
         notes.append(f"{file} has no prices, so every node counts 1")
     elif unpriced:
         offers = [offer for offer in offers if offer.price != _NO_PRICE]

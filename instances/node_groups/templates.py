@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from ..parsing.documents import read_documents
 from ..parsing.files import read_files
-from ..parsing.raw_objects import plain
+from ..parsing.raw_objects import to_json_value
 from .bundled import locate
 from .file import KIND, read_catalogue
 
@@ -28,7 +28,7 @@ def load_templates(path: str) -> tuple[dict[str, Any], ...]:
     objects: list[dict[str, Any]] = []
     for file, content in read_files([locate(path)]):
         for raw in read_documents(file, content):
-            document = plain(raw)
+            document = to_json_value(raw)
             if _is_catalogue(document):
                 offers = read_catalogue(file, document).offers
                 objects += (dict(item) for offer in offers for item in offer.objects)

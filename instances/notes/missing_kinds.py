@@ -15,7 +15,7 @@ from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.resource_api import ResourceClaimSpec
 from ...models.kubernetes.storage import PersistentVolumeClaim
 from ...models.snapshot import Snapshot
-from ..dump import resource
+from ..dump import kubectl_resource_name
 
 _NOT_FOUND: Final = "each is treated as missing"
 # The owners by which default topology spreading groups pods.
@@ -100,7 +100,7 @@ def _owners(
 def _line(kind: str, pods: int, consequence: str) -> str:
     subject = "1 pod depends" if pods == 1 else f"{pods} pods depend"
     plural = f"{kind}es" if kind.endswith("s") else f"{kind}s"
-    add = f"add {resource(kind)} to `kubectl get`"
+    add = f"add {kubectl_resource_name(kind)} to `kubectl get`"
     return (
         f"{subject} on {plural}, of which the input has none, so {consequence}; "
         f"if the cluster has some, {add}"

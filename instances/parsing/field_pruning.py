@@ -38,10 +38,10 @@ def pruned(
     annotations: Collection[str] = (),
 ) -> dict[str, Any]:
     """Return a copy of a raw object with the fields that its model reads, except those `drop` selects."""
-    return keep_stored(raw, _prune(model, raw, drop, annotations))
+    return preserve_stored_marker(raw, _prune(model, raw, drop, annotations))
 
 
-def keep_stored(raw: Mapping[str, Any], reduced: dict[str, Any]) -> dict[str, Any]:
+def preserve_stored_marker(raw: Mapping[str, Any], reduced: dict[str, Any]) -> dict[str, Any]:
     """Make sure that the reduced copy of a stored object still counts as stored.
 
     Otherwise it would be validated by the stricter rules for new objects.
@@ -67,7 +67,7 @@ def _prune(
     result: dict[str, Any] = {}
     for field, value in raw.items():
         if field not in shape.known:  # in a partly modelled custom resource, keep only likely misspellings
-            if not shape.partial or shape.nearest(str(field)):
+            if not shape.partial or shape.likely_intended_field(str(field)):
                 result[field] = [] if field in unread and value in ([], {}) else None
         elif field in unread and field not in _ALSO_READ:
             result |= _unread(model, field, value, drop)

@@ -16,7 +16,7 @@ from ...models.errors import InputError
 from ...models.kubernetes.base import ParseCache
 from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.kubernetes.custom import CustomResource
-from ...models.kubernetes.custom_workloads import CustomWorkload, reduced
+from ...models.kubernetes.custom_workloads import CustomWorkload, to_custom_workload
 from ...models.kubernetes.defaulting import default_pod
 from ...models.kubernetes.field_paths import PathError, value_at
 from ...models.kubernetes.kinds import CUSTOM_KINDS, KINDS, find_kind, qualified_kind
@@ -37,7 +37,7 @@ from .recognition import (
     untyped_items,
     with_kind,
 )
-from .simulator_export import as_list
+from .simulator_export import unwrap_export
 from .submitted import JOB_TEMPLATE, submitted_by
 from .support_bundle_kit import is_bundle_file, restore_nulls
 from .timestamps import NewestTimestamp
@@ -121,7 +121,7 @@ class Objects:
             ):
                 if document is None or (member and untyped_items(document) == []):
                     continue
-                if member and not is_manifest(as_list(file, document)):
+                if member and not is_manifest(unwrap_export(file, document)):
                     foreign = foreign or (document, f"document {number}")
                 else:
                     has_manifests = True
@@ -170,7 +170,7 @@ class Objects:
             If it is not a Kubernetes object, the API server would reject it, or it conflicts with an earlier
             object of the same kind and name.
         """
-        document = as_list(file, document)
+        document = unwrap_export(file, document)
         where = place
         try:
             for number, (where, kind, version, raw) in enumerate(unroll(file, document, place), 1):
@@ -200,7 +200,7 @@ class Objects:
         raw = self._named(kind, raw)
         if model is CustomWorkload:
             try:
-                raw = reduced(raw, self._table)
+                raw = to_custom_workload(raw, self._table)
             except PathError as error:
                 raise InputError(file, f"{kind} in {place}", *error.args) from None
         if is_bundle_file(file) and is_stored(raw):  # Rancher's support bundles write "null" for empty values

@@ -15,7 +15,7 @@ from ...models.kubernetes.base import ParseCache
 from ...models.kubernetes.pod import Pod, PodSpec
 from ...models.validation.common import metadata_errors
 from ...models.validation.creation.metadata import new_metadata_errors
-from ...models.validation.creation.names import object_name
+from ...models.validation.creation.names import object_name_error
 
 
 class ValidSpecs:
@@ -36,7 +36,7 @@ class ValidSpecs:
             return None
         node_name = raw["spec"].get("nodeName")
         if node_name != spec.node_name:
-            if not stored and object_name(node_name):  # which returns the error in an invalid name
+            if not stored and object_name_error(node_name):  # which returns the error in an invalid name
                 return None
             spec = spec.model_copy(update={"node_name": node_name})
         try:

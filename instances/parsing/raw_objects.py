@@ -32,7 +32,7 @@ def raw_objects(path: str | Path, listener: ProgressListener = ignore_progress) 
     by_key: dict[tuple[str, str], dict[str, Any]] = {}
 
     def store(item: AnyObject, raw: dict[str, Any]) -> None:
-        by_key[qualified_kind(item), item.key] = reduced = plain(pruned(type(item), raw))
+        by_key[qualified_kind(item), item.key] = reduced = to_json_value(pruned(type(item), raw))
         try:
             orjson.dumps(reduced)
         except orjson.JSONEncodeError:
@@ -51,10 +51,10 @@ def raw_objects(path: str | Path, listener: ProgressListener = ignore_progress) 
     return manifests
 
 
-def plain(value: Any) -> Any:
+def to_json_value(value: Any) -> Any:
     """Return a JSON value; a YAML number that is a quantity keeps its original spelling, as a string."""
     if isinstance(value, dict):
-        return {key: plain(item) for key, item in value.items()}
+        return {key: to_json_value(item) for key, item in value.items()}
     if isinstance(value, list):
-        return [plain(item) for item in value]
+        return [to_json_value(item) for item in value]
     return value.spelling if isinstance(value, SpelledFloat) else value

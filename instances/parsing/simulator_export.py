@@ -14,7 +14,7 @@ from typing import Any, Final
 from ...models.errors import InputError
 from ...models.kubernetes.kai import KaiPodGroup, KaiQueue, KaiTopology
 from ...models.kubernetes.kinds import KINDS
-from ..dump import resource
+from ..dump import kubectl_resource_name
 
 _KINDS: Final = {
     "namespaces": ("v1", "Namespace"),
@@ -29,7 +29,7 @@ _CONFIGURATION: Final = "schedulerConfig"
 _CONFIGURATION_KIND: Final = ("kubescheduler.config.k8s.io/v1", "KubeSchedulerConfiguration")
 
 
-def as_list(file: str, document: Any) -> Any:
+def unwrap_export(file: str, document: Any) -> Any:
     """Return a List with the objects of an export or a KAI snapshot; any other document as it is.
 
     Raises
@@ -77,7 +77,7 @@ def kai_objects(file: str, document: Any) -> list[Any] | None:
             "kind": model.model_fields["kind"].default,
             "apiVersion": model.model_fields["api_version"].default,
         }
-        field = fields.get(resource(head["kind"]).partition(".")[0], "")
+        field = fields.get(kubectl_resource_name(head["kind"]).partition(".")[0], "")
         listed = lists.get(field) or []
         if not isinstance(listed, list):
             raise InputError(file, "", f"rawObjects.{field}", "must be a list, as KAI's snapshot has it")

@@ -95,7 +95,7 @@ def _unknown(shape: "Shape", raw: Mapping[str, Any], path: str) -> Iterator[Unkn
     if nested is None:
         for name in names:
             if isinstance(name, str) and name not in shape.known:
-                near = shape.nearest(name)
+                near = shape.likely_intended_field(name)
                 if (near or not shape.partial) and not (name in UNMODELLED_FIELDS and raw[name] in ([], {})):
                     yield UnknownField(f"{path}{name}", near)
         nested = tuple((name, shape.parts[name]) for name in names if name in shape.parts and name != _MOUNTS)
@@ -142,7 +142,7 @@ class Shape:
         self.checked: dict[tuple[str, ...], tuple[tuple[str, Part], ...]] = {}
         self.model = model
 
-    def nearest(self, name: str) -> str:
+    def likely_intended_field(self, name: str) -> str:
         """Return the known field that an unknown one may be a misspelling of, or an empty string."""
         if name not in self._nearest:
             self._nearest[name] = "".join(

@@ -9,7 +9,7 @@ from ...models.inputs.suite import KnownInstance, KnownTier, violates_bound
 from ...models.tiers import sense_of
 from ..parsing.documents import load_document
 from ..parsing.field_reader import REQUIRED, Section
-from ..parsing.raw_objects import plain
+from ..parsing.raw_objects import to_json_value
 
 SCHEDULERS = ("greedy", "optimal")
 
@@ -25,7 +25,7 @@ def load_known(path: str) -> dict[str, KnownInstance]:
     if not Path(path).exists():
         return {}
     file, document = load_document(path, "best known values")
-    top = Section(file, "", plain(document))
+    top = Section(file, "", to_json_value(document))
     instances = top.section("instances", required=True)
     result = {name: _instance(instances.section(name)) for name in top.mapping("instances")}
     top.close()

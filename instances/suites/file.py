@@ -14,7 +14,7 @@ from ...models.tiers import PREFERENCES
 from .. import catalogue
 from ..parsing.documents import load_document
 from ..parsing.field_reader import Section
-from ..parsing.raw_objects import plain
+from ..parsing.raw_objects import to_json_value
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -68,7 +68,7 @@ def load_suite(argument: str) -> Suite:
 
 def read_suite(file: str, known_file: str, document: Any) -> Suite:
     """Read the document of a suite; its paths are relative to the file."""
-    top = Section(file, "", plain(document))
+    top = Section(file, "", to_json_value(document))
     kind = top.text("kind", KIND)
     if kind != KIND:
         raise top.error("kind", f"must be {KIND}, not {kind!r}")
@@ -180,7 +180,7 @@ def _gates(section: Section) -> Mapping[str, bool]:
 
 def _seconds(value: Any) -> float:
     if isinstance(value, str) and value.replace(".", "", 1).isdecimal():
-        value = float(value)  # `plain` turns YAML floats into text, for versions such as 1.30
+        value = float(value)  # `to_json_value` turns YAML floats into text, for versions such as 1.30
     if isinstance(value, bool) or not isinstance(value, (int, float)) or not 0 < value < 1e12:
         raise ValueError(f"must be a positive number of seconds, not {value!r}")
     return float(value)

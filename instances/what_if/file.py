@@ -11,7 +11,7 @@ from ...models.kubernetes.node import ZONE
 from ..parsing.documents import load_document, single_document
 from ..parsing.field_reader import Section
 from ..parsing.files import read_file
-from ..parsing.raw_objects import plain
+from ..parsing.raw_objects import to_json_value
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -33,7 +33,7 @@ def load_changes(path: str | Path) -> ChangeSet:
 
 def read_changes(file: str, raw: Any) -> ChangeSet:
     """Read a document of changes."""
-    top = Section(file, "", plain(raw))
+    top = Section(file, "", to_json_value(raw))
     kind = top.text("kind", _KIND)
     if kind != _KIND:
         raise top.error("kind", f"must be {_KIND}, not {kind!r}")
@@ -63,7 +63,7 @@ def load_profile(path: str) -> dict[str, Any]:
 
 def parse_profile(file: str, content: bytes) -> dict[str, Any]:
     """Parse the content of a file as `load_profile` does."""
-    raw = plain(single_document(file, content, "a KubeSchedulerConfiguration"))
+    raw = to_json_value(single_document(file, content, "a KubeSchedulerConfiguration"))
     section = Section(file, "", raw)
     if section.text("kind", "") != "KubeSchedulerConfiguration":
         raise section.error("kind", "must be KubeSchedulerConfiguration")

@@ -14,7 +14,15 @@ from itertools import count, islice
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import KubestowError
-from ...models.inputs.changes import LIKE, AddNodes, ChangedCluster, CordonNode, Outage, RemoveNode, ZoneDown
+from ...models.inputs.changes import (
+    COPY_OF_NODE_PREFIX,
+    AddNodes,
+    ChangedCluster,
+    CordonNode,
+    Outage,
+    RemoveNode,
+    ZoneDown,
+)
 from ...models.lifecycle.daemons import is_daemon, target_node
 from ...models.lifecycle.node_factory import NodeFactory, cordoned
 from ...models.lifecycle.owners import Owners
@@ -165,14 +173,14 @@ def add(
     changed: ChangedCluster, change: AddNodes, original: Snapshot, groups: Snapshot | None
 ) -> ChangedCluster:
     """Add copies of a node group's template, or of a node of the input as it was before all changes."""
-    group = change.source.removeprefix(LIKE)
-    if change.source.startswith(LIKE):
+    group = change.source.removeprefix(COPY_OF_NODE_PREFIX)
+    if change.source.startswith(COPY_OF_NODE_PREFIX):
         template, source = original, _node(original, group)
     else:
         templates = {node.name: node for node in groups.nodes} if groups is not None else {}
         if groups is None or group not in templates:
             names = ", ".join(sorted(templates)) or "none"
-            choices = f"available: {names} (or {LIKE}NODE, to copy a node)"
+            choices = f"available: {names} (or {COPY_OF_NODE_PREFIX}NODE, to copy a node)"
             raise KubestowError(f"there is no node group {group!r}; {choices}")
         template, source = groups, templates[group]
     if not 1 <= change.count <= MAX_NEW_NODES:

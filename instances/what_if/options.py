@@ -25,7 +25,7 @@ from ...models.inputs.changes import (
 from ...models.kubernetes.node import ZONE
 from ..node_groups.templates import load_templates
 from ..parsing.documents import read_documents
-from ..parsing.raw_objects import plain
+from ..parsing.raw_objects import to_json_value
 from .file import load_profile
 
 if TYPE_CHECKING:
@@ -118,4 +118,4 @@ def _value(text: str) -> Any:
         [value] = read_documents("value", text.encode())
     except (ValueError, KubestowError):
         raise KubestowError(f"--set: {text!r} is not valid YAML; quote it to make it a string") from None
-    return plain(value)
+    return to_json_value(value)

@@ -49,7 +49,7 @@ def _kinds_by_name() -> dict[str, tuple[type[KubeObject], str]]:
     return kinds | {short: kinds[kind.lower()] for short, kind in _SHORT.items() if kind.lower() in kinds}
 
 
-def names_kind(reference: str) -> bool:
+def has_kind_prefix(reference: str) -> bool:
     """Whether a reference has the form `KIND/NAME`."""
     return "/" in reference and reference.partition("/")[0].lower() in _kinds_by_name()
 

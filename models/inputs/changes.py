@@ -12,7 +12,7 @@ from typing import Any, Final
 from ..kubernetes.node import ZONE
 from ..snapshot import Snapshot
 
-LIKE: Final = "like:"
+COPY_OF_NODE_PREFIX: Final = "like:"
 """In `like:NODE`, the prefix that makes new nodes copies of an existing node."""
 
 

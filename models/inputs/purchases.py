@@ -15,7 +15,7 @@ from typing import Any, Final
 from ..kubernetes.karpenter import NodePool
 from .changes import AddNodes, ChangeSet
 
-MILLION: Final = 1_000_000
+PRICE_SCALE: Final = 1_000_000
 """Prices are added in millionths of a currency unit."""
 
 
@@ -144,10 +144,10 @@ def in_millionths(price: float | str, maximum: int = MAX_NODE_PRICE) -> int:
         raise ValueError(f"must be a non-negative number, not {price!r}")
     if amount > maximum:
         raise ValueError(f"must be at most {maximum:,}, not {price!r}")
-    return int((amount * MILLION).to_integral_value(rounding=ROUND_HALF_EVEN))
+    return int((amount * PRICE_SCALE).to_integral_value(rounding=ROUND_HALF_EVEN))
 
 
 def format_price(millionths: int) -> str:
     """Format a price without trailing zeros."""
-    units, fraction = divmod(millionths, MILLION)
+    units, fraction = divmod(millionths, PRICE_SCALE)
     return f"{units}.{fraction:06}".rstrip("0").rstrip(".")

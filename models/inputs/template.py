@@ -97,10 +97,10 @@ class Template:
         keys = tuple(tuple(item.key for item in objects if isinstance(item, Pod)) for objects in created)
         return RoundWithCopies(factory.result(), keys)
 
-    def headroom(self, snapshot: Snapshot) -> tuple[int, str]:
+    def admissible_copies(self, snapshot: Snapshot) -> tuple[int, str]:
         """Return how many copies admission accepts, and why it rejects the next."""
         factory = self._factory(snapshot)
-        return factory.headroom(next(self._copies(snapshot, factory)))
+        return factory.admissible_copies(next(self._copies(snapshot, factory)))
 
     def _factory(self, snapshot: Snapshot) -> PodFactory:
         templates = (*snapshot.resource_claim_templates, *self.claim_templates)

@@ -38,7 +38,7 @@ GANG_NAMES: Final = (
     kueue.GROUP_NAME,
     kueue.ROLE_HASH,
     kueue.SET_GROUP,
-    kueue.SLICE_NAME,
+    kueue.WORKLOAD_SLICE_NAME,
     volcano.QUEUE,
     *volcano.GROUP_NAMES,
     volcano.TASK,

@@ -59,7 +59,7 @@ def is_reduced(raw: Mapping[str, Any]) -> bool:
     return value_at(raw, f"spec.{_REDUCED_FIELD}") is not None
 
 
-def reduced(raw: Mapping[str, Any], table: KindTable) -> dict[str, Any]:
+def to_custom_workload(raw: Mapping[str, Any], table: KindTable) -> dict[str, Any]:
     """Convert a raw object of a kind in the table to the form of `CustomWorkload`; may raise PathError."""
     row = table.row(str(raw.get("kind")), str(raw.get("apiVersion")))
     if row is None or is_reduced(raw):

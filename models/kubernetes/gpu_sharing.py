@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 import orjson
 
 GPU: Final = "nvidia.com/gpu"
-CLAIM: Final = "kubestow-gpu"
+SHARE_CLAIM: Final = "kubestow-gpu"
 """The entry of `resourceClaims` that stands for a pod's shares."""
 
 KAI_FRACTION: Final = "gpu-fraction"

@@ -46,7 +46,7 @@ def counted_resource(name: str) -> bool:
 
 
 @lru_cache(maxsize=4096)
-def extended_resource(name: str) -> bool:
+def is_extended_resource(name: str) -> bool:
     """Whether a resource is an extended one, outside Kubernetes' own domain (as `nvidia.com/gpu`)."""
     return "/" in name and "kubernetes.io/" not in name and not name.startswith("requests.")
 

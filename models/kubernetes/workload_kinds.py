@@ -232,7 +232,7 @@ class KindTable:
         """Return the row of an object or owner reference."""
         return self._rows.get((api_version.partition("/")[0], kind))
 
-    def unit_of(self, pod: Pod) -> tuple[WorkloadKindSpec, str, str] | None:
+    def workload_unit_of(self, pod: Pod) -> tuple[WorkloadKindSpec, str, str] | None:
         """Return the row and key of a pod's workload, and the number of its unit; None if no row applies.
 
         Kinds that share a label are told apart only for pods that the object controls directly.

@@ -56,7 +56,7 @@ def workload_units(pods: Iterable[Pod], custom_resources: Iterable[CustomResourc
     workloads = {(item.kind, item.key): item for item in objects if isinstance(item, CustomWorkload)}
     units: dict[tuple[str, str, str], WorkloadUnit] = {}
     for pod in pods:
-        if membership := table.unit_of(pod):
+        if membership := table.workload_unit_of(pod):
             row, key, number = membership
             if (row.kind, key, number) not in units:
                 units[row.kind, key, number] = WorkloadUnit(row, key, number, workloads.get((row.kind, key)))

@@ -35,7 +35,7 @@ def with_missing_claims(snapshot: Snapshot) -> tuple[Snapshot, list[str]]:
     rejected: dict[str, list[str]] = defaultdict(list)
     for pod in pods:
         objects = existing.reconcile(factory.with_claims(pod))
-        accepted, reason = factory.quotas.headroom(_claims(objects))
+        accepted, reason = factory.quotas.admissible_copies(_claims(objects))
         if accepted:
             factory.quotas.charge(_claims(objects))
             factory.store(objects)

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 _BUILT_IN_GROUPS: Final = frozenset(("", "v1", "apps", "batch"))
 
 
-def kind_that_opens_budget(table: KindTable, pod: Pod) -> WorkloadKindSpec | None:
+def budget_opening_controller(table: KindTable, pod: Pod) -> WorkloadKindSpec | None:
     """Return the table's row for a pod's controller, if that operator opens its own budget."""
     owner = pod.metadata.controller
     row = table.row(owner.kind, owner.api_version) if owner else None
@@ -39,7 +39,7 @@ def kind_that_opens_budget(table: KindTable, pod: Pod) -> WorkloadKindSpec | Non
 
 def stops_with_node(table: KindTable, pod: Pod) -> bool:
     """Whether a pod serves only its node, and is evicted without a replacement once its operator agrees."""
-    row = kind_that_opens_budget(table, pod)
+    row = budget_opening_controller(table, pod)
     return row is not None and row.stops_with_node
 
 
@@ -55,7 +55,7 @@ def migrating_pods(snapshot: Snapshot) -> frozenset[str]:
     return frozenset(pod.key for pod in snapshot.pods if owners and owner_key(pod) in owners)
 
 
-def managing_kind(
+def operator_kind_for_budget(
     table: KindTable,
     owners: Owners,
     budget: PodDisruptionBudget,
@@ -66,7 +66,7 @@ def managing_kind(
 
     An operator that switches over cannot do so if `all_pods` has no second instance.
     """
-    row = kind_that_opens_budget(table, pods[0])
+    row = budget_opening_controller(table, pods[0])
     if row and row.switches_over and sum(owner_key(pod) == owner_key(pods[0]) for pod in all_pods) == 1:
         return ""
     pod_owners = [owner for pod in pods for owner in _ancestors(owners, pod)]
@@ -98,7 +98,7 @@ def with_opened_budgets(snapshot: Snapshot, takes_over: Callable[[Pod], bool]) -
     pods_by_owner: dict[tuple[str, str], list[Pod]] = defaultdict(list)
     if snapshot.pod_disruption_budgets:
         for pod in snapshot.pods:
-            if pod.spec.node_name and not pod.is_terminal and kind_that_opens_budget(table, pod):
+            if pod.spec.node_name and not pod.is_terminal and budget_opening_controller(table, pod):
                 pods_by_owner[owner_key(pod)].append(pod)
     if not pods_by_owner:
         return snapshot
@@ -107,7 +107,7 @@ def with_opened_budgets(snapshot: Snapshot, takes_over: Callable[[Pod], bool]) -
         budgets[budget.namespace].append(budget)
     changed: dict[str, PodDisruptionBudget | None] = {}  # None for a budget that is deleted
     for pods in pods_by_owner.values():
-        row = kind_that_opens_budget(table, pods[0])
+        row = budget_opening_controller(table, pods[0])
         owned_budgets = [budget for budget in budgets[pods[0].namespace] if _belongs_to(budget, pods)]
         healthy = [pod for pod in pods if is_healthy(pod, {}, snapshot.now)]
         if not owned_budgets or row is None or row.stops_with_node:

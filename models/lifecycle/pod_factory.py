@@ -20,7 +20,7 @@ from ..kubernetes.admission import PriorityClasses, admit
 from ..kubernetes.admission_policies import LimitRange
 from ..kubernetes.annotations import VPA_UPDATES
 from ..kubernetes.defaulting import default_pod
-from ..kubernetes.gpu_sharing import CLAIM
+from ..kubernetes.gpu_sharing import SHARE_CLAIM
 from ..kubernetes.meta import Condition, KubeObject
 from ..kubernetes.pod import Pod, PodResourceClaim, PodResourceClaimStatus, PodStatus, PodTemplateSpec
 from ..kubernetes.resource_api import ResourceClaim, ResourceClaimTemplateSpec
@@ -114,7 +114,7 @@ class PodFactory:
         newest.pop(("", ""), None)  # the `owner_key` of a workload without a controller
         return newest
 
-    def mutated(self, pod: Pod, sibling: Pod | None = None) -> Pod:
+    def with_admission_changes(self, pod: Pod, sibling: Pod | None = None) -> Pod:
         """Apply LimitRange defaults, the RuntimeClass, and the webhook changes seen on a running sibling."""
         pod = with_default_resources(pod, self._ranges[pod.namespace])
         if sibling is None and (owner := self.owners.of(pod)):
@@ -138,19 +138,19 @@ class PodFactory:
 
     def admitted(self, pod: Pod, file: str = "") -> Pod:
         """Return a pod after mutating admission; raise InputError if its priority cannot be known."""
-        return admit(self.mutated(pod), self._priorities, file)
+        return admit(self.with_admission_changes(pod), self._priorities, file)
 
     def replacement(self, old: Pod) -> Pod:
         """Return the pod that replaces `old`, under the same name and without its generated claims."""
         pod = as_recreated(old, self._snapshot.now).model_copy(update={"status": _PENDING})
         template, spec = self.owners.template(old), old.spec
         if template is None or is_daemon(old):
-            return self.mutated(pod)
+            return self.with_admission_changes(pod)
         key = _replacement_key(old, template)
         if key not in self._replacements:
             self._replacements[key] = old, self._from_current_template(old, template)
         _, from_current = self._replacements[key]
-        gpu_share_claims = [claim for claim in spec.resource_claims if claim.name == CLAIM]
+        gpu_share_claims = [claim for claim in spec.resource_claims if claim.name == SHARE_CLAIM]
         volumes = {item.name: item for item in (*spec.volumes, *template.spec.volumes)}
         from_current = with_spec(
             from_current,
@@ -170,7 +170,7 @@ class PodFactory:
         meta = old.metadata.model_copy(
             update={"uid": "", "labels": old.metadata.labels | template.metadata.labels}
         )
-        pod = self.mutated(default_pod(Pod(metadata=meta, spec=template.spec)), old)
+        pod = self.with_admission_changes(default_pod(Pod(metadata=meta, spec=template.spec)), old)
         if (name := pod.spec.priority_class_name) and self._priorities.get(name) is None:
             pod = with_spec(pod, priority=old.priority)
         return admit(pod, self._priorities)
@@ -221,7 +221,7 @@ class PodFactory:
         status = owner.status.model_copy(update={"resource_claim_statuses": tuple(statuses.values())})
         return [owner.model_copy(update={"status": status}), *claims]
 
-    def headroom(self, objects: Sequence[KubeObject]) -> tuple[int, str]:
+    def admissible_copies(self, objects: Sequence[KubeObject]) -> tuple[int, str]:
         """Return how many times admission accepts some objects, and why it rejects them after that."""
         for pod in (item for item in objects if isinstance(item, Pod)):
             if reason := next(range_violations(pod, self._ranges[pod.namespace]), ""):
@@ -232,14 +232,14 @@ class PodFactory:
         for claim in (item for item in objects if isinstance(item, PersistentVolumeClaim)):
             if reason := next(claim_violations(claim, self._ranges[claim.namespace]), ""):
                 return 0, reason
-        return self.quotas.headroom(objects)
+        return self.quotas.admissible_copies(objects)
 
     def rejects_replacement(self, old: Pod) -> bool:
         """Whether admission rejects a pod's replacement even after the pod is gone."""
         if not (self._snapshot.resource_quotas or self._ranges[old.namespace]):
             return False
         self.quotas.charge([old], -1)
-        accepted, _ = self.headroom([self.replacement(old)])
+        accepted, _ = self.admissible_copies([self.replacement(old)])
         self.quotas.charge([old])
         return not accepted
 
@@ -247,7 +247,7 @@ class PodFactory:
         """Admit and store a pod from `from_template`; return why it is rejected, or an empty string."""
         owner = self.owners.of(pod)
         objects = self.with_claims(self.admitted(pod, " ".join(owner_key(pod))), owner)
-        accepted, reason = self.headroom(objects)
+        accepted, reason = self.admissible_copies(objects)
         if not accepted:
             return reason
         self.quotas.charge(objects)

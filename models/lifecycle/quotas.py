@@ -62,7 +62,7 @@ class Quotas:
                     if name in quota.spec.hard:
                         self._used[quota.key][name] += sign * amount
 
-    def headroom(self, objects: Iterable[KubeObject]) -> tuple[int, str]:
+    def admissible_copies(self, objects: Iterable[KubeObject]) -> tuple[int, str]:
         """Return how many times the objects can be created, and which quota stops the next time."""
         # By quota key, resource name and hard limit.
         needed: dict[tuple[str, str, Fraction], Fraction] = defaultdict(Fraction)

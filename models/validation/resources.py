@@ -11,7 +11,7 @@ from fractions import Fraction
 
 from ..kubernetes.pod import ResourceRequirements
 from ..kubernetes.quantity import format_quantity
-from ..kubernetes.requests import extended_resource, pod_level_resource
+from ..kubernetes.requests import is_extended_resource, pod_level_resource
 from .faults import FieldError, FieldErrors, child_path, not_negative
 
 
@@ -19,7 +19,7 @@ def amount_errors(amounts: Mapping[str, Fraction], path: str) -> FieldErrors:
     """Find amounts that are negative, or fractional for an indivisible resource."""
     yield from not_negative(amounts, path)
     for name, quantity in amounts.items():
-        if quantity.denominator != 1 and (name == "pods" or extended_resource(name)):
+        if quantity.denominator != 1 and (name == "pods" or is_extended_resource(name)):
             yield FieldError(child_path(path, name), f"must be an integer, not {format_quantity(quantity)}")
 
 
@@ -28,7 +28,7 @@ def name_errors(amounts: Mapping[str, Fraction], path: str) -> FieldErrors:
     for name in amounts:
         if name in ("cpu", "memory", "ephemeral-storage") or name.startswith("hugepages-"):
             continue
-        if "/" not in name or not (extended_resource(name) or "kubernetes.io/" in name):
+        if "/" not in name or not (is_extended_resource(name) or "kubernetes.io/" in name):
             yield FieldError(
                 child_path(path, name),
                 "is not a container resource; use cpu, memory, ephemeral-storage, hugepages-<size> "
@@ -43,7 +43,7 @@ def _limit_errors(resources: ResourceRequirements, path: str) -> FieldErrors:
             continue
         if request > limit:
             message = f"must be at most the limit of {format_quantity(limit)}, not {format_quantity(request)}"
-        elif extended_resource(name) or name.startswith("hugepages-"):
+        elif is_extended_resource(name) or name.startswith("hugepages-"):
             message = f"must equal the limit of {format_quantity(limit)}, not {format_quantity(request)}"
         else:
             continue

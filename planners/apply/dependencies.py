@@ -10,7 +10,7 @@ from collections import defaultdict
 from itertools import groupby
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...framework.rules.affinity import matches_existing, matches_incoming
+from ...framework.rules.affinity import existing_term_matches, incoming_term_matches
 from ...framework.rules.spread import constraints_of, spread_matches
 from ...framework.state.moves import Bind, Leave
 from ...framework.state.state import State
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
     from ...framework.index.cluster import Cluster
-    from ..disruption.moves.moving import Moving
+    from ..disruption.moves.moving import MoveCluster
 
 _SHARED_MODES = frozenset(("ReadWriteMany", "ReadOnlyMany"))
 
@@ -44,7 +44,7 @@ def counts_for(cluster: Cluster, i: int, j: int) -> bool:
     """Whether pod j counts for a hard spread constraint or the required affinity of pod i."""
     spread = (item for item in constraints_of(cluster, i) if item.when == "DoNotSchedule")
     return any(spread_matches(cluster, item, i, j) for item in spread) or any(
-        matches_incoming(cluster, term, j) for term in cluster.pods[i].terms.required_affinity
+        incoming_term_matches(cluster, term, j) for term in cluster.pods[i].terms.required_affinity
     )
 
 
@@ -52,8 +52,8 @@ def repelling_keys(cluster: Cluster, i: int, j: int) -> set[str]:
     """Return the topology keys of the anti-affinity terms between the incoming pod i and pod j."""
     incoming_terms = cluster.pods[i].terms.required_anti_affinity
     existing_terms = cluster.pods[j].terms.required_anti_affinity
-    keys = {term.topology_key for term in incoming_terms if matches_incoming(cluster, term, j)}
-    return keys | {term.topology_key for term in existing_terms if matches_existing(cluster, term, i)}
+    keys = {term.topology_key for term in incoming_terms if incoming_term_matches(cluster, term, j)}
+    return keys | {term.topology_key for term in existing_terms if existing_term_matches(cluster, term, i)}
 
 
 def has_ordering_rules(cluster: Cluster, i: int) -> bool:
@@ -65,7 +65,9 @@ def has_ordering_rules(cluster: Cluster, i: int) -> bool:
 def related_workloads(cluster: Cluster, workloads: Mapping[int, str]) -> dict[str, tuple[str, ...]]:
     """Return, for each workload, those whose pods have to be bound in the planned order with its own."""
     # One pod stands for all pods of its workload that differ only in their claims.
-    samples = {(workload, cluster.pods[i].but_claims): i for i, workload in workloads.items()}.values()
+    samples = {
+        (workload, cluster.pods[i].cls_ignoring_claims): i for i, workload in workloads.items()
+    }.values()
     related: dict[str, set[str]] = defaultdict(set)
     for i in samples:
         if not has_ordering_rules(cluster, i):
@@ -77,7 +79,7 @@ def related_workloads(cluster: Cluster, workloads: Mapping[int, str]) -> dict[st
     return {workload: tuple(sorted(others)) for workload, others in sorted(related.items())}
 
 
-def blocked_bindings(moving: Moving, changes: Iterable[object]) -> Iterator[BlockedBinding]:
+def blocked_bindings(moving: MoveCluster, changes: Iterable[object]) -> Iterator[BlockedBinding]:
     """Yield the bindings that need pods of their batch to be gone."""
     cluster, conflicts = moving.cluster, _Conflicts(moving)
     state = State.initial(cluster)
@@ -111,14 +113,14 @@ def blocked_bindings(moving: Moving, changes: Iterable[object]) -> Iterator[Bloc
 class _Conflicts:
     """Finds the terminating pods of a batch that keep a new pod off its node."""
 
-    def __init__(self, moving: Moving) -> None:
+    def __init__(self, moving: MoveCluster) -> None:
         self._cluster = cluster = moving.cluster
         self._cohort = moving.rules.cohort  # pod -> its set of pods that move together, such as a gang
         claims, slices = cluster.snapshot.persistent_volume_claims, cluster.snapshot.resource_slices
         self._shareable = {claim.key for claim in claims if _SHARED_MODES & set(claim.spec.access_modes)}
         self._remote_devices = any(not item.spec.node_name for item in slices)
         # The leaving pods by node, by shared resource, and (with their nodes) by class. A class
-        # (`PodInfo.unit`) has the pods that affinity terms and host ports cannot tell apart.
+        # (`PodInfo.count_class`) has the pods that affinity terms and host ports cannot tell apart.
         self._on_node: dict[int, list[int]] = {}
         self._holders: dict[object, list[int]] = {}
         self._by_class: dict[int, list[tuple[int, int]]] = {}
@@ -129,7 +131,7 @@ class _Conflicts:
         self._on_node, self._holders, self._by_class = defaultdict(list), defaultdict(list), defaultdict(list)
         for pod, node in leaving:
             self._on_node[node].append(pod)
-            self._by_class[self._cluster.pods[pod].unit].append((pod, node))
+            self._by_class[self._cluster.pods[pod].count_class].append((pod, node))
             for item in self._shared_resources(pod):
                 self._holders[item].append(pod)
         self._linked.clear()
@@ -175,12 +177,12 @@ class _Conflicts:
     def _linked_by_affinity(self, pod: int) -> list[_AffinityLink]:
         """Return the leaving pods that a pod's affinity or anti-affinity involves, cached by class."""
         cluster, info = self._cluster, self._cluster.pods[pod]
-        if info.unit not in self._linked:
-            links = self._linked[info.unit] = []
+        if info.count_class not in self._linked:
+            links = self._linked[info.count_class] = []
             for others in self._by_class.values():
                 other, _ = others[0]  # one pod stands for its class
-                if any(matches_incoming(cluster, term, other) for term in info.terms.required_affinity):
+                if any(incoming_term_matches(cluster, term, other) for term in info.terms.required_affinity):
                     links.append(_AffinityLink(others, topology_keys=None))
                 elif keys := repelling_keys(cluster, pod, other):
                     links.append(_AffinityLink(others, keys))
-        return self._linked[info.unit]
+        return self._linked[info.count_class]

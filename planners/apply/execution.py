@@ -4,30 +4,30 @@ It has everything that `apply-plan` needs besides the steps: the pods' identitie
 nodes, and which pods must be *steered*. To steer a recreated pod is to make kube-scheduler bind it to its
 planned node, with a scheduling gate or with cordons. `Execution` and `InvolvedPod` document the fields.
 
-MoveAnswer `Moving` is the indexed cluster with a pending *replacement* for each pod that the steps evict. Its
-`original` maps the index of each replacement to that of the evicted pod.
+MoveAnswer `MoveCluster` is the indexed cluster with a pending *replacement* for each pod that the steps
+evict. Its `original_by_replacement` maps the index of each replacement to that of the evicted pod.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, TypeVar
 
-from ...framework.rules.eviction_budgets import covering
+from ...framework.rules.eviction_budgets import budgets_covering
 from ...models.errors import InputError
 from ...models.kubernetes.annotations import NEEDS_ADMISSION
 from ...models.kubernetes.workload_kinds import KindTable
-from ...models.lifecycle.operator_budgets import kind_that_opens_budget
+from ...models.lifecycle.operator_budgets import budget_opening_controller
 from ...models.results.consolidation import Consolidation
 from ...models.results.drain import Drain
 from ...models.results.execution import Execution, InvolvedPod
 from ...models.results.rebalance import Rebalance
-from ..check.move_answers import emptied_nodes, moving_of, with_purchases
-from ..disruption.moves.replay import changes_of, follow
+from ..check.move_answers import emptied_nodes, move_cluster_for_steps, with_purchases
+from ..disruption.moves.replay import changes_of, replay_changes
 from .dependencies import blocked_bindings, related_workloads
 from .free_moves import tolerates_cordons, unsteered_workloads
 from .move_reading import moves_of
-from .operations import is_disposable
-from .ordering import by_step_name, one_at_a_time, workload_of
+from .operations import can_recreate_with_gate
+from .ordering import one_at_a_time, pods_by_step_name, workload_of
 from .preconditions import preconditions
 from .unsteered import deviation
 
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
     from ...models.moves import MoveStep
     from ...models.snapshot import Snapshot
-    from ..disruption.moves.moving import Moving
+    from ..disruption.moves.moving import MoveCluster
 
 MoveAnswer = TypeVar("MoveAnswer", Drain, Rebalance, Consolidation)
 
@@ -63,12 +63,12 @@ def _build_execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapsh
     existing = {node.name for node in snapshot.nodes}
     if isinstance(answer, Consolidation):
         snapshot = with_purchases(snapshot, answer)
-    moving = moving_of(snapshot, steps, drain=isinstance(answer, Drain))
+    moving = move_cluster_for_steps(snapshot, steps, drain=isinstance(answer, Drain))
     cluster = moving.cluster
     maintained = {step.uncordon for step in steps if step.uncordon}  # the nodes of a rolling drain
     cordoned = {node.name for node in snapshot.nodes if node.name in maintained and node.spec.unschedulable}
     pods, contested = _involved_pods(moving, steps)
-    by_name = by_step_name(pods)
+    by_name = pods_by_step_name(pods)
     # Predict what kube-scheduler would do if the pods were only evicted, without steering.
     placement_is_goal = isinstance(answer, Rebalance) and answer.goal in ("spread", "pack", "skew")
     exact = bool(maintained) or placement_is_goal  # whether each pod must reach its planned node
@@ -102,32 +102,34 @@ def _build_execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapsh
     )
 
 
-def _involved_pods(moving: Moving, steps: Sequence[MoveStep]) -> tuple[list[InvolvedPod], bool]:
+def _involved_pods(moving: MoveCluster, steps: Sequence[MoveStep]) -> tuple[list[InvolvedPod], bool]:
     """Return the pods that the script handles, and whether pending pods without a gate compete with them."""
     cluster = moving.cluster
     keys = filter(None, (step.mark or step.leave or step.bind for step in steps))
     indices = dict.fromkeys(cluster.pod_index[key] for key in keys)
-    in_steps = list(_describe_pods(moving, (i for i in indices if i not in moving.original)))
-    pending = list(_describe_pods(moving, (i for i in cluster.pending if i not in moving.original)))
+    in_steps = list(_describe_pods(moving, (i for i in indices if i not in moving.original_by_replacement)))
+    pending = list(
+        _describe_pods(moving, (i for i in cluster.pending if i not in moving.original_by_replacement))
+    )
     # A scheduling gate applies to a whole workload, so the other pending pods of a gated one are involved.
-    gated_workloads = {workload_of(pod) for pod in in_steps if is_disposable(pod)}
+    gated_workloads = {workload_of(pod) for pod in in_steps if can_recreate_with_gate(pod)}
     gated_pending = [pod for pod in pending if workload_of(pod) in gated_workloads]
     return list(dict.fromkeys((*in_steps, *gated_pending))), len(gated_pending) < len(pending)
 
 
-def _pods_stopping_with(moving: Moving, node_names: Iterable[str]) -> tuple[InvolvedPod, ...]:
+def _pods_stopping_with(moving: MoveCluster, node_names: Iterable[str]) -> tuple[InvolvedPod, ...]:
     """Return the pods that serve only one of these nodes, and so are evicted without a replacement."""
     cluster = moving.cluster
     nodes = {cluster.node_index[name] for name in node_names}
     indices = (
         i
-        for i, reason in moving.movable.reasons.items()
+        for i, reason in moving.movable.unmovable_reasons.items()
         if reason == "stops-with-node" and cluster.pods[i].initial_node in nodes
     )
     return tuple(_describe_pods(moving, indices))
 
 
-def _describe_pods(moving: Moving, indices: Iterable[int]) -> Iterator[InvolvedPod]:
+def _describe_pods(moving: MoveCluster, indices: Iterable[int]) -> Iterator[InvolvedPod]:
     """Describe each of the given pods for the script."""
     cluster = moving.cluster
     parallel = {s.key for s in cluster.snapshot.stateful_sets if s.spec.pod_management_policy == "Parallel"}
@@ -143,15 +145,17 @@ def _describe_pods(moving: Moving, indices: Iterable[int]) -> Iterator[InvolvedP
             uid=pod.metadata.uid,
             node=pod.spec.node_name or "",
             owner=f"{owner.kind}/{owner.name}" if owner else "",
-            replacement=cluster.pods[moving.replacement[i]].key if i in moving.replacement else "",
+            replacement=cluster.pods[moving.replacement_by_pod[i]].key
+            if i in moving.replacement_by_pod
+            else "",
             ordinal=int(suffix) if ordered and suffix.isdecimal() else None,
             grouped=bool(pod.spec.scheduling_group or pod.spec.workload_ref) or i in restarts,
             devices=bool(pod.spec.resource_claims or pod.status.extended_resource_claim_status),
-            blocked=any(not budget.allowed for budget in covering(cluster, i))
-            or bool(kind_that_opens_budget(kinds, pod)),
+            blocked=any(not budget.allowed for budget in budgets_covering(cluster, i))
+            or bool(budget_opening_controller(kinds, pod)),
             needs_admission=NEEDS_ADMISSION in pod.metadata.annotations,
             restarts=i in restarts,
-            requests=_requests(cluster, moving.replacement.get(i, i)),
+            requests=_requests(cluster, moving.replacement_by_pod.get(i, i)),
         )
 
 
@@ -162,13 +166,13 @@ def _requests(cluster: Cluster, i: int) -> dict[str, float]:
 
 
 def _cordons_suffice(
-    moving: Moving, steps: Sequence[MoveStep], pods: Sequence[InvolvedPod], cordoned: Collection[str]
+    moving: MoveCluster, steps: Sequence[MoveStep], pods: Sequence[InvolvedPod], cordoned: Collection[str]
 ) -> bool:
     """Whether the moves can be steered by cordons alone.
 
     That requires that cordons keep every placed pod pending, and that the moves are valid one at a time.
     """
-    cluster, pod_lookup = moving.cluster, by_step_name(pods)
+    cluster, pod_lookup = moving.cluster, pods_by_step_name(pods)
     deferred = {pod.pod for pod in pods if pod.needs_admission and not pod.node}
     steps = [step for step in steps if step.bind not in deferred]
     for key in filter(None, (step.bind for step in steps)):
@@ -182,5 +186,5 @@ def _cordons_suffice(
         if pod_lookup[key].grouped or ignores_cordons or loses_domains:
             return False
     changes = changes_of(moving, list(one_at_a_time(steps, pods)))
-    replay = follow(moving, changes, [cluster.node_index[name] for name in cordoned], admit=True)
+    replay = replay_changes(moving, changes, [cluster.node_index[name] for name in cordoned], admit=True)
     return not replay.fault

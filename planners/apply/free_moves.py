@@ -3,8 +3,8 @@
 Steering forces a recreated pod onto its planned node, which takes time and permissions. It can be skipped for
 a workload if the rest of the plan remains feasible whichever nodes kube-scheduler chooses.
 
-A `Moving` is the indexed cluster with a pending replacement for each moved pod. Its `original` maps the index
-of each replacement to that of the evicted pod.
+A `MoveCluster` is the indexed cluster with a pending replacement for each moved pod. Its
+`original_by_replacement` maps the index of each replacement to that of the evicted pod.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from ...framework.definitions.arrays import Bools, Ints
     from ...framework.index.cluster import Cluster
-    from ..disruption.moves.moving import Moving
+    from ..disruption.moves.moving import MoveCluster
 
 
 def tolerates_cordons(cluster: Cluster, i: int) -> bool:
@@ -36,7 +36,7 @@ def tolerates_cordons(cluster: Cluster, i: int) -> bool:
 
 
 def unsteered_workloads(
-    moving: Moving, changes: Iterable[object], emptied: Collection[str], workloads: Mapping[int, str]
+    moving: MoveCluster, changes: Iterable[object], emptied: Collection[str], workloads: Mapping[int, str]
 ) -> dict[str, tuple[str, ...]]:
     """Map each workload that needs no steering to some nodes, one of which always has room for its pods.
 
@@ -50,7 +50,9 @@ def unsteered_workloads(
     target = {change.pod: change.node for change in changes if isinstance(change, Bind)}
     cordoned = {cluster.node_index[name] for name in emptied}
     all_leave_cordoned_nodes = all(
-        i in moving.original and cluster.pods[moving.original[i]].initial_node in cordoned for i in target
+        i in moving.original_by_replacement
+        and cluster.pods[moving.original_by_replacement[i]].initial_node in cordoned
+        for i in target
     )
     if not target or moving.rules.nominees or not all_leave_cordoned_nodes:
         return {}
@@ -65,7 +67,7 @@ def unsteered_workloads(
     for i in target:
         pods[workloads[i]].append(i)
     # One pod stands for all pods that differ only in their claims.
-    samples = list({cluster.pods[i].but_claims: i for i in target}.values())
+    samples = list({cluster.pods[i].cls_ignoring_claims: i for i in target}.values())
     constraining = [
         i for i in samples if has_ordering_rules(cluster, i) or cluster.pods[i].terms.required_anti_affinity
     ]
@@ -126,7 +128,7 @@ def _harmless_workloads(
     return unsteered
 
 
-def _is_independent(moving: Moving, i: int, constraining: Iterable[int]) -> bool:
+def _is_independent(moving: MoveCluster, i: int, constraining: Iterable[int]) -> bool:
     """Whether pod i interacts with the other moved pods only by competing for capacity.
 
     `constraining` has the moved pods whose affinity, anti-affinity or hard spread may select pod i.

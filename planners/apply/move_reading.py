@@ -16,8 +16,8 @@ from ...models.results.drain import Drain
 from ...models.results.execution import Execution
 from ..check.move_answers import emptied_nodes, move_answer
 from .operations import Moves
-from .ordering import by_step_name
-from .reading import refuse_name, refuse_nodes, refuse_text
+from .ordering import pods_by_step_name
+from .reading import require_safe_text, require_valid_name, require_valid_nodes
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -119,17 +119,19 @@ def _renamed(file: str, moves: Moves, names: Mapping[str, str]) -> Moves:
 
 def _refuse_objects(file: str, execution: Execution) -> None:
     """Raise if a name, UID or other string of the execution cannot safely be put into a script."""
-    refuse_nodes(file, execution.nodes)
+    require_valid_nodes(file, execution.nodes)
     for node in (
         *execution.emptied,
         *(pod.node for pod in (*execution.pods, *execution.stopped) if pod.node),
     ):
-        refuse_name(file, "Node", node)
+        require_valid_name(file, "Node", node)
     for field, lists in (("unsteered", execution.unsteered), ("related", execution.related)):
-        refuse_text(file, f"execution.{field}", *lists, *(text for texts in lists.values() for text in texts))
+        require_safe_text(
+            file, f"execution.{field}", *lists, *(text for texts in lists.values() for text in texts)
+        )
     for pod in (*execution.pods, *execution.stopped):
-        refuse_name(file, "Pod", pod.pod, pod.uid)
-        refuse_text(file, f"Pod {pod.pod}", pod.uid, pod.owner, *pod.requests)
+        require_valid_name(file, "Pod", pod.pod, pod.uid)
+        require_safe_text(file, f"Pod {pod.pod}", pod.uid, pod.owner, *pod.requests)
         if (pod.replacement or pod.owner) and "/" not in pod.owner:
             raise InputError(
                 file, f"Pod {pod.pod}", "owner", "must name the controller that recreates the pod"
@@ -138,12 +140,12 @@ def _refuse_objects(file: str, execution: Execution) -> None:
 
 def _refuse_steps(file: str, moves: Moves) -> None:
     """Raise unless each step has one action, refers to described objects, and no pod is left evicted."""
-    pods, nodes = by_step_name(moves.execution.pods), {node.node for node in moves.execution.nodes}
+    pods, nodes = pods_by_step_name(moves.execution.pods), {node.node for node in moves.execution.nodes}
     evicted = set()
     for number, step in enumerate(moves.steps):
         pod = pods.get(step.mark or step.leave or step.bind or "")
         if step.deallocate:
-            refuse_name(file, "ResourceClaim", step.deallocate)
+            require_valid_name(file, "ResourceClaim", step.deallocate)
             valid = True
         elif pod is None:
             valid = (step.cordon or step.uncordon) in nodes

@@ -12,7 +12,7 @@ from shlex import join
 from typing import TYPE_CHECKING
 
 from .operations import BATCH_ACTIONS, Translation, gated_workloads
-from .ordering import by_step_name, workload_of
+from .ordering import pods_by_step_name, workload_of
 from .shell import assignment, guarded_library, header, node_facts, slot_record
 
 if TYPE_CHECKING:
@@ -69,7 +69,7 @@ def _lines(moves: Moves) -> Iterator[str]:
 def _body(moves: Moves, translation: Translation) -> Iterator[str]:
     """Yield the checks of steering, and the operations."""
     execution, workloads = moves.execution, gated_workloads(moves)
-    by_name = by_step_name(execution.pods)
+    by_name = pods_by_step_name(execution.pods)
     placed = {workload_of(by_name[step.bind]) for step in moves.steps if step.bind}
     if steered := placed - execution.unsteered.keys():
         for namespace in sorted({key.partition("/")[0] for key in (steered if workloads else placed)}):
@@ -86,7 +86,7 @@ def _body(moves: Moves, translation: Translation) -> Iterator[str]:
 def _slots(moves: Moves) -> Iterator[str]:
     """Yield the initial journal record of each involved pod; see `operations` for slots."""
     execution = moves.execution
-    by_name = by_step_name(execution.pods)
+    by_name = pods_by_step_name(execution.pods)
     targets = {by_name[step.bind]: step.node for step in moves.steps if step.bind and step.node}
     for slot, pod in enumerate(execution.pods):
         yield slot_record(
@@ -121,7 +121,7 @@ def _summary(
 ) -> dict[str, list[str]]:
     """Return the sections of the script's header comment, by title."""
     execution = moves.execution
-    by_name = by_step_name(execution.pods)
+    by_name = pods_by_step_name(execution.pods)
     routes = {pod: [pod.node or "pending"] for pod in execution.pods}
     for step in moves.steps:
         if step.bind and step.node:

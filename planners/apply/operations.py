@@ -19,7 +19,7 @@ from itertools import groupby
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 
 from .deferred import deferral
-from .ordering import by_step_name, in_creation_order, one_at_a_time, workload_of
+from .ordering import in_creation_order, one_at_a_time, pods_by_step_name, workload_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -61,7 +61,7 @@ class Operation(NamedTuple):
         return {"action": self.action, "about": self.about, "arguments": list(self.arguments)}
 
 
-def is_disposable(pod: InvolvedPod) -> bool:
+def can_recreate_with_gate(pod: InvolvedPod) -> bool:
     """Whether a pod is pending, and can be deleted and recreated with a scheduling gate at no cost.
 
     That excludes the pods of a Job, which would count the deletion as a failure.
@@ -73,7 +73,7 @@ def is_disposable(pod: InvolvedPod) -> bool:
 def gated_workloads(moves: Moves) -> list[str]:
     """Return the controllers whose new pods get the scheduling gate at some time."""
     pods = moves.execution.pods if moves.steering == "gates" else ()
-    recreated = {workload_of(pod) for pod in pods if pod.replacement or is_disposable(pod)}
+    recreated = {workload_of(pod) for pod in pods if pod.replacement or can_recreate_with_gate(pod)}
     return sorted(recreated - moves.execution.unsteered.keys())
 
 
@@ -102,7 +102,7 @@ class Translation:
         pods = execution.pods
         self._gated = frozenset(gated_workloads(moves))
         self._holds_all = moves.steering == "cordons"  # every node is held while pods move
-        self._by_name = by_step_name(pods)
+        self._by_name = pods_by_step_name(pods)
         self._slots = {pod: str(slot) for slot, pod in enumerate(pods)}
         self._location = {pod: pod.node for pod in pods}
         # For each binding, as (pod, node): the pods that must be gone first.
@@ -170,7 +170,7 @@ class Translation:
 
     def _prepare(self) -> None:
         """Wait for terminating pods, and recreate pending pods with a gate."""
-        disposable = [pod for pod in self._execution.pods if is_disposable(pod) and self._gated]
+        disposable = [pod for pod in self._execution.pods if can_recreate_with_gate(pod) and self._gated]
         self._gate(disposable)
         for pod in disposable:
             self._in_transit.add(pod)

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ...models.results.execution import InvolvedPod
 
 
-def by_step_name(pods: Iterable[InvolvedPod]) -> dict[str, InvolvedPod]:
+def pods_by_step_name(pods: Iterable[InvolvedPod]) -> dict[str, InvolvedPod]:
     """Index pods by their own names and by those of their replacements."""
     return {key: pod for pod in pods for key in (pod.pod, pod.replacement) if key}
 
@@ -31,7 +31,7 @@ def in_creation_order(steps: Iterable[MoveStep], pods: Iterable[InvolvedPod]) ->
 
     The controller does not recreate the pod before that.
     """
-    by_name = by_step_name(pods)
+    by_name = pods_by_step_name(pods)
     awaiting_recreation: set[InvolvedPod] = set()
     delayed: dict[InvolvedPod, MoveStep] = {}
     for step in steps:
@@ -56,7 +56,7 @@ def one_at_a_time(steps: Sequence[MoveStep], pods: Iterable[InvolvedPod]) -> Ite
     An eviction comes just before its replacement's binding, or before its node is uncordoned. The new order
     may be invalid, so the caller must replay it.
     """
-    by_name = by_step_name(pods)
+    by_name = pods_by_step_name(pods)
     location = {pod: pod.node for pod in by_name.values()}
     delayed: dict[InvolvedPod, str] = {}
     for step in steps:

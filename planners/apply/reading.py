@@ -11,7 +11,7 @@ from ...instances.parsing.documents import load_document
 from ...models.errors import InputError
 from ...models.plan import Plan
 from ...models.plan_model import check_version
-from ...models.validation.creation.names import label_name, subdomain
+from ...models.validation.creation.names import label_name_error, subdomain_error
 from .deferred import deferred_pods
 from .shell import node_facts
 
@@ -96,18 +96,18 @@ def refuse(file: str, plan: Plan) -> None:
             message = "its devices have binding conditions (KEP-5007), which only a scheduler waits for"
             raise InputError(file, f"ResourceClaim {claim.claim}", "objects", message)
         group, _, version = claim.api_version.partition("/")
-        if problem := subdomain(group) or label_name(version):
+        if problem := subdomain_error(group) or label_name_error(version):
             raise InputError(file, f"ResourceClaim {claim.claim}", "apiVersion", problem)
     for volume in objects.volume_claims:
         if (volume.volume is None) == (volume.node is None):
             ambiguous = "must have either a volume or a node to provision one for"
             raise InputError(file, f"PersistentVolumeClaim {volume.claim}", "objects", ambiguous)
     for kind, key, uid in _named_objects(plan, objects):
-        refuse_name(file, kind, key, uid)
-    refuse_nodes(file, plan.preconditions)
+        require_valid_name(file, kind, key, uid)
+    require_valid_nodes(file, plan.preconditions)
     if plan.preconditions:
         for pod in objects.pods:
-            refuse_text(file, f"Pod {pod.pod}", pod.uid)
+            require_safe_text(file, f"Pod {pod.pod}", pod.uid)
 
 
 def _applied(plan: Plan, objects: PlanObjects) -> PlanObjects:
@@ -129,27 +129,27 @@ def _applied(plan: Plan, objects: PlanObjects) -> PlanObjects:
     )
 
 
-def refuse_name(file: str, kind: str, key: str, uid: str | None = None) -> None:
+def require_valid_name(file: str, kind: str, key: str, uid: str | None = None) -> None:
     """Raise InputError for a name that no API server accepts, or an empty uid."""
     if kind in _CLUSTER_SCOPED:
-        problem = subdomain(key)
+        problem = subdomain_error(key)
     else:
         namespace, _, name = key.partition("/")
-        problem = label_name(namespace) or subdomain(name)
+        problem = label_name_error(namespace) or subdomain_error(name)
     if problem:
         raise InputError(file, kind, "metadata.name", f"{key!r}: a name {problem}")
     if uid == "":
         raise InputError(file, f"{kind} {key}", "metadata.uid", f"is missing: {_UID_REMEDY}")
 
 
-def refuse_nodes(file: str, nodes: Iterable[NodePrecondition]) -> None:
+def require_valid_nodes(file: str, nodes: Iterable[NodePrecondition]) -> None:
     """Raise InputError for preconditions that cannot have come from a cluster."""
     for node in nodes:
-        refuse_name(file, "Node", node.node)
-        refuse_text(file, f"Node {node.node}", *(text for fact in node_facts([node]) for text in fact))
+        require_valid_name(file, "Node", node.node)
+        require_safe_text(file, f"Node {node.node}", *(text for fact in node_facts([node]) for text in fact))
 
 
-def refuse_text(file: str, subject: str, *texts: str) -> None:
+def require_safe_text(file: str, subject: str, *texts: str) -> None:
     """Raise InputError for a string that would break the script's records."""
     for text in texts:
         if not re.fullmatch(r"[\w./:=-]*", text, re.ASCII):

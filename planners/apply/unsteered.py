@@ -33,10 +33,12 @@ if TYPE_CHECKING:
 
     from ...models.moves import MoveStep
     from ...solver.plans.outcome import SolvedRound
-    from ..disruption.moves.moving import Moving
+    from ..disruption.moves.moving import MoveCluster
 
 
-def deviation(moving: Moving, steps: Sequence[MoveStep], cordoned: Collection[str], *, exact: bool) -> str:
+def deviation(
+    moving: MoveCluster, steps: Sequence[MoveStep], cordoned: Collection[str], *, exact: bool
+) -> str:
     """Describe the first difference from the plan if the pods are only evicted; empty if there is none.
 
     Parameters
@@ -50,13 +52,15 @@ def deviation(moving: Moving, steps: Sequence[MoveStep], cordoned: Collection[st
     changes, state = changes_of(moving, steps), State.initial(cluster)
     schedulable = np.array([name not in cordoned for name in cluster.node_names], dtype=np.bool_)
     # The pods to schedule, as an ordered set: at first those that are pending already.
-    queue = {c.pod: None for c in changes if isinstance(c, Bind) and c.pod not in moving.original}
+    queue = {
+        c.pod: None for c in changes if isinstance(c, Bind) and c.pod not in moving.original_by_replacement
+    }
 
     def schedule(pods: Iterable[int]) -> None:
         for pod in sorted(pods, key=lambda i: -cluster.pods[i].priority):
             cycle = find_node(framework_for(cluster, pod), state, pod, schedulable)
             if cycle.outcome == "bound":
-                state.withdraw(pod)
+                state.withdraw_nomination(pod)
                 state.place(pod, cycle.node, cycle.allocations)
                 del queue[pod]
 
@@ -68,7 +72,7 @@ def deviation(moving: Moving, steps: Sequence[MoveStep], cordoned: Collection[st
                 case Cordon(node) | Uncordon(node):
                     schedulable[node] = isinstance(change, Uncordon)
                 case Mark(pod):
-                    state.mark(pod)
+                    state.mark_terminating(pod)
                     new, owner = moving.replacement_of(pod), cluster.pods[pod].pod.metadata.controller
                     queue[new] = None
                     # Only a StatefulSet waits for the old pod to terminate.
@@ -78,7 +82,7 @@ def deviation(moving: Moving, steps: Sequence[MoveStep], cordoned: Collection[st
                     state.remove(pod)
                 case Bind(pod, node):
                     schedule(queue.keys() & {pod})
-                    key = cluster.pods[moving.original.get(pod, pod)].key
+                    key = cluster.pods[moving.original_by_replacement.get(pod, pod)].key
                     actual_node = int(state.node_of[pod])
                     if actual_node < 0:
                         return f"finds no free node for {key}"

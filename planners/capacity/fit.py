@@ -104,7 +104,7 @@ def fit(
     start = monotonic()
     deadline = Deadline(start + search.time_limit)
     # How many copies the API server would admit, for example under a ResourceQuota, and why no more.
-    admitted, rejection = template.headroom(snapshot)
+    admitted, rejection = template.admissible_copies(snapshot)
     if request.ignore_pending:
         snapshot = replace(snapshot, pods=tuple(pod for pod in snapshot.pods if pod.spec.node_name))
     eviction_limits = search.limits if request.evict else replace(search.limits, evictions=0)

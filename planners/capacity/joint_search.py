@@ -56,15 +56,15 @@ class BuyingState(SearchState, ABC):
     ----------
     trial_seconds : float
         The time that the round after one purchase takes, without any search.
-    begin : callable
+    announce_step : callable
         Called with each step's description.
-    solved : list
+    solved_purchases : list
         Purchases whose optimum is known, and no better than the best plan.
     """
 
     trial_seconds: float
-    begin: Callable[[str], None]
-    solved: list[Counts] = field(default_factory=list)
+    announce_step: Callable[[str], None]
+    solved_purchases: list[Counts] = field(default_factory=list)
 
     @property
     @abstractmethod
@@ -119,15 +119,17 @@ class JointModel(Method):
         Return whether the turn used nearly all its time, in which case a longer one may help.
         """
         state = self.state
-        state.flush()  # evaluate any candidate, so that the best plan is up to date
-        state.begin("round and purchase as one model")
+        state.commit_candidate()  # evaluate any candidate, so that the best plan is up to date
+        state.announce_step("round and purchase as one model")
         max_nodes = state.useful_nodes()
         start = monotonic()
         master = state.master(max_nodes)
         deadline = min(deadline, state.deadline.reserving(_RESERVED_TRIALS * state.trial_seconds))
         while not (deadline.expired or state.interrupted):
             # A purchase with more nodes than the model has cannot be proposed anyway.
-            master.excluded = [counts for counts in state.solved if all(map(int.__le__, counts, max_nodes))]
+            master.excluded = [
+                counts for counts in state.solved_purchases if all(map(int.__le__, counts, max_nodes))
+            ]
             result, counts = master.search(deadline)
             state.interrupted |= result.interrupted
             if result.infeasible:
@@ -142,17 +144,17 @@ class JointModel(Method):
             is_solved = state.solve_purchase(counts, seconds)
             if self._record_bounds(result.bounds) or not (result.optimal and is_solved):
                 break
-            if counts not in state.solved:
-                state.solved.append(counts)
+            if counts not in state.solved_purchases:
+                state.solved_purchases.append(counts)
         return deadline.remaining < 0.1 * (monotonic() - start)
 
     def _record_bounds(self, master_bounds: Mapping[str, int]) -> bool:
         """Record the master problem's bounds; return whether all tiers are closed."""
         state = self.state
-        state.flush()
+        state.commit_candidate()
         bounds = bounds_of_all_purchases(state.incumbent.valuation.tiers, master_bounds)
         for tier, (name, bound) in enumerate(bounds.items()):
-            state.add_bound(name, bound, state.above(tier))
+            state.add_bound(name, bound, state.values_above(tier))
         return not any(state.gaps())
 
 

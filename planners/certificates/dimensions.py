@@ -15,7 +15,7 @@ import numpy as np
 from ...framework.definitions import names
 from ...framework.dra.candidates import candidates
 from ...framework.dra.capacity import capacities
-from ...framework.dra.extended import offered, requested
+from ...framework.dra.extended import device_backed_resources, nodes_with_allocatable
 from ...framework.dra.index import DeviceIndex, device_index
 from ...framework.dra.pod_claims import ClaimProblem
 from ...framework.index.ports import conflict
@@ -83,8 +83,8 @@ def _resources(cluster: Cluster, state: State) -> Iterator[Dimension]:
         if demand is None:
             slots[i] = 0
         # An extended resource is not counted if devices serve it on some nodes.
-        for name in requested(cluster, i):
-            if not offered(cluster, name).all():
+        for name in device_backed_resources(cluster, i):
+            if not nodes_with_allocatable(cluster, name).all():
                 amounts[i, cluster.resource_index[name]] = 0
     yield Dimension("pods", cluster.allowed_pods - state.pod_count, slots)
     for r, name in enumerate(cluster.resources):
@@ -113,14 +113,16 @@ def _volumes(cluster: Cluster, state: State) -> Iterator[Dimension]:
     for driver, limits in sorted(attachments.limits.items()):
         amount = _zeros(len(cluster.pods))
         for i in _filtered(cluster, names.NODE_VOLUME_LIMITS):
-            exclusive = attachments.of_pod(i).exclusive
+            exclusive = attachments.exclusive_and_shared(i).exclusive
             amount[i] = sum(
-                n for name, plugin, n in exclusive if name == driver and attachments.counts(plugin).all()
+                n
+                for name, plugin, n in exclusive
+                if name == driver and attachments.nodes_that_count(plugin).all()
             )
         free = np.where(limits == UNLIMITED, amount.sum(), limits - state.volumes.counts[driver])
         if (free < amount.sum()).any():
             for i in cluster.bound:
-                amount[i] = sum(each.driver == driver for each in attachments.of(i))
+                amount[i] = sum(each.driver == driver for each in attachments.limited_volumes(i))
             yield Dimension(f"volumes:{driver}", free, amount)
 
 

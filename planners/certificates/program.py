@@ -34,7 +34,7 @@ class Program:
 
     Attributes
     ----------
-    sums : dict
+    branchable_sums : dict
         Named sums of variables, on which the cases of a certificate may branch.
     costs : dict
         For each tier, the coefficients to minimise.
@@ -43,19 +43,19 @@ class Program:
     def __init__(self) -> None:
         self.upper: list[int] = []
         self.blocks: list[tuple[list[int], int]] = []
-        self.sums: dict[str, list[int]] = {}
+        self.branchable_sums: dict[str, list[int]] = {}
         self.rows: dict[str, Row] = {}
         self.costs: dict[str, Counter[int]] = defaultdict(Counter)
 
-    def block(self, name: str, limit: int, uppers: Iterable[int]) -> list[int]:
+    def add_variables(self, name: str, limit: int, uppers: Iterable[int]) -> list[int]:
         """Add variables that add up to at most `limit`."""
         first = len(self.upper)
         self.upper += [min(limit, upper) for upper in uppers]
         variables = list(range(first, len(self.upper)))
-        self.sums[name] = variables
+        self.branchable_sums[name] = variables
         self.blocks.append((variables, limit))
         if len(variables) > 1:
-            self.sums.update({f"{name}#{k}": [x] for k, x in enumerate(variables)})
+            self.branchable_sums.update({f"{name}#{k}": [x] for k, x in enumerate(variables)})
         return variables
 
     def fix(self, tier: str, cost: int) -> None:

@@ -29,7 +29,7 @@ from ...framework.rules.preemptor_priority import min_preemptor_priority
 from ...framework.rules.spread import hard_constraints
 from ...framework.rules.victim_levels import charged_level
 from ...models import tiers
-from ...models.certificate import RELAXATION
+from ...models.certificate import POOL_RELAXATION_VERSION
 from .dimensions import dimensions
 from .program import Program, Row
 
@@ -74,11 +74,11 @@ class Relaxation(Program):
         The node of each running pod, and the pool of each node.
     omits_victims : bool
         Whether an earlier `version` of the rows keeps terminating pods that a preemptor may wait for.
-    evicted : dict
+    eviction_variables : dict
         For each possible victim, the variables whose sum counts the evictions of it and its equivalents.
     """
 
-    def __init__(self, cluster: Cluster, version: int = RELAXATION) -> None:
+    def __init__(self, cluster: Cluster, version: int = POOL_RELAXATION_VERSION) -> None:
         super().__init__()
         self.cluster = cluster
         capacities = dimensions(cluster)
@@ -89,10 +89,12 @@ class Relaxation(Program):
         self._label_classes = _label_classes(cluster, version)
         self.classes = self._pending_classes()
         victims = self._victims(version)
-        self.omits_victims = version != RELAXATION and victims != self._victims(RELAXATION)
+        self.omits_victims = version != POOL_RELAXATION_VERSION and victims != self._victims(
+            POOL_RELAXATION_VERSION
+        )
         self._limit_classes(victims)
         self.pools = self._pools()
-        self.evicted: dict[int, list[int]] = {}
+        self.eviction_variables: dict[int, list[int]] = {}
         self._add_placements()
         self._add_evictions(victims)
         self._add_capacity()
@@ -105,17 +107,17 @@ class Relaxation(Program):
         selected_pools = set(pools)
         return {x: factor for cls in classes for pool, x in cls.variables.items() if pool in selected_pools}
 
-    def evictions_of(self, pods: Iterable[int], factor: int = -1) -> dict[int, int]:
+    def eviction_terms(self, pods: Iterable[int], factor: int = -1) -> dict[int, int]:
         """Return terms that count the evictions of some pods and their equivalents, times `factor`."""
-        return {x: factor for pod in pods for x in self.evicted.get(pod, ())}
+        return {x: factor for pod in pods for x in self.eviction_variables.get(pod, ())}
 
     def _pending_classes(self) -> list[PendingClass]:
         cluster, weights = self.cluster, weights_of(self.cluster).of_pod
         by_key: dict[Hashable, PendingClass] = {}
         for i in cluster.pending:
             mask = framework_for(cluster, i).static_mask(i)
-            # `but_claims` is equal for pods that differ at most in their claims.
-            pod_class = cluster.pods[i].but_claims, self._label_classes[i]
+            # `cls_ignoring_claims` is equal for pods that differ at most in their claims.
+            pod_class = cluster.pods[i].cls_ignoring_claims, self._label_classes[i]
             key = (pod_class, weights.get(i), self.amounts[i].tobytes(), mask.tobytes())
             if key not in by_key:
                 by_key[key] = PendingClass([], mask.astype(np.int64))
@@ -150,7 +152,9 @@ class Relaxation(Program):
         """Lower each class's limit on a node to the number of pods that fit once all victims are evicted."""
         max_free = self.free.copy()
         np.add.at(max_free, self.initial_nodes[victims], self.amounts[victims])
-        waiting = {i for group in groups(self.cluster) if group.waits is not None for i in group.pending}
+        waiting = {
+            i for group in groups(self.cluster) if group.waiting_reason is not None for i in group.pending
+        }
         for cls in self.classes:
             demand = self.amounts[cls.pod]
             fitting = (max_free[:, demand > 0] // demand[demand > 0]).min(axis=1, initial=len(cls.pods))
@@ -193,7 +197,7 @@ class Relaxation(Program):
             limits = {
                 pool: int(limit) for pool, limit in enumerate(np.bincount(self.pools, cls.limit)) if limit
             }
-            variables = self.block(f"placed[{info.key}]", len(cls.pods), limits.values())
+            variables = self.add_variables(f"placed[{info.key}]", len(cls.pods), limits.values())
             cls.variables = dict(zip(limits, variables, strict=True))
             self.costs[tiers.scheduled(info.priority)].subtract(variables)
             if weight := weights.get(cls.pod):
@@ -225,7 +229,7 @@ class Relaxation(Program):
         equivalent: dict[Hashable, list[int]] = defaultdict(list)
         for v in victims:
             info = pods[v]
-            cost = (info.priority, info.guard, info.terminating, *charged[v])
+            cost = (info.priority, info.min_priority_to_violate_pdb, info.terminating, *charged[v])
             labels = self._label_classes[v] if self._label_classes[v] in coupled else None
             equivalent[self.pools[info.initial_node], labels, cost, self.amounts[v].tobytes()].append(v)
         return list(equivalent.values())
@@ -244,12 +248,14 @@ class Relaxation(Program):
             level = charged_level(cluster.levels, info.priority)
             violation_level = None
             if member_budgets:
-                violation_level = charged_level(cluster.levels, info.priority, info.guard)
+                violation_level = charged_level(
+                    cluster.levels, info.priority, info.min_priority_to_violate_pdb
+                )
             uppers = [min((max(0, b.allowed) for b in member_budgets), default=size)]
             if violation_level is not None:
                 uppers.append(size)
-            variables = self.block(f"evicted[{info.key}]", size, uppers)
-            self.evicted.update(dict.fromkeys(members, variables))
+            variables = self.add_variables(f"evicted[{info.key}]", size, uppers)
+            self.eviction_variables.update(dict.fromkeys(members, variables))
             if info.terminating or level is None:
                 continue
             consumption["maxEvictions"].update(variables)
@@ -276,7 +282,7 @@ class Relaxation(Program):
 
         Each node's free capacity is first rounded down to a multiple of the amounts' greatest common divisor.
         """
-        victims = {x: v for v, variables in self.evicted.items() for x in variables}
+        victims = {x: v for v, variables in self.eviction_variables.items() for x in variables}
         for pool in np.unique(self.pools).tolist():
             # Both map a variable to one of the pods that it counts.
             incoming = {cls.variables[pool]: cls.pod for cls in self.classes if pool in cls.variables}
@@ -300,7 +306,7 @@ class Relaxation(Program):
         for group in groups(self.cluster):
             members = [i for i in group.pending if i in class_of]
             if members and (needed := (group.min_count or 0) - len(group.running)) > 0:
-                [starts] = self.block(f"starts[{group.key}]", 1, [1])
+                [starts] = self.add_variables(f"starts[{group.key}]", 1, [1])
                 placed = self.placed(class_of[i] for i in members)
                 self.rows[f"minCount[{group.key}]"] = Row({starts: needed, **dict.fromkeys(placed, -1)}, 0)
                 self.rows[f"members[{group.key}]"] = Row({starts: -len(members), **placed}, 0)

@@ -31,7 +31,7 @@ MAX_UNITS: Final = 2**31
 """A row is not built if a node holds more units, so that its sums fit in 64 bits."""
 
 
-def units(amounts: Ints, size: Ints) -> Ints:
+def size_multiples(amounts: Ints, size: Ints) -> Ints:
     """Return how often a size fits into each vector of amounts."""
     return np.asarray(np.maximum((amounts[..., size > 0] // size[size > 0]).min(axis=-1), 0))
 
@@ -39,7 +39,7 @@ def units(amounts: Ints, size: Ints) -> Ints:
 def victims_in(model: Relaxation, pool: int) -> list[int]:
     """Return the pods of a pool that may still be evicted."""
     inside = np.flatnonzero(model.pools[model.initial_nodes] == pool).tolist()
-    return [v for v in inside if any(model.upper[x] for x in model.evicted.get(v, ()))]
+    return [v for v in inside if any(model.upper[x] for x in model.eviction_variables.get(v, ()))]
 
 
 class Rounding:
@@ -65,7 +65,7 @@ class Rounding:
                 counted[model.initial_nodes[v]].append(v)
             else:
                 free[model.initial_nodes[v]] += model.amounts[v]
-        self.evicted = list(model.evictions_of(v for victims in counted.values() for v in victims))
+        self.evicted = list(model.eviction_terms(v for victims in counted.values() for v in victims))
         # `_free[n, j]` is node n's free capacity after j counted evictions, the largest in each dimension.
         steps = np.zeros((len(counted), 1 + max(map(len, counted.values())), free.shape[1]), dtype=np.int64)
         for row, (node, victims) in zip(steps, counted.items(), strict=True):
@@ -75,7 +75,7 @@ class Rounding:
 
     def limits(self, size: Ints, slopes: Sequence[int]) -> Ints | None:
         """Return the right-hand side for each slope, times `SCALE`; None if it could overflow."""
-        whole_units = units(self._free, size)
+        whole_units = size_multiples(self._free, size)
         if whole_units.max() > MAX_UNITS:
             return None
         evictions = np.arange(whole_units.shape[1])
@@ -90,6 +90,6 @@ class Rounding:
         """Return a row, times `SCALE`."""
         if (limits := self.limits(size, [slope])) is None:
             return Row({}, 0)
-        unit_counts = zip(self.placed, units(self.demands, size).tolist(), strict=True)
+        unit_counts = zip(self.placed, size_multiples(self.demands, size).tolist(), strict=True)
         placed_terms = {x: SCALE * n for x, n in unit_counts if n}
         return Row(placed_terms | dict.fromkeys(self.evicted, -slope), int(limits[0]))

@@ -18,8 +18,8 @@ import numpy as np
 from ...models.certificate import Case, Certificate
 from ...solver.bounds.lp_relaxation import solve_inequalities
 from .program import Row
-from .rounding import SCALE, units, victims_in
-from .verifier import Verifier, cost_of
+from .rounding import SCALE, size_multiples, victims_in
+from .verifier import Verifier, signed_cost
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -56,7 +56,7 @@ def certificates_of(
             tier_deadline = deadline.fraction(1 if tier is tiers[-1] else 0.5)
             if cases := _BranchAndCut(verifier, tier, tier_deadline).prove(given=()):
                 yield Certificate(tier=tier.name, cases=tuple(cases))
-        verifier.fix(tier)
+        verifier.assume_tier_value(tier)
 
 
 class _BranchAndCut:
@@ -67,7 +67,7 @@ class _BranchAndCut:
         self._model = verifier.model
         self._deadline = deadline
         self._tier = tier.name
-        self._target = cost_of(tier, tier.bound or 0)
+        self._target = signed_cost(tier, tier.bound or 0)
         self._rows = dict(self._model.rows)
         self._cases = 1
 
@@ -141,7 +141,7 @@ class _BranchAndCut:
                 violated = []
                 for size in _sizes(rounding.demands[placed > _TOLERANCE]):
                     if (limits := rounding.limits(size, _SLOPES)) is not None:
-                        excess = units(rounding.demands, size) @ placed - (credit + limits) / SCALE
+                        excess = size_multiples(rounding.demands, size) @ placed - (credit + limits) / SCALE
                         violated.append((excess.max(), size, _SLOPES[excess.argmax()]))
                 for amount, size, slope in sorted(violated, key=lambda cut: -cut[0])[:_SIZES]:
                     if amount > _MIN_VIOLATION:
@@ -153,7 +153,10 @@ class _BranchAndCut:
         Gangs come first, then whole blocks, then single variables.
         """
         value_of = values.tolist()
-        totals = {name: sum(value_of[x] for x in variables) for name, variables in self._model.sums.items()}
+        totals = {
+            name: sum(value_of[x] for x in variables)
+            for name, variables in self._model.branchable_sums.items()
+        }
         fractional = (name for name, total in totals.items() if abs(total - round(total)) > _TOLERANCE)
         name = min(
             fractional,

@@ -31,7 +31,7 @@ def find_certificates(cluster: Cluster, plan: Plan, deadline: Deadline) -> list[
         group = [tier for tier in tiers if (tier.bound == tier.value) == proven]
         # Try the node relaxation first, starting with the dual values that the search already has. Branch and
         # cut gets the remaining tiers.
-        for method in (prover.from_known_prices, prover.from_new_prices):
+        for method in (prover.from_known_prices, prover.certify_with_fresh_duals):
             for tier in (tier for tier in group if tier.name not in certificates):
                 if not deadline.expired and (certificate := method(tier, deadline)):
                     certificates[tier.name] = certificate

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ...framework.definitions import names
-from ...framework.rules.affinity import matches_incoming, required_anti_affinity
+from ...framework.rules.affinity import incoming_term_matches, required_anti_affinity
 from ...framework.rules.spread import (
     SpreadConstraint,
     eligible_nodes,
@@ -42,7 +42,7 @@ def _anti_affinity_carriers(model: Relaxation) -> dict[AffinityTerm, list[Pendin
         if cluster.profile(pod).filters(names.INTER_POD_AFFINITY):
             for term in required_anti_affinity(cluster, pod):
                 always_in_domain = cluster.domains(term.topology_key).present[cls.limit > 0].all()
-                if always_in_domain and matches_incoming(cluster, term, pod):
+                if always_in_domain and incoming_term_matches(cluster, term, pod):
                     terms[term].append(cls)
     return terms
 
@@ -77,13 +77,15 @@ def add_topology_rows(model: Relaxation) -> None:
         labels = (
             list(by_labels)
             if selector is None
-            else np.flatnonzero(cluster.units.label_mask(None, selector)).tolist()
+            else np.flatnonzero(cluster.matchers.label_mask(None, selector)).tolist()
         )
         return [i for k in labels for i in by_labels.get(k, ()) if matches(i)]
 
     for number, (term, classes) in enumerate(_anti_affinity_carriers(model).items()):
         running = [
-            i for i in select(term.selector, partial(matches_incoming, cluster, term)) if i not in class_of
+            i
+            for i in select(term.selector, partial(incoming_term_matches, cluster, term))
+            if i not in class_of
         ]
         _anti_affinity(model, f"{cluster.pods[classes[0].pod].key},{number}", term, classes, running)
     for number, (constraint, classes) in enumerate(_spread_carriers(model)):
@@ -98,7 +100,7 @@ def _anti_affinity(
 ) -> None:
     """Add the rows of one term: a domain takes at most one pod, once its matching pods are evicted."""
     ids = model.cluster.domains(term.topology_key).ids
-    staying = [i for i in running if i not in model.evicted]
+    staying = [i for i in running if i not in model.eviction_variables]
     feasible = np.any([cls.limit for cls in classes], axis=0)
     # The nodes whose domains can take a pod after evictions, and those whose domains can without any.
     usable = feasible & ~np.isin(ids, ids[model.initial_nodes[staying]])
@@ -110,7 +112,7 @@ def _anti_affinity(
         domains = set(ids[usable & in_pools].tolist())
         n_vacant = len(np.unique(ids[vacant & in_pools]))
         if n_vacant < sum(len(cls.pods) for cls in classes):
-            evictions = model.evictions_of(i for i in running if ids[model.initial_nodes[i]] in domains)
+            evictions = model.eviction_terms(i for i in running if ids[model.initial_nodes[i]] in domains)
             model.rows[f"domains[{label},pool={name}]"] = Row(placed, len(domains))
             model.rows[f"vacantDomains[{label},pool={name}]"] = Row(placed | evictions, n_vacant)
 
@@ -145,12 +147,14 @@ def _spread(
     # The minimum over all domains is between `low` and `high`.
     too_few = len(domains) < (constraint.min_domains or 1)
     low, high = (0, 0) if too_few else (int(current.min()), int((current + reachable).min()))
-    space = np.clip(high + skew - count(i for i in running if i not in model.evicted), 0, reachable)
+    space = np.clip(
+        high + skew - count(i for i in running if i not in model.eviction_variables), 0, reachable
+    )
     model.rows[f"spread[{label}]"] = Row(model.placed(carriers), int(space.sum()))
     if len(domains) > MAX_POOLS:
         return
     # `rise` is the variable for the minimum's rise above `low`. A domain's `lead` is its count above `low`.
-    [rise] = model.block(f"minimum[{label}]", high - low, [high - low])
+    [rise] = model.add_variables(f"minimum[{label}]", high - low, [high - low])
     for domain, lead in zip(domains.tolist(), (current - low).tolist(), strict=True):
         inside = ids == domain
         touching = set(model.pools[inside].tolist())  # the pools with a node in the domain
@@ -158,7 +162,7 @@ def _spread(
         # Pools may span domains. To keep the rows valid, undercount the carriers, which they limit, and
         # overcount the matching pods, which raise the minimum.
         placed = model.placed(carriers, contained)
-        evictions = model.evictions_of(i for i in running if inside[model.initial_nodes[i]])
+        evictions = model.eviction_terms(i for i in running if inside[model.initial_nodes[i]])
         model.rows[f"minimum[{label},domain={domain}]"] = Row(
             {rise: 1} | model.placed(incoming, touching, factor=-1), lead
         )

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...models import tiers
-from ...models.certificate import RELAXATION
+from ...models.certificate import POOL_RELAXATION_VERSION
 from .program import Row
 from .relaxation import Relaxation
 from .rounding import Rounding
@@ -38,14 +38,18 @@ class InvalidCertificate(Exception):
     """A certificate does not prove its bound."""
 
 
-def cost_of(tier: Tier, value: int) -> int:
+def signed_cost(tier: Tier, value: int) -> int:
     """Convert between a tier's value and its cost, which is minimised."""
     return -value if tiers.sense_of(tier.name) == "max" else value
 
 
 def certifiable(cluster: Cluster, tier: Tier) -> bool:
     """Whether the relaxation describes a tier of a round."""
-    return cluster.dtype is np.int64 and cluster.n_nodes > 0 and bool(tiers.OF_LEVEL.fullmatch(tier.name))
+    return (
+        cluster.dtype is np.int64
+        and cluster.n_nodes > 0
+        and bool(tiers.LEVEL_TIER_PATTERN.fullmatch(tier.name))
+    )
 
 
 class Verifier:
@@ -54,14 +58,14 @@ class Verifier:
     Go through the plan's tiers in order: `verify` a tier if it has a certificate, then `fix` its value.
     """
 
-    def __init__(self, cluster: Cluster, version: int = RELAXATION) -> None:
+    def __init__(self, cluster: Cluster, version: int = POOL_RELAXATION_VERSION) -> None:
         self.model = Relaxation(cluster, version)
         add_topology_rows(self.model)
         self.rounding = cache(partial(Rounding, self.model))
 
-    def fix(self, tier: Tier) -> None:
+    def assume_tier_value(self, tier: Tier) -> None:
         """Consider only plans that are at least as good in this tier from now on."""
-        self.model.fix(tier.name, cost_of(tier, tier.value))
+        self.model.fix(tier.name, signed_cost(tier, tier.value))
         self.rounding.cache_clear()
 
     def verify(self, tier: Tier, certificate: Certificate) -> None:
@@ -71,8 +75,8 @@ class Verifier:
         if not _exhaustive(certificate.cases):
             raise InvalidCertificate("its cases do not cover every plan")
         lower_bound = min(self.lower_bound(tier.name, case) for case in certificate.cases)
-        if lower_bound < cost_of(tier, tier.bound):
-            raise InvalidCertificate(f"it proves only {cost_of(tier, lower_bound)}")
+        if lower_bound < signed_cost(tier, tier.bound):
+            raise InvalidCertificate(f"it proves only {signed_cost(tier, lower_bound)}")
 
     def lower_bound(self, tier: str, case: Case) -> int:
         """Return the lower bound on a tier's cost that a case's multipliers prove."""
@@ -87,8 +91,8 @@ class Verifier:
         model = self.model
         if name in model.rows:
             return model.rows[name]
-        if name in given and (match := _CONDITION.fullmatch(name)) and match[1] in model.sums:
-            variables, threshold = model.sums[match[1]], int(match[3])
+        if name in given and (match := _CONDITION.fullmatch(name)) and match[1] in model.branchable_sums:
+            variables, threshold = model.branchable_sums[match[1]], int(match[3])
             if match[2] == "<=":
                 return Row(dict.fromkeys(variables, 1), threshold)
             return Row(dict.fromkeys(variables, -1), -threshold - 1)

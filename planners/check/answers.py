@@ -73,11 +73,11 @@ class Finding(NamedTuple):
 
     claim: str
     holds: bool | None
-    how: str
+    explanation: str
 
     def document(self) -> dict[str, Any]:
         """Return it as a JSON value."""
-        return {"claim": self.claim, "holds": self.holds, "how": self.how}
+        return {"claim": self.claim, "holds": self.holds, "how": self.explanation}
 
 
 def check_answer(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Finding]:
@@ -152,7 +152,7 @@ def _check_core(
     by_identity = {
         form.identity: reason
         for reason in reasons_of(subject)
-        for form in (reason.translated or reason, reason)
+        for form in (reason.translated_rule or reason, reason)
     }
     core: list[Reason] = []
     identities = [(row["kind"], row["object"], row["field"], row["text"]) for row in document["core"]]
@@ -288,17 +288,19 @@ def _step_error(cluster: Cluster, evidence: Mapping[str, Any]) -> str:
         return "allocations do not match the input's devices or the steps"
     run = replay_moves(cluster, outcome.moves, outcome.allocations)
     error = run.error or next(inadmissible(cluster, outcome.moves), "")
-    if not error and cluster.asked and cluster.asked.isdisjoint(outcome.placed):
+    if not error and cluster.queried_pods and cluster.queried_pods.isdisjoint(outcome.placed):
         return "the steps do not place it"
     if not error and not evaluate_outcome(cluster, outcome).within_limits:
         return "a guarded victim violates its PDB"
-    return error or (_summary_error(cluster, outcome, evidence) if cluster.asked else "")
+    return error or (_summary_error(cluster, outcome, evidence) if cluster.queried_pods else "")
 
 
 def _summary_error(cluster: Cluster, outcome: Outcome, evidence: Mapping[str, Any]) -> str:
     """Compare the reported placements and evictions, if present, with the steps."""
     pods = cluster.pods
-    placed = {pods[i].key: cluster.node_names[n] for i, n in outcome.placed.items() if i in cluster.asked}
+    placed = {
+        pods[i].key: cluster.node_names[n] for i, n in outcome.placed.items() if i in cluster.queried_pods
+    }
     if evidence.get("placed", placed) != placed:
         return "placed does not match the bindings in the steps"
     evicted = sorted(pods[v].key for v in outcome.victims if not pods[v].terminating)
@@ -338,9 +340,9 @@ def _check_with_boolean_model(claim: str, cluster: Cluster, core: list[Reason]) 
     """Check the claim with the independent Boolean model, for a round too large for exhaustive search."""
     if cluster.n_nodes > MAX_NODES:
         return Finding(claim, None, f"more than {MAX_NODES} nodes: relies on the solver")
-    from .booleans.resolve import UNMODELLED_KINDS, solved_again
+    from .booleans.resolve import UNMODELLED_KINDS, is_queried_pod_placeable
 
-    is_placeable = solved_again(cluster)
+    is_placeable = is_queried_pod_placeable(cluster)
     if is_placeable is not None:
         detail = (
             "a replayed plan places it" if is_placeable else "solved again with an independent Boolean model"
@@ -361,14 +363,19 @@ def _check_with_boolean_model(claim: str, cluster: Cluster, core: list[Reason]) 
 def placement_error(cluster: Cluster, outcome: Outcome, document: Mapping[str, Any]) -> str:
     """Compare an answer's `placed`, `victims` and `evicted` with its steps; return any mismatch."""
     keys = [info.key for info in cluster.pods]
-    placed = {keys[i]: cluster.node_names[n] for i, n in outcome.placed.items() if i in cluster.asked}
+    placed = {keys[i]: cluster.node_names[n] for i, n in outcome.placed.items() if i in cluster.queried_pods}
     if document["placed"] != placed:
         return "placed does not match the bindings in the steps"
     if "victims" in document:
         initial = State.initial(cluster)
         victims_by_pod = derive_nominations(cluster, initial, outcome.moves, outcome.allocations).nominations
         victims = sorted(
-            {keys[v] for i, preempted in victims_by_pod.items() if i in cluster.asked for v in preempted}
+            {
+                keys[v]
+                for i, preempted in victims_by_pod.items()
+                if i in cluster.queried_pods
+                for v in preempted
+            }
         )
         if document["victims"] != victims:
             return "victims does not match the evictions for the pods"

@@ -10,7 +10,7 @@ from __future__ import annotations
 from itertools import combinations, islice, product
 from typing import TYPE_CHECKING
 
-from ...framework.dra.allocation import Allocation, reread
+from ...framework.dra.allocation import Allocation, allocation_from_document
 from ...framework.dra.checker import Checker, NewAllocation
 from ...framework.dra.index import device_index
 from ...framework.dra.pod_claims import ClaimProblem
@@ -133,4 +133,4 @@ class AllocationEnumerator:
                 for each in chosen
                 for request, driver, pool, device in each
             ]
-            yield reread(rows, device_of.__getitem__, self._cluster.node_names[node])
+            yield allocation_from_document(rows, device_of.__getitem__, self._cluster.node_names[node])

@@ -84,7 +84,7 @@ def _with_answer_limits(snapshot: Snapshot, document: Mapping[str, Any]) -> Snap
         return snapshot
     try:
         limits = Limits.model_validate(document["limits"])
-        return replace(snapshot, limits=EvictionLimits.of_words(limits))
+        return replace(snapshot, limits=EvictionLimits.from_document(limits))
     except ValueError as error:
         raise KubestowError(
             f"not valid output of `kubestow explain --why -o json`: limits: {error}"

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from ...framework.cycle.runtime import framework_for
-from ...framework.dra.extended import requested
+from ...framework.dra.extended import device_backed_resources
 from ...framework.rules.preemptor_priority import min_preemptor_priority
 from ...framework.rules.spread import hard_constraints
 from ...framework.state.moves import Bind, Leave, Mark, Move, bound_nodes, pods_leaving
@@ -43,7 +43,7 @@ def places_any(cluster: Cluster) -> bool | None:
     Each step chooses its claims' devices. Claims that `device_allocations` does not cover, and resources that
     devices serve, are not searched.
     """
-    if cluster.n_nodes > MAX_NODES or any(requested(cluster, i) for i in cluster.pending):
+    if cluster.n_nodes > MAX_NODES or any(device_backed_resources(cluster, i) for i in cluster.pending):
         return None
     search, state = _ExhaustiveSearch(cluster), State.initial(cluster)
     if not search.allocator.covers(state, search.victims):
@@ -68,7 +68,7 @@ class _ExhaustiveSearch:
 
     def __post_init__(self) -> None:
         cluster, pods = self.cluster, self.cluster.pods
-        self.targets = cluster.asked
+        self.targets = cluster.queried_pods
         self.allocator = AllocationEnumerator(cluster)
         priorities = [pods[i].priority for i in cluster.pending if pods[i].preempts]
         max_priority = max(priorities, default=None)
@@ -124,7 +124,7 @@ class _ExhaustiveSearch:
     def _evict(self, state: State, moves: tuple[Move, ...], allocations: _Allocations, v: int) -> bool:
         after, steps = state.copy(), moves
         if not after.terminating[v]:
-            after.mark(v)
+            after.mark_terminating(v)
             steps = (*steps, Mark(v))
             # A terminating pod no longer counts for spread, so marking is a step by itself.
             if self.has_spread:

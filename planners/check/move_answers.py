@@ -17,15 +17,15 @@ from ...models.moves import MoveOptions
 from ...models.results.consolidation import Consolidation
 from ...models.results.drain import Drain
 from ...models.results.rebalance import Rebalance
-from ...simulation.node_pods import NodePods
-from ..disruption.moves.moving import moving_in
+from ...simulation.node_pods import NewNodePodFactory
+from ..disruption.moves.moving import move_cluster_from
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ...models.moves import MoveStep
     from ...models.snapshot import Snapshot
-    from ..disruption.moves.moving import Moving
+    from ..disruption.moves.moving import MoveCluster
 
 
 def move_answer(document: Mapping[str, Any]) -> Drain | Rebalance | Consolidation | None:
@@ -56,13 +56,15 @@ def with_purchases(snapshot: Snapshot, answer: Consolidation) -> Snapshot:
     changes = read_changes("changes", answer.changes)
     additions = tuple(change for change in changes.changes if not isinstance(change, RemoveNode))
     changed = apply_changes(snapshot, replace(changes, changes=additions))
-    after, pods = changed.snapshot, NodePods(snapshot, changed.snapshot)
+    after, pods = changed.snapshot, NewNodePodFactory(snapshot, changed.snapshot)
     new = (node for node in after.nodes if node.name in changed.new_nodes)
     daemons = (pod for node in new for pod in pods.of(node, changed.peers.get(node.name, ())))
     return replace(after, pods=(*after.pods, *daemons))
 
 
-def moving_of(snapshot: Snapshot, steps: Sequence[MoveStep], *, drain: bool = False) -> Moving:
+def move_cluster_for_steps(
+    snapshot: Snapshot, steps: Sequence[MoveStep], *, drain: bool = False
+) -> MoveCluster:
     """Index a cluster with a replacement for each pod that the steps evict.
 
     Nodes that the steps uncordon are indexed as uncordoned, because the replay tracks cordons itself.
@@ -77,6 +79,6 @@ def moving_of(snapshot: Snapshot, steps: Sequence[MoveStep], *, drain: bool = Fa
     # The answer does not record its options, so let any pod move that the steps evict.
     options = MoveOptions(ignore_annotations=True, delete_emptydir_data=True, ignore_host_path=True)
     cluster = build_cluster(replace(snapshot, limits=EvictionLimits(evictions=0)))
-    return moving_in(
+    return move_cluster_from(
         cluster, options, lambda pod, _: pod in evicted, drain=drain, rolling=any(uncordoned_later)
     )

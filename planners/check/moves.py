@@ -21,7 +21,7 @@ from ..disruption.moves.replay import changes_of
 from ..disruption.moves.replay import replay as replay_moves
 from ..disruption.moves.task import DrainOptions, task_of
 from .answers import Finding
-from .move_answers import emptied_nodes, moving_of, with_purchases
+from .move_answers import emptied_nodes, move_cluster_for_steps, with_purchases
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence
@@ -50,7 +50,7 @@ def check_moves(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation) -
         return check_rebalance(snapshot, answer)
     steps = answer.optimal.steps
     try:
-        replay_moves(moving_of(with_purchases(snapshot, answer), steps), steps, admit=True)
+        replay_moves(move_cluster_for_steps(with_purchases(snapshot, answer), steps), steps, admit=True)
     except ReplayFailure as error:
         return [Finding(_EVERY_STEP, False, str(error))]
     return [
@@ -161,7 +161,7 @@ def check_rebalance(snapshot: Snapshot, document: Rebalance) -> list[Finding]:
 
 def _rebalancing(snapshot: Snapshot, document: Rebalance, plan: Rebalancing, name: str) -> Iterator[Finding]:
     """Replay one set of moves, and compare their summary with the steps."""
-    moving = moving_of(snapshot, plan.steps)
+    moving = move_cluster_for_steps(snapshot, plan.steps)
     cluster = moving.cluster
     try:
         replay_moves(moving, plan.steps, admit=document.goal == "admit")
@@ -171,7 +171,7 @@ def _rebalancing(snapshot: Snapshot, document: Rebalance, plan: Rebalancing, nam
     yield Finding(f"{name}: {_EVERY_STEP}", True, f"{len(plan.steps)} steps replayed")
     ends = {step.bind: step.node for step in plan.steps if step.bind is not None}
     keys = [info.key for info in cluster.pods]
-    origin = {keys[new]: keys[old] for new, old in moving.original.items()}
+    origin = {keys[new]: keys[old] for new, old in moving.original_by_replacement.items()}
     moved = {(origin[pod], pod, node) for pod, node in ends.items() if pod in origin}
     reported = {(move.pod, move.replacement, move.target) for move in plan.moves}
     yield Finding(f"{name}: moves match the steps", reported == moved, "derived from the steps")

@@ -24,7 +24,7 @@ from ...solver.plans.greedy_baseline import greedy_outcome
 from ...solver.plans.objective import evaluate_outcome
 from ...solver.plans.replay import ReplayFailure, inadmissible, moves_of, outcome_of, replay, replay_moves
 from ..certificates.by_node.verifier import NodeVerifier
-from ..certificates.verifier import InvalidCertificate, Verifier, certifiable, cost_of
+from ..certificates.verifier import InvalidCertificate, Verifier, certifiable, signed_cost
 from ..diagnosis.why.counting import core_by_counting
 from ..diagnosis.why.reasons import Subject, reasons_of
 from .answers import Finding
@@ -135,7 +135,7 @@ def _check_bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding
         greedy_value = greedy_better.get(tier.name)
         if tier.bound is None:
             pass
-        elif greedy_value is not None and cost_of(tier, greedy_value) < cost_of(tier, tier.bound):
+        elif greedy_value is not None and signed_cost(tier, greedy_value) < signed_cost(tier, tier.bound):
             yield Finding(claim, False, f"refuted: greedy reaches {greedy_value}")
         elif verifiers and tier.name in certificates:
             certificate = certificates.pop(tier.name)
@@ -149,7 +149,7 @@ def _check_bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding
         # The certificates of lower tiers may assume this tier's value.
         for verifier in verifiers.values():
             if isinstance(verifier, Verifier):
-                verifier.fix(tier)
+                verifier.assume_tier_value(tier)
     for name in sorted(certificates.keys() - greedy_better.keys()):
         yield Finding(f"the certificate of {name}", False, "the plan has no such bound")
 
@@ -177,7 +177,7 @@ def _greedy_where_better(cluster: Cluster, plan: Plan, prefer: str) -> dict[str,
     """Return greedy's value of the first tier in which it differs from the plan, if it is better there."""
     values = greedy_outcome(cluster, prefer)[1].by_name()
     tier = next((t for t in plan.tiers if values.get(t.name, t.value) != t.value), None)
-    if tier is None or cost_of(tier, values[tier.name]) > cost_of(tier, tier.value):
+    if tier is None or signed_cost(tier, values[tier.name]) > signed_cost(tier, tier.value):
         return {}
     return {tier.name: values[tier.name]}
 

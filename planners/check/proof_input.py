@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from ...models.validation.creation.names import decimal_integer
+from ...models.validation.creation.names import decimal_integer_error
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -57,7 +57,7 @@ class ProofInput:
         self._namespace_labels = {item.name: item.metadata.labels for item in snapshot.namespaces}
         self._by_reason: dict[int, Any] = {}
 
-    def once(self, row: Mapping[str, Any], compute: Callable[[], T]) -> T:
+    def cached_for_reason(self, row: Mapping[str, Any], compute: Callable[[], T]) -> T:
         """Return a value that all rows with the same reason share, computing it for the first of them."""
         if row["reason"] not in self._by_reason:
             self._by_reason[row["reason"]] = compute()
@@ -105,7 +105,7 @@ class ProofInput:
             return False
         if toleration.operator not in ("Lt", "Gt"):
             return toleration.operator == "Exists" or toleration.value == taint.value
-        are_integers = not (decimal_integer(taint.value) or decimal_integer(toleration.value))
+        are_integers = not (decimal_integer_error(taint.value) or decimal_integer_error(toleration.value))
         if not (are_integers and self.gates.enabled("TaintTolerationComparisonOperators")):
             return False
         value, limit = int(taint.value), int(toleration.value)

@@ -279,7 +279,9 @@ def _of_running_term(
                     if term.topology_key == key and proof_input.term_accepts(pod, term, proof_input.pod):
                         yield proof_input.label(pod, key)
 
-    if node.metadata.labels.get(key) in proof_input.once(row, lambda: set(repelling_domains()) - {None}):
+    if node.metadata.labels.get(key) in proof_input.cached_for_reason(
+        row, lambda: set(repelling_domains()) - {None}
+    ):
         return ""
     return "no remaining pod in its domain has anti-affinity to the pod"
 

@@ -40,7 +40,7 @@ def of_pod_affinity(
         first = next((pod.key for pod in pending if proof_input.term_matches(term, pod)), None)
         return first, _matches_by_domain(proof_input, term, proof_input.running())
 
-    pending_match, running_matches = proof_input.once(row, find_matches)
+    pending_match, running_matches = proof_input.cached_for_reason(row, find_matches)
     if pending_match is not None:
         return f"{pending_match} may be scheduled and matches the term"
     if domain in running_matches:
@@ -65,7 +65,9 @@ def of_pod_anti_affinity(
     """Check that a pod that cannot be evicted from the node's domain matches the anti-affinity term."""
     term = _term(proof_input, "pod_anti_affinity", reason)
     domain = node.metadata.labels.get(term.topology_key)
-    matches = proof_input.once(row, lambda: _matches_by_domain(proof_input, term, proof_input.staying))
+    matches = proof_input.cached_for_reason(
+        row, lambda: _matches_by_domain(proof_input, term, proof_input.staying)
+    )
     if domain is not None and domain in matches:
         return ""
     return "no remaining pod in its domain matches the anti-affinity term"
@@ -91,7 +93,7 @@ def of_spread(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], ro
         staying = Counter(eligible.get(pod.spec.node_name or "") for pod in counted)
         return staying, _minimum(proof_input, constraint, frozenset(eligible.values()))
 
-    staying_by_domain, minimum = proof_input.once(row, count)
+    staying_by_domain, minimum = proof_input.cached_for_reason(row, count)
     staying_in_domain = staying_by_domain[domain]
     if minimum is None:
         return "no node is eligible for the constraint"

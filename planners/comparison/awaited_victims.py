@@ -27,13 +27,13 @@ class AwaitedVictims:
 
     Attributes
     ----------
-    served : mapping
+    preempted_by_pod : mapping
         For each pod, the victims that it preempts, whether or not it needs their capacity.
     needed : mapping
         For each pod that has to wait, the victims that must be gone before it is bound.
     """
 
-    served: Mapping[str, tuple[str, ...]]
+    preempted_by_pod: Mapping[str, tuple[str, ...]]
     needed: Mapping[str, tuple[str, ...]]
 
 

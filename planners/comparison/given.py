@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from ...encoders.build import build_problem
 from ...framework.build import build_cluster
-from ...framework.planning.measures.group_rules import broken_groups, faults_of_groups
+from ...framework.planning.measures.group_rules import broken_groups, group_violation_messages
 from ...framework.rules.supported import require_supported
 from ...framework.state.moves import Bind, Deallocate, Leave, Move, pods_leaving
 from ...framework.state.state import State
@@ -26,7 +26,7 @@ from ...solver.plans.document import build_plan
 from ...solver.plans.nominations import derive_nominations
 from ...solver.plans.objective import evaluate_outcome
 from ...solver.plans.outcome import SolvedRound
-from ...solver.plans.preemptors import preemptors
+from ...solver.plans.preemptors import preemptor_by_victim
 from ...solver.plans.replay import ReplayFailure, inadmissible, moves_of, replay, replay_moves
 from .given_order import GivenOrder
 
@@ -64,7 +64,7 @@ def score_given(snapshot: Snapshot, given: Placements | Plan, options: SolveOpti
     outcome = derive_nominations(cluster, initial, moves, new_allocations(initial, run.end))
     outcome = replace(outcome, placed={i: n for i, n in outcome.placed.items() if i not in evicted})
     # Victims are ignored here, because kube-scheduler itself evicts members of gangs.
-    for broken in faults_of_groups(cluster, outcome.placed, ()):
+    for broken in group_violation_messages(cluster, outcome.placed, ()):
         if broken_groups(cluster, outcome.placed, evicted):
             raise ReplayFailure(f"{source}: {broken}")
     value = evaluate_outcome(cluster, outcome, options.prefer, end=run.end)
@@ -92,7 +92,7 @@ def _steps(
     placed, victims = _decisions(cluster, given, notes)
     order = GivenOrder(cluster, placed, victims, devices)
     # Try a direct order, then a search. If both fail, add the victims that the placements need and retry.
-    if not order.stuck:
+    if not order.unbound_placements:
         return order.moves
     if moves := _search_order(cluster, order, Assignment(placed, victims, devices), deadline):
         return moves
@@ -103,11 +103,11 @@ def _steps(
             )
         victims |= needed
         order = GivenOrder(cluster, placed, victims, devices)
-        if order.stuck:
+        if order.unbound_placements:
             moves = _search_order(cluster, order, Assignment(placed, victims, devices), deadline)
             if moves:
                 return moves
-    return [*order.moves, *(Bind(*pair) for pair in order.stuck.items())]
+    return [*order.moves, *(Bind(*pair) for pair in order.unbound_placements.items())]
 
 
 def _decisions(
@@ -127,7 +127,9 @@ def _decisions(
         if cluster.pods[i].key in (given.evicted or ()) and not cluster.pods[i].terminating
     ]
     if given.observed:  # read from a later snapshot, in which pods may also have ended by themselves
-        preemptor_of = preemptors(cluster, [*map(Leave, victims), *(Bind(*pair) for pair in placed.items())])
+        preemptor_of = preemptor_by_victim(
+            cluster, [*map(Leave, victims), *(Bind(*pair) for pair in placed.items())]
+        )
         victims = [v for v in victims if preemptor_of[v] is not None]
         if count := len(preemptor_of) - len(victims):
             notes.append(f"{given.source}: pods that are gone without a preemptor count as running: {count}")

@@ -27,7 +27,7 @@ class GivenOrder:
 
     Attributes
     ----------
-    stuck : dict
+    unbound_placements : dict
         The node of each pod that could not be bound yet.
     """
 
@@ -41,21 +41,21 @@ class GivenOrder:
         self._cluster, self._devices = cluster, devices
         self.state = State.initial(cluster)
         self.moves = self._evict(self.state, victims)
-        self.stuck = dict(placed)
+        self.unbound_placements = dict(placed)
         self._bind()
-        if self.stuck:
+        if self.unbound_placements:
             self.moves += self._release(self.state)
             self._bind()
 
     def preempt(self, *, may_evict_running: bool) -> set[int]:
         """Bind stuck pods by evicting terminating pods, and running ones if allowed; return the victims."""
         victims: set[int] = set()
-        for pod in sorted(self.stuck, key=lambda i: -self._cluster.pods[i].priority):
-            if pod in self.stuck and (needed := self._victims(pod, victims, may_evict_running)):
+        for pod in sorted(self.unbound_placements, key=lambda i: -self._cluster.pods[i].priority):
+            if pod in self.unbound_placements and (needed := self._victims(pod, victims, may_evict_running)):
                 victims.update(needed)
                 self.moves += self._evict(self.state, needed) + self._release(self.state)
                 self._try(pod)
-            elif pod in self.stuck:
+            elif pod in self.unbound_placements:
                 self._try(pod)
         return victims
 
@@ -64,7 +64,7 @@ class GivenOrder:
 
         All candidates are removed, and then reprieved one by one, starting with those that violate a PDB.
         """
-        cluster, pods, node = self._cluster, self._cluster.pods, self.stuck[pod]
+        cluster, pods, node = self._cluster, self._cluster.pods, self.unbound_placements[pod]
         never_evict = never_evict_mask(cluster)
         candidates = [
             v
@@ -83,12 +83,14 @@ class GivenOrder:
                     violating.add(v)
         # Victims whose PDB this pod lacks the priority to violate (KEP-4664) are reprieved first.
         guarded = {
-            v for v in violating if (guard := pods[v].guard) is not None and guard > pods[pod].priority
+            v
+            for v in violating
+            if (guard := pods[v].min_priority_to_violate_pdb) is not None and guard > pods[pod].priority
         }
         candidates.sort(key=lambda v: (pods[v].terminating, v not in guarded, v not in violating))
         groups = {v: unit_group(cluster, v) if cluster.release.whole_groups else None for v in candidates}
         # The sets of pods that are evicted together: single pods, or groups that are evicted whole.
-        units = [{v} if group is None else set(group.unit) for v, group in groups.items()]
+        units = [{v} if group is None else set(group.evicted_together) for v, group in groups.items()]
 
         def suffice(victims: set[int]) -> bool:
             state = self.state.copy()
@@ -116,13 +118,13 @@ class GivenOrder:
 
     def _bind(self) -> None:
         """Bind stuck pods until a whole pass binds none."""
-        while sum(self._try(pod) for pod in list(self.stuck)):
+        while sum(self._try(pod) for pod in list(self.unbound_placements)):
             pass
 
     def _try(self, pod: int) -> bool:
         """Bind a stuck pod if its node accepts it now; return whether it was bound."""
-        if not fits(self._cluster, self.state, pod, self.stuck[pod], self._devices):
+        if not fits(self._cluster, self.state, pod, self.unbound_placements[pod], self._devices):
             return False
-        self.moves.append(Bind(pod, self.stuck.pop(pod)))
+        self.moves.append(Bind(pod, self.unbound_placements.pop(pod)))
         apply_moves(self._cluster, self.state, self.moves[-1:], self._devices)
         return True

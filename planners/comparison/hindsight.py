@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from ...framework.build import build_cluster
 from ...framework.planning.measures.group_rules import broken_groups
-from ...framework.rules.movable import WITH_NODE, movable
+from ...framework.rules.movable import DELETED_WITH_NODE, movable
 from ...instances.inputs.placements import observed_placements
 from ...models.eviction_limits import EvictionLimits
 from ...models.inputs.placements import Placements
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from ...solver.options import ProgressCallback, SolveOptions
 
 
-def hindsight(
+def compare_rescheduled(
     snapshot: Snapshot,
     selects: Callable[[Pod], bool],
     moves: MoveOptions,
@@ -63,7 +63,7 @@ def hindsight(
     initial_nodes = {
         pods[i].key: cluster.node_names[pods[i].initial_node]
         for i in cluster.bound
-        if running.reasons.get(i) not in WITH_NODE
+        if running.unmovable_reasons.get(i) not in DELETED_WITH_NODE
     }
     # Collect the placements in which all running pods still run: the current one, the best plan if it
     # schedules them all, and the result of packing. The one with the fewest nodes is reported.
@@ -112,7 +112,7 @@ def _with_pods_pending(snapshot: Snapshot, selected: Collection[str]) -> tuple[S
         # A pod is stuck if it is not in the round, if no binding order returns it to its node, or if its pod
         # group would break a rule.
         stuck = placed.keys() - pending or set(
-            GivenOrder(cluster, placed, (), read_allocations(cluster, current.allocations)).stuck
+            GivenOrder(cluster, placed, (), read_allocations(cluster, current.allocations)).unbound_placements
         )
         stuck = stuck or {
             i for group in broken_groups(cluster, placed, frozenset()) for i in group.pending if i in placed

@@ -315,7 +315,7 @@ class _RolloutSimulator:
     def _create(self, key: str) -> bool:
         """Submit a pod unless it exists; return whether admission accepts it."""
         if key not in self.created:
-            accepted, reason = self._factory.headroom(self.objects[key])
+            accepted, reason = self._factory.admissible_copies(self.objects[key])
             if not accepted:
                 self._failures[key] = f"is rejected: {reason}"
                 return False

@@ -178,13 +178,14 @@ class OptimalScheduler:
         targets = {binding.pod: binding.node for binding in plan.bindings}
         targets |= {nomination.pod: nomination.node for nomination in plan.nominations}
         delayed_groups = self._preempt_for_groups(targets, awaited, items, groups)
-        # `awaited.needed` has the victims that a pod waits for, and `awaited.served` those that it preempts.
+        # `awaited.needed` has the victims that a pod waits for, and `awaited.preempted_by_pod` those that it
+        # preempts.
         waiting = [key for key in targets if key in awaited.needed and groups.get(key) not in delayed_groups]
         # Preemptors come first, since the other pods wait for victims that are terminating by then.
-        for key in sorted(waiting, key=lambda key: key not in awaited.served):
+        for key in sorted(waiting, key=lambda key: key not in awaited.preempted_by_pod):
             victims = [pod for each in awaited.needed[key] if (pod := world.pod(each)) is not None]
             world.record.metrics.preemption_attempts += 1
-            is_preemptor = key in awaited.served
+            is_preemptor = key in awaited.preempted_by_pod
             reason = "the round preempts pods for it" if is_preemptor else "preemption for it is in progress"
             self._effects.nominate(items[key], targets[key], victims, _REJECTING_PLUGINS, reason)
         for step in plan.steps:
@@ -248,7 +249,7 @@ class OptimalScheduler:
             preemptor_of = {
                 victim: key
                 for key in member_nodes
-                for victim in (*awaited.needed.get(key, ()), *awaited.served.get(key, ()))
+                for victim in (*awaited.needed.get(key, ()), *awaited.preempted_by_pod.get(key, ()))
             }
             victims = [
                 (pod, items[preemptor].pod)

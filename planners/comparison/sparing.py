@@ -18,7 +18,7 @@ from ...framework.state.state import State
 from ...solver.plans.apply import apply_moves, device_rejection, new_allocations
 from ...solver.plans.objective import evaluate_outcome
 from ...solver.plans.outcome import Outcome
-from ...solver.plans.preemptors import preemptors
+from ...solver.plans.preemptors import preemptor_by_victim
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -64,7 +64,7 @@ def spare_violating_victims(solved: SolvedRound) -> tuple[Outcome, ObjectiveVect
     while True:
         moves = [move for move in moves if isinstance(move, Deallocate) or move.pod not in dropped]
         moves, end = _possible_moves(solved, moves)
-        victims = preemptors(cluster, moves)
+        victims = preemptor_by_victim(cluster, moves)
         if dropped := _inadmissible_pods(cluster, moves, victims):
             continue
         allocations = new_allocations(State.initial(cluster), end)
@@ -86,7 +86,7 @@ def _possible_moves(solved: SolvedRound, moves: Sequence[Move]) -> tuple[list[Mo
                 continue
         elif isinstance(move, Deallocate):
             claim, claims = claim_keys(cluster)[move.claim], state.claims
-            if claims is None or claim not in claims.allocations or not claims.idle(claim):
+            if claims is None or claim not in claims.allocations or not claims.is_idle(claim):
                 continue
         apply_moves(cluster, state, [move], devices)
         applied.append(move)
@@ -99,5 +99,5 @@ def _inadmissible_pods(cluster: Cluster, moves: Sequence[Move], victims: dict[in
     return {
         *(victim for victim, preemptor in victims.items() if preemptor is None),
         *(i for group in broken_groups(cluster, placed, victims) for i in group.members if i in placed),
-        *(i for group in partly_evicted(cluster, victims) for i in group.unit if i in victims),
+        *(i for group in partly_evicted(cluster, victims) for i in group.evicted_together if i in victims),
     }

@@ -1,9 +1,9 @@
 """Compare a round before and after changes to its cluster, solving each with both schedulers.
 
 A *scenario* is one set of changes. `what_if` solves the unchanged round once. For each scenario it then adds
-the pods that controllers would create (`settled`, `with_rollouts`), solves that round, and compares the two
-tier by tier and pod by pod. The *tiers* are the terms of the lexicographic objective, and *greedy* is
-kube-scheduler's algorithm.
+the pods that controllers would create (`with_daemons_and_budgets`, `with_rollouts`), solves that round, and
+compares the two tier by tier and pod by pod. The *tiers* are the terms of the lexicographic objective, and
+*greedy* is kube-scheduler's algorithm.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from ...models.results.what_if import (
     WhatIfTier,
 )
 from ...models.tiers import importance
-from ...simulation.node_pods import NodePods
+from ...simulation.node_pods import NewNodePodFactory
 from ...solver.api import SolveOptions, solve_both, solve_greedy_round
 from ..assumptions import of_changes
 from .rollouts import with_rollouts
@@ -125,7 +125,7 @@ def _solve_scenario(
     watch: ProgressListener,
 ) -> WhatIfScenario:
     """Solve the changed cluster, and compare it with `before`, the solved round of `snapshot`."""
-    with_daemons, daemons = settled(snapshot, changed)
+    with_daemons, daemons = with_daemons_and_budgets(snapshot, changed)
     changed, rollouts = with_rollouts(replace(changed, snapshot=with_daemons))
     cluster = changed.snapshot
     after = before if cluster == snapshot else _solve_both(cluster, options, progress, watch, waited=0.0)
@@ -186,7 +186,7 @@ def _outage_notes(
         outage = apply_changes(snapshot, replace(changed.change_set, changes=changes))
     except KubestowError:  # a later change depends on the deletion
         return
-    with_daemons, _ = settled(snapshot, outage)
+    with_daemons, _ = with_daemons_and_budgets(snapshot, outage)
     outage, _ = with_rollouts(replace(outage, snapshot=with_daemons))
     cluster = (options or SolveOptions()).applied_to(outage.snapshot)
     plan = solve_greedy_round(cluster).plan
@@ -209,7 +209,7 @@ def _was_interrupted(solved: Round) -> bool:
 # -- objects that controllers add --
 
 
-def settled(before: Snapshot, changed: ChangedCluster) -> tuple[Snapshot, tuple[str, ...]]:
+def with_daemons_and_budgets(before: Snapshot, changed: ChangedCluster) -> tuple[Snapshot, tuple[str, ...]]:
     """Return a changed cluster with the DaemonSets' pods of its new nodes, and recounted PDBs.
 
     Returns
@@ -222,7 +222,7 @@ def settled(before: Snapshot, changed: ChangedCluster) -> tuple[Snapshot, tuple[
     nodes = {node.name: node for node in snapshot.nodes}
     daemons: list[Pod] = []
     if changed.new_nodes:
-        pods = NodePods(before, snapshot)
+        pods = NewNodePodFactory(before, snapshot)
         daemons = [
             pod for name in changed.new_nodes for pod in pods.of(nodes[name], changed.peers.get(name, ()))
         ]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...framework.index.shortfalls import condition
+from ...framework.index.shortfalls import format_condition
 from ...framework.volumes.zones import zones_of
 
 if TYPE_CHECKING:
@@ -17,7 +17,7 @@ def location_of(volume: PersistentVolume) -> str:
     affinity = volume.spec.node_affinity
     if affinity is not None and affinity.required is not None:
         terms = affinity.required.compiled.terms
-        return " or ".join(",".join(map(condition, (*term.labels, *term.fields))) for term in terms)
+        return " or ".join(",".join(map(format_condition, (*term.labels, *term.fields))) for term in terms)
     return ",".join(f"{key}={' or '.join(sorted(places))}" for key, places in zones_of(volume))
 
 

@@ -1,7 +1,7 @@
 """Find the pods that exclude each other through anti-affinity or host ports, to limit the pods per node.
 
-A *count class* is a set of pods that selectors and ports cannot tell apart; `Cluster.unit_of` gives each
-pod's. A *fixed* pod is a running pod that no plan evicts or moves.
+A *count class* is a set of pods that selectors and ports cannot tell apart; `Cluster.count_class_of` gives
+each pod's. A *fixed* pod is a running pod that no plan evicts or moves.
 """
 
 from __future__ import annotations
@@ -31,8 +31,10 @@ def exclusive_classes(problem: Problem) -> Iterator[tuple[list[PodClass], Bools,
     topology key.
     """
     # Only classes whose scheduler profile runs both filters.
-    classes = problem.asking(names.NODE_PORTS, problem.asking(names.INTER_POD_AFFINITY, problem.classes))
-    count_classes = problem.cluster.unit_of[[cls.pod for cls in classes]]
+    classes = problem.classes_filtered_by(
+        names.NODE_PORTS, problem.classes_filtered_by(names.INTER_POD_AFFINITY, problem.classes)
+    )
+    count_classes = problem.cluster.count_class_of[[cls.pod for cls in classes]]
     for _, domains, carriers, matching in conflicts(problem):
         members = carriers & matching
         if exclusive := [classes[k] for k in np.flatnonzero(members[count_classes])]:
@@ -43,7 +45,7 @@ def occupied_nodes(problem: Problem, members: Bools) -> Bools:
     """Return the nodes that hold a fixed pod of some count classes."""
     fixed = problem.memo("fixed pods", lambda: np.array(problem.fixed_pods, dtype=np.int64))
     occupied = np.zeros(problem.cluster.n_nodes, dtype=np.bool_)
-    fixed_members = fixed[members[problem.cluster.unit_of[fixed]]]
+    fixed_members = fixed[members[problem.cluster.count_class_of[fixed]]]
     occupied[problem.state.node_of[fixed_members]] = True
     return occupied
 
@@ -78,7 +80,7 @@ def conflicts(problem: Problem) -> Iterator[tuple[str, NDArray[np.int32], Bools,
                 group.carriers.weights > 0,
                 matcher.weights > 0,
             )
-    used = [cluster.pods[i].ports for i in cluster.unit_pods]
+    used = [cluster.pods[i].ports for i in cluster.count_class_representatives]
     for ports in dict.fromkeys(cluster.pods[c.pod].ports for c in problem.classes):
         if ports:
             same = [ports == other for other in used]

@@ -141,7 +141,7 @@ class NodeExchange(ABC):
                 self._batch_size //= 2
         return True
 
-    def distrust_successes(self) -> None:
+    def count_successes_as_failures(self) -> None:
         """Count the successful exchanges as failures, because the scheduler's filters rejected the result."""
         self._failures.update(dict.fromkeys(self._successes, _MAX_FAILURES // 2))
         self._successes.clear()
@@ -215,7 +215,7 @@ class _Proposals:
 
     def _region(self, pod_class: int) -> Bools:
         """Return the problem's nodes that are feasible for a class."""
-        return self._model.regions[int(self._model.region[pod_class])]
+        return self._model.node_masks[int(self._model.mask_of_class[pod_class])]
 
     def _downsizing(self) -> Exchange | None:
         """Replace each node whose pods all fit on a cheaper one in its zone."""

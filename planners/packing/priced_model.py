@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from ...solver.arrays.counters import DomainCounter
     from ...solver.arrays.model import ArrayModel
 
-NODES: Final = "nodes"
+NEW_NODES_TIER: Final = "nodes"
 """The tier that counts new nodes. The tier "pack" counts all nodes in use."""
 
 # The engines' tolerances suit costs up to about this; finer prices are rounded down.
@@ -52,7 +52,7 @@ Limit = tuple["Mapping[int, int]", int]
 
 
 @dataclass(frozen=True, kw_only=True)
-class NodeChoice:
+class OptionalNodes:
     """Which nodes may be left unused, and at what gain.
 
     Attributes
@@ -74,7 +74,7 @@ class NodeChoice:
 
     names: Sequence[str]
     nodes: Ints
-    kept: Bools
+    always_in_use: Bools
     prices: Ints
     twins: Mapping[int, int] = field(default_factory=dict)
     limits: Sequence[Limit] = ()
@@ -109,12 +109,12 @@ class PricedModel:
     model : ArrayModel
     """
 
-    def __init__(self, problem: Problem, choice: NodeChoice) -> None:
+    def __init__(self, problem: Problem, choice: OptionalNodes) -> None:
         self.problem = problem
         self.choice = choice
         self._base = base_model(problem)
         self._is_purchasable = np.isin(choice.nodes, list(choice.twins))
-        self._is_optional = self._is_purchasable & ~choice.kept  # nodes that some plans do not buy
+        self._is_optional = self._is_purchasable & ~choice.always_in_use  # nodes that some plans do not buy
         # By topology key: the number of domains that exist in every plan.
         self._certain_domains: dict[int, int] = {}
         self._demand, self._capacity = self._demands_and_capacities()
@@ -130,7 +130,7 @@ class PricedModel:
 
     # -- values --
 
-    def cost(self, name: str, value: int) -> int:
+    def max_cost_of_value(self, name: str, value: int) -> int:
         """Convert a tier's value to a cost that no plan with this value, or a better one, exceeds."""
         sign, offset, unit = self._conversion(name)
         return sign * (value - offset) // unit
@@ -144,13 +144,13 @@ class PricedModel:
         """Return the sign, offset and unit in: value = offset + sign * unit * cost."""
         choice = self.choice
         if name == tiers.PRICE:
-            return 1, int(choice.prices[choice.nodes[choice.kept]].sum()), self.price_unit
+            return 1, int(choice.prices[choice.nodes[choice.always_in_use]].sum()), self.price_unit
         if name == tiers.FREE_NODES:
-            return -1, int((~choice.kept).sum()), 1
-        if name == NODES:
-            return 1, int((choice.kept & self._is_purchasable).sum()), 1
+            return -1, int((~choice.always_in_use).sum()), 1
+        if name == NEW_NODES_TIER:
+            return 1, int((choice.always_in_use & self._is_purchasable).sum()), 1
         if name == "pack":
-            return 1, int(choice.kept.sum()), 1
+            return 1, int(choice.always_in_use.sum()), 1
         if name == tiers.MOVES:
             return 1, 0, 1
         # A tier of scheduled pods: its cost is the number of absent pods of that priority.
@@ -166,10 +166,10 @@ class PricedModel:
         By default all victims are `evicted`. `cards` gives the shared devices of the pending pods.
         """
         model = self.model
-        victims = slice(model.first_item[model.n_pending], None)
+        victims = slice(model.first_item[model.n_pod_classes], None)
         is_evicted = True if evicted is None else np.isin(model.pods[victims], list(evicted))
         placeholders = (np.where(in_use[group], OUT, group) for group in self.groups)
-        homes = np.where(is_evicted, OUT, model.home[model.item_class[victims]])
+        homes = np.where(is_evicted, OUT, model.victim_node[model.item_class[victims]])
         result = Assignment(np.concatenate((nodes, *placeholders, homes)), np.zeros_like(model.item_class))
         result.cards[: len(nodes)] = 0 if cards is None else cards
         return result
@@ -178,13 +178,13 @@ class PricedModel:
         """Return the nodes that hold no placeholder."""
         first = self.model.first_item
         used = np.ones(len(self.choice.nodes), dtype=np.bool_)
-        nodes = assignment.nodes[first[self._n_pod_classes] : first[self.model.n_pending]]
+        nodes = assignment.nodes[first[self._n_pod_classes] : first[self.model.n_pod_classes]]
         used[nodes[nodes != OUT]] = False
         return used
 
     def evictions(self, assignment: Assignment) -> list[int]:
         """Return the running pods that leave."""
-        first = self.model.first_item[self.model.n_pending]
+        first = self.model.first_item[self.model.n_pod_classes]
         evicted: list[int] = self.model.pods[first:][assignment.nodes[first:] == OUT].tolist()
         return evicted
 
@@ -195,7 +195,7 @@ class PricedModel:
         demand, capacity = self._base.demand, self._base.capacity[self.choice.nodes]
         requests_nothing = ~demand.any(axis=1)
         if requests_nothing.any():
-            total = np.full(len(capacity), self._base.size @ requests_nothing)
+            total = np.full(len(capacity), self._base.class_size @ requests_nothing)
             return np.column_stack((demand, requests_nothing)), np.column_stack((capacity, total))
         return demand, capacity
 
@@ -204,7 +204,7 @@ class PricedModel:
         choice = self.choice
         groups: dict[Hashable, list[int]] = defaultdict(list)
         keys: dict[int, Hashable] = {}
-        for position in np.flatnonzero(~choice.kept).tolist():
+        for position in np.flatnonzero(~choice.always_in_use).tolist():
             if (node := int(choice.nodes[position])) not in keys:
                 weights = (each.get(node, 0) for each, _ in choice.limits)
                 offer = node if node in choice.twins else OUT
@@ -238,8 +238,8 @@ class PricedModel:
         classes = [replace(c, limit=limits[id(c.limit)]) for c in problem.classes]
         # A class's *region* is the mask of its feasible nodes. A placeholder class may use only its group.
         regions = Regions()
-        renumbered = [regions.number(mask[nodes]) for mask in base.regions]
-        region = [renumbered[k] for k in base.region.tolist()]
+        renumbered = [regions.number(mask[nodes]) for mask in base.node_masks]
+        region = [renumbered[k] for k in base.mask_of_class.tolist()]
         for group in self.groups:
             mask = np.zeros(len(nodes), dtype=np.bool_)
             mask[group] = True
@@ -256,10 +256,10 @@ class PricedModel:
         victims = (
             problem.victims
             if problem.mobility is None
-            else tuple(replace(v, free=True) for v in problem.victims)
+            else tuple(replace(v, terminating=True) for v in problem.victims)
         )
         keys, key_of = self._topology_keys()
-        home = np.where(base.home == OUT, OUT, self._position[base.home])
+        home = np.where(base.victim_node == OUT, OUT, self._position[base.victim_node])
         overcommitted = np.zeros(self._capacity.shape, dtype=np.bool_)
         overcommitted[:, : base.overcommitted.shape[1]] = base.overcommitted[nodes]
         shares = base.shares  # the devices that pods share; placeholders use none
@@ -267,13 +267,13 @@ class PricedModel:
         return replace(
             base,
             problem=replace(problem, classes=tuple(classes), victims=victims),
-            size=with_placeholders(base.size, sizes),
-            home=with_placeholders(home, zeros + OUT),
+            class_size=with_placeholders(base.class_size, sizes),
+            victim_node=with_placeholders(home, zeros + OUT),
             demand=with_placeholders(self._demand, self._capacity[first_nodes]),
             capacity=self._capacity,
             overcommitted=overcommitted,
-            region=np.array(region, dtype=np.int64),
-            regions=regions.masks,
+            mask_of_class=np.array(region, dtype=np.int64),
+            node_masks=regions.masks,
             shares=replace(
                 shares,
                 cards={k: shares.cards[n] for k, n in enumerate(nodes.tolist()) if n in shares.cards},
@@ -320,7 +320,7 @@ class PricedModel:
                 else counter
             )
         key = key_of[counter.key]
-        fixed = counter.fixed_nodes  # the node of each matching pod that stays in every plan
+        fixed = counter.nodes_of_fixed_pods  # the node of each matching pod that stays in every plan
         rule, necessary = counter.rule, counter.necessary
         if len(fixed):  # each copy of a node gets that node's fixed pods
             counts = np.bincount(fixed, minlength=len(self._position))[self.choice.nodes]
@@ -328,7 +328,7 @@ class PricedModel:
             # The DaemonSet pods of a node that is not bought must not count against other nodes.
             necessary &= keys.is_per_node(key) or not self._is_optional[fixed].any()
         if isinstance(counter.source, SpreadConstraint):
-            pods = len(fixed) + int(self._base.size[list(counter.matching)].sum())
+            pods = len(fixed) + int(self._base.class_size[list(counter.matching)].sum())
             domains = keys.sizes[key]
             too_few = domains < counter.source.min_domains
             # In both cases the minimum over the domains stays 0, so maxSkew is a constant ceiling.
@@ -339,7 +339,9 @@ class PricedModel:
             # Domains of unbought nodes must not lower the minimum: there are none, or it is 0 anyway.
             necessary &= too_few or self._certain_domains[key] > min(pods, domains - 1)
         matching = self._renumber_classes(counter.matching) if self.groups else counter.matching
-        return replace(counter, rule=rule, key=key, matching=matching, fixed_nodes=fixed, necessary=necessary)
+        return replace(
+            counter, rule=rule, key=key, matching=matching, nodes_of_fixed_pods=fixed, necessary=necessary
+        )
 
     def _copy_gangs(self, keys: TopologyKeys, key_of: Sequence[int]) -> Gangs:
         """Copy the gangs, with the new numbers of their classes, topology keys and nodes."""
@@ -370,7 +372,7 @@ class PricedModel:
         for cls in self._pending_classes:
             absence[cls.index] = ((position[tiers.scheduled(cls.priority)], 1),)
         for node in self._group_node:
-            amounts = dict.fromkeys((NODES, tiers.FREE_NODES, "pack"), 1)
+            amounts = dict.fromkeys((NEW_NODES_TIER, tiers.FREE_NODES, "pack"), 1)
             amounts[tiers.PRICE] = int(self.choice.prices[node]) // self.price_unit
             absence.append(tuple((t, amounts[name]) for name, t in position.items() if amounts.get(name)))
         evictions: list[Cost] = [()] * len(problem.victims)
@@ -408,5 +410,5 @@ class PricedModel:
                 # placed - evicted <= pending: only pending pods are placed besides the replacements.
                 pending = problem.classes[index].size - sum(v.size for v in victims)
                 yield {index: 1, **{offset + v.index: -1 for v in victims}}, pending
-        if mobility.most is not None:
-            yield {offset + v.index: 1 for v in problem.victims}, mobility.most
+        if mobility.requested_max_moves is not None:
+            yield {offset + v.index: 1 for v in problem.victims}, mobility.requested_max_moves

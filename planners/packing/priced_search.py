@@ -36,7 +36,7 @@ class PricedSearch(RelaxedProblem):
 
     @abstractmethod
     def model(self, tier: int) -> PricedModel:
-        """Return the model of a tier for which `describes` is true."""
+        """Return the model of a tier for which `has_model_for` is true."""
 
     def methods(self) -> list[Method]:
         """Return the methods of the relaxation."""
@@ -52,13 +52,19 @@ class PricedSearch(RelaxedProblem):
 
     def relaxation(self, tier: int) -> NodeRelaxation | None:
         """Return a tier's relaxation if it has been created."""
-        return self._relaxations.get(self.model(tier)) if self._relaxations and self.describes(tier) else None
+        return (
+            self._relaxations.get(self.model(tier))
+            if self._relaxations and self.has_model_for(tier)
+            else None
+        )
 
     def costs(self, tier: int) -> tuple[int, ...]:
         """Return the best plan's costs in the model's tiers, down to and including `tier`."""
         model = self.model(tier)
-        values = self.state.above(tier + 1)
-        return tuple(model.cost(name, value) for name, value in values if name in model.choice.names)
+        values = self.state.values_above(tier + 1)
+        return tuple(
+            model.max_cost_of_value(name, value) for name, value in values if name in model.choice.names
+        )
 
     def add_bound(self, tier: int, cost: int) -> None:
         """Record a lower bound on a tier's cost as a bound on its value."""
@@ -67,4 +73,4 @@ class PricedSearch(RelaxedProblem):
         # candidate, so do not let the bound pass its cost.
         if state.costs != state.incumbent.valuation.costs:
             cost = min(cost, self.costs(tier)[-1])
-        state.add_bound(name, self.model(tier).bound(name, cost), state.above(tier))
+        state.add_bound(name, self.model(tier).bound(name, cost), state.values_above(tier))

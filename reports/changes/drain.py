@@ -13,7 +13,7 @@ from typing import Final
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from ...framework.index.shortfalls import readable
+from ...framework.index.shortfalls import format_rounded_amount
 from ...models.results.drain import Drain, DrainBaseline, Obstacle
 from ..terminal.assumptions import assumptions_section
 from ..terminal.output import section
@@ -136,7 +136,10 @@ def describe_obstacle(obstacle: Obstacle) -> str:
     eligible = f"{count(len(shortage.nodes), 'node')} eligible for them"
     if shortage.resource == "pods":
         return f"{demand}; {eligible}: capacity for {shortage.free}"
-    requested, free = readable(shortage.resource, shortage.asked), readable(shortage.resource, shortage.free)
+    requested, free = (
+        format_rounded_amount(shortage.resource, shortage.asked),
+        format_rounded_amount(shortage.resource, shortage.free),
+    )
     return f"they request {requested} {shortage.resource}; {eligible}: {free} free"
 
 

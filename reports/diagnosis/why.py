@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from ...framework.index.shortfalls import readable
+from ...framework.index.shortfalls import format_rounded_amount
 from ...models.kubernetes.quantity import parse_quantity
 from ..terminal.output import section
 from ..terminal.text import count, listed
@@ -300,7 +300,7 @@ def _counting_summary(core: Sequence[Mapping[str, Any]], proof: Mapping[str, Any
 
 def _amount(resource: str, value: Any) -> str:
     """Format a parsed quantity, which for CPU is in cores."""
-    return readable(resource, int(value * 1000) if resource == "cpu" else int(value))
+    return format_rounded_amount(resource, int(value * 1000) if resource == "cpu" else int(value))
 
 
 def _spread_count_table(counts: Mapping[str, Any]) -> list[RenderableType]:

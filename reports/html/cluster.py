@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
-from ...framework.index.shortfalls import readable
+from ...framework.index.shortfalls import format_rounded_amount
 from ...framework.rules.groups import group_of
 from ...framework.state.state import State
 from ...models.kubernetes.node import ZONE
@@ -105,7 +105,9 @@ def _pods(cluster: Cluster, states: Mapping[str, State]) -> dict[str, Any]:
         group = group_of(cluster, info.index)
         is_running = info.initial_node >= 0
         amounts = running_pod_requests(info.pod) if is_running else pod_requests(info.pod)
-        text = ", ".join(f"{readable(resource, number)} {resource}" for resource, number in amounts.items())
+        text = ", ".join(
+            f"{format_rounded_amount(resource, number)} {resource}" for resource, number in amounts.items()
+        )
         columns["pod"].append(info.key)
         columns["priority"].append(info.priority)
         columns["group"].append(NO_INDEX if group is None else groups.number(group.key))
@@ -136,7 +138,7 @@ def _total(resource: str, number: int) -> str:
     """Format a cluster total, with CPU in cores."""
     if resource == "cpu":
         return f"{number / 1000:,.3f}".rstrip("0").rstrip(".")
-    return readable(resource, number)
+    return format_rounded_amount(resource, number)
 
 
 def cluster_of_plans(plans: Mapping[str, Plan]) -> dict[str, Any]:

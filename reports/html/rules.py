@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Any, Final
 
-from ...framework.index.shortfalls import selected
+from ...framework.index.shortfalls import describe_selector
 from ...framework.planning.measures.skew import domain_counts
 from ...framework.rules.budgets import budgets
 from ...framework.rules.spread import SpreadConstraint, constraints_of, group_key
@@ -57,7 +57,7 @@ def _spread_row(
         }
     return {
         "namespace": constraint.namespace,
-        "pods": selected(constraint.selector).removeprefix("with "),
+        "pods": describe_selector(constraint.selector).removeprefix("with "),
         "key": constraint.topology_key,
         "when": constraint.when,
         "fallenBack": constraint.fallen_back,

@@ -80,7 +80,7 @@ def comparison_conclusion(comparison: Comparison) -> str:
         if comparison.optimal.status == "OPTIMAL":
             return "Greedy is optimal here: no plan is better in any tier."
         return "Equal in every tier so far; unproven tiers may still improve."
-    match = tier_names.OF_LEVEL.fullmatch(tier.name)  # such as evicted[priority=100,victim=0]
+    match = tier_names.LEVEL_TIER_PATTERN.fullmatch(tier.name)  # such as evicted[priority=100,victim=0]
     if match is None:
         return _preference_conclusion(tier)
     kind, priority, victim_priority = match.groups()

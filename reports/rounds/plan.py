@@ -15,7 +15,7 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ...models.plan import Fallback, Limits, Plan, Tier
-from ...models.tiers import OF_LEVEL
+from ...models.tiers import LEVEL_TIER_PATTERN
 from ..diagnosis.pending import causes_section
 from ..terminal.output import section
 from ..terminal.page import ROWS
@@ -114,7 +114,7 @@ def violation_price(plan: Plan) -> list[str]:
     best = "the best plan" if alternative.proven else "a plan"
     caveat = "" if alternative.proven else "; a search with that option may do better"
     difference = ""
-    if match := OF_LEVEL.fullmatch(alternative.first_difference or ""):
+    if match := LEVEL_TIER_PATTERN.fullmatch(alternative.first_difference or ""):
         _, priority, _ = match.groups()
         direction = "fewer" if alternative.loss > 0 else "more"
         difference = f", {abs(alternative.loss)} {direction} at priority {priority}"

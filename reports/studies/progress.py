@@ -1,6 +1,7 @@
 """Live progress of a study on stderr: rate, time left, and a line for each worker.
 
-The base class `Pace` counts the finished runs and estimates the rate; this module formats those numbers.
+The base class `RunCounter` counts the finished runs and estimates the rate; this module formats those
+numbers.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from rich.live import Live
 from rich.text import Text
 
 from ...models.results.study import ERROR
-from ...studies.pace import Pace
+from ...studies.pace import RunCounter
 from ..terminal.output import console
 from ..terminal.text import escape_unprintable
 
@@ -26,7 +27,7 @@ _LOG_INTERVAL: Final = 15.0
 """Seconds between lines about long runs if stderr is not a terminal."""
 
 
-class StudyProgress(Pace):
+class StudyProgress(RunCounter):
     """A listener and context manager that shows a live block on a terminal.
 
     Other streams get a line per run, and periodic lines during long runs.
@@ -83,14 +84,14 @@ class StudyProgress(Pace):
         self._console.print(Text(f"kubestow: {escape_unprintable(message)}"), soft_wrap=True)
 
 
-def line(study: Pace, run: Run, solved: Solved) -> str:
+def line(study: RunCounter, run: Run, solved: Solved) -> str:
     """Describe a finished run."""
     first = solved.rows[0]
     outcome = f"failed: {first.error}" if first.status == ERROR else f"{first.status}, {first.seconds} s"
     return f"{study.done} of {study.total}: {run}: {outcome}"
 
 
-def pace(study: Pace) -> str:
+def pace(study: RunCounter) -> str:
     """Format the rate of runs and the remaining time, once they are known."""
     if study.rate is None or study.seconds_remaining is None:
         return "no run has finished yet"
@@ -98,7 +99,7 @@ def pace(study: Pace) -> str:
     return f"{rate}, {duration(study.seconds_remaining)} left"
 
 
-def describe(study: Pace) -> str:
+def describe(study: RunCounter) -> str:
     """Return a line of overall progress, and one per worker."""
     if not study.total:
         return "reading the study"

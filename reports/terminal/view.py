@@ -10,7 +10,7 @@ from typing import Final
 from rich.console import RenderableType
 from rich.text import Text
 
-from ...framework.index.shortfalls import condition, readable
+from ...framework.index.shortfalls import format_condition, format_rounded_amount
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.label_selectors import CompiledSelector
 from ...models.kubernetes.node import ZONE, Node
@@ -83,7 +83,7 @@ class View:
         """A description of the filter; empty if there is none."""
         parts = [] if self.namespace is None else [f"in namespace {self.namespace}"]
         if self.selector is not None:
-            parts.append("with " + ",".join(condition(item) for item in self.selector.requirements))
+            parts.append("with " + ",".join(format_condition(item) for item in self.selector.requirements))
         return " ".join(parts)
 
     @property
@@ -121,7 +121,9 @@ class View:
             return ("",) * len(_POD_COLUMNS)
         spec = pod.spec
         amounts = held_requests(pod, self.gates) if spec.node_name else pod_requests(pod)
-        requests = [f"{readable(resource, number)} {resource}" for resource, number in amounts.items()]
+        requests = [
+            f"{format_rounded_amount(resource, number)} {resource}" for resource, number in amounts.items()
+        ]
         priority = "" if spec.priority is None else str(spec.priority)
         return priority, spec.priority_class_name or "", ", ".join(requests)
 

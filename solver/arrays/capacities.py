@@ -20,9 +20,9 @@ import numpy as np
 from ...encoders.volume_binding import open_claims
 from ...framework.definitions import names
 from ...framework.volumes.attachments import UNLIMITED, attachments_of
-from ...framework.volumes.provisioning import provisioning
+from ...framework.volumes.provisioning import provisioning_verdicts
 from ...framework.volumes.unbound_volumes import VolumeRequirements, unbound_volumes_of
-from ...models.checkpoints import checked
+from ...models.checkpoints import with_checkpoints
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence
@@ -94,11 +94,16 @@ def _build(problem: Problem) -> Capacities:
 def _resources(problem: Problem) -> Iterator[_Dimension]:
     """Yield a dimension for each resource, and one for the number of pods that a node may run."""
     usage = problem.cluster.usage[[v.pod for v in problem.victims]]
-    for r, free in enumerate(problem.free_now):
+    for r, free in enumerate(problem.initial_free):
         # An extended resource that devices can serve need not come from the node's allocatable amount.
-        demand = [0 if r in c.served and c.served[r].any() else int(c.request[r]) for c in problem.classes]
+        demand = [
+            0 if r in c.served_by_devices and c.served_by_devices[r].any() else int(c.request[r])
+            for c in problem.classes
+        ]
         yield _Dimension(free, demand, usage[:, r].tolist())
-    yield _Dimension(problem.slots_now, [int(c.bounded) for c in problem.classes], [1] * len(problem.victims))
+    yield _Dimension(
+        problem.initial_slots, [int(c.checks_resources) for c in problem.classes], [1] * len(problem.victims)
+    )
 
 
 def _attachments(problem: Problem) -> Iterator[_Dimension]:
@@ -108,13 +113,15 @@ def _attachments(problem: Problem) -> Iterator[_Dimension]:
     attachments = attachments_of(problem.cluster)
     for driver, limits in attachments.limits.items():
         demand = [0] * len(problem.classes)
-        for cls in checked(problem.asking(names.NODE_VOLUME_LIMITS, problem.classes)):
-            for own_driver, plugin, count in attachments.of_pod(cls.pod).exclusive:
-                if own_driver == driver and attachments.counts(plugin).all():
+        for cls in with_checkpoints(problem.classes_filtered_by(names.NODE_VOLUME_LIMITS, problem.classes)):
+            for own_driver, plugin, count in attachments.exclusive_and_shared(cls.pod).exclusive:
+                if own_driver == driver and attachments.nodes_that_count(plugin).all():
                     demand[cls.index] += count
         if any(demand):
             free = np.where(limits == UNLIMITED, 2**62, limits - problem.state.volumes.counts[driver])
-            release = [sum(a.driver == driver for a in attachments.of(v.pod)) for v in problem.victims]
+            release = [
+                sum(a.driver == driver for a in attachments.limited_volumes(v.pod)) for v in problem.victims
+            ]
             yield _Dimension(free, demand, release)
 
 
@@ -122,9 +129,9 @@ def _static_volumes(problem: Problem) -> Iterator[_Dimension]:
     """Yield a dimension for each set of PersistentVolumes that claims without dynamic provisioning match."""
     cluster = problem.cluster
     claims: dict[VolumeRequirements, Counter[int]] = {}
-    for cls in checked(problem.classes):
+    for cls in with_checkpoints(problem.classes):
         for claim in open_claims(problem, cls):
-            if not claim.shared and provisioning(cluster, claim.requirements).all():
+            if not claim.shared and provisioning_verdicts(cluster, claim.requirements).all():
                 claims.setdefault(claim.requirements, Counter())[cls.index] += 1
     demands: dict[frozenset[tuple[int, int]], Counter[int]] = {}  # by pairs of a volume and its group
     for requirements, counts in claims.items():
@@ -147,7 +154,7 @@ def device_requests(devices: DeviceProblem, cls: PodClass) -> tuple[list[Sequenc
     Each request is given as its alternatives. It is countable if it asks for a fixed number of devices,
     without admin access, in a claim that no other pod uses.
     """
-    keys = devices.private.get(cls.pod, ())
+    keys = devices.private_claims.get(cls.pod, ())
     requests = [request.alternatives for key in keys for request in devices.spec(key).requests]
     countable: list[Sequence[Alternative]] = [
         alternatives
@@ -159,7 +166,9 @@ def device_requests(devices: DeviceProblem, cls: PodClass) -> tuple[list[Sequenc
         )
     ]
     claims = devices.cluster.pods[cls.pod].pod.spec.resource_claims
-    return countable, len(countable) == len(requests) and len(keys) == len(claims) and not cls.served
+    return countable, len(countable) == len(requests) and len(keys) == len(
+        claims
+    ) and not cls.served_by_devices
 
 
 def _devices(problem: Problem, devices: DeviceProblem, uncounted: set[int]) -> Iterator[_Dimension]:
@@ -167,7 +176,7 @@ def _devices(problem: Problem, devices: DeviceProblem, uncounted: set[int]) -> I
     selected: dict[Hashable, frozenset[tuple[int, int]]] = {}  # pairs of a node and a device kind
     demand_by_devices: dict[frozenset[tuple[int, int]], Counter[int]] = {}
     uncountable = {kind.index for kind in devices.kinds if kind.shared or kind.is_multi_node}
-    for cls in checked(problem.asking(names.DYNAMIC_RESOURCES, problem.classes)):
+    for cls in with_checkpoints(problem.classes_filtered_by(names.DYNAMIC_RESOURCES, problem.classes)):
         requests, complete = device_requests(devices, cls)
         if not complete:
             uncounted.add(cls.index)
@@ -190,7 +199,7 @@ def _devices(problem: Problem, devices: DeviceProblem, uncounted: set[int]) -> I
         free = np.zeros(problem.cluster.n_nodes, dtype=np.int64)
         release = [0] * len(problem.victims)
         # A device is free if no pod on its node holds it, and is released if only victims hold it.
-        for node, k in checked(device_set):
+        for node, k in with_checkpoints(device_set):
             kind = devices.kinds[k]
             holders = [
                 i

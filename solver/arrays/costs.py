@@ -2,7 +2,7 @@
 
 Costs come from unscheduled pods, evictions and exceeded PodDisruptionBudgets (PDBs), so all are zero if every
 pending pod is placed and no pod is evicted. Tiers are numbered by *position*, from 1 down to the `fallback`
-tier. Position 0, `FORBIDDEN`, counts breaches of hard limits.
+tier. Position 0, `FORBIDDEN_TIER`, counts breaches of hard limits.
 
 Classes are numbered as in the array model: pod classes first, then victim classes. An eviction is charged to
 a *level*, the priority of the pods that it serves (`framework.rules.victim_levels`). A victim's *guard* is
@@ -18,7 +18,7 @@ from ...encoders.eviction import violable_budgets
 from ...encoders.quota_rows import quota_rows
 from ...framework.planning.measures.weights import weights_of
 from ...models import tiers
-from ...models.checkpoints import checked
+from ...models.checkpoints import with_checkpoints
 from ..plans.trivial_bounds import trivial_bound
 
 if TYPE_CHECKING:
@@ -27,12 +27,12 @@ if TYPE_CHECKING:
     from ...encoders.problem import Problem, VictimClass
     from ...encoders.quota_rows import QuotaRow
 
-FORBIDDEN: Final = 0
+FORBIDDEN_TIER: Final = 0
 
 Cost: TypeAlias = tuple[tuple[int, int], ...]
 """Pairs of a tier's position and an amount."""
 
-_FORBIDDEN_COST: Final[Cost] = ((FORBIDDEN, 1),)
+_FORBIDDEN_COST: Final[Cost] = ((FORBIDDEN_TIER, 1),)
 
 _Levels: TypeAlias = dict[tuple[int, int | None], int | None]
 """The level to which an eviction is charged, if any, by the keys of `_level_keys`."""
@@ -57,7 +57,7 @@ class Costs:
         The tiers; `names[t - 1]` has position t.
     ideal : sequence of int
         Each tier's value at zero cost.
-    absence : sequence of Cost
+    absence_cost : sequence of Cost
         For each class, the cost of leaving one pod unscheduled or of evicting it.
     violation : mapping
         For each victim class under a PDB that can be exceeded, the additional cost if an eviction violates
@@ -80,7 +80,7 @@ class Costs:
 
     names: Sequence[str]
     ideal: Sequence[int]
-    absence: Sequence[Cost]
+    absence_cost: Sequence[Cost]
     violation: Mapping[int, Cost]
     budgets: Sequence[Allowance]
     limits: Sequence[Allowance]
@@ -107,11 +107,11 @@ def build_costs(problem: Problem, names: Sequence[str]) -> Costs:
     names = names[: list(names).index(tiers.FALLBACK) + 1]
     position = {name: t for t, name in enumerate(names, start=1)}
     absence = _unscheduled_costs(problem, position)
-    levels = {key: problem.belongs_to(*key) for v in problem.victims for key in _level_keys(v)}
+    levels = {key: problem.charged_level(*key) for v in problem.victims for key in _level_keys(v)}
     absence += [_eviction_cost(v, levels, position) for v in problem.victims]
     violation: dict[int, Cost] = {}
     budgets = []
-    for budget, victims in checked(violable_budgets(problem)):
+    for budget, victims in with_checkpoints(violable_budgets(problem)):
         for v in victims:
             if cost := _violation_cost(v, absence[offset + v.index], levels, position):
                 violation[offset + v.index] = cost
@@ -122,12 +122,12 @@ def build_costs(problem: Problem, names: Sequence[str]) -> Costs:
         budgets.append(Allowance(max(budget.allowed, 0), classes, excess_cost))
     eviction_limits = []
     if limits.evictions is not None:
-        counted = [offset + v.index for v in problem.victims if not v.free]
+        counted = [offset + v.index for v in problem.victims if not v.terminating]
         eviction_limits.append(Allowance(limits.evictions, counted, _FORBIDDEN_COST))
     return Costs(
         names=names,
         ideal=[trivial_bound(cluster, name) for name in names],
-        absence=absence,
+        absence_cost=absence,
         violation=violation,
         budgets=budgets,
         limits=eviction_limits,
@@ -141,9 +141,9 @@ def _unscheduled_costs(problem: Problem, position: Mapping[str, int]) -> list[Co
     """Return the cost of leaving one pod of each pod class unscheduled."""
     weights = weights_of(problem.cluster)
     costs: list[Cost] = []
-    for cls in checked(problem.classes):
+    for cls in with_checkpoints(problem.classes):
         amounts = (
-            (tiers.KEPT, int(cls.pod in problem.cluster.kept)),
+            (tiers.KEPT, int(cls.pod in problem.cluster.protected_pods)),
             (tiers.weight(cls.priority), weights.of_pod.get(cls.pod, 0)),
             (tiers.scheduled(cls.priority), 1),
         )
@@ -152,9 +152,9 @@ def _unscheduled_costs(problem: Problem, position: Mapping[str, int]) -> list[Co
 
 
 def _eviction_cost(victim: VictimClass, levels: _Levels, position: Mapping[str, int]) -> Cost:
-    """Return the cost of one eviction within the PDBs. A `free` victim is already terminating."""
+    """Return the cost of one eviction within the PDBs. A `terminating` victim is already terminating."""
     level = levels[victim.priority, None]
-    if victim.free or level is None:
+    if victim.terminating or level is None:
         return ()
     return ((position[tiers.evicted(level, victim.priority)], 1),)
 
@@ -163,7 +163,7 @@ def _violation_cost(
     victim: VictimClass, eviction_cost: Cost, levels: _Levels, position: Mapping[str, int]
 ) -> Cost:
     """Return the additional cost if an eviction violates a PDB; empty if it never may."""
-    level = levels[victim.priority, victim.guard]
+    level = levels[victim.priority, victim.min_priority_to_violate_pdb]
     if level is None:
         return ()
     violation = (position[tiers.violations(level)], 1)
@@ -185,7 +185,7 @@ def _gang_tiers(problem: Problem, position: Mapping[str, int]) -> list[tuple[int
 
 def _level_keys(victim: VictimClass) -> tuple[tuple[int, int | None], ...]:
     """Return the (priority, guard) that decides a victim's level without and with a PDB violation."""
-    return (victim.priority, None), (victim.priority, victim.guard)
+    return (victim.priority, None), (victim.priority, victim.min_priority_to_violate_pdb)
 
 
 def move_costs(problem: Problem) -> Costs:
@@ -194,7 +194,7 @@ def move_costs(problem: Problem) -> Costs:
     return Costs(
         names=[tiers.MOVES],
         ideal=[0],
-        absence=absence,
+        absence_cost=absence,
         violation={},
         budgets=[],
         limits=[],

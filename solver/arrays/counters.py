@@ -20,9 +20,9 @@ from ...encoders.topology_spread import spread_groups
 from ...framework.definitions import names
 from ...framework.index.ports import HostPort, conflict
 from ...framework.rules.affinity import (
+    existing_term_matches,
+    incoming_term_matches,
     matches_all,
-    matches_existing,
-    matches_incoming,
     required_affinity,
     required_anti_affinity,
 )
@@ -67,7 +67,7 @@ class DomainCounter:
         The number of its topology key in `TopologyKeys`.
     carriers, matching : sequence of int
         Classes of pending pods and victims.
-    fixed_nodes : int64[K]
+    nodes_of_fixed_pods : int64[K]
         The node of each matching pod that runs in every plan.
     spread : bool
         Whether it comes from a topology spread constraint.
@@ -84,7 +84,7 @@ class DomainCounter:
     limit: int
     carriers: Sequence[int]
     matching: Sequence[int]
-    fixed_nodes: Ints
+    nodes_of_fixed_pods: Ints
     spread: bool = False
     soft: bool = False
     necessary: bool = True
@@ -155,7 +155,7 @@ class _CounterBuilder:
 
     def _filtered(self, plugin: str) -> set[int]:
         """Return the pod classes whose scheduler profile runs a filter plugin."""
-        return {c.index for c in self._problem.asking(plugin, self._problem.classes)}
+        return {c.index for c in self._problem.classes_filtered_by(plugin, self._problem.classes)}
 
     def anti_affinity(self) -> Iterator[DomainCounter]:
         """Yield the counters of required anti-affinity, which applies in both directions.
@@ -178,13 +178,13 @@ class _CounterBuilder:
                 fixed[term].append(cluster.pods[pod].initial_node)
         for term in (term for term in {**pending, **victims, **fixed} if term.selector is not None):
             key = self._key(term.topology_key)
-            matched = self._select(partial(matches_incoming, cluster, term), term)
+            matched = self._select(partial(incoming_term_matches, cluster, term), term)
             # Pending pods that must avoid the term's running carriers. The two swap roles in this counter.
             repelled = [
                 c.index
                 for c in matched.classes
                 if c.index in filtered
-                and (term.namespace_selector is None or matches_existing(cluster, term, c.pod))
+                and (term.namespace_selector is None or existing_term_matches(cluster, term, c.pod))
             ]
             if repelled and (term in victims or term in fixed):
                 nodes = np.array(fixed.get(term, ()), dtype=np.int64)
@@ -194,7 +194,7 @@ class _CounterBuilder:
                     limit=0,
                     carriers=repelled,
                     matching=self._class_numbers((), victims[term]),
-                    fixed_nodes=nodes,
+                    nodes_of_fixed_pods=nodes,
                 )
             matching = self._class_numbers(matched.classes, matched.victims)
             carriers = pending.get(term, ())
@@ -252,7 +252,7 @@ class _CounterBuilder:
                 pods = len(matched.fixed_nodes) + sum(c.size for c in matched.classes)
                 pods += sum(v.size for v in matched.victims)
                 # With fewer pods than domains, some domain stays empty and the minimum is zero.
-                from_zero = group.counts_from_zero or pods < self._keys.sizes[key]
+                from_zero = group.minimum_is_zero or pods < self._keys.sizes[key]
                 yield DomainCounter(
                     Rule.CEILING if from_zero else Rule.SPREAD,
                     key,
@@ -274,7 +274,7 @@ class _CounterBuilder:
         """
         problem, cluster = self._problem, self._cluster
         by_terms: dict[tuple[AffinityTerm, ...], list[PodClass]] = defaultdict(list)
-        for cls in problem.asking(names.INTER_POD_AFFINITY, problem.classes):
+        for cls in problem.classes_filtered_by(names.INTER_POD_AFFINITY, problem.classes):
             if terms := required_affinity(cluster, cls.pod):
                 by_terms[terms].append(cls)
         for terms, classes in by_terms.items():
@@ -290,7 +290,7 @@ class _CounterBuilder:
                         limit=0,
                         carriers=(),
                         matching=carriers,
-                        fixed_nodes=_NO_NODES,
+                        nodes_of_fixed_pods=_NO_NODES,
                         necessary=False,
                     )
                 else:

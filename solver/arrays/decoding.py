@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ...framework.state.moves import Bind, Deallocate, Leave, Mark
-from ..ordering.deferring import attempt
+from ..ordering.deferring import apply_with_retries
 from ..plans.apply import unallocated_claims
 from .counters import Rule
 from .model import OUT, Assignment
@@ -39,7 +39,7 @@ def assignment_of(model: ArrayModel, plan: Outcome) -> Assignment:
     cards = np.zeros_like(nodes)
     for item in model.items_of(list(model.shares.requests)):
         assert problem.devices is not None
-        [claim] = problem.devices.private[int(model.pods[item])]
+        [claim] = problem.devices.private_claims[int(model.pods[item])]
         if nodes[item] != OUT and claim in plan.allocations:
             cards[item] = model.shares.cards_of(int(nodes[item]), plan.allocations[claim])
     return Assignment(nodes, cards)
@@ -52,14 +52,16 @@ def decode(model: ArrayModel, assignment: Assignment, pinned: Bools, base: Outco
     other pods last.
     """
     problem, cluster = model.problem, model.problem.cluster
-    absent = np.bincount(model.item_class[assignment.nodes == OUT], minlength=len(model.size))
-    evicted = absent[model.n_pending :]  # the number of evictions in each victim class
+    absent = np.bincount(model.item_class[assignment.nodes == OUT], minlength=len(model.class_size))
+    evicted = absent[model.n_pod_classes :]  # the number of evictions in each victim class
     moves: list[Move] = []
     for victims in sorted((problem.victims[v] for v in np.flatnonzero(evicted)), key=lambda v: v.priority):
         for pod in victims.pods[: evicted[victims.index]]:
             # A victim that costs nothing is already terminating, so it needs no mark.
-            moves += [Leave(pod)] if victims.free else [Mark(pod), Leave(pod)]
-    pinned_pods = {pod for c in np.flatnonzero(pinned[: model.n_pending]) for pod in problem.classes[c].pods}
+            moves += [Leave(pod)] if victims.terminating else [Mark(pod), Leave(pod)]
+    pinned_pods = {
+        pod for c in np.flatnonzero(pinned[: model.n_pod_classes]) for pod in problem.classes[c].pods
+    }
     moves += [move for move in base.moves if isinstance(move, Deallocate) or move.pod in pinned_pods]
     claims = {key for pod in pinned_pods for key in unallocated_claims(cluster, problem.state, pod)}
     allocations: dict[str, Allocation] = {
@@ -69,7 +71,7 @@ def decode(model: ArrayModel, assignment: Assignment, pinned: Bools, base: Outco
         moves.append(Bind(pod, node))
         if cards:
             allocations |= model.shares.allocation(problem, cls, pod, node, cards)
-    return attempt(cluster, moves, allocations)
+    return apply_with_retries(cluster, moves, allocations)
 
 
 def _bindings(
@@ -81,7 +83,7 @@ def _bindings(
     gives them the first that fits, which could take another pod's devices.
     """
     problem, classes = model.problem, model.item_class
-    items = np.flatnonzero((assignment.nodes != OUT) & (classes < model.n_pending) & ~pinned[classes])
+    items = np.flatnonzero((assignment.nodes != OUT) & (classes < model.n_pod_classes) & ~pinned[classes])
     has_alternatives = np.array(
         [_has_alternatives(problem, cls.pod) for cls in problem.classes], dtype=np.bool_
     )
@@ -103,8 +105,10 @@ def _round_robin_ranks(model: ArrayModel, nodes: Ints) -> Ints:
             domains = model.keys.domains[counter.key]
             items = np.array(model.items_of(counter.matching), int)
             items = items[nodes[items] != OUT]
-            running = items >= model.first_item[model.n_pending]
-            counts = Counter(domains[np.concatenate((counter.fixed_nodes, nodes[items[running]]))].tolist())
+            running = items >= model.first_item[model.n_pod_classes]
+            counts = Counter(
+                domains[np.concatenate((counter.nodes_of_fixed_pods, nodes[items[running]]))].tolist()
+            )
             for item, domain in zip(items[~running], domains[nodes[items[~running]]].tolist(), strict=True):
                 counts[domain] += 1
                 ranks[item] += counts[domain]
@@ -114,5 +118,5 @@ def _round_robin_ranks(model: ArrayModel, nodes: Ints) -> Ints:
 def _has_alternatives(problem: Problem, pod: int) -> bool:
     if (devices := problem.devices) is None:
         return False
-    specs = map(devices.spec, devices.private.get(pod, ()))
+    specs = map(devices.spec, devices.private_claims.get(pod, ()))
     return any(len(request.alternatives) > 1 for spec in specs for request in spec.requests)

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...framework.rules.composites import above, leaves_of, tree_of
+from ...framework.rules.composites import ancestors_of, leaves_of, tree_of
 from ...framework.rules.groups import groups
 from ...framework.workload.composite_rules import joint_domains, nodes_in_domains
 from .counters import CLUSTER_KEY, DomainCounter, Rule
@@ -66,12 +66,14 @@ def build_gangs(problem: Problem, keys: TopologyKeys) -> Gangs:
     cluster = problem.cluster
     offset = len(problem.classes)  # the number of the first victim class
     result = Gangs()
-    for victims in problem.units.values():  # the running groups that are evicted whole
+    for victims in problem.eviction_units.values():  # the running groups that are evicted whole
         result.gangs.append(Gang(sum(v.size for v in victims), [Leaf([offset + v.index for v in victims])]))
     # Take the root of each group that has a rule to enforce: a quorum or topology, a parent, a reason to
     # wait, or eviction as a whole.
     trees = (
-        tree_of(cluster, g) or g for g in groups(cluster) if g.constrained or g.parent or g.waits or g.unit
+        tree_of(cluster, g) or g
+        for g in groups(cluster)
+        if g.is_constrained or g.parent or g.waiting_reason or g.evicted_together
     )
     roots = {root.index: root for root in trees if root.pending}
     if not roots:
@@ -93,7 +95,7 @@ def build_gangs(problem: Problem, keys: TopologyKeys) -> Gangs:
         for group in leaves_of(root):
             if classes := list(dict.fromkeys(class_of[pod] for pod in group.pending if pod in class_of)):
                 # The group and those of its ancestors that require one topology domain.
-                levels = [level for level in (group, *above(cluster, group)) if level.topology_keys]
+                levels = [level for level in (group, *ancestors_of(cluster, group)) if level.topology_keys]
                 masks = [nodes_in_domains(cluster, problem.state, level) for level in levels]
                 leaves.append(Leaf(classes, key_of(*levels), np.logical_and.reduce(masks) if masks else None))
                 for level in levels:
@@ -104,7 +106,9 @@ def build_gangs(problem: Problem, keys: TopologyKeys) -> Gangs:
         size = sum(problem.classes[c].size for leaf in leaves for c in leaf.classes)
         is_tree = next(leaves_of(root)) is not root
         quorum = size if is_tree else max(root.quorum - len(root.running), 1)
-        result.gangs.append(Gang(quorum, leaves, key_of(root), blocked=bool(root.waits), is_tree=is_tree))
+        result.gangs.append(
+            Gang(quorum, leaves, key_of(root), blocked=bool(root.waiting_reason), is_tree=is_tree)
+        )
         result.running_members.update(victim_of[pod] for pod in root.running if pod in victim_of)
         no_nodes = np.zeros(0, dtype=np.int64)
         for key, classes in colocated.values():
@@ -115,7 +119,7 @@ def build_gangs(problem: Problem, keys: TopologyKeys) -> Gangs:
                     limit=0,
                     carriers=(),
                     matching=classes,
-                    fixed_nodes=no_nodes,
+                    nodes_of_fixed_pods=no_nodes,
                     necessary=False,
                 )
             )

@@ -18,7 +18,7 @@ from ...encoders.inter_pod_affinity import deadlocked_classes
 from ...framework.definitions import names
 from ...framework.rules.affinity import required_affinity
 from ...framework.rules.spread import hard_constraints
-from ...models.checkpoints import checked
+from ...models.checkpoints import with_checkpoints
 from .capacities import capacities_of
 from .counters import DomainCounter, TopologyKeys, build_counters
 from .gangs import Gangs, build_gangs
@@ -62,9 +62,9 @@ class ArrayModel:
 
     Attributes
     ----------
-    size : int64[C + V]
+    class_size : int64[C + V]
         The number of pods in each class.
-    home : int64[C + V]
+    victim_node : int64[C + V]
         The node of a victim class; `OUT` for a pod class.
     demand : int64[C + V, D]
         The capacity that one pod uses, or frees if it is evicted. If there are cards, the last dimension is
@@ -73,18 +73,18 @@ class ArrayModel:
         Free capacity once all victims have left.
     overcommitted : bool[N, D]
         Dimensions in which running pods exceed the capacity, so that `capacity` is too large.
-    region : int64[C]
+    mask_of_class : int64[C]
         For each pod class, the index in `regions` of the mask of its feasible nodes.
     """
 
     problem: Problem
-    size: Ints
-    home: Ints
+    class_size: Ints
+    victim_node: Ints
     demand: Ints
     capacity: Ints
     overcommitted: Bools
-    region: Ints
-    regions: Sequence[Bools]
+    mask_of_class: Ints
+    node_masks: Sequence[Bools]
     shares: Shares
     keys: TopologyKeys
     counters: Sequence[DomainCounter]
@@ -92,19 +92,19 @@ class ArrayModel:
     costs: Costs
 
     @property
-    def n_pending(self) -> int:
+    def n_pod_classes(self) -> int:
         """The number of pod classes, C."""
         return len(self.problem.classes)
 
     @cached_property
     def first_item(self) -> Ints:
         """The first item of each class, and the number of items; int64[C + V + 1]."""
-        return np.concatenate(([0], np.cumsum(self.size))).astype(np.int64)
+        return np.concatenate(([0], np.cumsum(self.class_size))).astype(np.int64)
 
     @cached_property
     def item_class(self) -> Ints:
         """The class of each item; int64[I]."""
-        return np.repeat(np.arange(len(self.size)), self.size)
+        return np.repeat(np.arange(len(self.class_size)), self.class_size)
 
     @cached_property
     def pods(self) -> Ints:
@@ -141,17 +141,17 @@ def build_model(problem: Problem, costs: Costs, *, groups_and_shares: bool = Tru
     nowhere = np.zeros(problem.cluster.n_nodes, dtype=np.bool_)
     region = [
         regions.number(nowhere if c.index in deadlocked else _with_topology_keys(problem, c.pod, c.mask))
-        for c in checked(problem.classes)
+        for c in with_checkpoints(problem.classes)
     ]
     return ArrayModel(
         problem=problem,
-        size=size,
-        home=home,
+        class_size=size,
+        victim_node=home,
         demand=demand,
         capacity=capacity,
         overcommitted=free < 0,
-        region=np.array(region, dtype=np.int64),
-        regions=regions.masks,
+        mask_of_class=np.array(region, dtype=np.int64),
+        node_masks=regions.masks,
         shares=shares,
         keys=keys,
         counters=build_counters(problem, keys),

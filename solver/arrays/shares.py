@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...framework.definitions import names
-from ...framework.dra.allocation import Allocation, Pick, write
+from ...framework.dra.allocation import Allocation, Pick, allocation_from_picks
 from ...framework.dra.capacity import capacities
-from ...models.checkpoints import checked
+from ...models.checkpoints import with_checkpoints
 from .capacities import capacities_of, device_requests
 
 if TYPE_CHECKING:
@@ -64,10 +64,10 @@ class Shares:
     ) -> dict[str, Allocation]:
         """Return a pod's allocation on the cards whose bits are set."""
         assert problem.devices is not None
-        request, [claim] = self.requests[cls], problem.devices.private[pod]
+        request, [claim] = self.requests[cls], problem.devices.private_claims[pod]
         devices = [device for bit, device in enumerate(self.cards[node]) if cards >> bit & 1]
         picks = [Pick(request, device, request.consumption(device)) for device in devices]
-        return {claim: write(claim, picks, problem.cluster.node_names[node])}
+        return {claim: allocation_from_picks(claim, picks, problem.cluster.node_names[node])}
 
     def cards_of(self, node: int, allocation: Allocation) -> int:
         """Return the cards of an allocation as bits."""
@@ -129,14 +129,16 @@ def _requests(
     """Yield each supported class with its request and the size of its share."""
     sizes: dict[tuple[Hashable, int], Fraction | None] = {}
     uncounted = capacities_of(problem).uncounted
-    for cls in problem.asking(names.DYNAMIC_RESOURCES, (problem.classes[c] for c in sorted(uncounted))):
+    for cls in problem.classes_filtered_by(
+        names.DYNAMIC_RESOURCES, (problem.classes[c] for c in sorted(uncounted))
+    ):
         alternatives, complete = device_requests(devices, cls)
         has_single_request = len(alternatives) == 1 and len(alternatives[0]) == 1
-        if not complete or len(devices.private[cls.pod]) != 1 or not has_single_request:
+        if not complete or len(devices.private_claims[cls.pod]) != 1 or not has_single_request:
             continue
-        spec, request = devices.spec(devices.private[cls.pod][0]), alternatives[0][0]
+        spec, request = devices.spec(devices.private_claims[cls.pod][0]), alternatives[0][0]
         nodes = np.flatnonzero(cls.mask).tolist()
-        for node in checked(nodes):
+        for node in with_checkpoints(nodes):
             if (spec.number, node) not in sizes:
                 sizes[spec.number, node] = _share_size(devices, request, node, cards.get(node, []))
         distinct = {sizes[spec.number, node] for node in nodes}
@@ -174,7 +176,7 @@ def _occupancy(
     victim_of = {pod: v.index for v in problem.victims for pod in v.pods}
     pods = problem.cluster.pods
     released: dict[tuple[int, int], Fraction] = {}
-    for key, allocation in checked(devices.claims.allocations.items()):
+    for key, allocation in with_checkpoints(devices.claims.allocations.items()):
         consumers = [i for i in devices.claims.reserved.get(key, ()) if isinstance(i, int)]
         for result in allocation.results:
             node, bit = position.get(devices.index.inventory.identify(result.id), (-1, -1))

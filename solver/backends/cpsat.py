@@ -120,13 +120,15 @@ def solve(
     bounds: list[float] = []
     if early_bounds:
         solver.best_bound_callback = bounds.append
-    if work.metered():  # under a work limit, use deterministic time and one worker, for a repeatable result
+    if (
+        work.is_metering()
+    ):  # under a work limit, use deterministic time and one worker, for a repeatable result
         parameters = solver.parameters
         limit = parameters.max_time_in_seconds / work.CP_SAT
         parameters.max_deterministic_time = min(parameters.max_deterministic_time, limit)
         parameters.max_time_in_seconds, parameters.num_workers = math.inf, 1
     status, interrupted = run_interruptibly(lambda: solver.solve(model, callback), solver.stop_search)
-    if work.metered():
+    if work.is_metering():
         work.charge(spent(solver) + work.ENTRY * (len(model.proto.variables) + len(model.proto.constraints)))
     if interrupted and if_interrupted == "raise":
         raise KeyboardInterrupt
@@ -147,7 +149,7 @@ def solve(
 
 def spent(solver: cp_model.CpSolver) -> float:
     """Return the seconds, or work units, of the solver's last run."""
-    return work.CALL + work.CP_SAT * solver.deterministic_time if work.metered() else solver.wall_time
+    return work.CALL + work.CP_SAT * solver.deterministic_time if work.is_metering() else solver.wall_time
 
 
 def values(source: cp_model.CpSolver | Incumbent) -> Ints:

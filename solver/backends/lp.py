@@ -117,7 +117,7 @@ def solve_rows(
             _model(rows, cost),
             kind.value,
             mathopt.StreamableSolverInitArguments().to_proto(),
-            _solve_limits(seconds, len(rows.floor)).to_proto(),
+            _solve_limits(seconds, len(rows.row_lower)).to_proto(),
             mathopt.ModelSolveParameters().to_proto(),
             None,
             mathopt.CallbackRegistration().to_proto(),
@@ -126,7 +126,7 @@ def solve_rows(
         )
     except Exception:  # as in `LinearProgram.optimize`
         return LinearSolution()
-    _charge(result, len(rows.floor), len(rows.low))
+    _charge(result, len(rows.row_lower), len(rows.variable_lower))
     if not result.solutions:
         return LinearSolution()
     solution = result.solutions[0]
@@ -150,7 +150,7 @@ def _solve_limits(seconds: float, rows: int) -> mathopt.SolveParameters:
     from ortools.math_opt.python import mathopt
 
     seconds = min(max(seconds, 0.01), 1e9)
-    if work.metered():
+    if work.is_metering():
         iterations = min(seconds / work.PIVOT / max(rows, 1), 2**30)
         return mathopt.SolveParameters(iteration_limit=int(iterations), threads=1)
     return mathopt.SolveParameters(time_limit=timedelta(seconds=seconds), threads=1)
@@ -192,16 +192,16 @@ def _model(rows: Rows, cost: Ints) -> model_pb2.ModelProto:
     from ortools.math_opt import model_pb2
 
     proto = model_pb2.ModelProto()
-    proto.variables.ids.extend(range(len(rows.low)))
-    proto.variables.lower_bounds.extend(rows.low.astype(float).tolist())
-    proto.variables.upper_bounds.extend(rows.high.astype(float).tolist())
-    proto.variables.integers.extend([False] * len(rows.low))
+    proto.variables.ids.extend(range(len(rows.variable_lower)))
+    proto.variables.lower_bounds.extend(rows.variable_lower.astype(float).tolist())
+    proto.variables.upper_bounds.extend(rows.variable_upper.astype(float).tolist())
+    proto.variables.integers.extend([False] * len(rows.variable_lower))
     columns = np.flatnonzero(cost)
     proto.objective.linear_coefficients.ids.extend(columns.tolist())
     proto.objective.linear_coefficients.values.extend(cost[columns].astype(float).tolist())
-    proto.linear_constraints.ids.extend(range(len(rows.floor)))
-    proto.linear_constraints.lower_bounds.extend(limits(rows.floor).tolist())
-    proto.linear_constraints.upper_bounds.extend(limits(rows.ceiling).tolist())
+    proto.linear_constraints.ids.extend(range(len(rows.row_lower)))
+    proto.linear_constraints.lower_bounds.extend(limits(rows.row_lower).tolist())
+    proto.linear_constraints.upper_bounds.extend(limits(rows.row_upper).tolist())
     matrix = proto.linear_constraint_matrix
     matrix.row_ids.extend(rows.terms.row.tolist())
     matrix.column_ids.extend(rows.terms.column.tolist())

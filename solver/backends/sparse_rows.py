@@ -55,7 +55,7 @@ class Sparse:
 
     def take(self, rows: Ints) -> Sparse:
         """Return some of the rows, in the given order."""
-        where, _ = entries(self.start, rows)
+        where, _ = row_entry_positions(self.start, rows)
         start = np.concatenate(([0], np.cumsum(self.start[rows + 1] - self.start[rows])))
         return Sparse(start, self.column[where], self.value[where])
 
@@ -107,30 +107,31 @@ class Rows:
     """A model as rows.
 
     - `low`, `high` (variables,): the domains.
-    - `floor`, `ceiling` (rows,): limits on `terms`; `linear.LOWEST` and `linear.HIGHEST` mean unbounded.
+    - `row_lower`, `row_upper` (rows,): limits on `terms`; `linear.LOWEST` and `linear.HIGHEST` mean
+      unbounded.
     - `literals`: each row's enforcement literals, with value 1, or 0 if negated.
     """
 
-    low: Ints
-    high: Ints
+    variable_lower: Ints
+    variable_upper: Ints
     terms: Sparse
-    floor: Ints
-    ceiling: Ints
+    row_lower: Ints
+    row_upper: Ints
     literals: Sparse
 
     def joined(self, newer: Rows) -> Rows:
         """Append the rows and variables that were added to the same model later."""
         return Rows(
-            np.concatenate((self.low, newer.low)),
-            np.concatenate((self.high, newer.high)),
+            np.concatenate((self.variable_lower, newer.variable_lower)),
+            np.concatenate((self.variable_upper, newer.variable_upper)),
             self.terms.stacked(newer.terms),
-            np.concatenate((self.floor, newer.floor)),
-            np.concatenate((self.ceiling, newer.ceiling)),
+            np.concatenate((self.row_lower, newer.row_lower)),
+            np.concatenate((self.row_upper, newer.row_upper)),
             self.literals.stacked(newer.literals),
         )
 
 
-def entries(start: Ints, picked: Ints) -> tuple[Ints, Ints]:
+def row_entry_positions(start: Ints, picked: Ints) -> tuple[Ints, Ints]:
     """Locate the entries of the rows `picked` of a `Sparse` matrix with the given `start` array.
 
     Returns the position of each entry, and the index in `picked` of its row.
@@ -140,7 +141,7 @@ def entries(start: Ints, picked: Ints) -> tuple[Ints, Ints]:
     return np.arange(len(owner)) + (start[picked] - np.cumsum(lengths) + lengths)[owner], owner
 
 
-def extremes(groups: Ints, values: Ints, number: int) -> tuple[Ints, Ints]:
+def min_max_by_group(groups: Ints, values: Ints, number: int) -> tuple[Ints, Ints]:
     """Return the minimum and maximum of each group's non-negative values; an empty maximum is -1."""
     minima, maxima = np.full(number, np.iinfo(np.int64).max), np.full(number, -1)
     np.minimum.at(minima, groups, values)
@@ -191,11 +192,11 @@ def rows_of(
             raise InternalError(f"cannot linearise {message}")
     bounds = np.array(limits, dtype=np.int64).reshape(-1, 2)
     return Rows(
-        low=domains[:, 0],
-        high=domains[:, 1],
+        variable_lower=domains[:, 0],
+        variable_upper=domains[:, 1],
         terms=_sparse(terms),
-        floor=bounds[:, 0],
-        ceiling=bounds[:, 1],
+        row_lower=bounds[:, 0],
+        row_upper=bounds[:, 1],
         literals=_sparse([([_variable_of(x) for x in row], [int(x >= 0) for x in row]) for row in literals]),
     )
 

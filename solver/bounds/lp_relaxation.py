@@ -59,11 +59,11 @@ def solve_inequalities(
     # Sort the entries of each row by column.
     order = np.argsort(np.repeat(np.arange(len(rows)), np.diff(starts)) * len(upper) + columns)
     matrix = Rows(
-        low=np.zeros(len(upper), dtype=np.int64),
-        high=np.array(upper, dtype=np.int64),
+        variable_lower=np.zeros(len(upper), dtype=np.int64),
+        variable_upper=np.array(upper, dtype=np.int64),
         terms=Sparse(starts, columns[order], coefficients[order]),
-        floor=np.full(len(rows), LOWEST),
-        ceiling=np.array([limit for _, limit in rows], dtype=np.int64),
+        row_lower=np.full(len(rows), LOWEST),
+        row_upper=np.array([limit for _, limit in rows], dtype=np.int64),
         literals=_no_literals(len(rows)),
     )
     objective = np.zeros(len(upper), dtype=np.int64)
@@ -83,8 +83,8 @@ def row_origins(rows: Rows) -> tuple[Ints, Ints, Ints]:
     """
     enforced = np.diff(rows.literals.start) > 0
     unconditional = np.flatnonzero(~enforced)
-    upper = np.flatnonzero(enforced & (rows.ceiling != HIGHEST))
-    lower = np.flatnonzero(enforced & (rows.floor != LOWEST))
+    upper = np.flatnonzero(enforced & (rows.row_upper != HIGHEST))
+    lower = np.flatnonzero(enforced & (rows.row_lower != LOWEST))
     return unconditional, upper, lower
 
 
@@ -93,16 +93,16 @@ def linearise(rows: Rows) -> Rows:
     unconditional, upper, lower = row_origins(rows)
     lowest, highest = _activity_range(rows)
     # The big-M of a row is how far its activity can exceed its ceiling, or fall below its floor.
-    above = np.maximum(highest[upper] - rows.ceiling[upper], 0)
-    below = np.minimum(lowest[lower] - rows.floor[lower], 0)
-    ceiling_terms, ceiling = _with_big_m(rows, upper, rows.ceiling[upper], above)
-    floor_terms, floor = _with_big_m(rows, lower, rows.floor[lower], below)
+    above = np.maximum(highest[upper] - rows.row_upper[upper], 0)
+    below = np.minimum(lowest[lower] - rows.row_lower[lower], 0)
+    ceiling_terms, ceiling = _with_big_m(rows, upper, rows.row_upper[upper], above)
+    floor_terms, floor = _with_big_m(rows, lower, rows.row_lower[lower], below)
     return Rows(
-        low=rows.low,
-        high=rows.high,
+        variable_lower=rows.variable_lower,
+        variable_upper=rows.variable_upper,
         terms=rows.terms.take(unconditional).stacked(ceiling_terms, floor_terms).canonical(),
-        floor=np.concatenate((rows.floor[unconditional], np.full(len(upper), LOWEST), floor)),
-        ceiling=np.concatenate((rows.ceiling[unconditional], ceiling, np.full(len(lower), HIGHEST))),
+        row_lower=np.concatenate((rows.row_lower[unconditional], np.full(len(upper), LOWEST), floor)),
+        row_upper=np.concatenate((rows.row_upper[unconditional], ceiling, np.full(len(lower), HIGHEST))),
         literals=_no_literals(len(unconditional) + len(upper) + len(lower)),
     )
 
@@ -110,10 +110,10 @@ def linearise(rows: Rows) -> Rows:
 def _activity_range(rows: Rows) -> tuple[Ints, Ints]:
     """Return each row's minimum and maximum activity."""
     column, value = rows.terms.column, rows.terms.value
-    at_low, at_high = value * rows.low[column], value * rows.high[column]
+    at_low, at_high = value * rows.variable_lower[column], value * rows.variable_upper[column]
     low = Sparse(rows.terms.start, column, np.minimum(at_low, at_high))
     high = Sparse(rows.terms.start, column, np.maximum(at_low, at_high))
-    ones = np.ones_like(rows.low)
+    ones = np.ones_like(rows.variable_lower)
     return low.times(ones), high.times(ones)
 
 
@@ -122,5 +122,7 @@ def _with_big_m(rows: Rows, chosen: Ints, limits: Ints, big_m: Ints) -> tuple[Sp
     literals = rows.literals.take(chosen)
     signed = np.where(literals.value > 0, 1, -1) * big_m[literals.row]
     big_m_terms = Sparse(literals.start, literals.column, signed)
-    positive = Sparse(literals.start, literals.column, literals.value).times(np.ones_like(rows.low))
+    positive = Sparse(literals.start, literals.column, literals.value).times(
+        np.ones_like(rows.variable_lower)
+    )
     return rows.terms.take(chosen).with_entries_of(big_m_terms), limits + big_m * positive

@@ -38,14 +38,14 @@ def safe_bound(rows: Rows, cost: Ints, duals: Floats) -> int:
     applies to the row's floor, and a negative one to its ceiling.
     """
     y, sides = _usable_duals(rows, duals)
-    reduced = reduced_costs(rows.terms.transposed(len(rows.low)), cost, y)
-    parts = np.concatenate((y * sides, _min_products(rows.low, rows.high, reduced)))
+    reduced = reduced_costs(rows.terms.transposed(len(rows.variable_lower)), cost, y)
+    parts = np.concatenate((y * sides, _min_products(rows.variable_lower, rows.variable_upper, reduced)))
     return math.ceil(_sum_lower_bound(parts))
 
 
 def _usable_duals(rows: Rows, duals: Floats) -> tuple[Floats, Floats]:
     """Return the dual values and the row limits that they apply to; both are zero if a limit is infinite."""
-    sides = np.where(duals > 0, limits(rows.floor), limits(rows.ceiling))
+    sides = np.where(duals > 0, limits(rows.row_lower), limits(rows.row_upper))
     is_usable = np.isfinite(sides) & (duals != 0)
     return np.where(is_usable, duals, 0.0), np.where(is_usable, sides, 0.0)
 

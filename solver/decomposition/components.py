@@ -20,7 +20,7 @@ import numpy as np
 
 from ...encoders import ENCODERS, PREFERENCES
 from ...encoders.family import Tie
-from ...models.checkpoints import checked
+from ...models.checkpoints import with_checkpoints
 from ..ordering.components import relations_of
 
 if TYPE_CHECKING:
@@ -54,9 +54,9 @@ class Part:
 def find_parts(problem: Problem, prefer: str = "none") -> list[Part]:
     """Split a round into parts, smallest first; pods without a feasible node form their own."""
     labels = _ComponentLabels(problem.cluster.n_nodes, len(problem.classes))
-    for cls in checked(problem.classes):
+    for cls in with_checkpoints(problem.classes):
         labels.join([cls], np.flatnonzero(cls.mask).tolist())
-    for classes, victims in checked(_couplings(problem, prefer)):
+    for classes, victims in with_checkpoints(_couplings(problem, prefer)):
         if labels.is_connected:
             break  # shared nodes alone connect most clusters
         labels.join(classes, [v.node for v in victims])

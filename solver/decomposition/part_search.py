@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...framework.build import build_cluster
 from ..deadline import Deadline, OutOfTime, monotonic
-from ..failures import collected
+from ..failures import collecting_errors
 from ..plans.objective import evaluate_outcome
 from ..plans.replay import inadmissible, replay_moves
 from ..search.tier_search import RoundSearch
 from ..warm import COLD, WarmStart
-from .unsearched import build_with_grace, unsearched
+from .unsearched import build_with_grace, result_without_search
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -92,7 +92,7 @@ def search_part(shared: SharedRound, task: PartTask, report: Callable[[Progress]
     except OutOfTime:
         return unsearched_part(cluster, candidate, options.prefer, interrupted=False)
     search = RoundSearch(problem, options, report, start)
-    with collected() as errors:
+    with collecting_errors() as errors:
         search.run([candidate], task.warm_start)
     return PartResult(
         best=search.best,
@@ -110,7 +110,7 @@ def search_part(shared: SharedRound, task: PartTask, report: Callable[[Progress]
 
 def unsearched_part(cluster: Cluster, candidate: Outcome, prefer: str, *, interrupted: bool) -> PartResult:
     """Return the result of a part that there was no time to search."""
-    result = unsearched(cluster, candidate, prefer)
+    result = result_without_search(cluster, candidate, prefer)
     values = result.valuation.by_name()
     return PartResult(result.best, values, result.bounds, result.bounds, 0, 0, interrupted)
 

@@ -33,10 +33,10 @@ from ...models.errors import InternalError
 from ...models.plan import MethodStats
 from ...models.progress import ProgressListener, ignore_progress
 from ...models.tiers import FALLBACK
-from ..deadline import Deadline, OutOfTime, monotonic, peek
+from ..deadline import Deadline, OutOfTime, monotonic, peek_clock
 from ..engines.base import Lost
 from ..engines.engine import engine_for
-from ..failures import contained, report
+from ..failures import containing_errors, report
 from ..plans.objective import evaluate_outcome
 from ..plans.outcome import Outcome
 from ..search.array_search import bound_open_tiers
@@ -48,7 +48,7 @@ from .outcomes import restrict, unite
 from .part_search import PartResult, PartTask, SharedRound, in_part, search_part, unsearched_part
 from .progress import CombinedProgress
 from .records import PartRecord, added_up
-from .unsearched import build_with_grace, unsearched
+from .unsearched import build_with_grace, result_without_search
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -123,7 +123,7 @@ def search_round(
         return RoundResult(
             search.best,
             search.valuation,
-            search.proven(),
+            search.bounds_with_status(),
             *search.size,
             interrupted=search.interrupted,
             points=search.points,
@@ -142,7 +142,7 @@ def _leaves_nothing_to_gain(problem: Problem, outcome: Outcome, prefer: str) -> 
 
 def round_unsearched(cluster: Cluster, greedy: Outcome, prefer: str, *, interrupted: bool) -> RoundResult:
     """Return the result of a round that there was no time to search."""
-    result = unsearched(cluster, greedy, prefer)
+    result = result_without_search(cluster, greedy, prefer)
     return RoundResult(
         result.best, result.valuation, result.proven(), variables=0, constraints=0, interrupted=interrupted
     )
@@ -178,7 +178,7 @@ def _total_statistics(results: Sequence[PartResult]) -> tuple[MethodStats, ...]:
 
 def _contain(lost: Lost) -> None:
     """Report a lost worker as an internal error; its part keeps the baseline's plan."""
-    with contained():
+    with containing_errors():
         raise lost.error
 
 
@@ -270,7 +270,7 @@ class _PartSearches:
 
     def _report(self, progress: Progress) -> None:
         if self._progress is not None:
-            self._progress(replace(progress, seconds=peek() - self._start))
+            self._progress(replace(progress, seconds=peek_clock() - self._start))
 
     def _combine(self, results: Sequence[PartResult], interrupted: bool) -> RoundResult:
         """Unite the parts' plans and add up their bounds. If a gap remains, try to bound the whole round."""
@@ -292,7 +292,7 @@ class _PartSearches:
         if incumbent.bounds() != valuation.by_name() and not interrupted:
             # Use the time that was reserved for bounding the round as a whole.
             deadline = max(self._deadline, Deadline.after(0)).reserving(-self._bounding_seconds)
-            with contained(), suppress(OutOfTime), deadline.enforced():
+            with containing_errors(), suppress(OutOfTime), deadline.enforced():
                 bound_open_tiers(self._problem, incumbent, self._options.seed, deadline)
         return RoundResult(
             best,

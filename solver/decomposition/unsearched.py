@@ -41,7 +41,7 @@ class Unsearched:
         return {name: (bound, bound == values[name]) for name, bound in self.bounds.items()}
 
 
-def unsearched(cluster: Cluster, greedy: Outcome, prefer: str) -> Unsearched:
+def result_without_search(cluster: Cluster, greedy: Outcome, prefer: str) -> Unsearched:
     """Return trivial bounds, with greedy's outcome if it is admissible."""
     best = Outcome()
     if greedy.admissible:

@@ -1,8 +1,8 @@
 """The basic changes of local search: put an item on a node or take it out, and undo that.
 
 Each change updates free capacities, counters and costs incrementally. There are two levels of undo: `undo`
-reverts the latest entries of the *journal*, and `finish` commits or reverts the *log*, which holds everything
-since the last commit. `search_state` defines the arrays and the other terms.
+reverts the latest entries of the *journal*, and `commit_or_undo` commits or reverts the *log*, which holds
+everything since the last commit. `search_state` defines the arrays and the other terms.
 """
 
 from __future__ import annotations
@@ -15,28 +15,28 @@ from .search_state import (
     GANG_TIER,
     HARD,
     ITEM,
-    JOURNALLED,
-    LOGGED,
+    JOURNAL_LENGTH,
+    LOG_LENGTH,
     MAX_FOOTPRINT,
     MOVES,
+    N_OVERLOADED,
+    N_WEIGHTED,
     NEW_PODS,
     NONE,
     OLD_CARDS,
     OLD_NODE,
     OVERFLOW,
-    OVERLOAD,
-    OVERLOADED,
     PARENT,
     PRESENT,
     QUORUM,
     SEED,
     STAYING_VICTIMS,
-    WEIGHTED,
+    TOTAL_OVERLOAD,
     SearchArrays,
 )
 
 
-def draw(s: SearchArrays, count: int) -> int:
+def random_below(s: SearchArrays, count: int) -> int:
     """Draw a random integer below `count`, with a linear congruential generator."""
     s.scalars[SEED] = (s.scalars[SEED] * 1_664_525 + 1_013_904_223) & 0xFFFF_FFFF
     return int(s.scalars[SEED] * count >> 32)  # scales the 32 random bits to the range
@@ -44,7 +44,7 @@ def draw(s: SearchArrays, count: int) -> int:
 
 def class_on(s: SearchArrays, item: int, node: int) -> int:
     """Return the class of an item on a node. A pod that moves is recreated, possibly with another spec."""
-    return int(s.item_class[item] if node == s.home[item] else s.away_class[item])
+    return int(s.item_class[item] if node == s.initial_node[item] else s.class_when_moved[item])
 
 
 def list_head(s: SearchArrays, node: int, kind: int) -> int:
@@ -63,7 +63,7 @@ def choose_cards(s: SearchArrays, node: int, cls: int, leaving: int) -> float:
         best, best_overload, best_free = 0, 1e300, 0.0
         for d in range(s.first_card, s.free.shape[1]):
             free = s.free[node, d] + s.load[leaving, d]
-            overload = s.weight[node, d] * (min(free, 0.0) - min(free - s.share[cls], 0.0))
+            overload = s.overload_penalty[node, d] * (min(free, 0.0) - min(free - s.share[cls], 0.0))
             better = overload < best_overload or (overload == best_overload and free < best_free)
             if better and not chosen >> (d - s.first_card) & 1:
                 best, best_overload, best_free = 1 << (d - s.first_card), overload, free
@@ -78,7 +78,8 @@ def overload_change(s: SearchArrays, node: int, cls: int, leaving: int) -> float
     for d in range(s.free.shape[1]):
         free, added = s.free[node, d], s.demand[cls, d] - s.load[leaving, d]
         change += (
-            s.weight[node, d] * (min(free, 0.0) - min(free - added, 0.0)) + s.unit_price[node, d] * added
+            s.overload_penalty[node, d] * (min(free, 0.0) - min(free - added, 0.0))
+            + s.dual_price[node, d] * added
         )
     return change + choose_cards(s, node, cls, leaving) if s.share_count[cls] else change
 
@@ -93,9 +94,13 @@ def fits(s: SearchArrays, cls: int, node: int) -> bool:
 
 def is_allowed(s: SearchArrays, item: int, node: int) -> bool:
     """Whether the static filters allow an item on a node."""
-    if node == s.home[item]:
+    if node == s.initial_node[item]:
         return bool(s.open[node])
-    return bool(s.away_class[item] != NONE and s.open[node] and s.allowed[s.region[s.away_class[item]], node])
+    return bool(
+        s.class_when_moved[item] != NONE
+        and s.open[node]
+        and s.allowed[s.region[s.class_when_moved[item]], node]
+    )
 
 
 def admits(s: SearchArrays, item: int, node: int, leaving: int) -> bool:
@@ -119,11 +124,11 @@ def node_list_index(s: SearchArrays, item: int) -> int:
         for k in range(s.leaf_items.start[leaf], s.leaf_items.start[leaf + 1]):
             node, key = s.node[s.leaf_items.values[k]], s.leaves[leaf, GANG_KEY]
             if node != NONE and s.domain[key, node] >= 0:
-                return int(s.first_list[key] + s.domain[key, node])
-    return int(s.region_list[s.region[s.away_class[item]]])
+                return int(s.first_domain_list[key] + s.domain[key, node])
+    return int(s.region_list[s.region[s.class_when_moved[item]]])
 
 
-def is_independent(s: SearchArrays, item: int) -> bool:
+def can_move_alone(s: SearchArrays, item: int) -> bool:
     """Whether an item may leave or enter the plan by itself, without the rest of its gang."""
     if s.leaf[item] == NONE:
         return True
@@ -151,13 +156,13 @@ def _set_absent(s: SearchArrays, item: int, sign: int) -> None:
     add_absence_cost(s, item, sign)
     # Swap the item to the border between the absent and the present items of its group.
     group = s.peer_group[item]
-    border = s.peer_start[group] + s.absent[group] - int(sign < 0)
+    border = s.peer_start[group] + s.n_absent[group] - int(sign < 0)
     other, position = s.peers[border], s.peer_position[item]
     s.peers[position], s.peer_position[other] = other, position
     s.peers[border], s.peer_position[item] = item, border
-    s.absent[group] += sign
-    if s.home[item] != NONE:
-        s.evictions[s.home[item]] += sign
+    s.n_absent[group] += sign
+    if s.initial_node[item] != NONE:
+        s.evictions[s.initial_node[item]] += sign
     leaf = s.leaf[item]
     if leaf != NONE:
         was_empty = s.leaves[leaf, PRESENT] == 0
@@ -172,21 +177,21 @@ def _add_load(s: SearchArrays, item: int, node: int, sign: int) -> None:
     exceeded = 0
     for d in range(s.free.shape[1]):
         free = s.free[node, d] - sign * s.load[item, d]
-        s.totals[OVERLOAD] += s.scale[d] * (min(s.free[node, d], 0.0) - min(free, 0.0))
-        s.totals[FOOTPRINT] += sign * s.unit_price[node, d] * s.load[item, d]
+        s.totals[TOTAL_OVERLOAD] += s.initial_penalty[d] * (min(s.free[node, d], 0.0) - min(free, 0.0))
+        s.totals[FOOTPRINT] += sign * s.dual_price[node, d] * s.load[item, d]
         s.free[node, d] = free
         exceeded += free < 0
-    if exceeded and not s.exceeded[node]:
-        s.overloaded[s.scalars[OVERLOADED]], s.overloaded_position[node] = node, s.scalars[OVERLOADED]
-        s.scalars[OVERLOADED] += 1
-    elif s.exceeded[node] and not exceeded:
-        s.scalars[OVERLOADED] -= 1
-        last = s.overloaded[s.scalars[OVERLOADED]]
+    if exceeded and not s.n_exceeded[node]:
+        s.overloaded[s.scalars[N_OVERLOADED]], s.overloaded_position[node] = node, s.scalars[N_OVERLOADED]
+        s.scalars[N_OVERLOADED] += 1
+    elif s.n_exceeded[node] and not exceeded:
+        s.scalars[N_OVERLOADED] -= 1
+        last = s.overloaded[s.scalars[N_OVERLOADED]]
         s.overloaded[s.overloaded_position[node]], s.overloaded_position[last] = (
             last,
             s.overloaded_position[node],
         )
-    s.exceeded[node] = exceeded
+    s.n_exceeded[node] = exceeded
 
 
 def set_node(s: SearchArrays, item: int, node: int, cards: int) -> None:
@@ -200,7 +205,7 @@ def set_node(s: SearchArrays, item: int, node: int, cards: int) -> None:
         _add_load(s, item, old, -1)
         s.next[s.previous[item]], s.previous[s.next[item]] = s.next[item], s.previous[item]
         count_class(s, class_on(s, item, old), old, -1)
-        s.cost[-1] -= s.home[item] != NONE and old != s.home[item]
+        s.cost[-1] -= s.initial_node[item] != NONE and old != s.initial_node[item]
     if node != NONE:
         cls = class_on(s, item, node)
         if cards == 0 and s.share_count[cls]:
@@ -211,12 +216,12 @@ def set_node(s: SearchArrays, item: int, node: int, cards: int) -> None:
         for d in range(s.first_card, s.free.shape[1]):
             s.load[item, d] = s.demand[cls, d] + s.share[cls] * (cards >> (d - s.first_card) & 1)
         _add_load(s, item, node, 1)
-        head = list_head(s, node, STAYING_VICTIMS if s.away_class[item] == NONE else NEW_PODS)
+        head = list_head(s, node, STAYING_VICTIMS if s.class_when_moved[item] == NONE else NEW_PODS)
         s.previous[item], s.next[item] = head, s.next[head]
         s.previous[s.next[head]] = item
         s.next[head] = item
         count_class(s, cls, node, 1)
-        s.cost[-1] += s.home[item] != NONE and node != s.home[item]
+        s.cost[-1] += s.initial_node[item] != NONE and node != s.initial_node[item]
     s.node[item], s.cards[item] = node, cards
     if (old == NONE) != (node == NONE):
         _set_absent(s, item, 1 if node == NONE else -1)
@@ -225,22 +230,22 @@ def set_node(s: SearchArrays, item: int, node: int, cards: int) -> None:
 def move(s: SearchArrays, item: int, node: int, cards: int) -> None:
     """Call `set_node`, after recording the item's previous place in the log and the journal."""
     if not s.logged[item]:
-        k = s.scalars[LOGGED]
+        k = s.scalars[LOG_LENGTH]
         s.logged[item], s.log[k, ITEM], s.log[k, OLD_NODE], s.log[k, OLD_CARDS] = (
             True,
             item,
             s.node[item],
             s.cards[item],
         )
-        s.scalars[LOGGED] += 1
-    k = s.scalars[JOURNALLED]
+        s.scalars[LOG_LENGTH] += 1
+    k = s.scalars[JOURNAL_LENGTH]
     if k < len(s.journal):
         s.journal[k, ITEM], s.journal[k, OLD_NODE], s.journal[k, OLD_CARDS] = (
             item,
             s.node[item],
             s.cards[item],
         )
-        s.scalars[JOURNALLED] += 1
+        s.scalars[JOURNAL_LENGTH] += 1
     else:
         s.scalars[OVERFLOW] = 1
     set_node(s, item, node, cards)
@@ -248,34 +253,34 @@ def move(s: SearchArrays, item: int, node: int, cards: int) -> None:
 
 def undo(s: SearchArrays, length: int) -> None:
     """Revert the changes after the first `length` entries of the journal."""
-    for k in range(s.scalars[JOURNALLED] - 1, length - 1, -1):
+    for k in range(s.scalars[JOURNAL_LENGTH] - 1, length - 1, -1):
         set_node(s, s.journal[k, ITEM], s.journal[k, OLD_NODE], s.journal[k, OLD_CARDS])
-    s.scalars[JOURNALLED] = length
+    s.scalars[JOURNAL_LENGTH] = length
 
 
-def finish(s: SearchArrays, keep: bool) -> bool:
+def commit_or_undo(s: SearchArrays, keep: bool) -> bool:
     """Commit or revert all logged changes, and reset the weights; return whether they were kept."""
     keep = keep and s.scalars[OVERFLOW] == 0
-    for k in range(s.scalars[LOGGED]):
+    for k in range(s.scalars[LOG_LENGTH]):
         item = s.log[k, ITEM]
         if not keep and (s.node[item] != s.log[k, OLD_NODE] or s.cards[item] != s.log[k, OLD_CARDS]):
             set_node(s, item, s.log[k, OLD_NODE], s.log[k, OLD_CARDS])
         s.logged[item] = False
-    for k in range(s.scalars[WEIGHTED]):
+    for k in range(s.scalars[N_WEIGHTED]):
         s.is_weighted[s.weighted[k]] = False
-        for d in range(len(s.scale)):
-            s.weight[s.weighted[k], d] = s.scale[d]
-    s.scalars[LOGGED] = s.scalars[JOURNALLED] = s.scalars[WEIGHTED] = s.scalars[OVERFLOW] = 0
-    if s.scalars[OVERLOADED] == 0:
-        s.totals[OVERLOAD] = 0.0
+        for d in range(len(s.initial_penalty)):
+            s.overload_penalty[s.weighted[k], d] = s.initial_penalty[d]
+    s.scalars[LOG_LENGTH] = s.scalars[JOURNAL_LENGTH] = s.scalars[N_WEIGHTED] = s.scalars[OVERFLOW] = 0
+    if s.scalars[N_OVERLOADED] == 0:
+        s.totals[TOTAL_OVERLOAD] = 0.0
     return keep
 
 
-def set_limit(s: SearchArrays) -> None:
+def limit_to_current_cost(s: SearchArrays) -> None:
     """Make the current cost and footprint the limits."""
     s.totals[FOOTPRINT], s.totals[MAX_FOOTPRINT] = 0.0, 1e-9  # only differences matter
     for t in range(len(s.cost)):
-        s.limit[t] = s.cost[t]
+        s.cost_limit[t] = s.cost[t]
 
 
 def is_no_worse(s: SearchArrays, tier: int) -> bool:
@@ -283,7 +288,7 @@ def is_no_worse(s: SearchArrays, tier: int) -> bool:
     if not within_limit(s, tier):
         return False
     for t in range(1, tier + 1):
-        if s.cost[t] < s.limit[t]:
+        if s.cost[t] < s.cost_limit[t]:
             return True
     return bool(s.totals[FOOTPRINT] <= s.totals[MAX_FOOTPRINT])
 
@@ -293,9 +298,9 @@ def within_limit(s: SearchArrays, tier: int) -> bool:
 
     Fewer breaches of hard limits do not make up for a higher cost in a tier.
     """
-    if s.cost[HARD] > s.limit[HARD]:
+    if s.cost[HARD] > s.cost_limit[HARD]:
         return False
     for t in range(1, tier + 1):
-        if s.cost[t] != s.limit[t]:
-            return bool(s.cost[t] < s.limit[t])
+        if s.cost[t] != s.cost_limit[t]:
+            return bool(s.cost[t] < s.cost_limit[t])
     return True

@@ -12,16 +12,16 @@ from __future__ import annotations
 from typing import Final
 
 from .assignment import (
-    draw,
-    finish,
+    can_move_alone,
+    commit_or_undo,
     fits,
     is_allowed,
-    is_independent,
     is_no_worse,
+    limit_to_current_cost,
     list_head,
     move,
     node_list_index,
-    set_limit,
+    random_below,
     undo,
     within_limit,
 )
@@ -32,11 +32,11 @@ from .search_state import (
     GANG_KEY,
     HARD,
     ITEM,
-    JOURNALLED,
+    JOURNAL_LENGTH,
     KEY,
+    N_OVERLOADED,
     NONE,
     OLD_NODE,
-    OVERLOADED,
     PARENT,
     PRESENT,
     QUORUM,
@@ -75,11 +75,11 @@ _FAILED: Final = 1e308
 def _ejection_price(s: SearchArrays, item: int) -> float:
     """Return the cost of an item's absence as one number. Larger pods are harder to place again."""
     cls = s.item_class[item]
-    if s.scalars[RELOCATING] and s.home[item] == NONE:
+    if s.scalars[RELOCATING] and s.initial_node[item] == NONE:
         return float(1e-200 * s.size[cls])  # nearly free, since the chain will try other nodes for it
-    price = s.price[cls]
+    price = s.absence_price[cls]
     for k in range(s.budgets.start[cls], s.budgets.start[cls + 1]):
-        if s.home[item] != NONE and s.budget_left[s.budgets.values[k, 0]] < int(s.node[item] != NONE):
+        if s.initial_node[item] != NONE and s.budget_left[s.budgets.values[k, 0]] < int(s.node[item] != NONE):
             price += s.budget_price[s.budgets.values[k, 0]]
     return float(price)
 
@@ -87,7 +87,7 @@ def _ejection_price(s: SearchArrays, item: int) -> float:
 def _ejected_price(s: SearchArrays, checkpoint: int) -> float:
     """Return the price of the items that have left the plan since the journal had `checkpoint` entries."""
     price = 0.0
-    for k in range(checkpoint, s.scalars[JOURNALLED]):
+    for k in range(checkpoint, s.scalars[JOURNAL_LENGTH]):
         if s.journal[k, OLD_NODE] != NONE and s.node[s.journal[k, ITEM]] == NONE:
             price += _ejection_price(s, s.journal[k, ITEM])
     return price
@@ -97,7 +97,7 @@ def _may_eject(s: SearchArrays, item: int) -> bool:
     """Whether an item may leave: this chain has not placed it, and if it runs, it has a preemptor."""
     if not s.movable[item] or s.chain[item] == s.scalars[CHAIN]:
         return False
-    return s.home[item] == NONE or has_preemptor(s, item, top_priority(s, s.home[item]))
+    return s.initial_node[item] == NONE or has_preemptor(s, item, top_priority(s, s.initial_node[item]))
 
 
 def _cheapest_relief(s: SearchArrays, node: int) -> int:
@@ -108,10 +108,12 @@ def _cheapest_relief(s: SearchArrays, node: int) -> int:
         while item < len(s.node):
             relief = 0.0
             for d in range(s.free.shape[1]):
-                relief += s.scale[d] * min(s.load[item, d], max(-s.free[node, d], 0.0))
+                relief += s.initial_penalty[d] * min(s.load[item, d], max(-s.free[node, d], 0.0))
             if relief > 0:
-                ratio = _ejection_price(s, item) * (16 + draw(s, 8)) / relief  # with up to 44 % of noise
-                if not is_independent(s, item):
+                ratio = (
+                    _ejection_price(s, item) * (16 + random_below(s, 8)) / relief
+                )  # with up to 44 % of noise
+                if not can_move_alone(s, item):
                     ratio *= s.gangs[s.leaves[s.leaf[item], PARENT], PRESENT]
                 if ratio < best_ratio and _may_eject(s, item):
                     best, best_ratio = item, ratio
@@ -130,7 +132,7 @@ def _conflicting_item(s: SearchArrays, counter: int, node: int) -> int:
             item = s.next[item]
     key, first = s.counters[counter, KEY], s.counter_items.start[counter]
     count = s.counter_items.start[counter + 1] - first
-    start = draw(s, count)
+    start = random_below(s, count)
     for k in range(min(count, 256)):
         item = s.counter_items.values[first + (start + k) % count]
         if (
@@ -156,7 +158,7 @@ def _force(s: SearchArrays, item: int, node: int) -> bool:
         remove(s, other)
     move(s, item, node, 0)
     s.chain[item] = s.scalars[CHAIN]
-    while s.exceeded[node]:
+    while s.n_exceeded[node]:
         other = _cheapest_relief(s, node)
         if other == NONE:
             return False
@@ -191,23 +193,23 @@ def _bring_supporters(s: SearchArrays, item: int, node: int) -> bool:
 
 def _displace(s: SearchArrays, item: int, node: int) -> bool:
     """Put an absent item on a node and change others until all rules hold; the caller undoes a failure."""
-    checkpoint, breaches = s.scalars[JOURNALLED], s.cost[HARD]
+    checkpoint, breaches = s.scalars[JOURNAL_LENGTH], s.cost[HARD]
     if not (_bring_supporters(s, item, node) and _force(s, item, node)):
         return False
     # Put back the victims that fit after all. Each of the others needs a preemptor.
-    for k in range(s.scalars[JOURNALLED] - 1, checkpoint - 1, -1):
+    for k in range(s.scalars[JOURNAL_LENGTH] - 1, checkpoint - 1, -1):
         other = s.journal[k, ITEM]
-        evicted = s.home[other] != NONE and s.node[other] == NONE and not try_restore(s, other)
-        if evicted and not has_preemptor(s, other, top_priority(s, s.home[other])):
+        evicted = s.initial_node[other] != NONE and s.node[other] == NONE and not try_restore(s, other)
+        if evicted and not has_preemptor(s, other, top_priority(s, s.initial_node[other])):
             return False
     return bool(s.cost[HARD] <= breaches)
 
 
 def _try_place(s: SearchArrays, item: int, node: int, cards: int) -> bool:
     """Put an item on a node, unless that breaches a hard limit or overloads the node."""
-    checkpoint, breaches, overloaded = s.scalars[JOURNALLED], s.cost[HARD], s.scalars[OVERLOADED]
+    checkpoint, breaches, overloaded = s.scalars[JOURNAL_LENGTH], s.cost[HARD], s.scalars[N_OVERLOADED]
     move(s, item, node, cards)
-    if s.cost[HARD] > breaches or s.scalars[OVERLOADED] > overloaded:
+    if s.cost[HARD] > breaches or s.scalars[N_OVERLOADED] > overloaded:
         undo(s, checkpoint)
         return False
     s.chain[item] = s.scalars[CHAIN]
@@ -225,7 +227,7 @@ def _best_fit(s: SearchArrays, item: int, nodes: int, tier: int) -> int:
     """Return the node with the least capacity left, among the first few of a list that fit an item."""
     cls, first = s.item_class[item], s.node_lists.start[nodes]
     count = s.node_lists.start[nodes + 1] - first
-    best, best_slack, start, compared = NONE, _FAILED, draw(s, count), 0
+    best, best_slack, start, compared = NONE, _FAILED, random_below(s, count), 0
     for k in range(count):
         node = s.node_lists.values[first + start + k - count * (start + k >= count)]
         s.scalars[STEPS] += k & 255 == 255  # 256 nodes count as one step
@@ -233,7 +235,7 @@ def _best_fit(s: SearchArrays, item: int, nodes: int, tier: int) -> int:
             continue
         slack = 0.0
         for d in range(s.first_card):
-            slack += (s.scale[d] * (s.free[node, d] - s.demand[cls, d])) ** 2
+            slack += (s.initial_penalty[d] * (s.free[node, d] - s.demand[cls, d])) ** 2
         better = slack < best_slack and blocking_counter(s, cls, NONE, node, NONE, tier) == NONE
         if better and (s.evictions[node] == 0 or _needs_no_preemptor(s, item, node)):
             best, best_slack = node, slack
@@ -264,12 +266,12 @@ def _place_pod(s: SearchArrays, item: int, nodes: int, eject: bool, tier: int) -
     node = _best_fit(s, item, nodes, tier)
     if node != NONE and _try_place(s, item, node, 0):
         return True
-    first, checkpoint = s.node_lists.start[nodes], s.scalars[JOURNALLED]
+    first, checkpoint = s.node_lists.start[nodes], s.scalars[JOURNAL_LENGTH]
     count = s.node_lists.start[nodes + 1] - first
-    best, best_price, best_seed, start, compared = NONE, _FAILED, 0, draw(s, count), 0
+    best, best_price, best_seed, start, compared = NONE, _FAILED, 0, random_below(s, count), 0
     for k in range(min(count, 8 * _MAX_FULL_NODES) if eject else 0):
         node = s.node_lists.values[
-            first + ((start + k) % count if count <= 8 * _MAX_FULL_NODES else draw(s, count))
+            first + ((start + k) % count if count <= 8 * _MAX_FULL_NODES else random_below(s, count))
         ]
         if compared < _MAX_FULL_NODES and is_allowed(s, item, node):
             seed, compared = s.scalars[SEED], compared + 1
@@ -307,7 +309,7 @@ def _place_leaf(s: SearchArrays, leaf: int, nodes: int, eject: bool) -> bool:
 def _place_tree(s: SearchArrays, gang: int, nodes: int, eject: bool) -> bool:
     """Place each pod group of a gang within a list of nodes, in the first of its domains that takes it."""
     for leaf in range(s.gangs[gang, PARENT], s.gangs[gang + 1, PARENT]):
-        key, checkpoint, placed = s.leaves[leaf, GANG_KEY], s.scalars[JOURNALLED], False
+        key, checkpoint, placed = s.leaves[leaf, GANG_KEY], s.scalars[JOURNAL_LENGTH], False
         if key == s.gangs[gang, GANG_KEY] or key == 0:
             placed = _place_leaf(s, leaf, nodes, eject)
         else:
@@ -321,12 +323,12 @@ def _place_tree(s: SearchArrays, gang: int, nodes: int, eject: bool) -> bool:
             for attempt in range(2 * _MAX_DOMAINS + _MAX_DOMAINS * eject):
                 ejecting = attempt >= 2 * _MAX_DOMAINS
                 node = (
-                    s.node_lists.values[first + draw(s, count)]
+                    s.node_lists.values[first + random_below(s, count)]
                     if ejecting
                     else _best_fit(s, leader, within, 0)
                 )
                 if node != NONE and s.domain[key, node] >= 0:
-                    placed = _place_leaf(s, leaf, s.first_list[key] + s.domain[key, node], ejecting)
+                    placed = _place_leaf(s, leaf, s.first_domain_list[key] + s.domain[key, node], ejecting)
                     if placed:
                         break
                     undo(s, checkpoint)
@@ -339,23 +341,27 @@ def _free_capacity(s: SearchArrays, nodes: int) -> float:
     total = 0.0
     for k in range(s.node_lists.start[nodes], s.node_lists.start[nodes + 1]):
         for d in range(s.first_card):
-            total += s.scale[d] * s.free[s.node_lists.values[k], d]
+            total += s.initial_penalty[d] * s.free[s.node_lists.values[k], d]
     return total
 
 
 def _place_gang(s: SearchArrays, item: int, eject: bool) -> bool:
     """Place an absent gang in the tightest of a few domains that fit it, or else in the cheapest full one."""
-    gang, checkpoint = s.leaves[s.leaf[item], PARENT], s.scalars[JOURNALLED]
+    gang, checkpoint = s.leaves[s.leaf[item], PARENT], s.scalars[JOURNAL_LENGTH]
     key = s.gangs[gang, GANG_KEY]
-    count = s.first_list[key + 1] - s.first_list[key] if key else 1
+    count = s.first_domain_list[key + 1] - s.first_domain_list[key] if key else 1
     best, best_score, best_seed, ejecting = NONE, _FAILED, 0, False
     # Phase 0 ejects nothing, and prefers the domain that takes the most pods. Phase 1 follows if it fails.
     for phase in range(1 + eject):
         if best_score < _FAILED:
             break
-        start, compared, ejecting = draw(s, count), 0, phase == 1
+        start, compared, ejecting = random_below(s, count), 0, phase == 1
         for k in range(count):
-            nodes = s.first_list[key] + (draw(s, count) if ejecting else (start + k) % count) if key else NONE
+            nodes = (
+                s.first_domain_list[key] + (random_below(s, count) if ejecting else (start + k) % count)
+                if key
+                else NONE
+            )
             seed = s.scalars[SEED]
             if _place_tree(s, gang, nodes, ejecting):
                 score = _ejected_price(s, checkpoint) if ejecting or not key else _free_capacity(s, nodes)
@@ -379,11 +385,11 @@ def _return_victim(s: SearchArrays, victim: int, eject: bool) -> bool:
     """Put a victim back with its gang, ejecting new pods and other victims if allowed."""
     if try_restore(s, victim) or not eject:
         return bool(s.node[victim] != NONE)
-    checkpoint = s.scalars[JOURNALLED]
+    checkpoint = s.scalars[JOURNAL_LENGTH]
     first, end = (0, 1) if s.leaf[victim] == NONE else gang_items(s, victim)
     for k in range(first, end):
         member = victim if s.leaf[victim] == NONE else s.leaf_items.values[k]
-        if not _displace(s, member, s.home[member]):
+        if not _displace(s, member, s.initial_node[member]):
             undo(s, checkpoint)
             return False
     return True
@@ -394,9 +400,9 @@ def place(s: SearchArrays, item: int, eject: bool, tier: int) -> bool:
 
     Soft counters down to a tier are treated as hard while looking for a fitting node.
     """
-    if s.away_class[item] == NONE:
+    if s.class_when_moved[item] == NONE:
         return _return_victim(s, item, eject)
-    if not is_independent(s, item):
+    if not can_move_alone(s, item):
         return _place_gang(s, item, eject)
     return _place_pod(s, item, node_list_index(s, item), eject, tier)
 
@@ -405,56 +411,56 @@ def _refill(s: SearchArrays, node: int, tier: int) -> None:
     """Use the capacity that a chain has freed on a node."""
     reprieve(s, node)
     for k in range(_REFILLS):
-        group = tier if k else draw(s, tier + 1)
-        if s.absent[group]:
-            item = s.peers[s.peer_start[group] + draw(s, s.absent[group])]
-            if s.home[item] != NONE or not s.movable[item]:
+        group = tier if k else random_below(s, tier + 1)
+        if s.n_absent[group]:
+            item = s.peers[s.peer_start[group] + random_below(s, s.n_absent[group])]
+            if s.initial_node[item] != NONE or not s.movable[item]:
                 continue
-            if is_independent(s, item):
+            if can_move_alone(s, item):
                 try_node(s, item, node, 0)
             elif s.gangs[s.leaves[s.leaf[item], PARENT], GANG_KEY] and fits(s, s.item_class[item], node):
-                gang, checkpoint = s.leaves[s.leaf[item], PARENT], s.scalars[JOURNALLED]
+                gang, checkpoint = s.leaves[s.leaf[item], PARENT], s.scalars[JOURNAL_LENGTH]
                 key = s.gangs[gang, GANG_KEY]
                 if s.domain[key, node] < 0 or not _place_tree(
-                    s, gang, s.first_list[key] + s.domain[key, node], False
+                    s, gang, s.first_domain_list[key] + s.domain[key, node], False
                 ):
                     undo(s, checkpoint)
 
 
 def run_chain(s: SearchArrays, item: int, tier: int) -> bool:
     """Insert an absent item or relocate a placed one; keep the result unless it is worse down to a tier."""
-    set_limit(s)
+    limit_to_current_cost(s)
     s.scalars[CHAIN] += 1
-    s.scalars[RELOCATING], depth = draw(s, 2), draw(s, _MAX_DEPTH + 1)
+    s.scalars[RELOCATING], depth = random_below(s, 2), random_below(s, _MAX_DEPTH + 1)
     if s.node[item] != NONE:  # a relocation: first free the item's node
         remove(s, item)
-        for k in range(s.scalars[JOURNALLED]):
+        for k in range(s.scalars[JOURNAL_LENGTH]):
             reprieve(s, s.journal[k, OLD_NODE])
-        if draw(s, 2) and s.leaf[item] != NONE:
+        if random_below(s, 2) and s.leaf[item] != NONE:
             _refill(s, s.journal[0, OLD_NODE], tier)
-    start = s.scalars[JOURNALLED]
+    start = s.scalars[JOURNAL_LENGTH]
     if s.node[item] == NONE and not place(s, item, True, tier) and start == 0:
-        return finish(s, False)
+        return commit_or_undo(s, False)
     # Place the ejected pending pods in turn. The journal is the queue, and grows with each further ejection.
     k, failed_class = start, NONE
-    while k < s.scalars[JOURNALLED]:
+    while k < s.scalars[JOURNAL_LENGTH]:
         other = s.journal[k, ITEM]
         if (
             s.node[other] == NONE
-            and s.home[other] == NONE
+            and s.initial_node[other] == NONE
             and not s.parked[other]
             and s.item_class[other] != failed_class
         ):
             s.scalars[RELOCATING] &= depth > 1
-            checkpoint = s.scalars[JOURNALLED]
+            checkpoint = s.scalars[JOURNAL_LENGTH]
             if not place(s, other, depth > 0, tier):
                 failed_class = s.item_class[other]
-            depth -= s.scalars[JOURNALLED] > checkpoint + 1  # only placements of several changes count
+            depth -= s.scalars[JOURNAL_LENGTH] > checkpoint + 1  # only placements of several changes count
         k += 1
     # Refill the nodes that an item has left.
-    for k in range(s.scalars[JOURNALLED]):
+    for k in range(s.scalars[JOURNAL_LENGTH]):
         if s.journal[k, OLD_NODE] != NONE and s.journal[k, OLD_NODE] != s.node[s.journal[k, ITEM]]:
             _refill(s, s.journal[k, OLD_NODE], tier)
     if within_limit(s, tier):
         enforce_all_preemptors(s)
-    return finish(s, s.scalars[OVERLOADED] == 0 and is_no_worse(s, tier))
+    return commit_or_undo(s, s.scalars[N_OVERLOADED] == 0 and is_no_worse(s, tier))

@@ -17,7 +17,7 @@ from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
-from ..work import metered
+from ..work import is_metering
 from . import (
     assignment,
     chains,
@@ -61,7 +61,7 @@ def load_kernel(module: ModuleType, deadline: Deadline, *, optional: bool = Fals
 
     A missing kernel is compiled for later, unless it is `optional`.
     """
-    if metered():  # the result must not depend on what was loaded before
+    if is_metering():  # the result must not depend on what was loaded before
         return _load(module, compiling=True) if deadline.remaining >= _MIN_SECONDS_TO_LOAD else None
     if module.__name__ in _loaded or deadline.remaining < _MIN_SECONDS_TO_LOAD:
         return _loaded.get(module.__name__)

@@ -86,7 +86,7 @@ def _recount(s: SearchArrays, counter: int) -> int:
     return excess
 
 
-def count(s: SearchArrays, counter: int, node: int, matching: int, carriers: int) -> None:
+def add_to_counter(s: SearchArrays, counter: int, node: int, matching: int, carriers: int) -> None:
     """Add at most one matching pod and one carrier on a node; negative numbers remove them."""
     domain = s.domain[s.counters[counter, KEY], node]
     if domain < 0:
@@ -113,18 +113,24 @@ def count(s: SearchArrays, counter: int, node: int, matching: int, carriers: int
 
 def count_class(s: SearchArrays, cls: int, node: int, sign: int) -> None:
     """Add one pod of a class to all of its counters (1), or remove it (-1)."""
-    for k in range(s.links.start[cls], s.links.start[cls + 1]):
-        count(s, s.links.values[k, 0], node, sign * s.links.values[k, 1], sign * s.links.values[k, 2])
+    for k in range(s.counters_of_class.start[cls], s.counters_of_class.start[cls + 1]):
+        add_to_counter(
+            s,
+            s.counters_of_class.values[k, 0],
+            node,
+            sign * s.counters_of_class.values[k, 1],
+            sign * s.counters_of_class.values[k, 2],
+        )
 
 
 def is_linked(s: SearchArrays, cls: int, counter: int) -> bool:
     """Whether a class matches or carries a counter, by binary search in the class's sorted links."""
-    low, high = s.links.start[cls], s.links.start[cls + 1]
+    low, high = s.counters_of_class.start[cls], s.counters_of_class.start[cls + 1]
     while low < high:
         middle = (low + high) >> 1
-        if s.links.values[middle, 0] == counter:
+        if s.counters_of_class.values[middle, 0] == counter:
             return True
-        if s.links.values[middle, 0] < counter:
+        if s.counters_of_class.values[middle, 0] < counter:
             low = middle + 1
         else:
             high = middle
@@ -137,8 +143,8 @@ def blocking_counter(s: SearchArrays, cls: int, source: int, node: int, leaving:
     The pod comes from the node `source`, which may be `NONE`. Counters of tiers after `tier` are skipped, and
     so are those of the class `leaving`, since a pod of that class is about to leave the node.
     """
-    for k in range(s.links.start[cls], s.links.start[cls + 1]):
-        counter = s.links.values[k, 0]
+    for k in range(s.counters_of_class.start[cls], s.counters_of_class.start[cls + 1]):
+        counter = s.counters_of_class.values[k, 0]
         domain = s.domain[s.counters[counter, KEY], node]
         if domain < 0 or s.counters[counter, TIER] > tier:
             continue
@@ -149,7 +155,12 @@ def blocking_counter(s: SearchArrays, cls: int, source: int, node: int, leaving:
         if s.counters[counter, RULE] == COLOCATION:
             blocks = matching == 0 and s.counters[counter, OCCUPIED] > 0
         else:
-            excess = excess_of(s, counter, matching + s.links.values[k, 1], carriers + s.links.values[k, 2])
+            excess = excess_of(
+                s,
+                counter,
+                matching + s.counters_of_class.values[k, 1],
+                carriers + s.counters_of_class.values[k, 2],
+            )
             blocks = excess > excess_of(s, counter, matching, carriers)
         if blocks and (leaving == NONE or not is_linked(s, leaving, counter)):
             return int(counter)

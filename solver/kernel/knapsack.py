@@ -16,16 +16,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from .master import cheapest_column, draw, enter_column, variable_price
+from .master import cheapest_column, enter_column, random_below, variable_price
 from .master_state import BEST_LENGTH, NEW_COLUMNS, SEARCHES, WORK, MasterArrays
 from .node_rules import (
     UNAVAILABLE,
+    add_fixed_to_rules,
+    add_to_rules,
     best_preemptor,
-    count_fixed,
-    count_rules,
     max_copies,
-    missing_priority,
     needs_supporter,
+    required_preemptor_priority,
 )
 from .search_state import NO_PRIORITY, NONE
 
@@ -86,8 +86,8 @@ def _collect_items(m: MasterArrays, node_type: int) -> tuple[int, float]:
 def _count_item(m: MasterArrays, item: int, node_type: int, copies: int) -> bool:
     """Add copies of an item to the node's ceilings, or remove them; return whether those hold."""
     variable, bundled = m.items[item, _VARIABLE], m.items[item, _BUNDLED]
-    valid = count_rules(m, variable, node_type, copies * max(bundled, 1))
-    return count_rules(m, m.supporter[variable], node_type, copies) and valid if bundled else valid
+    valid = add_to_rules(m, variable, node_type, copies * max(bundled, 1))
+    return add_to_rules(m, m.supporter[variable], node_type, copies) and valid if bundled else valid
 
 
 def _sort_items(m: MasterArrays, count: int) -> None:
@@ -261,9 +261,9 @@ def _drop_dominated(m: MasterArrays, count: int, work: int) -> int:
 
 def _sample_items(m: MasterArrays, count: int) -> int:
     """Keep a sample of the pending pods in `order`. A search among many never gets beyond the first few."""
-    n_retained, size = 0, _SAMPLE << draw(m, 3)
+    n_retained, size = 0, _SAMPLE << random_below(m, 3)
     for k in range(count):
-        if m.items[m.order[k], _VARIABLE] >= m.n_pending or draw(m, count) < size:
+        if m.items[m.order[k], _VARIABLE] >= m.n_pending or random_below(m, count) < size:
             m.order[n_retained], n_retained = m.order[k], n_retained + 1
     return n_retained
 
@@ -375,7 +375,7 @@ def _record(m: MasterArrays, node_type: int, depth: int, profit: float, best: fl
         variable, bundled = m.items[m.order[position], _VARIABLE], m.items[m.order[position], _BUNDLED]
         for k in range(bundled + 1):
             m.candidate[length], length = m.supporter[variable] if k == bundled > 0 else variable, length + 1
-    priority = missing_priority(m, node_type, length)
+    priority = required_preemptor_priority(m, node_type, length)
     if priority != NO_PRIORITY:
         preemptor = best_preemptor(m, node_type, length, priority)
         profit += UNAVAILABLE if preemptor == NONE else m.profit[preemptor]
@@ -534,7 +534,7 @@ def price_node(m: MasterArrays, node_type: int, work: int, bounding: bool) -> No
 
     Without `bounding`, only a sample of the pods is searched, so the new `block_cost` is no valid bound.
     """
-    count_fixed(m, node_type, 1)
+    add_fixed_to_rules(m, node_type, 1)
     count, base = _collect_items(m, node_type)
     known_profit, m.scalars[BEST_LENGTH] = base - m.block_cost[node_type], 0
     _round_capacity(m, node_type, count)
@@ -552,7 +552,7 @@ def price_node(m: MasterArrays, node_type: int, work: int, bounding: bool) -> No
     elif bounding and unrestricted > best * (1 + _ROUNDING):  # dominance ignores the preemptor rule
         bound, candidates = unrestricted, _list_candidates(m, count, best)[0]
         best, _, optimal = _branch(m, node_type, candidates, capacity, best, work, False)
-    count_fixed(m, node_type, -1)
+    add_fixed_to_rules(m, node_type, -1)
     if best > known_profit + _ROUNDING * abs(known_profit):
         _add_column(m, node_type)
     m.block_gap[node_type] = 0.0 if optimal else max(bound - best, 0.0)
@@ -574,10 +574,10 @@ def price_pods(m: MasterArrays, node_types: IntVector) -> None:
     """
     for variable in range(m.n_pending):
         m.items[variable, _BEST_NODE_TYPE], m.item_values[variable, _PROFIT] = -1, m.block_cost[variable]
-    start = draw(m, len(node_types))  # ties then go to different nodes
+    start = random_below(m, len(node_types))  # ties then go to different nodes
     for k in range(len(node_types)):
         node_type, attracted, attraction = node_types[(start + k) % len(node_types)], -1, 0.0
-        count_fixed(m, node_type, 1)
+        add_fixed_to_rules(m, node_type, 1)
         for variable in range(m.n_pending):
             if m.upper[variable] and m.allowed[m.region[variable], node_type]:
                 cost = variable_price(m, variable, node_type)
@@ -585,11 +585,11 @@ def price_pods(m: MasterArrays, node_types: IntVector) -> None:
                 if gain > 0 and max_copies(m, variable, node_type) > 0:
                     if cost < m.block_cost[variable]:
                         m.block_cost[variable], m.items[variable, _BEST_NODE_TYPE] = cost, node_type
-                    gain = (gain - m.tolerance) * (1 + draw(m, 64))
+                    gain = (gain - m.tolerance) * (1 + random_below(m, 64))
                     if gain > attraction:
                         attracted, attraction = variable, gain
                 m.scalars[WORK] += 5
-        count_fixed(m, node_type, -1)
+        add_fixed_to_rules(m, node_type, -1)
         if attracted >= 0:
             _add_pod_column(m, attracted, node_type)
     for variable in range(m.n_pending):

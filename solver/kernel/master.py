@@ -14,7 +14,7 @@ from __future__ import annotations
 from .master_state import MASTER_SEED, WORK, MasterArrays
 
 
-def draw(m: MasterArrays, count: int) -> int:
+def random_below(m: MasterArrays, count: int) -> int:
     """Draw a random integer below `count`, with a linear congruential generator."""
     m.scalars[MASTER_SEED] = (m.scalars[MASTER_SEED] * 1_664_525 + 1_013_904_223) & 0xFFFF_FFFF
     return int(m.scalars[MASTER_SEED] * count >> 32)
@@ -58,7 +58,7 @@ def expand_columns(m: MasterArrays) -> None:
 
 def _dual(m: MasterArrays, row: int) -> float:
     """Return a row's dual value, clipped to its valid range."""
-    return float(min(max(m.dual[row], 0.0), m.max_dual[row]))
+    return float(min(max(m.unclipped_dual[row], 0.0), m.max_dual[row]))
 
 
 def _column_cost(m: MasterArrays, column: int) -> float:
@@ -71,7 +71,7 @@ def _column_cost(m: MasterArrays, column: int) -> float:
 def _add_weight(m: MasterArrays, column: int, amount: float) -> None:
     m.weight[column] += amount
     for k in range(m.entry_start[column], m.entry_start[column + 1]):
-        m.dual[m.entry_row[k]] += m.penalty[m.entry_row[k]] * m.entry_value[k] * amount
+        m.unclipped_dual[m.entry_row[k]] += m.penalty[m.entry_row[k]] * m.entry_value[k] * amount
 
 
 def _curvature(m: MasterArrays, column: int, other: int) -> float:
@@ -95,7 +95,7 @@ def _balance_block(m: MasterArrays, block: int) -> None:
     if count < 2:
         return
     # The pivot is the first column with weight from a random start. The indices wrap around the block.
-    start, pivot = draw(m, count), first
+    start, pivot = random_below(m, count), first
     for k in range(count):
         pivot = first + start + k - count * (start + k >= count)
         if m.weight[pivot] > 0:
@@ -111,7 +111,7 @@ def _balance_block(m: MasterArrays, block: int) -> None:
             amount = min(max(amount, -m.weight[column]), m.weight[pivot])
             _add_weight(m, column, amount)
             _add_weight(m, pivot, -amount)
-            if m.weight[pivot] <= 0 or (m.weight[column] > 0 and draw(m, 2)):
+            if m.weight[pivot] <= 0 or (m.weight[column] > 0 and random_below(m, 2)):
                 pivot = column
             pivot_cost = _column_cost(m, pivot)
 
@@ -121,7 +121,7 @@ def _add_value(m: MasterArrays, variable: int, amount: float) -> None:
     for term in range(m.terms.start[variable], m.terms.start[variable + 1]):
         row = row_of(m, term, m.node_type[variable])
         if row >= 0:
-            m.dual[row] += m.penalty[row] * m.coefficients[term] * amount
+            m.unclipped_dual[row] += m.penalty[row] * m.coefficients[term] * amount
 
 
 def _balance_variable(m: MasterArrays, variable: int) -> None:
@@ -138,7 +138,7 @@ def _balance_variable(m: MasterArrays, variable: int) -> None:
 
 
 def add_activities(m: MasterArrays) -> None:
-    """Add the penalties times the rows' activities to `dual`."""
+    """Add the penalties times the rows' activities to `unclipped_dual`."""
     for column in range(len(m.weight)):
         weight, m.weight[column] = m.weight[column], 0.0  # `_add_weight` restores it
         _add_weight(m, column, weight)
@@ -150,7 +150,7 @@ def add_activities(m: MasterArrays) -> None:
 def _stride(m: MasterArrays, count: int) -> int:
     """Draw a step size that is coprime to `count`, so that it visits all of `count` positions."""
     while True:
-        stride = 1 + draw(m, count)
+        stride = 1 + random_below(m, count)
         a, b = stride, count
         while b:
             a, b = b, a % b
@@ -163,18 +163,18 @@ def sweep(m: MasterArrays, sweeps: int) -> None:
     blocks = len(m.block_start) - 1
     count = blocks + len(m.free_variables)
     for _ in range(sweeps):
-        position, stride = draw(m, count), _stride(m, count)
+        position, stride = random_below(m, count), _stride(m, count)
         for _ in range(count):
             position += stride - count * (position + stride >= count)
             if position < blocks:
                 _balance_block(m, position)
             else:
                 _balance_variable(m, m.free_variables[position - blocks])
-        for row in range(len(m.dual)):
+        for row in range(len(m.unclipped_dual)):
             multiplier = _dual(m, row)
-            m.dual[row] += multiplier - m.multiplier[row]
+            m.unclipped_dual[row] += multiplier - m.multiplier[row]
             m.multiplier[row] = multiplier
-    m.scalars[WORK] += sweeps * (2 * m.entry_start[len(m.weight)] + 10 * count + len(m.dual))
+    m.scalars[WORK] += sweeps * (2 * m.entry_start[len(m.weight)] + 10 * count + len(m.unclipped_dual))
 
 
 def cheapest_column(m: MasterArrays, block: int) -> None:
@@ -199,7 +199,7 @@ def _add_to_direction(m: MasterArrays, row: int, amount: float, n_touched: int) 
 
 
 def enter_column(m: MasterArrays, new: int) -> None:
-    """Shift weight to a new column from the earlier ones of its block, and update `dual` and `price`."""
+    """Shift weight to a new column from the earlier ones of its block, and update the dual values."""
     block, n_touched, block_weight = m.new_block[new], 0, 0.0
     for column in range(m.block_start[block], m.block_start[block + 1]):
         block_weight += m.weight[column]
@@ -219,7 +219,7 @@ def enter_column(m: MasterArrays, new: int) -> None:
         curvature += m.penalty[row] * m.row_scratch[row] ** 2
     step = min(max(-slope / curvature, 0.0), 1.0)
     for row in m.touched[:n_touched]:
-        m.dual[row] += step * m.penalty[row] * m.row_scratch[row]
+        m.unclipped_dual[row] += step * m.penalty[row] * m.row_scratch[row]
         m.price[row], m.row_scratch[row] = _dual(m, row), 0.0
     for column in range(m.block_start[block], m.block_start[block + 1]):
         m.weight[column] *= 1 - step

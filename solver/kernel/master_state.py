@@ -56,13 +56,15 @@ class MasterArrays(NamedTuple):
     fixed_counts: RowLists  # by node type: (rule, matching pods that stay)
     priority: IntVector  # [J]: as a preemptor; for a victim, the lowest that its node's preemptor may have
     supporter: IntVector  # [J]: the only pending variable that satisfies a pod's affinity by node, or NONE
-    supported_region: IntVector  # [J]: the row of `allowed` with the nodes on which it needs no supporter
+    region_without_supporter: (
+        IntVector  # [J]: the row of `allowed` with the nodes on which it needs no supporter
+    )
 
     # The master problem: its dual values, free variables and columns.
     penalty: FloatVector  # float[R]: 0 keeps a row's dual value constant
     max_dual: FloatVector  # float[R]
     multiplier: FloatVector  # float[R]
-    dual: FloatVector  # float[R]: multiplier + penalty * (activity - limit), before clipping
+    unclipped_dual: FloatVector  # float[R]: multiplier + penalty * (activity - limit), before clipping
     price: FloatVector  # float[R]: the dual values that pricing uses
     free_variables: IntVector  # the variables that belong to no block
     value: FloatVector  # float[J]: the values of the free variables

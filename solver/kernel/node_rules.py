@@ -23,7 +23,7 @@ _RULE, _MATCHES, _CARRIES = range(3)
 _MATCHING, _CARRIERS = range(2)
 
 
-def count_rules(m: MasterArrays, variable: int, node_type: int, sign: int) -> bool:
+def add_to_rules(m: MasterArrays, variable: int, node_type: int, sign: int) -> bool:
     """Add `sign` pods of a variable to the node's ceilings; return whether the variable's ceilings hold.
 
     A negative `sign` removes pods.
@@ -40,14 +40,14 @@ def count_rules(m: MasterArrays, variable: int, node_type: int, sign: int) -> bo
     return bool(valid)
 
 
-def count_fixed(m: MasterArrays, node_type: int, sign: int) -> None:
+def add_fixed_to_rules(m: MasterArrays, node_type: int, sign: int) -> None:
     """Add the pods that run on a node in every plan to its ceilings (1), or remove them (-1)."""
     for k in range(m.fixed_counts.start[node_type], m.fixed_counts.start[node_type + 1]):
         m.rule_counts[m.fixed_counts.values[k, 0], _MATCHING] += sign * m.fixed_counts.values[k, 1]
 
 
 def max_copies(m: MasterArrays, variable: int, node_type: int) -> int:
-    """Return how many pods of a variable fit a node with no other new pod. Call `count_fixed` first."""
+    """Return how many pods of a variable fit alone on a node. Call `add_fixed_to_rules` first."""
     copies = m.upper[variable]
     for d in range(m.demand.shape[1]):
         if m.demand[variable, d] * copies > m.capacity[node_type, d]:
@@ -62,7 +62,9 @@ def max_copies(m: MasterArrays, variable: int, node_type: int) -> int:
 
 def needs_supporter(m: MasterArrays, variable: int, node_type: int) -> bool:
     """Whether a pod's affinity holds on a node only if a pending pod, its *supporter*, goes there too."""
-    return bool(m.supporter[variable] != NONE and not m.allowed[m.supported_region[variable], node_type])
+    return bool(
+        m.supporter[variable] != NONE and not m.allowed[m.region_without_supporter[variable], node_type]
+    )
 
 
 def _count_candidate(m: MasterArrays, length: int, sign: int) -> None:
@@ -70,7 +72,7 @@ def _count_candidate(m: MasterArrays, length: int, sign: int) -> None:
         m.in_pattern[variable] += sign
 
 
-def missing_priority(m: MasterArrays, node_type: int, length: int) -> int:
+def required_preemptor_priority(m: MasterArrays, node_type: int, length: int) -> int:
     """Return the priority of a preemptor that the pattern in `candidate` still needs, or `NO_PRIORITY`.
 
     A victim whose eviction costs nothing is never in the pattern, although it could often stay. Such victims
@@ -98,8 +100,8 @@ def best_preemptor(m: MasterArrays, node_type: int, length: int, priority: int) 
     best, best_profit = NONE, UNAVAILABLE
     for variable in range(m.n_pending):
         if m.priority[variable] >= priority and m.profit[variable] > best_profit:
-            fits = count_rules(m, variable, node_type, 1)
-            count_rules(m, variable, node_type, -1)
+            fits = add_to_rules(m, variable, node_type, 1)
+            add_to_rules(m, variable, node_type, -1)
             for d in range(len(m.spare)):
                 fits &= m.demand[variable, d] <= m.spare[d]
             if fits:

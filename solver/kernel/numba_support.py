@@ -30,7 +30,7 @@ from .master_state import MasterArrays
 from .relaxation import run_task as relaxation_task
 from .search import run_task as search_task
 from .search_state import SearchArrays
-from .tables import EMPTY
+from .tables import EMPTY_VALUE_BY_TYPE
 
 # Inlining these is worth its compile time.
 _INLINED: Final = frozenset({"draw", "class_on", "overload_change", "fits", "is_allowed", "row_of", "_dual"})
@@ -125,9 +125,9 @@ def _type_of(annotation: str) -> Any:
         return types.BaseTuple.from_types([_type_of(name) for name in annotation[6:-1].split(", ")])
     for arrays in (SearchArrays, MasterArrays):
         if annotation == arrays.__name__:
-            fields = (EMPTY[field.__forward_arg__] for field in arrays.__annotations__.values())
+            fields = (EMPTY_VALUE_BY_TYPE[field.__forward_arg__] for field in arrays.__annotations__.values())
             return Reference(typeof(arrays(*fields)))
-    return typeof({**EMPTY, "None": None}[annotation])
+    return typeof({**EMPTY_VALUE_BY_TYPE, "None": None}[annotation])
 
 
 @cache

@@ -10,31 +10,31 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from .assignment import (
-    draw,
-    finish,
+    can_move_alone,
+    commit_or_undo,
     is_allowed,
-    is_independent,
-    set_limit,
+    limit_to_current_cost,
+    random_below,
     set_node,
     undo,
     within_limit,
 )
 from .chains import place, run_chain, try_node
-from .counters import count
+from .counters import add_to_counter
 from .repair import insert, repair, replace
 from .search_state import (
     CHAIN,
     HARD,
+    N_OVERLOADED,
     NONE,
-    OVERLOAD,
-    OVERLOADED,
     PARENT,
     PRESENT,
     QUORUM,
     STEPS,
+    TOTAL_OVERLOAD,
     SearchArrays,
 )
-from .victims import enforce_all_preemptors, enforce_preemptors, gang_items, remove, restore
+from .victims import enforce_all_preemptors, gang_items, remove, restore, restore_unjustified_victims
 
 if TYPE_CHECKING:
     from .tables import IntVector
@@ -49,7 +49,7 @@ _RELOCATION_EIGHTHS: Final = 3
 def _count_fixed_pods(s: SearchArrays, pairs: IntVector) -> int:
     """Count the pods that run in every plan; `pairs` alternates a counter and a node."""
     for k in range(0, len(pairs), 2):
-        count(s, pairs[k], pairs[k + 1], 1, 0)
+        add_to_counter(s, pairs[k], pairs[k + 1], 1, 0)
     return 0
 
 
@@ -58,20 +58,20 @@ def _assign(s: SearchArrays, items: IntVector) -> int:
     for item in items:
         if s.node[item] != s.target[item, 0] or s.cards[item] != s.target[item, 1]:
             set_node(s, item, s.target[item, 0], s.target[item, 1])
-    return int(finish(s, True))
+    return int(commit_or_undo(s, True))
 
 
 def _park(s: SearchArrays, items: IntVector, tier: int) -> int:
     """Take out the items whose absence costs nothing down to a tier; return how many were taken out."""
-    set_limit(s)
+    limit_to_current_cost(s)
     removed = 0
     for item in items:
         if s.node[item] != NONE:
             remove(s, item)
             if within_limit(s, tier):
-                enforce_preemptors(s, s.home[item])
-            removed += finish(
-                s, within_limit(s, tier) and s.node[item] == NONE and s.scalars[OVERLOADED] == 0
+                restore_unjustified_victims(s, s.initial_node[item])
+            removed += commit_or_undo(
+                s, within_limit(s, tier) and s.node[item] == NONE and s.scalars[N_OVERLOADED] == 0
             )
     return removed
 
@@ -79,7 +79,7 @@ def _park(s: SearchArrays, items: IntVector, tier: int) -> int:
 def _commit_insertion(s: SearchArrays, tier: int) -> bool:
     """Commit the logged changes if they are feasible and within the limit, and else revert them."""
     enforce_all_preemptors(s)
-    return finish(s, s.scalars[OVERLOADED] == 0 and within_limit(s, tier))
+    return commit_or_undo(s, s.scalars[N_OVERLOADED] == 0 and within_limit(s, tier))
 
 
 def _follow_targets(s: SearchArrays, items: IntVector, tier: int) -> int:
@@ -88,8 +88,8 @@ def _follow_targets(s: SearchArrays, items: IntVector, tier: int) -> int:
     for item in items:
         if s.node[item] != NONE or s.target[item, 0] == NONE:
             continue
-        set_limit(s)
-        if is_independent(s, item):
+        limit_to_current_cost(s)
+        if can_move_alone(s, item):
             if not try_node(s, item, s.target[item, 0], s.target[item, 1]) and s.target[item, 1]:
                 try_node(s, item, s.target[item, 0], 0)
         else:
@@ -115,8 +115,8 @@ def _fill(s: SearchArrays, items: IntVector, tier: int) -> int:
     placed, failed_class, n_tiers = 0, NONE, len(s.cost)
     for item in items:
         if s.node[item] == NONE and s.item_class[item] != failed_class:
-            set_limit(s)
-            s.limit[min(tier, n_tiers - 1)] -= tier < n_tiers
+            limit_to_current_cost(s)
+            s.cost_limit[min(tier, n_tiers - 1)] -= tier < n_tiers
             s.scalars[CHAIN] += 1
             if not place(s, item, False, n_tiers) and s.has_soft_counters:
                 place(s, item, False, 0)
@@ -130,7 +130,7 @@ def _insert(s: SearchArrays, items: IntVector, tier: int, patience: int, steps: 
     end, failed_class = s.scalars[STEPS] + steps, NONE
     for k in range(len(items)):
         item = items[k]
-        if s.scalars[STEPS] >= end or s.cost[tier] <= s.floor[tier]:
+        if s.scalars[STEPS] >= end or s.cost[tier] <= s.lower_bound[tier]:
             return k
         if (
             s.node[item] == NONE
@@ -154,15 +154,15 @@ def _replace(s: SearchArrays, pairs: IntVector, tier: int, patience: int, steps:
 def _run_chains(s: SearchArrays, items: IntVector, tier: int, steps: int) -> int:
     """Run ejection chains from some items, or from placed pods, for about `steps` steps."""
     end = s.scalars[STEPS] + steps
-    while s.scalars[STEPS] < end and s.cost[tier] > s.floor[tier]:
+    while s.scalars[STEPS] < end and s.cost[tier] > s.lower_bound[tier]:
         s.scalars[STEPS] += 1
-        item, relocating = items[draw(s, len(items))], draw(s, 8) < _RELOCATION_EIGHTHS
+        item, relocating = items[random_below(s, len(items))], random_below(s, 8) < _RELOCATION_EIGHTHS
         for _ in range(16):  # draw again until the item suits the kind of chain
             if s.movable[item] and (s.node[item] != NONE) == relocating and not s.parked[item]:
                 break
-            item = draw(s, len(s.node)) if relocating else items[draw(s, len(items))]
-            item = items[0] if relocating and s.home[item] != NONE else item
-        if s.movable[item] and (s.node[item] == NONE or s.home[item] == NONE):
+            item = random_below(s, len(s.node)) if relocating else items[random_below(s, len(items))]
+            item = items[0] if relocating and s.initial_node[item] != NONE else item
+        if s.movable[item] and (s.node[item] == NONE or s.initial_node[item] == NONE):
             run_chain(s, item, tier)
     return 0
 
@@ -174,22 +174,22 @@ def _mend(s: SearchArrays, items: IntVector, overload: bool) -> int:
     """
     changes = 0
     for item in items:
-        node, breaches, excess = s.node[item], s.cost[HARD], s.totals[OVERLOAD]
-        if (node == NONE) == (s.home[item] == NONE):
+        node, breaches, excess = s.node[item], s.cost[HARD], s.totals[TOTAL_OVERLOAD]
+        if (node == NONE) == (s.initial_node[item] == NONE):
             continue
         gang = NONE if s.leaf[item] == NONE else s.leaves[s.leaf[item], PARENT]
         invalid = gang != NONE and 0 < s.gangs[gang, PRESENT] < s.gangs[gang, QUORUM]
         if node == NONE:
-            enforce_preemptors(s, s.home[item])
+            restore_unjustified_victims(s, s.initial_node[item])
             invalid |= s.node[item] != NONE
             if s.node[item] == NONE and (invalid or (breaches and not s.parked[item])):
                 restore(s, item)
         else:
             invalid |= not is_allowed(s, item, node)
-            if invalid or breaches or (overload and s.exceeded[node]):
+            if invalid or breaches or (overload and s.n_exceeded[node]):
                 remove(s, item)
-        relieved = overload and s.cost[HARD] == breaches and s.totals[OVERLOAD] < excess - 1e-9
-        changes += finish(s, invalid or s.cost[HARD] < breaches or relieved)
+        relieved = overload and s.cost[HARD] == breaches and s.totals[TOTAL_OVERLOAD] < excess - 1e-9
+        changes += commit_or_undo(s, invalid or s.cost[HARD] < breaches or relieved)
     return changes
 
 
@@ -197,16 +197,16 @@ def _settle(s: SearchArrays) -> int:
     """Put back every victim that has no preemptor; return whether the result is feasible."""
     breaches = s.cost[HARD]
     for node in range(len(s.free)):
-        enforce_preemptors(s, node)
-        finish(s, True)
-    return int(s.scalars[OVERLOADED] == 0 and s.cost[HARD] <= breaches)
+        restore_unjustified_victims(s, node)
+        commit_or_undo(s, True)
+    return int(s.scalars[N_OVERLOADED] == 0 and s.cost[HARD] <= breaches)
 
 
 def _repair(s: SearchArrays, patience: int, moves: int) -> int:
     """Remove all overload, moving at most `moves` more running pods; change nothing on failure."""
-    set_limit(s)
-    s.limit[-1] += moves
-    return int(finish(s, repair(s, len(s.cost) - 1, patience)))
+    limit_to_current_cost(s)
+    s.cost_limit[-1] += moves
+    return int(commit_or_undo(s, repair(s, len(s.cost) - 1, patience)))
 
 
 def run_task(s: SearchArrays, task: int, items: IntVector, tier: int, patience: int, steps: int) -> int:

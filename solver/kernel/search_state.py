@@ -48,11 +48,11 @@ ITEM, OLD_NODE, OLD_CARDS = range(3)
 SEED: Final = 0  # the state of the random number generator
 STEPS: Final = 1  # the search steps so far, which limit a task's effort
 MOVES: Final = 2  # the changes of an item's node so far
-OVERLOADED: Final = 3  # the number of entries in `overloaded`
-LOGGED: Final = 4  # the number of entries in `log`
-JOURNALLED: Final = 5  # the number of entries in `journal`
+N_OVERLOADED: Final = 3  # the number of entries in `overloaded`
+LOG_LENGTH: Final = 4  # the number of entries in `log`
+JOURNAL_LENGTH: Final = 5  # the number of entries in `journal`
 OVERFLOW: Final = 6  # 1 if the journal was too short, so that the changes must be reverted
-WEIGHTED: Final = 7  # the number of entries in `weighted`
+N_WEIGHTED: Final = 7  # the number of entries in `weighted`
 CARDS: Final = 8  # the result of `choose_cards`
 CHAIN: Final = 9  # the number of the current ejection chain
 RELOCATING: Final = 10  # 1 if that chain expects to find other nodes for the pending pods that it ejects
@@ -61,7 +61,7 @@ N_SCALARS: Final = 12
 
 # Entries of `SearchArrays.totals`: the overload of all nodes, the footprint of all present items, and its
 # limit.
-OVERLOAD, FOOTPRINT, MAX_FOOTPRINT = range(3)
+TOTAL_OVERLOAD, FOOTPRINT, MAX_FOOTPRINT = range(3)
 
 # Columns of `SearchArrays.counters`. The last four change during the search.
 RULE, KEY, LIMIT, TIER, FIRST_CELL, CELL_MASK, DOMAINS, MINIMUM, AT_MINIMUM, OCCUPIED, EXCESS = range(11)
@@ -89,26 +89,26 @@ class SearchArrays(NamedTuple):
     size: FloatVector  # float[K]: the demand as one number
     by_demand: SmallMatrix  # [first_card, any]: the items that can change nodes, by increasing demand
     demand_rank: SmallMatrix  # [first_card, K]: how many of them ask for less than a class
-    scale: FloatVector  # float[D]: the initial weight of an overload
+    initial_penalty: FloatVector  # float[D]: the initial weight of an overload
     priority: IntVector  # [K]: as a preemptor; for a victim, the lowest that may preempt it
-    guard: IntVector  # [K]: the lowest priority that may violate a victim's PDB
-    price: FloatVector  # float[K]: the cost of absence as one number
+    min_priority_to_violate_pdb: IntVector  # [K]: the lowest priority that may violate a victim's PDB
+    absence_price: FloatVector  # float[K]: the cost of absence as one number
     costs: RowLists  # by class: (tier, amount) if an item is absent
     budgets: RowLists  # by class: (budget, what an absent item uses of it); a quota is a budget too
     budget_costs: RowLists  # by budget: (tier, amount) for each eviction beyond it
     budget_price: FloatVector  # float[budgets]: that cost as one number
     budget_items: Lists  # by budget: the items that it covers
-    links: RowLists  # by class: (counter, whether it matches, whether it carries)
+    counters_of_class: RowLists  # by class: (counter, whether it matches, whether it carries)
     counter_items: Lists  # by counter: the items that match or carry it
     domain: SmallMatrix  # [keys, N]: a node's domain under each topology key; -1 if it has none
-    first_list: IntVector  # [keys]: the entry of `node_lists` with a key's domain 0
+    first_domain_list: IntVector  # [keys]: the entry of `node_lists` with a key's domain 0
     node_lists: Lists  # the regions, then the domains of the gangs' keys
     region: IntVector  # [K]: the row of `allowed`
     region_list: IntVector  # [regions]: an entry of `node_lists` that contains the region
     allowed: BoolMatrix  # bool[regions, N]
     item_class: IntVector  # [I]: the class while absent or at home
-    away_class: IntVector  # [I]: the class on any other node; NONE for a victim
-    home: IntVector  # [I]: the initial node; NONE for a pending pod
+    class_when_moved: IntVector  # [I]: the class on any other node; NONE for a victim
+    initial_node: IntVector  # [I]: the initial node; NONE for a pending pod
     residents: Lists  # by node: its victims, the most important first
     leaf: IntVector  # [I]: the row of `leaves`; NONE outside gangs
     leaf_items: Lists  # by leaf: its items, the largest first
@@ -117,10 +117,10 @@ class SearchArrays(NamedTuple):
 
     scalars: IntVector
     totals: FloatVector
-    unit_price: FloatMatrix  # float[N, D]: the dual values of the capacities, or zeros
+    dual_price: FloatMatrix  # float[N, D]: the dual values of the capacities, or zeros
     cost: IntVector  # [T]
-    limit: IntVector  # [T]: the cost that moves must not exceed, lexicographically
-    floor: IntVector  # [T]: lower bounds
+    cost_limit: IntVector  # [T]: the cost that moves must not exceed, lexicographically
+    lower_bound: IntVector  # [T]: lower bounds
     node: IntVector  # [I]: the current node; NONE if absent
     cards: IntVector  # [I]: the cards that an item uses there
     target: IntMatrix  # [I, 2]: the node and cards that a task should give each item
@@ -129,11 +129,11 @@ class SearchArrays(NamedTuple):
     parked: BoolVector  # bool[I]: absent for now, because only lower tiers count it
     open: BoolVector  # bool[N]: whether items may be put on a node
     free: FloatMatrix  # float[N, D]: free capacity; negative if overloaded
-    weight: FloatMatrix  # float[N, D]: the penalty for one unit of overload
+    overload_penalty: FloatMatrix  # float[N, D]: the penalty for one unit of overload
     next: IntVector  # [I + 2N]: circular lists of a node's new pods, and of its victims that stay
     previous: IntVector
     evictions: IntVector  # [N]: the number of absent items whose home is the node
-    exceeded: IntVector  # [N]: the number of overloaded dimensions
+    n_exceeded: IntVector  # [N]: the number of overloaded dimensions
     overloaded: IntVector  # [N]: the nodes that have any
     overloaded_position: IntVector
     weighted: IntVector  # [N]: the nodes whose weights have grown
@@ -145,7 +145,7 @@ class SearchArrays(NamedTuple):
     gangs: IntMatrix
     peers: IntVector  # [I]: each peer group's items, the absent ones first
     peer_position: IntVector
-    absent: IntVector  # [T]: the number of absent items in each peer group
+    n_absent: IntVector  # [T]: the number of absent items in each peer group
     failures: IntVector  # [K]: the number of failed insertions
     chain: IntVector  # [I]: the last ejection chain that placed an item
     subset: IntVector  # the items of two nodes that `repair` redistributes

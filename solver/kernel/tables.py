@@ -55,7 +55,7 @@ def ranges(starts: IntVector, lengths: IntVector) -> IntVector:
     return np.asarray(offsets + np.arange(len(offsets)), dtype=np.int64)
 
 
-EMPTY: Final[dict[str, Any]] = {
+EMPTY_VALUE_BY_TYPE: Final[dict[str, Any]] = {
     "int": 0,
     "float": 0.0,
     "bool": False,

@@ -6,17 +6,17 @@ member of its gang, has the priority to preempt it. `search_state` defines the o
 
 from __future__ import annotations
 
-from .assignment import admits, fits, is_independent, list_head, move, undo
+from .assignment import admits, can_move_alone, fits, list_head, move, undo
 from .search_state import (
     HARD,
     ITEM,
-    JOURNALLED,
-    LOGGED,
+    JOURNAL_LENGTH,
+    LOG_LENGTH,
+    N_OVERLOADED,
     NEW_PODS,
     NO_PRIORITY,
     NONE,
     OLD_NODE,
-    OVERLOADED,
     PARENT,
     SearchArrays,
 )
@@ -43,17 +43,17 @@ def has_preemptor(s: SearchArrays, victim: int, priority: int) -> bool:
     for k in range(s.budgets.start[cls], s.budgets.start[cls + 1]):
         # An eviction beyond a budget needs a higher priority. A present victim has not been charged yet.
         if s.budget_left[s.budgets.values[k, 0]] < int(s.node[victim] != NONE):
-            required = max(required, s.guard[cls])
+            required = max(required, s.min_priority_to_violate_pdb[cls])
     if priority < required and s.leaf[victim] != NONE:
         first, end = gang_items(s, victim)
         for k in range(first, end):
-            priority = max(priority, top_priority(s, s.home[s.leaf_items.values[k]]))
+            priority = max(priority, top_priority(s, s.initial_node[s.leaf_items.values[k]]))
     return bool(priority >= required)
 
 
 def remove(s: SearchArrays, item: int) -> None:
     """Take an item out of the plan, with its gang if that would lose its quorum."""
-    if is_independent(s, item):
+    if can_move_alone(s, item):
         move(s, item, NONE, 0)
         return
     first, end = gang_items(s, item)
@@ -65,21 +65,21 @@ def remove(s: SearchArrays, item: int) -> None:
 def restore(s: SearchArrays, victim: int) -> None:
     """Put a victim back, with its gang, regardless of capacity."""
     if s.leaf[victim] == NONE:
-        move(s, victim, s.home[victim], 0)
+        move(s, victim, s.initial_node[victim], 0)
         return
     first, end = gang_items(s, victim)
     for k in range(first, end):
-        move(s, s.leaf_items.values[k], s.home[s.leaf_items.values[k]], 0)
+        move(s, s.leaf_items.values[k], s.initial_node[s.leaf_items.values[k]], 0)
 
 
 def try_restore(s: SearchArrays, victim: int) -> bool:
     """Put an absent victim back if that breaks nothing."""
-    node = s.home[victim]
+    node = s.initial_node[victim]
     if not (fits(s, s.item_class[victim], node) and admits(s, victim, node, NONE)):
         return False
-    checkpoint, overloaded, breaches = s.scalars[JOURNALLED], s.scalars[OVERLOADED], s.cost[HARD]
+    checkpoint, overloaded, breaches = s.scalars[JOURNAL_LENGTH], s.scalars[N_OVERLOADED], s.cost[HARD]
     restore(s, victim)
-    if s.scalars[OVERLOADED] > overloaded or s.cost[HARD] > breaches:
+    if s.scalars[N_OVERLOADED] > overloaded or s.cost[HARD] > breaches:
         undo(s, checkpoint)
         return False
     return True
@@ -95,7 +95,7 @@ def reprieve(s: SearchArrays, node: int) -> None:
             try_restore(s, victim)
 
 
-def enforce_preemptors(s: SearchArrays, node: int) -> None:
+def restore_unjustified_victims(s: SearchArrays, node: int) -> None:
     """Put back the victims of a node that have no preemptor. Parked ones are exempt if it has no new pod."""
     if node == NONE or s.evictions[node] == 0:
         return
@@ -108,8 +108,8 @@ def enforce_preemptors(s: SearchArrays, node: int) -> None:
 
 
 def enforce_all_preemptors(s: SearchArrays) -> None:
-    """Call `enforce_preemptors` on every node that has changed since the last commit."""
-    for k in range(s.scalars[LOGGED]):
+    """Call `restore_unjustified_victims` on every node that has changed since the last commit."""
+    for k in range(s.scalars[LOG_LENGTH]):
         if s.node[s.log[k, ITEM]] != s.log[k, OLD_NODE]:
-            enforce_preemptors(s, s.log[k, OLD_NODE])
-            enforce_preemptors(s, s.node[s.log[k, ITEM]])
+            restore_unjustified_victims(s, s.log[k, OLD_NODE])
+            restore_unjustified_victims(s, s.node[s.log[k, ITEM]])

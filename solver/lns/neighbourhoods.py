@@ -91,7 +91,7 @@ class Neighbourhoods:
         """Start from the variable values `x`. The caller changes them in place and reports it to `update`."""
         self._x = x
         self._unplaced = self._sizes.copy()
-        self._capacity = self.variable_index.problem.free_now.astype(float)
+        self._capacity = self.variable_index.problem.initial_free.astype(float)
         variables = self.variable_index.decision_variables
         nonzero = variables[x[variables] != 0]
         self.update(nonzero, x[nonzero])

@@ -18,9 +18,9 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from ...models.tiers import OF_LEVEL
+from ...models.tiers import LEVEL_TIER_PATTERN
 from ..backends import cpsat
-from ..backends.sparse_rows import Sparse, entries, extremes
+from ..backends.sparse_rows import Sparse, min_max_by_group, row_entry_positions
 from ..model.round_model import Completion
 from ..work import thread_pool
 from .neighbourhoods import Neighbourhoods
@@ -103,16 +103,16 @@ class LargeNeighbourhoodSearch:
         model = self._model
         if self._rows is not model.rows:
             self._rows = model.rows
-            self._is_decision = np.zeros(len(self._rows.low), dtype=bool)
+            self._is_decision = np.zeros(len(self._rows.variable_lower), dtype=bool)
             self._is_decision[self.variable_index.decision_variables] = True
             self._auxiliary = _columns(self._rows, ~self._is_decision)  # the auxiliary variables of each row
             self._auxiliary_node = self._auxiliary_nodes(self._rows)
         self._cost = model.sum_of(names)
         self._tier_costs = np.array([model.cost(name) for name in vector or names if name in model.goals])
         below = vector[vector.index(names[-1]) + 1 :] if vector and names else ()
-        # Of the tiers below, only those that belong to a priority level (`OF_LEVEL`) break ties.
+        # Of the tiers below, only those that belong to a priority level (`LEVEL_TIER_PATTERN`) break ties.
         self._lower_tier_costs = [
-            model.cost(name) for name in below if name in model.goals and OF_LEVEL.fullmatch(name)
+            model.cost(name) for name in below if name in model.goals and LEVEL_TIER_PATTERN.fullmatch(name)
         ]
         if model.complete(counts, evictions, names, seconds) is not Completion.COMPLETE:
             return False
@@ -125,11 +125,15 @@ class LargeNeighbourhoodSearch:
         nodes = self.variable_index.node_of(rows.terms.column)
         has_node = nodes >= 0
         # A row belongs to a single node if the lowest and highest node of its decision variables are equal.
-        row_lowest, row_highest = extremes(rows.terms.row[has_node], nodes[has_node], len(rows.floor))
+        row_lowest, row_highest = min_max_by_group(
+            rows.terms.row[has_node], nodes[has_node], len(rows.row_lower)
+        )
         row = self._auxiliary.row
         single = row_lowest[row] == row_highest[row]
         # Apply the same test to the nodes of such rows, for each auxiliary variable.
-        lowest, highest = extremes(self._auxiliary.column[single], row_lowest[row[single]], len(rows.low))
+        lowest, highest = min_max_by_group(
+            self._auxiliary.column[single], row_lowest[row[single]], len(rows.variable_lower)
+        )
         return np.where(lowest == highest, lowest, -1)
 
     @property
@@ -228,7 +232,7 @@ class LargeNeighbourhoodSearch:
         # Breadth-first search along shared rows.
         frontier = free
         for _ in range(self._params.max_distance):
-            positions, _ = entries(self._auxiliary.start, self._submodels.rows_with(frontier))
+            positions, _ = row_entry_positions(self._auxiliary.start, self._submodels.rows_with(frontier))
             frontier = np.setdiff1d(self._auxiliary.column[positions], free)
             frontier = frontier[is_free_node[self._auxiliary_node[frontier]]]
             if len(frontier) == 0 or len(free) + len(frontier) > self._params.max_free:
@@ -249,9 +253,9 @@ class LargeNeighbourhoodSearch:
             delta = (values - step.base)[changed]
             is_stale = (self.point[variables] != step.base[changed]).any()  # another step changed them
             if len(changed) and not is_stale and not self._worsens(variables, delta):
-                rows = self._submodels.move(variables, values[changed])
+                rows = self._submodels.set_values(variables, values[changed])
                 if len(self._submodels.violated_rows(rows)):
-                    self._submodels.move(variables, step.base[changed])
+                    self._submodels.set_values(variables, step.base[changed])
                 else:
                     improved = int(self._cost[variables] @ delta) < 0
                     self._update_neighbourhoods(variables, delta)
@@ -271,7 +275,7 @@ def _columns(rows: Rows, selected: np.ndarray) -> Sparse:
     column = np.concatenate((rows.terms.column, rows.literals.column))
     is_selected = selected[column]
     order = np.argsort(row[is_selected], kind="stable")
-    start = np.concatenate(([0], np.cumsum(np.bincount(row[is_selected], minlength=len(rows.floor)))))
+    start = np.concatenate(([0], np.cumsum(np.bincount(row[is_selected], minlength=len(rows.row_lower)))))
     return Sparse(
         start.astype(np.int64), column[is_selected][order], np.ones(int(is_selected.sum()), dtype=np.int64)
     )

@@ -62,7 +62,7 @@ class BackgroundSearch:
         local = self.local
         costs = () if local.best is None else local.best.costs[: self._tiers]
         gaps = [
-            cost - local.floor(costs[:k]) if local.has_candidates(k + 1) else 0
+            cost - local.lower_bound(costs[:k]) if local.can_change_tier(k + 1) else 0
             for k, cost in enumerate(costs)
         ]
         return tier_weights(costs, gaps, stalls={})

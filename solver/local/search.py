@@ -33,7 +33,7 @@ class LocalSearch:
 
     Attributes
     ----------
-    floor : callable
+    lower_bound : callable
         A lower bound on the cost of a tier, given the costs above it. Any thread may call it.
     prices : callable
         Likewise, the dual values of the capacities, float[N, D], or None.
@@ -51,9 +51,9 @@ class LocalSearch:
         self._empty = build_state(model, Items.of(model), usable_nodes(model), counters, kernel)
         self._items = TierItems.of(model)
         self.best: Solution | None = None
-        self.floor: Callable[[Sequence[int]], int] = self._unplaceable
+        self.lower_bound: Callable[[Sequence[int]], int] = self._unplaceable
         self.prices: Callable[[Sequence[int]], FloatMatrix | None] = lambda _: None
-        self.pinned: Bools = np.isin(np.arange(len(model.size)), list(model.gangs.running_members))
+        self.pinned: Bools = np.isin(np.arange(len(model.class_size)), list(model.gangs.running_members))
         self.improvements = 0
         self._idle_walks: list[Walk] = []
         self._walk_numbers = count()
@@ -64,7 +64,7 @@ class LocalSearch:
         """How many changes the walks have made or tried. Walks that are in use are not counted."""
         return sum(walk.moves for walk in self._idle_walks)
 
-    def has_candidates(self, tier: int) -> bool:
+    def can_change_tier(self, tier: int) -> bool:
         """Whether any item that may move can change a tier's cost."""
         return not self.pinned[self.model.item_class[self._items.candidates[tier]]].all()
 
@@ -81,7 +81,7 @@ class LocalSearch:
 
     def construct(self, hint: Assignment | None, deadline: Deadline) -> bool:
         """Build a solution from a hint, or from nothing; return whether it is the best so far."""
-        homes = self.model.home[self.model.item_class]
+        homes = self.model.victim_node[self.model.item_class]
         with self._walk() as (walk, pinned):
             hint = self._with_pinned(hint or Assignment(homes, np.zeros_like(homes)))
             return self._offer(walk.construct(hint, deadline), pinned)
@@ -106,7 +106,7 @@ class LocalSearch:
     def _forced(self) -> list[int]:
         """The cost of the pods that no plan can place, by tier."""
         costs = [0] * (len(self.model.costs.names) + 1)
-        for cls, absence in zip(self.model.problem.classes, self.model.costs.absence, strict=False):
+        for cls, absence in zip(self.model.problem.classes, self.model.costs.absence_cost, strict=False):
             for tier, amount in absence:
                 costs[tier] += amount * (cls.size - cls.placeable)
         return costs
@@ -138,7 +138,7 @@ class LocalSearch:
                 self._kernel,
                 seed,
                 # The lambdas look the attributes up at each call, because callers may replace them.
-                floor=lambda given: self.floor(given),
+                floor=lambda given: self.lower_bound(given),
                 prices=lambda given: self.prices(given),
             )
         walk.pin(pinned[self.model.item_class])

@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
 
-from ...models.checkpoints import checked
-from ..arrays.costs import FORBIDDEN, Allowance
+from ...models.checkpoints import with_checkpoints
+from ..arrays.costs import FORBIDDEN_TIER, Allowance
 from ..arrays.model import OUT, Regions
 from ..kernel import search
 from ..kernel import search_state as columns
@@ -45,21 +45,23 @@ class Items(NamedTuple):
     """The items of a search, as in `SearchArrays`."""
 
     item_class: Ints
-    away_class: Ints
-    home: Ints
+    class_when_moved: Ints
+    initial_node: Ints
 
     @classmethod
     def of(cls, model: ArrayModel) -> Items:
         """Return the pending pods and the victims of a round."""
         classes = model.item_class
-        return cls(classes, np.where(classes < model.n_pending, classes, NONE), model.home[classes])
+        return cls(
+            classes, np.where(classes < model.n_pod_classes, classes, NONE), model.victim_node[classes]
+        )
 
 
 def usable_nodes(model: ArrayModel) -> list[Bools]:
     """Return the nodes that local search gives each pod class: not overcommitted, and open to its gang."""
-    masks = [model.regions[region] for region in model.region.tolist()]
+    masks = [model.node_masks[region] for region in model.mask_of_class.tolist()]
     if model.overcommitted.any():
-        for c, demand in enumerate(model.demand[: model.n_pending]):
+        for c, demand in enumerate(model.demand[: model.n_pod_classes]):
             masks[c] = masks[c] & ~model.overcommitted[:, demand > 0].any(axis=1)
     for gang in model.gangs.gangs:
         for leaf in gang.leaves:
@@ -84,9 +86,11 @@ def _quota_allowances(model: ArrayModel) -> Iterator[tuple[Allowance, list[int]]
         unit = gcd(*amounts.values()) or 1
         scaled = {c: amount // unit for c, amount in amounts.items() if amount}
         # The quota that is left if all pods are placed. A quota that then holds needs no allowance.
-        limit = max(row.limit, 0) // unit - sum(int(model.size[c]) * amount for c, amount in scaled.items())
+        limit = max(row.limit, 0) // unit - sum(
+            int(model.class_size[c]) * amount for c, amount in scaled.items()
+        )
         if limit < 0 and max(scaled.values()) < 2**31:
-            yield Allowance(limit, list(scaled), ((FORBIDDEN, 1),)), list(scaled.values())
+            yield Allowance(limit, list(scaled), ((FORBIDDEN_TIER, 1),)), list(scaled.values())
 
 
 def build_state(
@@ -106,7 +110,10 @@ def build_state(
         **builder.assignment(),
     )
     # Count the pods that run in every plan, given as pairs of a counter and a node.
-    pairs = [np.column_stack((np.full(len(c.fixed_nodes), k), c.fixed_nodes)) for k, c in enumerate(counters)]
+    pairs = [
+        np.column_stack((np.full(len(c.nodes_of_fixed_pods), k), c.nodes_of_fixed_pods))
+        for k, c in enumerate(counters)
+    ]
     if pairs:
         kernel(state, search.COUNT, np.concatenate(pairs).astype(np.int64).ravel(), 0, 0, 0)
     return state
@@ -122,12 +129,12 @@ def copy_state(state: SearchArrays, seed: int) -> SearchArrays:
 def set_free_capacity(state: SearchArrays, free: FloatMatrix) -> None:
     """Replace the free capacities, float[N, D], and find the overloaded nodes again."""
     state.free[:, : free.shape[1]] = free
-    state.exceeded[:] = (state.free < 0).sum(axis=1)
-    nodes = np.flatnonzero(state.exceeded)
+    state.n_exceeded[:] = (state.free < 0).sum(axis=1)
+    nodes = np.flatnonzero(state.n_exceeded)
     state.overloaded[: len(nodes)] = nodes
     state.overloaded_position[nodes] = np.arange(len(nodes))
-    state.scalars[columns.OVERLOADED] = len(nodes)
-    state.totals[columns.OVERLOAD] = -(np.minimum(state.free[nodes], 0) @ state.scale).sum()
+    state.scalars[columns.N_OVERLOADED] = len(nodes)
+    state.totals[columns.TOTAL_OVERLOAD] = -(np.minimum(state.free[nodes], 0) @ state.initial_penalty).sum()
 
 
 class _StateBuilder:
@@ -135,7 +142,7 @@ class _StateBuilder:
 
     def __init__(self, model: ArrayModel, items: Items) -> None:
         self._model, self._items = model, items
-        self._n_items, self._n_classes = len(items.home), len(model.size)
+        self._n_items, self._n_classes = len(items.initial_node), len(model.class_size)
         self._n_nodes, self._n_tiers = len(model.capacity), len(model.costs.names) + 1
         self._by_class = group_by(items.item_class, np.arange(self._n_items), self._n_classes)
         self._counts = np.diff(self._by_class.start)  # the items of each class
@@ -150,22 +157,24 @@ class _StateBuilder:
     def capacities(self, masks: Sequence[Bools]) -> dict[str, Any]:
         """Return the demands, sizes and free capacities. Each card of a node is a further dimension."""
         model, shares = self._model, self._model.shares
-        on_cards = np.vstack((np.zeros((model.n_pending, shares.free.shape[1]), np.int64), shares.release))
+        on_cards = np.vstack(
+            (np.zeros((model.n_pod_classes, shares.free.shape[1]), np.int64), shares.release)
+        )
         cards = shares.free.copy()
-        running = model.home != OUT
-        np.add.at(cards, model.home[running], on_cards[running] * model.size[running, None])
+        running = model.victim_node != OUT
+        np.add.at(cards, model.victim_node[running], on_cards[running] * model.class_size[running, None])
         demand = np.hstack((model.demand, on_cards)).astype(float)
         free = np.ascontiguousarray(np.hstack((model.capacity, cards)), dtype=float)
         if not demand.shape[1]:
             demand, free = np.zeros((self._n_classes, 1)), np.zeros((self._n_nodes, 1))
         first_card = demand.shape[1] - cards.shape[1]
         # An overload is measured in units of the dimension's mean demand.
-        scale = np.maximum(model.size @ (demand > 0), 1) / np.maximum(model.size @ demand, 1)
+        scale = np.maximum(model.class_size @ (demand > 0), 1) / np.maximum(model.class_size @ demand, 1)
         scale[first_card:] = scale[first_card - 1]
         self._size = demand[:, :first_card] @ self._scarcity(demand[:, :first_card], free, masks)
         self._size = self._size / max(self._size.max(initial=0), 1e-300) + 1e-9
         padding = np.zeros(len(model.problem.victims) + 1, dtype=np.int64)
-        mobile = np.flatnonzero(self._items.away_class != NONE)
+        mobile = np.flatnonzero(self._items.class_when_moved != NONE)
         amounts = demand[self._items.item_class[mobile], :first_card].T
         ranks = [np.searchsorted(np.sort(each), demand[:, d]) for d, each in enumerate(amounts)]
         return {
@@ -176,12 +185,12 @@ class _StateBuilder:
             "share": np.concatenate((shares.size, padding)).astype(float),
             "share_count": np.concatenate((shares.count, padding)),
             "size": self._size,
-            "scale": scale,
+            "initial_penalty": scale,
             "free": free,
-            "unit_price": np.zeros_like(free),
+            "dual_price": np.zeros_like(free),
             "subset": np.zeros(columns.SUBSET_SIZE, dtype=np.int64),
             "transfer": np.zeros(demand.shape[1]),
-            "weight": np.tile(scale, (self._n_nodes, 1)),
+            "overload_penalty": np.tile(scale, (self._n_nodes, 1)),
             "load": np.zeros((self._n_items + 1, demand.shape[1])),
         }
 
@@ -190,11 +199,11 @@ class _StateBuilder:
         model, sizes = self._model, np.zeros(demand.shape[1])
         for d in range(len(sizes)):
             nodes = np.zeros(self._n_nodes, dtype=np.bool_)
-            users = np.flatnonzero(demand[: model.n_pending, d]).tolist()
+            users = np.flatnonzero(demand[: model.n_pod_classes, d]).tolist()
             for mask in {id(masks[c]): masks[c] for c in users}.values():
                 nodes |= mask
             total = max(free[nodes, d].sum(), 1.0)
-            present = np.where(model.home == OUT, True, nodes[model.home])
+            present = np.where(model.victim_node == OUT, True, nodes[model.victim_node])
             utilisation = (self._counts * present) @ demand[:, d] / total
             sizes[d] = min(utilisation, 4.0) ** _SCARCITY * nodes.sum() / total
         return sizes
@@ -236,7 +245,7 @@ class _StateBuilder:
             "region_list": np.array(region_list, dtype=np.int64),
             "allowed": np.array(regions.masks, dtype=np.bool_).reshape(-1, self._n_nodes),
             "node_lists": lists_of(lists),
-            "first_list": np.array([*first_list, len(lists)], dtype=np.int64),
+            "first_domain_list": np.array([*first_list, len(lists)], dtype=np.int64),
             "domain": np.array(model.keys.domains, dtype=np.int32),
             "leaf": leaf,
             "leaf_items": leaf_items,
@@ -251,7 +260,7 @@ class _StateBuilder:
         allowances = [*costs.budgets, *costs.limits, *(allowance for allowance, _ in quotas)]
         cost = np.zeros(self._n_tiers, dtype=np.int64)
         largest = np.ones(self._n_tiers)  # the largest cost of one item, by tier
-        absence = lists_of(costs.absence, width=2)
+        absence = lists_of(costs.absence_cost, width=2)
         members = lists_of([each.classes for each in allowances])
         tiers, amounts = absence.values.T
         np.add.at(cost, tiers, amounts * np.repeat(self._counts, np.diff(absence.start)))
@@ -275,37 +284,39 @@ class _StateBuilder:
         def price(each: Cost) -> float:
             return max(sum(unit_prices[tier] * amount for tier, amount in each), 1e-180)
 
-        class_price = np.array([price(each) for each in costs.absence]) * (1 + 0.1 * self._size)
+        class_price = np.array([price(each) for each in costs.absence_cost]) * (1 + 0.1 * self._size)
         # An item's peer group is the last tier in which its absence costs.
-        default_group = FORBIDDEN if any(costs.absence) else self._n_tiers - 1
-        class_group = np.array([each[-1][0] if each else default_group for each in costs.absence], np.int64)
+        default_group = FORBIDDEN_TIER if any(costs.absence_cost) else self._n_tiers - 1
+        class_group = np.array(
+            [each[-1][0] if each else default_group for each in costs.absence_cost], np.int64
+        )
         group = class_group[items.item_class]
         peers = group_by(group, np.arange(self._n_items), self._n_tiers)
-        victims = np.flatnonzero(items.away_class == NONE)
+        victims = np.flatnonzero(items.class_when_moved == NONE)
         victims = victims[np.lexsort((self._size[items.item_class[victims]], self._importance()[victims]))]
         return {
             "costs": absence,
-            "price": class_price,
+            "absence_price": class_price,
             "budgets": group_by(members.values, np.column_stack((owners, uses)), self._n_classes),
             "budget_costs": lists_of([each.excess_cost for each in allowances], 2),
             "budget_price": np.array([price(each.excess_cost) for each in allowances], dtype=float),
             "budget_items": budget_items,
             "budget_left": left,
             "cost": cost,
-            "limit": cost.copy(),
-            "floor": np.zeros_like(cost),
+            "cost_limit": cost.copy(),
+            "lower_bound": np.zeros_like(cost),
             "peer_group": group,
             "peer_start": peers.start,
             "peers": peers.values.astype(np.int64),
             "peer_position": np.argsort(peers.values).astype(np.int64),
-            "absent": np.diff(peers.start),
-            "residents": group_by(items.home[victims], victims, self._n_nodes),
+            "n_absent": np.diff(peers.start),
+            "residents": group_by(items.initial_node[victims], victims, self._n_nodes),
         }
 
     def _importance(self) -> Ints:
         """Rank the items by the first tier that counts them, and those under a budget before the others."""
         costs = self._model.costs
-        ranks = [2 * (each[0][0] if each else self._n_tiers) for each in costs.absence]
+        ranks = [2 * (each[0][0] if each else self._n_tiers) for each in costs.absence_cost]
         rank = np.array(ranks, dtype=np.int64) - np.isin(np.arange(self._n_classes), list(costs.violation))
         return rank[self._items.item_class]
 
@@ -314,24 +325,24 @@ class _StateBuilder:
         model = self._model
         links: list[tuple[int, int, int, int]] = []  # class, counter, whether it matches, whether it carries
         members = []
-        for g, counter in checked(enumerate(counters)):
+        for g, counter in with_checkpoints(enumerate(counters)):
             matching, carriers = set(counter.matching), set(counter.carriers)
             members.append(sorted(matching | carriers))
             links += [(k, g, k in matching, k in carriers) for k in members[-1]]
         table = np.array(links, dtype=np.int64).reshape(-1, 4)
         by_counter = lists_of(members)
-        pods = np.concatenate(([0], np.cumsum(model.size[by_counter.values])))[by_counter.start]
+        pods = np.concatenate(([0], np.cumsum(model.class_size[by_counter.values])))[by_counter.start]
         rows = np.zeros((len(counters), columns.EXCESS + 1), dtype=np.int64)
         cells = 0
         for row, counter, occupants in zip(rows, counters, np.diff(pods).tolist(), strict=True):
             domains = model.keys.sizes[counter.key]
             # The table's size is a power of two, with a cell for each domain or two for each pod.
-            needed = min(domains, 2 * (occupants + len(counter.fixed_nodes)) + 1)
+            needed = min(domains, 2 * (occupants + len(counter.nodes_of_fixed_pods)) + 1)
             size = 1 << (needed - 1).bit_length()
             row[columns.RULE] = counter.rule
             row[columns.KEY] = counter.key
             row[columns.LIMIT] = min(counter.limit, 2**31)
-            row[columns.TIER] = self._n_tiers - 1 if counter.soft else FORBIDDEN
+            row[columns.TIER] = self._n_tiers - 1 if counter.soft else FORBIDDEN_TIER
             row[columns.FIRST_CELL] = cells
             row[columns.CELL_MASK] = size - 1
             row[columns.DOMAINS] = domains
@@ -339,7 +350,7 @@ class _StateBuilder:
             cells += size
         return {
             "has_soft_counters": any(counter.soft for counter in counters),
-            "links": group_by(table[:, 0], table[:, 1:], self._n_classes),
+            "counters_of_class": group_by(table[:, 0], table[:, 1:], self._n_classes),
             "counter_items": self._items_of(by_counter),
             "counters": rows,
             "cells": np.tile(np.array([NONE, 0, 0], dtype=np.int32), (cells, 1)),
@@ -349,14 +360,17 @@ class _StateBuilder:
         """Return the priorities of the preemptor rule, the empty assignment, and the buffers."""
         problem, n_items, n_nodes = self._model.problem, self._n_items, self._n_nodes
         pending = [cls.priority if cls.preempts else NO_PRIORITY for cls in problem.classes]
-        guards = [NO_PRIORITY if v.guard is None else v.guard for v in problem.victims]
-        homes = self._items.home[self._items.home != OUT]
-        per_node = ("exceeded", "overloaded", "overloaded_position", "weighted")
+        guards = [
+            NO_PRIORITY if v.min_priority_to_violate_pdb is None else v.min_priority_to_violate_pdb
+            for v in problem.victims
+        ]
+        homes = self._items.initial_node[self._items.initial_node != OUT]
+        per_node = ("n_exceeded", "overloaded", "overloaded_position", "weighted")
         return {
             **self._items._asdict(),
             **{name: np.zeros(n_nodes, dtype=np.int64) for name in per_node},
             "priority": np.array([*pending, *(v.min_preemptor_priority for v in problem.victims)], np.int64),
-            "guard": np.array([*pending, *guards], dtype=np.int64),
+            "min_priority_to_violate_pdb": np.array([*pending, *guards], dtype=np.int64),
             "scalars": np.zeros(columns.N_SCALARS, dtype=np.int64),
             "totals": np.zeros(3),
             "node": np.full(n_items, NONE),

@@ -75,7 +75,7 @@ class TierItems:
         """Index the items of a round."""
         costs = model.costs
         classes: list[set[int]] = [set() for _ in range(len(costs.names) + 1)]
-        for k, absence in enumerate(costs.absence):
+        for k, absence in enumerate(costs.absence_cost):
             for tier, _ in absence:
                 classes[tier].add(k)
         for budget in (*costs.budgets, *costs.limits):
@@ -83,8 +83,8 @@ class TierItems:
                 classes[tier].update(budget.classes)
         for tier, members, _ in costs.gang_tiers:
             classes[tier].update(members)
-        first_tier = np.full(len(model.size), len(classes))
-        parkable = np.ones(len(model.size), dtype=np.bool_)
+        first_tier = np.full(len(model.class_size), len(classes))
+        parkable = np.ones(len(model.class_size), dtype=np.bool_)
         for tier in reversed(range(1, len(classes))):
             first_tier[list(classes[tier])] = tier
         for counter in model.counters:
@@ -93,7 +93,7 @@ class TierItems:
             if not model.keys.is_per_node(counter.key):
                 parkable[counter.matching] = False
         parkable[list(classes[0])] = False
-        parkable[: model.n_pending] = True
+        parkable[: model.n_pod_classes] = True
         candidates = [np.array(model.items_of(sorted(each)), dtype=np.int64) for each in classes]
         return cls(candidates, first_tier[model.item_class], parkable[model.item_class])
 
@@ -149,7 +149,7 @@ class Walk:
     def load(self, assignment: Assignment) -> Solution | None:
         """Return the solution of an assignment, or None if it breaks a constraint of the array model."""
         self._assign(assignment)
-        return None if self.state.cost[0] or self.state.exceeded.any() else self._solution()
+        return None if self.state.cost[0] or self.state.n_exceeded.any() else self._solution()
 
     def construct(self, hint: Assignment, deadline: Deadline) -> Solution | None:
         """Build a solution tier by tier, following a hint as far as it is valid."""
@@ -165,8 +165,8 @@ class Walk:
         tier = len(alternative)
         self._clear(hint, tier)
         items = np.flatnonzero(s.movable & (self._items.first_tier <= tier))
-        items = items[np.lexsort((-s.share[s.item_class[items]], s.home[items] == OUT))]
-        lower_victims = np.flatnonzero(s.movable & (self._items.first_tier > tier) & (s.home != OUT))
+        items = items[np.lexsort((-s.share[s.item_class[items]], s.initial_node[items] == OUT))]
+        lower_victims = np.flatnonzero(s.movable & (self._items.first_tier > tier) & (s.initial_node != OUT))
         self._set_targets(hint)
         self._run(search.ASSIGN, np.append(lower_victims[~s.parked[lower_victims]], items))
         # Undo steps of the hint that break a rule, those of the lowest tiers first. Overload is undone only
@@ -176,9 +176,9 @@ class Walk:
         for overload in range(2):
             while self._run(search.MEND, mendable, overload):
                 pass
-            if s.exceeded.any() and not s.cost[0]:
+            if s.n_exceeded.any() and not s.cost[0]:
                 self._run(search.REPAIR, items[:0], 0, _ALTERNATIVE_PATIENCE)
-        if s.cost[0] or s.exceeded.any():
+        if s.cost[0] or s.n_exceeded.any():
             return None
         self._fill(self._last_tier + 1, lower_victims[~s.parked[lower_victims]], deadline)
         self._regain(items[hint.nodes[items] != OUT], tuple(alternative), deadline.fraction(0.7))
@@ -189,7 +189,9 @@ class Walk:
     def _clear(self, hint: Assignment, tier: int) -> None:
         """Start from the running pods and the pinned items of a hint, with the items below a tier parked."""
         s = self.state
-        self._assign(Assignment(np.where(s.movable, s.home, hint.nodes), np.where(s.movable, 0, hint.cards)))
+        self._assign(
+            Assignment(np.where(s.movable, s.initial_node, hint.nodes), np.where(s.movable, 0, hint.cards))
+        )
         self._park(tier)
 
     def _regain(self, hinted: Ints, alternative: tuple[int, ...], deadline: Deadline) -> None:
@@ -200,7 +202,7 @@ class Walk:
         s = self.state
         tier = len(alternative)
         patience = _FIRST_PATIENCE
-        s.floor[tier] = -1  # below every cost, so that the kernel does not stop early
+        s.lower_bound[tier] = -1  # below every cost, so that the kernel does not stop early
         self._set_prices(alternative[:-1])
         while patience <= _ALTERNATIVE_PATIENCE:
             absent = self._random.permutation(hinted[s.node[hinted] == OUT])
@@ -287,7 +289,7 @@ class Walk:
                     self._set_targets(before.assignment)
                     self._run(search.ASSIGN, self._all)
         s.parked[:] = False
-        self._fill(self._last_tier + 1, np.flatnonzero(s.home != OUT), deadline)
+        self._fill(self._last_tier + 1, np.flatnonzero(s.initial_node != OUT), deadline)
         return self._solution() if self._run(search.SETTLE, self._all[:0]) else None
 
     def _fill(self, tier: int, items: Ints, deadline: Deadline) -> None:
@@ -298,21 +300,21 @@ class Walk:
         """
         s = self.state
         items = items[(s.node[items] == OUT) & s.movable[items]]
-        items = items[np.lexsort((items, s.size[s.item_class[items]] / s.price[s.item_class[items]]))]
+        items = items[np.lexsort((items, s.size[s.item_class[items]] / s.absence_price[s.item_class[items]]))]
         demand = np.cumsum(s.demand[s.item_class[items], : s.first_card], axis=0)
         fitting = int((demand <= s.free[:, : s.first_card].sum(axis=0)).all(axis=1).sum())
-        if len(items) and s.away_class[items[0]] != NONE:  # pending pods, not victims
+        if len(items) and s.class_when_moved[items[0]] != NONE:  # pending pods, not victims
             items[:fitting] = items[:fitting][::-1].copy()
         placed = 1
         while placed and len(items):  # affinity and spread may admit a pod only after others
             placed = sum(
                 self._run(search.FILL, items[k : k + _CHUNK], tier) for k in range(0, len(items), _CHUNK)
             )
-            linked = np.diff(s.links.start)[s.item_class[items]] > 0
+            linked = np.diff(s.counters_of_class.start)[s.item_class[items]] > 0
             items = items[(s.node[items] == OUT) & linked & (not deadline.expired)]
 
     def _is_over(self, tier: int, deadline: Deadline) -> bool:
-        return bool(self.state.cost[tier] <= self.state.floor[tier]) or deadline.expired
+        return bool(self.state.cost[tier] <= self.state.lower_bound[tier]) or deadline.expired
 
     def _search(self, tier: int, deadline: Deadline, effort: _Effort, max_patience: int) -> None:
         """Alternate insertions and chains, doubling the patience after a round without a gain.
@@ -322,7 +324,7 @@ class Walk:
         s, candidates = self.state, self._items.candidates[tier]
         candidates = candidates[s.movable[candidates]]
         while len(candidates):
-            s.floor[tier] = self._floor(self._costs()[: tier - 1])
+            s.lower_bound[tier] = self._floor(self._costs()[: tier - 1])
             if self._is_over(tier, deadline):
                 return
             before = self._costs()[:tier]
@@ -353,11 +355,11 @@ class Walk:
         s, prices = self.state, self._prices(given)
         if prices is not self._priced:
             self._priced = prices
-            s.unit_price[:] = 0
+            s.dual_price[:] = 0
             self._footprint[:] = 0
             if prices is not None:
-                relative = (prices / s.scale[: prices.shape[1]]).sum(axis=1)
-                s.unit_price[:, : prices.shape[1]] = prices * _PRICE_WEIGHT / relative[relative > 0].mean()
+                relative = (prices / s.initial_penalty[: prices.shape[1]]).sum(axis=1)
+                s.dual_price[:, : prices.shape[1]] = prices * _PRICE_WEIGHT / relative[relative > 0].mean()
                 self._footprint = _min_footprints(s)
         return prices is not None
 
@@ -366,13 +368,13 @@ class Walk:
         s = self.state
         # Each item's footprint on its cheapest node, and on its current one.
         best = self._footprint[s.item_class]
-        now = (s.unit_price[s.node] * s.load[:-1]).sum(axis=1) * (s.node != OUT)
-        misplaced = np.flatnonzero((now > 1.05 * best + 1e-3) & s.movable & (s.home == OUT))
+        now = (s.dual_price[s.node] * s.load[:-1]).sum(axis=1) * (s.node != OUT)
+        misplaced = np.flatnonzero((now > 1.05 * best + 1e-3) & s.movable & (s.initial_node == OUT))
         # Pairs of an item to remove and one to insert. A misplaced item replaces itself, on another node.
         pairs = [np.column_stack((misplaced, misplaced))]
-        for group in np.flatnonzero(s.absent[1 : tier + 1]) + 1:
+        for group in np.flatnonzero(s.n_absent[1 : tier + 1]) + 1:
             # Within a peer group, pair the present items with the largest footprints and the smallest absent.
-            items = np.split(s.peers[s.peer_start[group] : s.peer_start[group + 1]], [s.absent[group]])
+            items = np.split(s.peers[s.peer_start[group] : s.peer_start[group + 1]], [s.n_absent[group]])
             absent, present = (some[s.movable[some] & ~s.parked[some]] for some in items)
             absent = absent[np.argsort(best[absent])][: len(present)]
             present = present[np.argsort(-now[present])][: len(absent)]
@@ -410,9 +412,9 @@ def _min_footprints(s: SearchArrays) -> FloatVector:
     """Return the footprint of each class on the cheapest of a sample of its nodes."""
     footprints = np.full(len(s.size), np.inf)
     for node in range(0, len(s.free), 1 + len(s.free) // _PRICED_NODES):
-        on_node = np.where(s.allowed[s.region, node], s.demand[:-1] @ s.unit_price[node], np.inf)
+        on_node = np.where(s.allowed[s.region, node], s.demand[:-1] @ s.dual_price[node], np.inf)
         np.minimum(footprints, on_node, out=footprints)
-    footprints = np.where(np.isinf(footprints), s.demand[:-1] @ s.unit_price.mean(axis=0), footprints)
-    classes, homes = s.item_class[s.home != OUT], s.home[s.home != OUT]
-    footprints[classes] = (s.demand[classes] * s.unit_price[homes]).sum(axis=1)
+    footprints = np.where(np.isinf(footprints), s.demand[:-1] @ s.dual_price.mean(axis=0), footprints)
+    classes, homes = s.item_class[s.initial_node != OUT], s.initial_node[s.initial_node != OUT]
+    footprints[classes] = (s.demand[classes] * s.dual_price[homes]).sum(axis=1)
     return footprints

@@ -18,7 +18,7 @@ from itertools import chain
 from typing import TYPE_CHECKING, Any
 
 from ...encoders.terms import Terms
-from ...framework.dra.allocation import Allocation, Pick, write
+from ...framework.dra.allocation import Allocation, Pick, allocation_from_picks
 from ...framework.dra.index import claim_keys
 
 if TYPE_CHECKING:
@@ -127,9 +127,9 @@ def allocate_devices(
         picks_by_claim = [claim.distribute() for claim in claims]
         for pod in pods_on[cls, node]:
             for key, picks in zip(devices.private_keys(pod, node), picks_by_claim, strict=True):
-                allocations[key] = write(key, next(picks), names[node])
+                allocations[key] = allocation_from_picks(key, next(picks), names[node])
     for key, [claim] in common.items():
-        allocations[key] = write(key, next(claim.distribute()), names[claim.node])
+        allocations[key] = allocation_from_picks(key, next(claim.distribute()), names[claim.node])
     return allocations, _deallocated(problem, devices, solution, victims)
 
 
@@ -173,7 +173,7 @@ class _ClaimDevices:
         pick = Pick(
             count.alternative, device, count.alternative.consumption(device) if device.shared else None
         )
-        self.devices.setdefault((count.value, count.request, count.rank), deque()).append(pick)
+        self.devices.setdefault((count.attribute_value, count.request, count.rank), deque()).append(pick)
 
     def has(self, device: Device) -> bool:
         """Whether the device is set aside for this claim."""

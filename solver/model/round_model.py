@@ -115,7 +115,7 @@ class RoundModel:
         """The model as sparse rows, including all constraints added so far."""
         rows, first = self._rows, self._read_constraints
         if rows is None or first < self.constraints:
-            n_read = 0 if rows is None else len(rows.low)
+            n_read = 0 if rows is None else len(rows.variable_lower)
             start = monotonic()
             new = rows_of(self.context.model, first, n_read, self.listener)
             self.reading_seconds = max(self.reading_seconds, monotonic() - start)
@@ -194,7 +194,7 @@ class RoundModel:
         """The extractor of submodels for the current rows. Its point is set by `complete`."""
         rows = self.rows
         if self._submodels is None or self._submodels.rows is not rows:
-            self._submodels = Submodels(rows, np.zeros(len(rows.low), dtype=np.int64))
+            self._submodels = Submodels(rows, np.zeros(len(rows.variable_lower), dtype=np.int64))
         return self._submodels
 
     def complete(
@@ -209,7 +209,7 @@ class RoundModel:
         On success the result is stored in `values`, and is the hint of the next search.
         """
         submodels = self.submodels
-        submodels.move_to(self.variable_index.values(counts, evictions, self.variables))
+        submodels.set_all_values(self.variable_index.values(counts, evictions, self.variables))
         self.values = None
         others = np.ones(self.variables, dtype=bool)
         others[self.variable_index.decision_variables] = False
@@ -223,7 +223,7 @@ class RoundModel:
             result = cpsat.solve(solver, submodel.model, if_infeasible="proof")
             if not result.has_solution:
                 return Completion.REFUSED if result.infeasible else Completion.OUT_OF_TIME
-            submodels.move(submodel.variables, cpsat.values(solver))
+            submodels.set_values(submodel.variables, cpsat.values(solver))
         if len(submodels.violated_rows()):
             return Completion.REFUSED
         self.values = submodels.x.copy()

@@ -5,8 +5,8 @@ its linear expression at the point. Activities are kept up to date, so the time 
 only on its own size. Variable bounds are propagated before CP-SAT runs.
 
 A row is `floor <= activity <= ceiling`, and is *enforced* only if all its enforcement literals hold
-(`backends.sparse_rows`). `entries(start, picked)` returns the positions of all entries in the picked rows of
-a sparse matrix, and for each its `owner`: the index in `picked` of its row.
+(`backends.sparse_rows`). `row_entry_positions(start, picked)` returns the positions of all entries in the
+picked rows of a sparse matrix, and for each its `owner`: the index in `picked` of its row.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ import numpy as np
 from ortools.sat.python import cp_model
 
 from ...encoders.linear import HIGHEST, LOWEST
-from ..backends.sparse_rows import entries
+from ..backends.sparse_rows import row_entry_positions
 
 if TYPE_CHECKING:
     from ..backends.sparse_rows import Bools, Ints, Rows
@@ -53,22 +53,24 @@ class Submodels:
     def __init__(self, rows: Rows, x: Ints) -> None:
         self.rows = rows
         # The transposes have a row for each variable, so their `column` is a row of the model.
-        self.columns = rows.terms.transposed(len(rows.low))
-        self.literals = rows.literals.transposed(len(rows.low))
-        self._free_index = np.full(len(rows.low), -1)  # scratch space of `extract`; -1 between calls
-        self.floor = np.maximum(rows.floor, -MAX_LIMIT)
-        self.ceiling = np.minimum(rows.ceiling, MAX_LIMIT)
-        self.move_to(x)
+        self.columns = rows.terms.transposed(len(rows.variable_lower))
+        self.literals = rows.literals.transposed(len(rows.variable_lower))
+        self._free_index = np.full(
+            len(rows.variable_lower), -1
+        )  # scratch space of `extract`; -1 between calls
+        self.floor = np.maximum(rows.row_lower, -MAX_LIMIT)
+        self.ceiling = np.minimum(rows.row_upper, MAX_LIMIT)
+        self.set_all_values(x)
 
-    def move_to(self, x: Ints) -> None:
+    def set_all_values(self, x: Ints) -> None:
         """Move to another point, which may violate rows."""
         self.x = x.copy()
         self.activity = self.rows.terms.times(self.x)
 
     def rows_with(self, variables: Ints) -> Ints:
         """Return the rows that contain any of the variables, as a term or as an enforcement literal."""
-        terms, _ = entries(self.columns.start, variables)
-        literals, _ = entries(self.literals.start, variables)
+        terms, _ = row_entry_positions(self.columns.start, variables)
+        literals, _ = row_entry_positions(self.literals.start, variables)
         return np.unique(np.concatenate((self.columns.column[terms], self.literals.column[literals])))
 
     def violated_rows(self, rows: Ints | None = None) -> Ints:
@@ -79,15 +81,15 @@ class Submodels:
         return violated[self._is_enforced(violated)] if len(violated) else violated
 
     def _is_enforced(self, rows: Ints) -> Bools:
-        positions, owner = entries(self.rows.literals.start, rows)
+        positions, owner = row_entry_positions(self.rows.literals.start, rows)
         unmet = self.x[self.rows.literals.column[positions]] != self.rows.literals.value[positions]
         return np.asarray(np.bincount(owner[unmet], minlength=len(rows)) == 0)
 
-    def move(self, variables: Ints, values: Ints) -> Ints:
+    def set_values(self, variables: Ints, values: Ints) -> Ints:
         """Change some variables of the point; return the rows that they occur in."""
         changed = self.x[variables] != values
         variables, values = variables[changed], values[changed]
-        positions, owner = entries(self.columns.start, variables)
+        positions, owner = row_entry_positions(self.columns.start, variables)
         delta = (values - self.x[variables])[owner] * self.columns.value[positions]
         np.add.at(self.activity, self.columns.column[positions], delta)
         self.x[variables] = values
@@ -96,7 +98,7 @@ class Submodels:
     def extract(self, free: Ints) -> Submodel | None:
         """Build the submodel of the distinct variables `free`; None if propagation proves it infeasible."""
         rows = self.rows
-        positions, column = entries(self.columns.start, free)
+        positions, column = row_entry_positions(self.columns.start, free)
         touched = self.rows_with(free)
         terms = Triplets(
             np.searchsorted(touched, self.columns.column[positions]), column, self.columns.value[positions]
@@ -106,7 +108,7 @@ class Submodels:
         floor, ceiling = self.floor[touched] - fixed_activity, self.ceiling[touched] - fixed_activity
         # Drop the rows that a fixed literal switches off. Free literals stay as conditions.
         self._free_index[free] = np.arange(len(free))
-        literal_positions, owner = entries(rows.literals.start, touched)
+        literal_positions, owner = row_entry_positions(rows.literals.start, touched)
         literal, polarity = rows.literals.column[literal_positions], rows.literals.value[literal_positions]
         free_index = self._free_index[literal]
         self._free_index[free] = -1
@@ -116,7 +118,11 @@ class Submodels:
         conditions = Triplets(owner[is_free], free_index[is_free], polarity[is_free])
         conditional = np.bincount(conditions.row, minlength=len(touched)) > 0
         low, high = propagated(
-            rows.low[free], rows.high[free], terms.in_rows(is_needed & ~conditional), floor, ceiling
+            rows.variable_lower[free],
+            rows.variable_upper[free],
+            terms.in_rows(is_needed & ~conditional),
+            floor,
+            ceiling,
         )
         if (low > high).any():
             return None

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from ...encoders.devices.variables import device_variables
-from ..backends.sparse_rows import entries
+from ..backends.sparse_rows import row_entry_positions
 from .device_solution import read_devices
 from .solution import Solution
 
@@ -75,7 +75,7 @@ class VariableIndex:
 
     def variables_on(self, nodes: Ints) -> Ints:
         """Return the count and eviction variables of some nodes."""
-        return self._by_node[entries(self._start, nodes)[0]]
+        return self._by_node[row_entry_positions(self._start, nodes)[0]]
 
     def unit_evictions(self, nodes: Ints) -> tuple[Ints, Ints]:
         """Return the evictions of the groups on `nodes` that are evicted whole: variables and nodes."""

@@ -37,7 +37,11 @@ def card_dimensions(model: ArrayModel) -> Iterator[tuple[Ints, Ints]]:
     if not shares.cards:
         return
     cards = shares.free.copy()  # by node and card: the capacity once all victims have left
-    np.add.at(cards, model.home[model.n_pending :], shares.release * model.size[model.n_pending :, None])
+    np.add.at(
+        cards,
+        model.victim_node[model.n_pod_classes :],
+        shares.release * model.class_size[model.n_pod_classes :, None],
+    )
     # `shares.size` is the amount of one share, whereas `model.size` counts the pods of a class.
     step = max(int(np.gcd.reduce(shares.size)), -(-int(cards.max()) // _GRID))
     sizes, cards = shares.size // step, cards // step
@@ -45,7 +49,9 @@ def card_dimensions(model: ArrayModel) -> Iterator[tuple[Ints, Ints]]:
     # Values that suit the pods of one priority and above give the tightest bound for that priority's tier.
     for level in np.unique(priorities[shares.count > 0])[:_LEVELS]:
         competing = np.flatnonzero((sizes > 0) & (sizes <= cards.max()) & (priorities >= level))
-        values = _best_values(sizes[competing], shares.count[competing], model.size[competing], cards.ravel())
+        values = _best_values(
+            sizes[competing], shares.count[competing], model.class_size[competing], cards.ravel()
+        )
         if values.any():
             of_pods = values[np.minimum(sizes, cards.max())] * shares.count
             of_victims = values[shares.release // step].sum(axis=1)

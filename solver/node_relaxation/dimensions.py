@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from ...models.checkpoints import checked
+from ...models.checkpoints import with_checkpoints
 from .cards import card_dimensions
 
 if TYPE_CHECKING:
@@ -40,7 +40,7 @@ def relevant_dimensions(model: ArrayModel, region: Ints, masks: Bools) -> Dimens
     if masks.size * demand.shape[1] ** 2 <= _MAX_WORK:
         binding = _binding(model, demand, capacity, region, masks)
         in_region = np.array([binding[mask].any(axis=0) for mask in masks]).reshape(len(masks), -1)
-        demand = demand * np.vstack((in_region[region], binding[model.home[model.n_pending :]]))
+        demand = demand * np.vstack((in_region[region], binding[model.victim_node[model.n_pod_classes :]]))
     # If nothing is demanded, one dimension remains so that the arrays are not empty.
     used = np.flatnonzero(demand.any(axis=0)) if demand.any() else np.arange(min(demand.shape[1], 1))
     return Dimensions(demand[:, used], capacity[:, used], used)
@@ -48,10 +48,10 @@ def relevant_dimensions(model: ArrayModel, region: Ints, masks: Bools) -> Dimens
 
 def _binding(model: ArrayModel, demand: Ints, capacity: Ints, region: Ints, masks: Bools) -> Bools:
     """Return, by node and dimension, whether no other dimension is always exhausted first."""
-    pending, victims = np.split(demand.astype(float), [model.n_pending])
-    homes, sizes = model.home[model.n_pending :], model.size[model.n_pending :]
+    pending, victims = np.split(demand.astype(float), [model.n_pod_classes])
+    homes, sizes = model.victim_node[model.n_pod_classes :], model.class_size[model.n_pod_classes :]
     binding = np.ones(capacity.shape, dtype=np.bool_)
-    for d, other in checked(permutations(range(demand.shape[1]), 2)):
+    for d, other in with_checkpoints(permutations(range(demand.shape[1]), 2)):
         # `ratio` is the most of d that a new pod on a node uses per unit of the other dimension.
         by_region = np.zeros(len(masks))
         np.maximum.at(by_region, region, pending[:, d] / np.maximum(pending[:, other], 1e-30))

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 from ortools.sat.python import cp_model
 
-from ...models.checkpoints import checked
+from ...models.checkpoints import with_checkpoints
 from ..backends import cpsat
 from ..kernel.search_state import NO_PRIORITY, NONE
 from ..kernel.tables import group_by
@@ -67,7 +67,7 @@ def new_model(upper: Ints, rows: Iterable[Row]) -> cp_model.CpModel:
     model = cp_model.CpModel()
     for limit in upper.tolist():
         model.proto.variables.add().domain.extend((0, limit))
-    for row in checked(rows):
+    for row in with_checkpoints(rows):
         linear = model.proto.constraints.add().linear
         linear.vars.extend(row.columns)
         linear.coeffs.extend(row.coefficients)
@@ -99,33 +99,33 @@ class IntegerForm:
         Whether a column counts placements or evictions on its node type.
     objective : Row
         The tier's cost, minus `forced`.
-    forced : int
+    unavoidable_cost : int
         The cost of the pods that have no feasible node.
-    costly : bool[pending variables]
+    absence_has_cost : bool[pending variables]
         Whether an absent pod costs in this tier or above.
     """
 
     def __init__(self, program: Program, given: Sequence[int]) -> None:
         self._program = program
         self._tier_program = TierProgram(program, given)
-        self.costly = self._tier_program.costly
-        self.forced = int(program.forced[self._tier_program.tier])
+        self.absence_has_cost = self._tier_program.absence_has_cost
+        self.unavoidable_cost = int(program.unavoidable_cost[self._tier_program.tier])
         self._variable, self.node_type, self.upper = self._pairs().T
         self.on_node = self._variable < len(program.classes) + len(program.victims.values)
-        rows = dict(checked(self._rows(self._tier_program.limits(given).tolist())))
+        rows = dict(with_checkpoints(self._rows(self._tier_program.limits(given).tolist())))
         self.objective = rows.pop(self._tier_program.tier, Row([], [], 0))
         self.rows = [*rows.values(), *self._requirement_rows()]
 
     def solve(self, cost: int, solver: cp_model.CpSolver) -> IntegerResult:
         """Look for a solution that is cheaper than a plan's `cost`."""
-        forced = self.forced
+        forced = self.unavoidable_cost
         model = new_model(self.upper, [*self.rows, self.objective._replace(limit=cost - forced - 1)])
         result = solve_with_lp(model, self.objective, solver)
         if result.infeasible:
             return IntegerResult(cost, None, complete=True)
         bound = None
         if result.bound is not None:
-            step = int(self._program.steps[self._tier_program.tier])
+            step = int(self._program.tier_granularity[self._tier_program.tier])
             rounded_up = -(-(result.bound + forced) // step) * step
             bound = min(rounded_up, cost)
         if not result.has_solution:
@@ -151,10 +151,10 @@ class IntegerForm:
         """Return rows of (variable, node type, upper bound), the placements first."""
         program, upper = self._program, self._tier_program.upper
         pending = len(program.classes)
-        capacity, _ = self._tier_program.staying_victims()
+        capacity, _ = self._tier_program.capacity_and_fixed_counts()
         n_nodes = np.diff(program.nodes.start)  # by node type
         pairs = []
-        for variable in checked(np.flatnonzero(upper[:pending]).tolist()):
+        for variable in with_checkpoints(np.flatnonzero(upper[:pending]).tolist()):
             types = np.flatnonzero(program.allowed[program.region[variable]])
             demand = program.demand[variable]
             fitting = capacity[types][:, demand > 0] // demand[demand > 0]
@@ -214,10 +214,10 @@ class IntegerForm:
         supporter = program.supporter[variable]
         is_placement = variable < len(program.classes)
         by_type = group_by(self.node_type[is_placement], np.flatnonzero(is_placement), len(program.capacity))
-        is_supported = program.allowed[program.supported_region[variable], self.node_type]
+        is_supported = program.allowed[program.region_without_supporter[variable], self.node_type]
         needs_supporter = (supporter != NONE) & ~is_supported
         needs_row = np.where(is_placement, needs_supporter, priority != NO_PRIORITY)
-        for column in checked(np.flatnonzero(needs_row)):
+        for column in with_checkpoints(np.flatnonzero(needs_row)):
             node_type = self.node_type[column]
             on_node = by_type.values[by_type.start[node_type] : by_type.start[node_type + 1]]
             if is_placement[column]:

@@ -42,7 +42,7 @@ class IntegerSearch:
 
     Attributes
     ----------
-    divisions : list of int64[node types]
+    gang_domains : list of int64[node types]
         The domains of each topology key that gangs must stay within.
     """
 
@@ -50,8 +50,8 @@ class IntegerSearch:
         self._model = model
         self._program = program
         self._random = random
-        keys = sorted({label.key for label in program.labels if label.kind == "quorum"})
-        self.divisions = [np.array(program.domain[key], dtype=np.int64) for key in keys]
+        keys = sorted({label.key for label in program.row_labels if label.kind == "quorum"})
+        self.gang_domains = [np.array(program.domain[key], dtype=np.int64) for key in keys]
         self._searches: dict[int, _TierSearch] = {}
 
     @cached_property
@@ -75,9 +75,9 @@ class IntegerSearch:
         search = self._search_of(given)
         form = search.form
         if search.neighbourhoods is None:
-            search.neighbourhoods = RackNeighbourhoods(form, self.divisions, self._random)
+            search.neighbourhoods = RackNeighbourhoods(form, self.gang_domains, self._random)
         start = form.values(*counts_of(self._model, self._program, plan))
-        values = search.neighbourhoods.improve(start, cost - form.forced, new_solver, deadline)
+        values = search.neighbourhoods.improve(start, cost - form.unavoidable_cost, new_solver, deadline)
         return None if values is None else self._assignment(form, form.counts(values), plan)
 
     def _search_of(self, given: Sequence[int]) -> _TierSearch:
@@ -88,4 +88,4 @@ class IntegerSearch:
         return search
 
     def _assignment(self, form: IntegerForm, counts: Ints, plan: Assignment) -> Assignment:
-        return from_counts(self._model, self._program, form.costly, counts, plan)
+        return from_counts(self._model, self._program, form.absence_has_cost, counts, plan)

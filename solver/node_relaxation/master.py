@@ -65,7 +65,7 @@ _VISITED: Final = 2**16
 
 
 @dataclass(frozen=True, eq=False)
-class Cut:
+class DualBound:
     """A bound of a tier as a linear function of the costs above it.
 
     Attributes
@@ -112,7 +112,7 @@ class Master:
         The limit of each row.
     tier : int
         The tier that is minimised, counted from 1. Row t is the cost of tier t; `program` lists all rows.
-    tight : dict
+    tight_tiers : dict
         The tiers above that have no slack, with their costs.
     costly : bool[pending variables]
         Whether an *absent* pod, one without a node, costs in this tier or above.
@@ -122,7 +122,7 @@ class Master:
         The nodes, or pods, of each block that are not fixed.
     objective, violation : float
         The tier's cost in the latest solution, and the priced excess of its rows.
-    hidden : float
+    knapsack_gap : float
         By how much the last bound could rise if all its knapsacks were solved to optimality.
     """
 
@@ -133,9 +133,9 @@ class Master:
         self.patterns = patterns
         self._kernel = kernel
         self._tier_program = tier_program = TierProgram(program, given)
-        self.tier, self.tight = tier_program.tier, tier_program.tight
-        self.costly, self.upper = tier_program.costly, tier_program.upper
-        self._n_tiers = len(program.forced)
+        self.tier, self.tight_tiers = tier_program.tier, tier_program.tight
+        self.costly, self.upper = tier_program.absence_has_cost, tier_program.upper
+        self._n_tiers = len(program.unavoidable_cost)
         self._n_pending = len(program.classes)
         self.set_given(given)
         self._active = tier_program.active_rows(patterns=patterns)
@@ -146,7 +146,7 @@ class Master:
         self.columns = Columns.none()
         self.rounds = 0
         self.violation = math.inf
-        self.hidden = 0.0
+        self.knapsack_gap = 0.0
         self._refining_work = 0
         self._free_cost = 0.0  # the free variables' part of the bound
         self._slack = np.zeros(len(self.limit))
@@ -214,7 +214,7 @@ class Master:
             entry_value=np.empty(entries),
         )
         m.multiplier[:] = self.prices
-        m.dual[:] = self.prices - penalty * self.limit
+        m.unclipped_dual[:] = self.prices - penalty * self.limit
         self._run(tasks.LOAD)
         self._run(tasks.SWEEP, amount=_SWEEPS)
         self.prices[:] = m.multiplier
@@ -224,17 +224,19 @@ class Master:
         # Evaluate the solution: each row's activity comes from the free variables and the weighted columns.
         end, rows = m.entry_start[-1], len(self.limit)
         weights = np.repeat(columns.weight, np.diff(m.entry_start))
-        activity = np.bincount(tier_program.row, program.coefficients * self.value[tier_program.owner], rows)
+        activity = np.bincount(
+            tier_program.row, program.coefficients * self.value[tier_program.term_variable], rows
+        )
         activity += np.bincount(m.entry_row[:end], m.entry_value[:end] * weights, rows)
         self._slack = self.limit - activity
         excess = np.maximum(-self._slack, 0) * self._active
         excess[self.tier] = 0
-        self.objective = float(activity[self.tier] + program.forced[self.tier])
+        self.objective = float(activity[self.tier] + program.unavoidable_cost[self.tier])
         self.violation = float(excess @ (self.prices + 0.01 / tier_program.norms))
         self.rounds += 1
         charge(ROUND + 20 * OPERATION * (rows + entries + len(tier_program.row)))
 
-    def price(self, effort: int, deadline: Deadline) -> Cut | None:
+    def price(self, effort: int, deadline: Deadline) -> DualBound | None:
         """Add the best column of each block; return the bound, or None if the deadline passed first.
 
         `effort` limits the work on one knapsack.
@@ -264,7 +266,7 @@ class Master:
         self._run(tasks.CHEAPEST)
         self._generate(node_types, 0, NEVER)
 
-    def refine(self, effort: int, deadline: Deadline) -> Cut:
+    def refine(self, effort: int, deadline: Deadline) -> DualBound:
         """Search the knapsacks that the last `price` left unsolved again; return the new bound."""
         m = self._arrays
         work_before = int(m.scalars[WORK])
@@ -391,7 +393,7 @@ class Master:
             )
         return complete
 
-    def _cut(self) -> Cut:
+    def _cut(self) -> DualBound:
         """Return the Lagrangian bound of the last pricing; see the module docstring."""
         m, program = self._arrays, self.program
         blocks = np.flatnonzero(self.multiplicity)
@@ -399,7 +401,7 @@ class Master:
         terms = (
             m.block_cost[blocks] * self.multiplicity[blocks],
             -self.prices[priced] * self.limit[priced],
-            self.prices[: self._n_tiers] * program.forced,
+            self.prices[: self._n_tiers] * program.unavoidable_cost,
         )
         # An upper bound on the size of the terms, to which the rounding error is proportional.
         magnitude = self.prices @ (np.abs(self.limit) + self._tier_program.norms * (self.upper.sum() + 1))
@@ -407,15 +409,17 @@ class Master:
         prices = self.prices[: program.first_capacity_row].copy()
         if not self.patterns:
             prices[program.first_class_row + blocks] = m.block_cost[blocks]
-        self.hidden = float(m.block_gap @ self.multiplicity)
+        self.knapsack_gap = float(m.block_gap @ self.multiplicity)
         multipliers = tuple(self.prices[1 : self.tier].tolist())
-        return Cut(float(constant), multipliers, self.tight, int(program.steps[self.tier]), prices)
+        return DualBound(
+            float(constant), multipliers, self.tight_tiers, int(program.tier_granularity[self.tier]), prices
+        )
 
     def _allocate(self, seed: int) -> MasterArrays:
         """Return the kernel's arrays; `solve_restricted` supplies the columns."""
         program = self.program
         rows, variables = len(self.limit), len(self.upper)
-        capacity, fixed_counts = self._tier_program.staying_victims()
+        capacity, fixed_counts = self._tier_program.capacity_and_fixed_counts()
         dimensions = capacity.shape[1]
         n_placed = self._n_pending + len(program.victims.values)  # the variables of pods and victims
         # Auxiliary variables are always free, evictions in the linear form, and absent pods with patterns.
@@ -432,7 +436,7 @@ class Master:
         # The shapes of the arrays that start as zeros.
         floats = {
             "new_weight": new_columns,
-            **dict.fromkeys(("penalty", "multiplier", "dual", "row_scratch"), rows),
+            **dict.fromkeys(("penalty", "multiplier", "unclipped_dual", "row_scratch"), rows),
             **dict.fromkeys(("weight", "entry_value"), 0),
             **dict.fromkeys(("block_cost", "block_gap"), blocks),
             "item_values": (items + 1, 5),

@@ -27,8 +27,8 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 import numpy as np
 
 from ...framework.rules.eviction_units import preemptor_nodes
-from ...models.checkpoints import checked
-from ..arrays.costs import FORBIDDEN
+from ...models.checkpoints import with_checkpoints
+from ..arrays.costs import FORBIDDEN_TIER
 from ..arrays.counters import CLUSTER_KEY
 from ..arrays.model import Regions
 from ..kernel.search_state import NO_PRIORITY, NONE
@@ -77,7 +77,7 @@ class Program:
         The nodes of each node type.
     type_of : int64[N]
         The type of each node.
-    supporting : bool[pending variables]
+    enables_others : bool[pending variables]
         Whether placing such pods can let others be placed.
     gang_key : int64[pending variables]
         If the variable merges members of equivalent gangs, their topology key; else `CLUSTER_KEY`.
@@ -91,21 +91,21 @@ class Program:
         Where the last two groups of rows in the module docstring start.
     first_absent : int
         The variable that counts the absent pods of pending variable 0; the others follow.
-    forced : int64[T]
+    unavoidable_cost : int64[T]
         The cost of pods that have no node, which the tier rows omit.
-    steps : int64[T]
+    tier_granularity : int64[T]
         A divisor of each tier's number of placed pods, and of their weight.
-    labels : list of RowLabel
+    row_labels : list of RowLabel
         For the rows between the tiers and `first_class_row`. Certificates omit rows without a label.
     """
 
     classes: list[list[int]]
     nodes: Lists
     type_of: Ints
-    supporting: Bools
+    enables_others: Bools
     priority: Ints
     supporter: Ints
-    supported_region: Ints
+    region_without_supporter: Ints
     gang_key: Ints
     denominator: Ints
     dimensions: Ints
@@ -127,9 +127,9 @@ class Program:
     first_class_row: int
     first_capacity_row: int
     first_absent: int
-    forced: Ints
-    steps: Ints
-    labels: list[RowLabel]
+    unavoidable_cost: Ints
+    tier_granularity: Ints
+    row_labels: list[RowLabel]
 
 
 def build_program(model: ArrayModel) -> Program:
@@ -143,8 +143,8 @@ class _ProgramBuilder:
     def __init__(self, model: ArrayModel) -> None:
         self._model = model
         self._limits: list[int] = [0] * (len(model.costs.names) + 1)
-        self._terms: list[list[Term]] = [[] for _ in model.size]  # auxiliary variables are appended
-        self._upper: list[int] = model.size.tolist()
+        self._terms: list[list[Term]] = [[] for _ in model.class_size]  # auxiliary variables are appended
+        self._upper: list[int] = model.class_size.tolist()
         self._denominators: dict[int, int] = {}  # `Program.denominator`, if it is not 1
         self._rules: list[Ceiling] = []  # the node rules
         self._supporting: set[int] = set()
@@ -153,7 +153,9 @@ class _ProgramBuilder:
         self._masks = possible_nodes(model, limits)
         self._regions = Regions()
         self._gang_keys: dict[int, int] = {}  # `Program.gang_key`, by class
-        self._region = np.array([self._regions.number(mask) for mask in checked(self._masks)], dtype=np.int64)
+        self._region = np.array(
+            [self._regions.number(mask) for mask in with_checkpoints(self._masks)], dtype=np.int64
+        )
         self._dimensions = relevant_dimensions(model, self._region, np.array(self._regions.masks))
         self._add_evictions()
         self._add_quotas()
@@ -161,7 +163,7 @@ class _ProgramBuilder:
         for terms, limit in model.costs.rows:
             self._rows([limit], CLUSTER_KEY, *(([k], amount) for k, amount in terms.items()))
             self._supporting.update(k for k, amount in terms.items() if amount < 0)
-        for ceiling in checked(limits):
+        for ceiling in with_checkpoints(limits):
             if model.keys.is_per_node(ceiling.counter.key):
                 self._rules.append(ceiling)
             self._add_ceiling(ceiling)
@@ -176,7 +178,13 @@ class _ProgramBuilder:
         """Return what distinguishes a pod class, given the rows so far."""
         model, demand = self._model, self._dimensions.demand[cls].tobytes()
         rows = tuple(self._terms[cls]), tuple(self._links[cls]), self._supports.get(cls)
-        return self._region[cls], model.costs.absence[cls], model.problem.classes[cls].preempts, demand, rows
+        return (
+            self._region[cls],
+            model.costs.absence_cost[cls],
+            model.problem.classes[cls].preempts,
+            demand,
+            rows,
+        )
 
     def _variable(self, upper: int, terms: Iterable[Term] = ()) -> int:
         """Add an auxiliary variable, and return its number."""
@@ -200,8 +208,8 @@ class _ProgramBuilder:
     def _add_evictions(self) -> None:
         """Add the costs and limits of evictions, PodDisruptionBudgets, and groups that are evicted whole."""
         model, costs = self._model, self._model.costs
-        for k in range(model.n_pending, len(model.size)):
-            self._terms[k] += _in_tiers(costs.absence[k])
+        for k in range(model.n_pod_classes, len(model.class_size)):
+            self._terms[k] += _in_tiers(costs.absence_cost[k])
         budget_rows: dict[int, list[int]] = defaultdict(list)
         for limit in costs.limits:
             self._label("maxEvictions")
@@ -218,7 +226,7 @@ class _ProgramBuilder:
         violations = []
         for (cost, rows), classes in equivalent.items():
             terms = [*_in_tiers(cost), *((row, CLUSTER_KEY, -1) for row in rows)]
-            violations.append(self._variable(int(model.size[classes].sum()), terms))
+            violations.append(self._variable(int(model.class_size[classes].sum()), terms))
             if len(cost) > 1:  # it lowers the cost of another tier, so it must be an eviction
                 self._rows([0], CLUSTER_KEY, (violations[-1:], 1), (classes, -1))
         if costs.max_violations is not None:
@@ -226,7 +234,7 @@ class _ProgramBuilder:
             self._rows([min(costs.max_violations, 2**31)], CLUSTER_KEY, (violations, 1))
         for gang in model.gangs.gangs:
             members = gang.leaves[0].classes
-            if members[0] >= model.n_pending and len(members) > 1:
+            if members[0] >= model.n_pod_classes and len(members) > 1:
                 evicted = self._variable(1)
                 for k in members:
                     self._label("unitMember", k)
@@ -237,9 +245,9 @@ class _ProgramBuilder:
     def _add_quotas(self) -> None:
         """Add a row for each quota. If a class uses it only on some nodes, these form its term's domain."""
         model = self._model
-        for _, placed, released, limit in checked(model.costs.quotas):
+        for _, placed, released, limit in with_checkpoints(model.costs.quotas):
             unit = gcd(*(amount for _, _, amount in placed), *(amount for _, amount in released)) or 1
-            victims = (([model.n_pending + v.index], -amount // unit) for v, amount in released)
+            victims = (([model.n_pod_classes + v.index], -amount // unit) for v, amount in released)
             row = self._rows([limit // unit], CLUSTER_KEY, *victims)
             for cls, nodes, amount in placed:
                 key = model.keys.number(np.where(nodes, 0, -1)) if (cls.mask > nodes).any() else CLUSTER_KEY
@@ -257,17 +265,19 @@ class _ProgramBuilder:
         """Group the equivalent gangs that choose a domain. One with more pods than its quorum stays alone."""
         model = self._model
         groups = defaultdict(list)
-        for number, gang in checked(enumerate(model.gangs.gangs)):
+        for number, gang in with_checkpoints(enumerate(model.gangs.gangs)):
             if gang.key != CLUSTER_KEY and gang.quorum > 1 and not gang.is_tree:
                 classes = gang.leaves[0].classes
-                members = [(self._signature(c), model.size[c], self._on_node(c).tobytes()) for c in classes]
-                is_whole = gang.quorum == model.size[classes].sum()
+                members = [
+                    (self._signature(c), model.class_size[c], self._on_node(c).tobytes()) for c in classes
+                ]
+                is_whole = gang.quorum == model.class_size[classes].sum()
                 groups[gang.key, *members, -1 if is_whole else number].append(gang)
         return list(groups.values())
 
     def _on_node(self, cls: int) -> Ints:
         """Return the most pods of a class that each node holds."""
-        limits = np.minimum(self._model.problem.classes[cls].limit, self._model.size[cls])
+        limits = np.minimum(self._model.problem.classes[cls].limit, self._model.class_size[cls])
         return np.asarray(limits * self._masks[cls], dtype=np.int64)
 
     def _add_gang_domains(self) -> None:
@@ -284,7 +294,7 @@ class _ProgramBuilder:
         first_nodes = np.unique(pools, return_index=True)[1]
         if sum(len(gangs[0].leaves[0].classes) for gangs in groups) * len(first_nodes) > _MAX_ROWS:
             return
-        for gangs in checked(groups):
+        for gangs in with_checkpoints(groups):
             gang = gangs[0]
             # A role is the corresponding class of each of the equivalent gangs.
             roles = list(zip(*(each.leaves[0].classes for each in gangs), strict=True))
@@ -293,7 +303,10 @@ class _ProgramBuilder:
             feasible_nodes = np.logical_or.reduce([self._masks[role[0]] for role in roles])
             usable = np.unique(domains[feasible_nodes]).tolist()
             # Members that count in a lower tier may be needed for the quorum of those in a higher one.
-            if len({model.costs.absence[c][-1] for c in classes}) > 1 or model.problem.cluster.kept:
+            if (
+                len({model.costs.absence_cost[c][-1] for c in classes}) > 1
+                or model.problem.cluster.protected_pods
+            ):
                 self._supporting.update(classes)
             zeros = [0] * model.keys.sizes[gang.key]
             starts = self._rows([len(gangs)], CLUSTER_KEY)
@@ -302,7 +315,7 @@ class _ProgramBuilder:
             # The terms of the variable that counts the gangs which start in each domain.
             terms = {d: [(starts, CLUSTER_KEY, 1), (quorum + d, CLUSTER_KEY, gang.quorum)] for d in usable}
             for role in roles:
-                size = int(model.size[role[0]])
+                size = int(model.class_size[role[0]])
                 self._label("members", role, gang.key)
                 in_domain = self._rows(zeros, gang.key, (role, 1))
                 for d in usable:
@@ -327,14 +340,14 @@ class _ProgramBuilder:
         """
         model, counter, minimum = self._model, ceiling.counter, ceiling.minimum
         carriers = sorted(set(counter.carriers).intersection(counter.matching))
-        victims = [k for k in counter.matching if k >= model.n_pending]
+        victims = [k for k in counter.matching if k >= model.n_pod_classes]
         key = counter.key
         domains = model.keys.sizes[key]
-        pods = int(model.size[carriers].sum())
+        pods = int(model.class_size[carriers].sum())
         if not carriers or (model.keys.is_per_node(key) and minimum is None):
             return
-        fixed = by_domain(model, key, counter.fixed_nodes)
-        running = fixed + by_domain(model, key, model.home[victims], model.size[victims])
+        fixed = by_domain(model, key, counter.nodes_of_fixed_pods)
+        running = fixed + by_domain(model, key, model.victim_node[victims], model.class_size[victims])
         rise = 0 if minimum is None else minimum.high - minimum.low
         outside = model.keys.domains[key] < 0
         confined = not any((self._masks[c] & outside).any() for c in carriers)
@@ -355,8 +368,8 @@ class _ProgramBuilder:
         first = self._rows(at_low.tolist(), key, (carriers, 1), (victims, -1))
         if minimum is not None and rise:
             self._label("minimum", counter, key)
-            raised = self._rows((minimum.running - minimum.low).tolist(), key, (minimum.raising, -1))
-            self._supporting.update(minimum.raising)
+            raised = self._rows((minimum.running - minimum.low).tolist(), key, (minimum.raising_classes, -1))
+            self._supporting.update(minimum.raising_classes)
             rows = [*enumerate((at_low - at_high).tolist(), first), *enumerate([rise] * domains, raised)]
             rising = self._variable(1, ((row, CLUSTER_KEY, amount) for row, amount in rows if amount))
             self._denominators[rising] = rise
@@ -375,7 +388,7 @@ class _ProgramBuilder:
         model = self._model
         counter, matching, supported = affinity
         classes = {*counter.carriers, *matching}
-        pods = int(model.size[list(counter.carriers)].sum())
+        pods = int(model.class_size[list(counter.carriers)].sum())
         is_pair = len(classes) == 2 and pods <= _MAX_BUNDLE and classes.isdisjoint(self._bundled)
         if model.keys.is_per_node(counter.key) and is_pair:
             self._supports[counter.carriers[0]] = matching[0], self._regions.number(supported)
@@ -387,12 +400,12 @@ class _ProgramBuilder:
             return
         self._supporting.update(matching)
         for cls in matching:
-            self._rows([int(model.size[cls])], CLUSTER_KEY, ([cls], 1))
+            self._rows([int(model.class_size[cls])], CLUSTER_KEY, ([cls], 1))
 
     def _rule_links(self) -> list[list[tuple[int, int, int]]]:
         """Return, by class, its node rules as (rule, whether it matches, whether it carries)."""
-        links: list[list[tuple[int, int, int]]] = [[] for _ in self._model.size]
-        for rule, ceiling in checked(enumerate(self._rules)):
+        links: list[list[tuple[int, int, int]]] = [[] for _ in self._model.class_size]
+        for rule, ceiling in with_checkpoints(enumerate(self._rules)):
             matching, carriers = set(ceiling.counter.matching), set(ceiling.counter.carriers)
             for k in matching | carriers:
                 links[k].append((rule, k in matching, k in carriers))
@@ -402,7 +415,10 @@ class _ProgramBuilder:
         """Give interchangeable nodes the same number. A node with victims is unlike any other."""
         model = self._model
         unique = np.full(len(capacity), -1)
-        homes = (model.home[model.n_pending :], *(ceiling.counter.fixed_nodes for ceiling in self._rules))
+        homes = (
+            model.victim_node[model.n_pod_classes :],
+            *(ceiling.counter.nodes_of_fixed_pods for ceiling in self._rules),
+        )
         for nodes in homes:
             unique[nodes] = nodes
         inside = [model.keys.domains[key] >= 0 for key in {ceiling.counter.key for ceiling in self._rules}]
@@ -419,12 +435,12 @@ class _ProgramBuilder:
         whole = {
             c
             for gang in model.gangs.gangs
-            if not gang.is_tree and gang.quorum >= model.size[gang.leaves[0].classes].sum()
+            if not gang.is_tree and gang.quorum >= model.class_size[gang.leaves[0].classes].sum()
             for c in gang.leaves[0].classes
         }
-        for k, absence in enumerate(model.costs.absence):
+        for k, absence in enumerate(model.costs.absence_cost):
             for tier, amount in absence:
-                steps[tier] = gcd(steps[tier], amount * int(model.size[k]) if k in whole else amount)
+                steps[tier] = gcd(steps[tier], amount * int(model.class_size[k]) if k in whole else amount)
         for cost in model.costs.violation.values():
             for tier, _ in cost:
                 steps[tier] = 1
@@ -437,12 +453,12 @@ class _ProgramBuilder:
         model, links, regions = self._model, self._links, self._regions
         demand, capacity, _ = self._dimensions
         merged: dict[Hashable, list[int]] = defaultdict(list)
-        for c in checked(range(model.n_pending)):
+        for c in with_checkpoints(range(model.n_pod_classes)):
             merged[self._signature(c)].append(c)
         classes = list(merged.values())
         region = self._region[[members[0] for members in classes]]
         # The builder's number of each variable, from before the merging.
-        originals = [*(members[0] for members in classes), *range(model.n_pending, len(self._upper))]
+        originals = [*(members[0] for members in classes), *range(model.n_pod_classes, len(self._upper))]
         terms = [list(self._terms[k]) for k in originals]
         upper = [self._upper[k] for k in originals]
 
@@ -450,11 +466,11 @@ class _ProgramBuilder:
         forced = np.zeros(len(model.costs.names) + 1, np.int64)
         first_class_row = len(self._limits)
         first_absent = len(terms)
-        for j, members in checked(enumerate(classes)):
-            size = int(model.size[members].sum())
+        for j, members in with_checkpoints(enumerate(classes)):
+            size = int(model.class_size[members].sum())
             has_nodes = regions.masks[region[j]].any()
             upper[j] = sum(model.problem.classes[c].placeable for c in members) if has_nodes else 0
-            absence = model.costs.absence[members[0]]
+            absence = model.costs.absence_cost[members[0]]
             for tier, amount in absence:
                 forced[tier] += amount * (size - upper[j])
             class_term = first_class_row + j, CLUSTER_KEY, -1
@@ -472,16 +488,16 @@ class _ProgramBuilder:
         by_type = len(model.keys.domains)  # an extra key, whose domains are the node types
         variable_demand = np.zeros((len(terms), demand.shape[1]))
         variable_demand[:n_placed] = demand[originals[:n_placed]]
-        for j, amounts in checked(enumerate(variable_demand[:n_placed].astype(np.int64).tolist())):
+        for j, amounts in with_checkpoints(enumerate(variable_demand[:n_placed].astype(np.int64).tolist())):
             sign = 1 if j < len(classes) else -1
             terms[j] += [
                 (first_capacity_row + d * len(first), by_type, sign * a) for d, a in enumerate(amounts) if a
             ]
         node_type = np.zeros(len(terms), dtype=np.int64)
-        homes = type_of[model.home[model.n_pending :]]
+        homes = type_of[model.victim_node[model.n_pod_classes :]]
         node_type[len(classes) : n_placed] = homes
         free = capacity[first] * np.diff(nodes.start)[:, None].astype(float)
-        np.subtract.at(free, homes, (demand * model.size[:, None].astype(float))[model.n_pending :])
+        np.subtract.at(free, homes, (demand * model.class_size[:, None].astype(float))[model.n_pod_classes :])
 
         flat = np.array([term for each in terms for term in each], dtype=np.int64).reshape(-1, 3)
         supporter, supported_region = self._supporters(classes, len(terms))
@@ -489,10 +505,10 @@ class _ProgramBuilder:
             classes=classes,
             nodes=nodes,
             type_of=type_of,
-            supporting=np.array([members[0] in self._supporting for members in classes], dtype=np.bool_),
+            enables_others=np.array([members[0] in self._supporting for members in classes], dtype=np.bool_),
             priority=self._priorities(originals[: len(classes)], len(terms)),
             supporter=supporter,
-            supported_region=supported_region,
+            region_without_supporter=supported_region,
             gang_key=np.array([self._gang_keys.get(c, CLUSTER_KEY) for c in originals[: len(classes)]]),
             denominator=np.array([*(self._denominators.get(k, 1) for k in originals), *[1] * len(classes)]),
             dimensions=self._dimensions.original,
@@ -518,9 +534,9 @@ class _ProgramBuilder:
             first_class_row=first_class_row,
             first_capacity_row=first_capacity_row,
             first_absent=first_absent,
-            forced=forced,
-            steps=self._steps(),
-            labels=self._labels,
+            unavoidable_cost=forced,
+            tier_granularity=self._steps(),
+            row_labels=self._labels,
         )
 
     def _priorities(self, classes: Sequence[int], variables: int) -> Ints:
@@ -529,7 +545,7 @@ class _ProgramBuilder:
         for j, cls in enumerate(problem.classes[c] for c in classes):
             priority[j] = cls.priority if cls.preempts else NO_PRIORITY
         for j, v in enumerate(problem.victims, start=len(classes)):
-            if not v.free and v.unit is None and preemptor_nodes(problem.cluster, v.pod) == (v.node,):
+            if not v.terminating and v.unit is None and preemptor_nodes(problem.cluster, v.pod) == (v.node,):
                 priority[j] = v.min_preemptor_priority
         return priority
 
@@ -544,7 +560,7 @@ class _ProgramBuilder:
 
     def _fixed_counts(self, type_of: Ints, types: int) -> Lists:
         """Return, by node type, a row (rule, 1) for each matching pod that runs there in every plan."""
-        nodes = [ceiling.counter.fixed_nodes for ceiling in self._rules]
+        nodes = [ceiling.counter.nodes_of_fixed_pods for ceiling in self._rules]
         rules = np.repeat(np.arange(len(nodes)), [len(each) for each in nodes]).astype(np.int64)
         owners = type_of[np.concatenate([np.zeros(0, dtype=np.int64), *nodes])]
         return group_by(owners, np.column_stack((rules, np.ones_like(rules))), types)
@@ -565,4 +581,4 @@ def _last_step(capacities: Sequence[int], pods: int) -> tuple[int, int] | None:
 
 def _in_tiers(cost: Cost) -> list[Term]:
     """Return the terms that add a cost to the rows of its tiers."""
-    return [(tier, CLUSTER_KEY, amount) for tier, amount in cost if tier != FORBIDDEN]
+    return [(tier, CLUSTER_KEY, amount) for tier, amount in cost if tier != FORBIDDEN_TIER]

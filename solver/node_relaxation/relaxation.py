@@ -1,9 +1,9 @@
 """The entry point of the node relaxation: bounds for each tier, and starting points for local search.
 
 For each tier it runs the master's linear form, and then its pattern form (`master`). A *round* solves the
-restricted master and prices once, which gives a bound as a `Cut`. Dives (`rounding`) turn the fractional
-solution into assignments. A tier is identified by `given`, the costs of the tiers above it, and `cost` is the
-best plan's cost in it.
+restricted master and prices once, which gives a bound as a `DualBound`. Dives (`rounding`) turn the
+fractional solution into assignments. A tier is identified by `given`, the costs of the tiers above it, and
+`cost` is the best plan's cost in it.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ import numpy as np
 
 from .integer_form import MAX_PAIRS, count_pairs
 from .integer_search import IntegerSearch
-from .master import Cut, Master
+from .master import DualBound, Master
 from .program import build_program
-from .rounding import DiveStyle, counts_of, dive, from_patterns, keep_best
+from .rounding import DiveStyle, counts_of, dive, from_patterns, patterns_to_keep
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -107,19 +107,19 @@ class NodeRelaxation:
         self._program = build_program(model)
         self._is_wide = len(self._program.capacity) > 2 * _SAMPLED_NODES
         self._searches: dict[int, _TierSearch] = {}
-        self._cuts: dict[int, list[Cut]] = {}
+        self._cuts: dict[int, list[DualBound]] = {}
         self._capacity_prices: dict[int, FloatMatrix] = {}
 
     def bound(self, given: Sequence[int]) -> int:
         """Return the best known bound on a tier's cost. Any thread may call this."""
         cuts = self._cuts.get(len(given), ())
-        return max([int(self._program.forced[len(given) + 1]), *(cut.bound(given) for cut in cuts)])
+        return max([int(self._program.unavoidable_cost[len(given) + 1]), *(cut.bound(given) for cut in cuts)])
 
     def capacity_prices(self, given: Sequence[int]) -> FloatMatrix | None:
         """Return a tier's dual values of the capacities, if any is positive. Any thread may call this."""
         return self._capacity_prices.get(len(given))
 
-    def best_cut(self, given: Sequence[int]) -> tuple[ArrayModel, Program, Cut | None]:
+    def best_cut(self, given: Sequence[int]) -> tuple[ArrayModel, Program, DualBound | None]:
         """Return the cut behind a tier's bound, with the model and the program that its prices refer to."""
         cuts = self._cuts.get(len(given), ())
         return self._model, self._program, max(cuts, key=lambda cut: cut.value(given), default=None)
@@ -133,9 +133,9 @@ class NodeRelaxation:
 
     def has_started(self, given: Sequence[int]) -> bool:
         """Whether a tier has been worked on, with the same tiers above it free of slack."""
-        search, forced = self._searches.get(len(given)), self._program.forced
+        search, forced = self._searches.get(len(given)), self._program.unavoidable_cost
         tight = {tier for tier, cost in enumerate(given, start=1) if cost <= forced[tier]}
-        return search is not None and search.linear.tight.keys() == tight
+        return search is not None and search.linear.tight_tiers.keys() == tight
 
     def improve(self, given: Sequence[int], cost: int, start: Assignment, deadline: Deadline) -> bool:
         """Raise a tier's bound towards the `cost` of a plan; return whether more time could raise it."""
@@ -150,7 +150,7 @@ class NodeRelaxation:
             self._take_round(search, deadline)
             if search.patterns is None and self.has_first_bound(given):
                 prices = search.linear.capacity_prices(self._model.demand.shape[1])
-                if search.estimate > self._program.forced[len(given) + 1] and prices.any():
+                if search.estimate > self._program.unavoidable_cost[len(given) + 1] and prices.any():
                     self._capacity_prices[len(given)] = prices
         return True
 
@@ -176,7 +176,7 @@ class NodeRelaxation:
         if search.plateau is None or search.plateau[1] != cost:
             search.plateau = master.patterns_of(*counts_of(self._model, self._program, plan)), cost
         style = _DIVES[number % len(_DIVES)]
-        unchanged = keep_best(master, search.plateau[0], style.nodes, self._random)
+        unchanged = patterns_to_keep(master, search.plateau[0], style.nodes, self._random)
         result = dive(master, unchanged, cost + 0.5, style, self._random, deadline)  # costs are integers
         if result is None:
             return None
@@ -240,7 +240,7 @@ class NodeRelaxation:
         if (cut := master.price(_QUICK_EFFORT, deadline)) is None:
             return
         search.rounds += 1
-        estimate = cut.value(master.given) + master.hidden
+        estimate = cut.value(master.given) + master.knapsack_gap
         progress = estimate > search.estimate + 0.1 + 1e-3 * abs(estimate) or master.violation > 1
         search.idle = 0 if progress else search.idle + 1
         search.estimate = max(search.estimate, estimate)
@@ -253,21 +253,21 @@ class NodeRelaxation:
         """Search the unsolved knapsacks with growing effort, while the bound has a possible `gain`."""
         master = search.master
         effort = _QUICK_EFFORT
-        while master.hidden > _FEASIBLE and gain > 0 and effort < _MAX_EFFORT and not deadline.expired:
+        while master.knapsack_gap > _FEASIBLE and gain > 0 and effort < _MAX_EFFORT and not deadline.expired:
             effort *= 8
-            hidden_before = master.hidden
+            hidden_before = master.knapsack_gap
             cut = self._keep(master.refine(effort, deadline), master.given)
-            estimate = cut.value(master.given) + master.hidden
+            estimate = cut.value(master.given) + master.knapsack_gap
             gain = estimate - self.bound(master.given)
             search.estimate = max(estimate, self.bound(master.given) - 1)
             if master.refining_share < _REFINING_SHARE:
                 continue
             # Beyond that share, stop if the master's own distance matters more, or if effort reveals little.
-            is_minor = master.hidden < 0.25 * search.distance
-            if is_minor or (master.hidden > 0.8 * hidden_before and search.distance > _FEASIBLE):
+            is_minor = master.knapsack_gap < 0.25 * search.distance
+            if is_minor or (master.knapsack_gap > 0.8 * hidden_before and search.distance > _FEASIBLE):
                 break
 
-    def _keep(self, cut: Cut, given: Sequence[int]) -> Cut:
+    def _keep(self, cut: DualBound, given: Sequence[int]) -> DualBound:
         """Store a cut if it is the best one. A few earlier ones stay, for other costs above."""
         cuts = self._cuts.get(len(given), [])
         if all(cut.value(given) > other.value(given) for other in cuts):

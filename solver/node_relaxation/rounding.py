@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from ...models.checkpoints import checked
+from ...models.checkpoints import with_checkpoints
 from ..arrays.counters import CLUSTER_KEY
 from ..arrays.model import OUT, Assignment
 
@@ -59,12 +59,12 @@ class DiveResult(NamedTuple):
 
 def counts_of(model: ArrayModel, program: Program, assignment: Assignment) -> tuple[Ints, Ints]:
     """Return the arguments of `Master.start_from` for an assignment."""
-    variable_of = np.zeros(model.n_pending, dtype=np.int64)
+    variable_of = np.zeros(model.n_pod_classes, dtype=np.int64)
     for variable, classes in enumerate(program.classes):
         variable_of[classes] = variable
     classes_of, nodes = model.item_class, assignment.nodes
-    placed = (classes_of < model.n_pending) & (nodes != OUT)
-    evictions = np.bincount(classes_of[nodes == OUT], minlength=len(model.size))[model.n_pending :]
+    placed = (classes_of < model.n_pod_classes) & (nodes != OUT)
+    evictions = np.bincount(classes_of[nodes == OUT], minlength=len(model.class_size))[model.n_pod_classes :]
     return np.column_stack((variable_of[classes_of[placed]], nodes[placed])), evictions
 
 
@@ -84,7 +84,7 @@ def dive(
     master = master.copy_for_dive()
     master.fix(unchanged)
     fixed = unchanged
-    with_slack = [tier for tier in range(1, master.tier) if tier not in master.tight]
+    with_slack = [tier for tier in range(1, master.tier) if tier not in master.tight_tiers]
     step = style.step
     reserve = 0.0
     while nodes := int(master.multiplicity.sum()):
@@ -114,7 +114,7 @@ def dive(
     return DiveResult(fixed, master.objective - master.limit[master.tier], master.violation)
 
 
-def keep_best(master: Master, plan: Columns, free: int, random: np.random.Generator) -> Columns:
+def patterns_to_keep(master: Master, plan: Columns, free: int, random: np.random.Generator) -> Columns:
     """Return a plan's patterns without `free` of them, mostly those that the dual values find wasteful."""
     waste = np.maximum(master.reduced_costs(plan), 0)
     scores = (waste / max(waste.mean(), 1e-9) + _FREE_AT_RANDOM) / random.exponential(size=len(waste))
@@ -165,7 +165,7 @@ def from_counts(
     order = np.argsort(-shares.max(axis=1, initial=0), kind="stable")
     free = np.ones((len(program.type_of), shares.shape[1]))  # by node and dimension, as shares of capacity
     rows = []
-    for (variable, node_type, count), share in checked(
+    for (variable, node_type, count), share in with_checkpoints(
         zip(counts[order].tolist(), shares[order], strict=True)
     ):
         nodes = program.nodes.values[program.nodes.start[node_type] : program.nodes.start[node_type + 1]]
@@ -183,18 +183,20 @@ def _assignment(
     nodes, pending = base.nodes.copy(), len(program.classes)
     rows = rows[np.lexsort((rows[:, 1], rows[:, 0]))]
     start = np.searchsorted(rows[:, 0], np.arange(pending + 1))
-    for variable in np.flatnonzero(costly | program.supporting).tolist():
+    for variable in np.flatnonzero(costly | program.enables_others).tolist():
         classes, targets = program.classes[variable], rows[start[variable] : start[variable + 1], 1]
         if (key := program.gang_key[variable]) != CLUSTER_KEY:
-            targets = _whole_gangs(targets, model.keys.domains[key][targets], model.size[classes[0]])
+            targets = _whole_gangs(targets, model.keys.domains[key][targets], model.class_size[classes[0]])
         items = model.items_of(classes)
         nodes[items] = np.append(targets, np.full(len(items), OUT))[: len(items)]
     # Evict the first pods of each victim class.
     evictions = np.bincount(rows[start[-1] :, 0] - pending, minlength=len(model.problem.victims))
-    first = model.first_item[model.n_pending]
+    first = model.first_item[model.n_pod_classes]
     victims = model.item_class[first:]
-    evicted = np.arange(first, len(nodes)) - model.first_item[victims] < evictions[victims - model.n_pending]
-    nodes[first:] = np.where(evicted, OUT, model.home[victims])
+    evicted = (
+        np.arange(first, len(nodes)) - model.first_item[victims] < evictions[victims - model.n_pod_classes]
+    )
+    nodes[first:] = np.where(evicted, OUT, model.victim_node[victims])
     return Assignment(nodes, np.zeros_like(base.cards))
 
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from ...models.checkpoints import checked
+from ...models.checkpoints import with_checkpoints
 from ..arrays.counters import DomainCounter, Rule
 
 if TYPE_CHECKING:
@@ -29,14 +29,14 @@ if TYPE_CHECKING:
 class Minimum:
     """The minimum of a spread constraint: `low` if nothing is placed, and at most `high`.
 
-    `running` counts the matching pods of each domain, victims included. `raising` lists the pod classes that
-    match.
+    `running` counts the matching pods of each domain, victims included. `raising_classes` lists the pod
+    classes that match.
     """
 
     low: int
     high: int
     running: Ints
-    raising: Sequence[int]
+    raising_classes: Sequence[int]
 
 
 @dataclass(frozen=True)
@@ -64,7 +64,7 @@ def by_domain(model: ArrayModel, key: int, nodes: Ints, amounts: Ints | None = N
 
 def ceilings(model: ArrayModel) -> Iterator[Ceiling]:
     """Yield the ceilings that every admissible plan respects."""
-    for counter in checked(model.counters):
+    for counter in with_checkpoints(model.counters):
         if counter.necessary and counter.spread:
             yield _spread_ceiling(model, counter)
         elif counter.necessary and counter.rule is Rule.CEILING:
@@ -77,19 +77,21 @@ def _spread_ceiling(model: ArrayModel, counter: DomainCounter) -> Ceiling:
     Matching pods without the constraint may be bound last, and victims may leave late. Both raise the
     minimum, but do not count against the limit.
     """
-    pending = [k for k in counter.matching if k < model.n_pending]
-    victims = [k for k in counter.matching if k >= model.n_pending]
+    pending = [k for k in counter.matching if k < model.n_pod_classes]
+    victims = [k for k in counter.matching if k >= model.n_pod_classes]
     counted = sorted(set(pending).intersection(counter.carriers))
     relaxed = replace(counter, rule=Rule.CEILING, matching=[*counted, *victims])
     if counter.rule is Rule.CEILING:
         return Ceiling(relaxed)
-    running = by_domain(model, counter.key, counter.fixed_nodes)
-    running += by_domain(model, counter.key, model.home[victims], model.size[victims])
+    running = by_domain(model, counter.key, counter.nodes_of_fixed_pods)
+    running += by_domain(model, counter.key, model.victim_node[victims], model.class_size[victims])
     reachable = np.zeros_like(running)
     for k in pending:
-        reachable += model.size[k] * (by_domain(model, counter.key, np.flatnonzero(_mask(model, k))) > 0)
+        reachable += model.class_size[k] * (
+            by_domain(model, counter.key, np.flatnonzero(_mask(model, k))) > 0
+        )
     # A carrier that matches sees the minimum without itself.
-    pods = int(model.size[pending].sum())
+    pods = int(model.class_size[pending].sum())
     if len(counted) == len(counter.carriers):
         pods = max(pods - 1, 0)
     # For each k, the minimum is at most the mean of the k lowest domains with all these pods in them.
@@ -102,17 +104,22 @@ def _spread_ceiling(model: ArrayModel, counter: DomainCounter) -> Ceiling:
 
 def affinities(model: ArrayModel) -> Iterator[Affinity]:
     """Yield the affinities that pending pods can satisfy. A victim satisfies one too: it may leave last."""
-    for counter in checked(model.counters):
+    for counter in with_checkpoints(model.counters):
         if counter.rule is Rule.AFFINITY and counter.necessary:
-            victims = [k for k in counter.matching if k >= model.n_pending]
-            running = by_domain(model, counter.key, np.append(counter.fixed_nodes, model.home[victims])) > 0
-            matching = [k for k in counter.matching if k < model.n_pending]
+            victims = [k for k in counter.matching if k >= model.n_pod_classes]
+            running = (
+                by_domain(
+                    model, counter.key, np.append(counter.nodes_of_fixed_pods, model.victim_node[victims])
+                )
+                > 0
+            )
+            matching = [k for k in counter.matching if k < model.n_pod_classes]
             if matching and not running.all():
                 yield Affinity(counter, matching, np.append(running, True)[model.keys.domains[counter.key]])
 
 
 def _mask(model: ArrayModel, cls: int) -> Bools:
-    return model.regions[int(model.region[cls])]
+    return model.node_masks[int(model.mask_of_class[cls])]
 
 
 def possible_nodes(model: ArrayModel, limits: Sequence[Ceiling]) -> list[Bools]:
@@ -120,25 +127,28 @@ def possible_nodes(model: ArrayModel, limits: Sequence[Ceiling]) -> list[Bools]:
 
     Those are full of fixed pods, cannot satisfy its affinity, or cannot hold its gang.
     """
-    masks = [_mask(model, c) for c in range(model.n_pending)]
+    masks = [_mask(model, c) for c in range(model.n_pod_classes)]
 
     def keep(cls: int, key: int, domains: Bools) -> None:
         if not domains.all():
             masks[cls] = masks[cls] & np.append(domains, True)[model.keys.domains[key]]
 
     for counter in (ceiling.counter for ceiling in limits):
-        if len(counter.fixed_nodes) and not model.keys.is_per_node(counter.key):
-            fixed = by_domain(model, counter.key, counter.fixed_nodes)
+        if len(counter.nodes_of_fixed_pods) and not model.keys.is_per_node(counter.key):
+            fixed = by_domain(model, counter.key, counter.nodes_of_fixed_pods)
             matching = set(counter.matching)
             for cls in counter.carriers:
                 with_new_pod = fixed + 1 if cls in matching else fixed
                 keep(cls, counter.key, with_new_pod <= counter.limit)
-    for counter in checked(model.counters):
+    for counter in with_checkpoints(model.counters):
         if counter.rule is Rule.AFFINITY and counter.necessary:
             nodes = [
-                np.flatnonzero(masks[k]) if k < model.n_pending else model.home[[k]] for k in counter.matching
+                np.flatnonzero(masks[k]) if k < model.n_pod_classes else model.victim_node[[k]]
+                for k in counter.matching
             ]
-            supported = by_domain(model, counter.key, np.concatenate((counter.fixed_nodes, *nodes))) > 0
+            supported = (
+                by_domain(model, counter.key, np.concatenate((counter.nodes_of_fixed_pods, *nodes))) > 0
+            )
             for cls in counter.carriers:
                 keep(cls, counter.key, supported)
     _restrict_gangs(model, masks)
@@ -148,14 +158,16 @@ def possible_nodes(model: ArrayModel, limits: Sequence[Ceiling]) -> list[Bools]:
 def _restrict_gangs(model: ArrayModel, masks: list[Bools]) -> None:
     """Remove the domains that cannot hold a pod group's quorum, and all nodes of a blocked group."""
     classes = model.problem.classes
-    for gang in checked(model.gangs.gangs):
-        members = [c for leaf in gang.leaves for c in leaf.classes if c < model.n_pending]
+    for gang in with_checkpoints(model.gangs.gangs):
+        members = [c for leaf in gang.leaves for c in leaf.classes if c < model.n_pod_classes]
         if gang.is_tree or not members:
             continue
         slots = np.zeros(model.keys.sizes[gang.key], dtype=np.int64)
         for c in members:
             nodes = np.flatnonzero(masks[c])
-            slots += np.minimum(by_domain(model, gang.key, nodes, classes[c].limit[nodes]), model.size[c])
+            slots += np.minimum(
+                by_domain(model, gang.key, nodes, classes[c].limit[nodes]), model.class_size[c]
+            )
         usable = np.append((slots >= gang.quorum) & (not gang.blocked), False)[model.keys.domains[gang.key]]
         for c in members:
             masks[c] = masks[c] & usable

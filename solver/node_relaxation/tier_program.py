@@ -31,9 +31,9 @@ class TierProgram:
         The tiers above that have no slack, with their costs. Fixing variables relies on them.
     upper : int64[J]
         Zero for variables that these tiers rule out, and for pods that cannot help the tier.
-    costly : bool[pending variables]
+    absence_has_cost : bool[pending variables]
         Whether an absent pod costs in this tier or above.
-    owner, row : int64[terms]
+    term_variable, row : int64[terms]
         Each term's variable, and its row if that variable has a fixed column.
     norms : float[R]
         Each row's typical coefficient.
@@ -44,30 +44,32 @@ class TierProgram:
     def __init__(self, program: Program, given: Sequence[int]) -> None:
         self.program = program
         self.tier = len(given) + 1
-        self._n_tiers, self._n_pending = len(program.forced), len(program.classes)
-        self.owner = np.repeat(np.arange(len(program.upper)), np.diff(program.terms.start))
-        offset = program.domain[program.terms.values[:, 1], program.node_type[self.owner]]
+        self._n_tiers, self._n_pending = len(program.unavoidable_cost), len(program.classes)
+        self.term_variable = np.repeat(np.arange(len(program.upper)), np.diff(program.terms.start))
+        offset = program.domain[program.terms.values[:, 1], program.node_type[self.term_variable]]
         self.row = np.where(offset < 0, 0, program.terms.values[:, 0] + offset)
-        self.tight = {t: int(cost) for t, cost in enumerate(given, start=1) if cost <= program.forced[t]}
+        self.tight = {
+            t: int(cost) for t, cost in enumerate(given, start=1) if cost <= program.unavoidable_cost[t]
+        }
         self.upper = program.upper.copy()
         self._fix_variables(self.limits(given))
         costly = np.zeros(len(self.upper), dtype=np.bool_)
-        costly[self.owner[(self.row > 0) & (self.row <= self.tier)]] = True
-        self.costly = costly[program.first_absent :]
+        costly[self.term_variable[(self.row > 0) & (self.row <= self.tier)]] = True
+        self.absence_has_cost = costly[program.first_absent :]
         self._drop_irrelevant_pods()
         self.norms, self.tier_sizes = self._scales()
 
     def limits(self, given: Sequence[int]) -> FloatVector:
         """Return the limit of each row."""
         limits = self.program.limit.copy()
-        limits[1 : self.tier] = np.array(given, dtype=float) - self.program.forced[1 : self.tier]
+        limits[1 : self.tier] = np.array(given, dtype=float) - self.program.unavoidable_cost[1 : self.tier]
         return limits
 
     def active_rows(self, *, patterns: bool) -> Bools:
         """Return the rows of one form of the master."""
         program, rows = self.program, np.arange(len(self.program.limit))
         active = (rows > 0) & ((rows <= self.tier) | (rows >= self._n_tiers))
-        active[program.first_class_row : program.first_capacity_row] = self.costly & patterns
+        active[program.first_class_row : program.first_capacity_row] = self.absence_has_cost & patterns
         active[program.first_capacity_row :] = not patterns
         return active
 
@@ -91,7 +93,7 @@ class TierProgram:
         victims[victims <= priority[pending][ignored].max(initial=NO_PRIORITY)] = NO_PRIORITY
         return priority
 
-    def staying_victims(self) -> tuple[FloatMatrix, Lists]:
+    def capacity_and_fixed_counts(self) -> tuple[FloatMatrix, Lists]:
         """Return the program's `capacity` and `fixed_counts`, updated for the victims that must stay."""
         program, victims = self.program, self.program.victims.values
         staying = victims[self.upper[victims] == 0]
@@ -115,17 +117,17 @@ class TierProgram:
         program = self.program
         rows = np.arange(len(limits))
         # These masks are by term.
-        is_placement = self.owner < self._n_pending
+        is_placement = self.term_variable < self._n_pending
         negative, positive = program.coefficients < 0, program.coefficients > 0
         above = (rows > 0) & (rows < self.tier)
         coupling = (rows >= self._n_tiers) & (rows < program.first_class_row)
         closable = (above | coupling) & (limits <= 0)
         closable[self._rows_of(is_placement & negative)] = False
         while True:
-            is_unfixed = ~is_placement & (self.upper[self.owner] > 0)
+            is_unfixed = ~is_placement & (self.upper[self.term_variable] > 0)
             closed = closable.copy()
             closed[self.row[is_unfixed & negative]] = False
-            fixed = self.owner[is_unfixed & positive & closed[self.row]]
+            fixed = self.term_variable[is_unfixed & positive & closed[self.row]]
             if not len(fixed):
                 return
             self.upper[fixed] = 0
@@ -139,7 +141,7 @@ class TierProgram:
 
     def _drop_irrelevant_pods(self) -> None:
         """Leave out the pods of lower tiers, unless placing them can let other pods be placed."""
-        helpful = self.costly | self.program.supporting
+        helpful = self.absence_has_cost | self.program.enables_others
         self.upper[: self._n_pending] *= helpful
 
     def _scales(self) -> tuple[FloatVector, FloatVector]:
@@ -153,10 +155,14 @@ class TierProgram:
         demand, pods = program.demand[: program.first_absent], program.upper[: program.first_absent]
         typical = np.sqrt(np.maximum(pods @ demand**2, 1) / np.maximum(pods @ (demand > 0), 1))
         norms[program.first_capacity_row :] = np.repeat(typical, len(program.capacity))
-        of_pods = (self.owner < self._n_pending) & (self.row >= tiers) & (self.row < program.first_class_row)
+        of_pods = (
+            (self.term_variable < self._n_pending)
+            & (self.row >= tiers)
+            & (self.row < program.first_class_row)
+        )
         np.maximum.at(norms, self.row[of_pods], np.abs(program.coefficients[of_pods]))
-        in_tier = (self.row < tiers) & (self.owner >= self._n_pending)
+        in_tier = (self.row < tiers) & (self.term_variable >= self._n_pending)
         rows = self.row[in_tier]
         squares = np.bincount(rows, program.coefficients[in_tier] ** 2, tiers)
         norms[:tiers] = np.sqrt(np.maximum(squares, 1) / np.maximum(np.bincount(rows, minlength=tiers), 1))
-        return norms, np.bincount(rows, self.upper[self.owner[in_tier]] > 0, tiers).astype(float)
+        return norms, np.bincount(rows, self.upper[self.term_variable[in_tier]] > 0, tiers).astype(float)

@@ -15,7 +15,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ...encoders import ENCODERS
-from ...models.checkpoints import checked
+from ...models.checkpoints import with_checkpoints
 from ...models.disjoint_sets import DisjointSets
 from ..model.solution import Component
 
@@ -49,11 +49,11 @@ class Relations:
         self.component_of_class = {c: k for k, comp in enumerate(self.components) for c in comp.classes}
         self.component_of_victim = {v: k for k, comp in enumerate(self.components) for v in comp.victims}
 
-    def is_carrier(self, cls: PodClass) -> bool:
+    def depends_on_other_pods(self, cls: PodClass) -> bool:
         """Whether the class's own filters depend on other pods."""
         return cls.index in self._carriers
 
-    def supports(self, victim: VictimClass) -> bool:
+    def may_be_depended_on(self, victim: VictimClass) -> bool:
         """Whether a pod may depend on the victim, or on its resources, until the victim leaves."""
         return victim.index in self._supporting
 
@@ -84,7 +84,7 @@ class Relations:
 
     def _collect(self) -> tuple[Component, ...]:
         groups: dict[int, list[int]] = {}
-        for item in checked(self._related):
+        for item in with_checkpoints(self._related):
             groups.setdefault(self._sets.find(item), []).append(item)
         components = []
         for group in groups.values():
@@ -99,7 +99,7 @@ class Relations:
 def _classes_bound_last(problem: Problem) -> frozenset[int]:
     """Return the classes that consume something that only other profiles check, and so must be bound last."""
     by_profile: dict[str, list[PodClass]] = {}
-    for cls in checked(problem.classes):
+    for cls in with_checkpoints(problem.classes):
         by_profile.setdefault(problem.cluster.pods[cls.pod].scheduler, []).append(cls)
     bound_last: set[int] = set()
     if len(by_profile) > 1:

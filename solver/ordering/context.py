@@ -56,7 +56,7 @@ class OrderContext:
     def evict(self, state: State, moves: list[Move], victim: int, assignment: Assignment) -> None:
         """Mark and remove a victim, and deallocate the claims that only it kept reserved."""
         if not state.terminating[victim]:
-            state.mark(victim)
+            state.mark_terminating(victim)
             moves.append(Mark(victim))
         state.remove(victim)
         moves.append(Leave(victim))
@@ -106,7 +106,7 @@ class GangTracker:
         """Whether two pods belong to the same gang."""
         return other is not None and pod in self._gang and self._gang[pod] == self._gang.get(other)
 
-    def affected_nodes(self, pod: int, node: int) -> set[int]:
+    def nodes_losing_preemptor(self, pod: int, node: int) -> set[int]:
         """Return the nodes whose victims could lose a preemptor if the pod is bound to `node` now."""
         if pod in self._gang and not self.has_started(pod):
             return self.nodes[self._gang[pod]]

@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ...framework.cycle.equivalent_pods import kind_of
 from ...framework.planning.measures.group_rules import broken_groups, partly_evicted
-from ...framework.planning.packing import choose_node, first
+from ...framework.planning.packing import choose_node, first_node
 from ...framework.state.moves import Bind, Deallocate, bound_nodes, pods_leaving
 from ...framework.state.state import NO_ALLOCATIONS
 from ..model.device_solution import allocate_devices
 from ..plans.apply import apply_moves, fits, new_allocations
 from ..plans.nominations import derive_nominations
-from ..plans.preemptors import preemptors
+from ..plans.preemptors import preemptor_by_victim
 from .assignment import Assignment
 
 if TYPE_CHECKING:
@@ -62,13 +62,13 @@ def count_by_class(problem: Problem, outcome: Outcome) -> tuple[dict[tuple[int, 
     return dict(counts), dict(Counter(victim_class[v] for v in outcome.victims))
 
 
-def complete(
+def apply_and_fill(
     problem: Problem,
     moves: Sequence[Move],
     chosen: Mapping[str, Allocation] = NO_ALLOCATIONS,
     *,
     order: Iterable[int] | None = None,
-    choose: Callable[[State, int, Ints], int] = first,
+    choose: Callable[[State, int, Ints], int] = first_node,
     deadline: Deadline | None = None,
 ) -> Completed:
     """Apply valid moves, then bind every pending pod that still fits.
@@ -111,7 +111,7 @@ def order_and_complete(
     moves = result.moves
     if moves is None:
         moves = tuple(salvage(problem, result.partial, assignment.allocations))
-    return complete(problem, moves, assignment.allocations)
+    return apply_and_fill(problem, moves, assignment.allocations)
 
 
 def salvage(problem: Problem, moves: Sequence[Move], chosen: Mapping[str, Allocation]) -> list[Move]:
@@ -133,8 +133,10 @@ def salvage(problem: Problem, moves: Sequence[Move], chosen: Mapping[str, Alloca
             apply_moves(cluster, state, [move], chosen)
             retained.append(move)
         evicted = pods_leaving(retained)
-        wasted = {v for v, p in preemptors(cluster, retained).items() if p is None}
-        wasted.update(i for group in partly_evicted(cluster, evicted) for i in group.unit if i in evicted)
+        wasted = {v for v, p in preemptor_by_victim(cluster, retained).items() if p is None}
+        wasted.update(
+            i for group in partly_evicted(cluster, evicted) for i in group.evicted_together if i in evicted
+        )
         broken = broken_groups(cluster, bound_nodes(retained), evicted)
         wasted.update(i for group in broken for i in group.pending)
         if not wasted:

@@ -35,7 +35,7 @@ class Attempt(NamedTuple):
         return derive_nominations(cluster, initial, self.moves, new_allocations(initial, self.end))
 
 
-def attempt(
+def apply_with_retries(
     cluster: Cluster, moves: Iterable[Move], chosen: Mapping[str, Allocation] = NO_ALLOCATIONS
 ) -> Attempt:
     """Apply steps through the filters, retrying rejected bindings until no more of them pass.

@@ -62,7 +62,7 @@ class DfsOrder:
         ]
         # A victim that only spread constraints count has no effect once it is marked.
         self._leave_at_once = {
-            v for v in self._victims if not context.relations.supports(context.victim_class[v])
+            v for v in self._victims if not context.relations.may_be_depended_on(context.victim_class[v])
         }
         self._gangs = GangTracker(context.cluster, assignment.placed)
         self._other_pods_on: dict[int, list[int]] = {}
@@ -105,9 +105,9 @@ class DfsOrder:
                 group.append(pod)
         for v in present:
             if v not in self._leave_at_once and not state.terminating[v]:
-                state.mark(v)
+                state.mark_terminating(v)
                 yield [Mark(v)], state
-                state.unmark(v)
+                state.unmark_terminating(v)
             else:
                 after = state.copy()
                 steps: list[Move] = []

@@ -138,12 +138,14 @@ class GreedyOrder:
         """Return the events that may let a batch's next pod bind; none if it can be bound now."""
         pod, node = batch.pods[0], batch.node
         if self._is_last_preemptor(pod, node):
-            return [("node", n) for n in self._gangs.affected_nodes(pod, node)]
+            return [("node", n) for n in self._gangs.nodes_losing_preemptor(pod, node)]
         if self._context.fits(self._state, pod, node, self._assignment):
             return []
         devices = self._context.problem.devices
-        # `follows`: the pod needs claims that another pod must allocate first.
-        if devices is not None and (devices.index.needs_devices(pod) or devices.index.follows(pod)):
+        # `needs_allocated_claims`: the pod needs claims that another pod must allocate first.
+        if devices is not None and (
+            devices.index.needs_devices(pod) or devices.index.needs_allocated_claims(pod)
+        ):
             return [_ANY_CHANGE]
         return [("node", node), *([] if batch.component is None else [("component", batch.component)])]
 
@@ -163,7 +165,7 @@ class GreedyOrder:
         """Whether binding the pod now would leave a running victim without a preemptor."""
         if not self._victims:
             return False
-        nodes = self._gangs.affected_nodes(pod, node)
+        nodes = self._gangs.nodes_losing_preemptor(pod, node)
         return any(not self._has_preemptor(v, pod) for n in nodes for v in self._victims.get(n, ()))
 
     def _has_preemptor(self, victim: int, excluded: int | None = None) -> bool:
@@ -217,7 +219,7 @@ class GreedyOrder:
 def _phase(relations: Relations, cls: PodClass) -> int:
     if cls.index in relations.bound_last:
         return _LAST
-    if relations.is_carrier(cls):
+    if relations.depends_on_other_pods(cls):
         return _CARRIERS
     return _COUNTED if cls.index in relations.component_of_class else _INDEPENDENT
 

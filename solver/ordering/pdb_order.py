@@ -85,7 +85,7 @@ def _violations_last(
                 return bool(state.terminating[pod])
             case Deallocate(claim):
                 claims, key = state.claims, claim_keys(cluster)[claim]
-                return claims is not None and key in claims.allocations and claims.idle(key)
+                return claims is not None and key in claims.allocations and claims.is_idle(key)
             case Bind(pod, node):
                 victims_have_left = running.isdisjoint(prerequisites.get(pod, ()))
                 return victims_have_left and fits(cluster, state, pod, node, outcome.allocations)

@@ -203,7 +203,7 @@ class Sequencer:
             k = self.context.relations.component_of_class.get(self.context.class_of[i].index)
             if k is not None:
                 used.add(k)
-                for n in gangs.affected_nodes(i, node) & components_on.keys():
+                for n in gangs.nodes_losing_preemptor(i, node) & components_on.keys():
                     components_on[n].add(k)
         for together in components_on.values():
             first, *rest = sorted(together)

@@ -9,9 +9,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ...framework.cycle.runtime import framework_for
-from ...framework.dra.extended import claim_for, requested, served_resources
+from ...framework.dra.extended import claim_for, device_backed_resources, served_resources
 from ...framework.dra.index import claim_keys, device_index
-from ...framework.dra.retrace import retrace
+from ...framework.dra.retrace import why_not_allocatable
 from ...framework.state.moves import Bind, Deallocate, Leave, Mark
 from ...framework.state.state import NO_ALLOCATIONS
 from ...models.checkpoints import checkpoint
@@ -37,7 +37,7 @@ def apply_moves(
         if isinstance(move, Bind):  # an inner loop: faster than matching a pattern
             state.place(move.pod, move.node, devices_for(cluster, state, move.pod, move.node, chosen))
         elif isinstance(move, Mark):
-            state.mark(move.pod)
+            state.mark_terminating(move.pod)
         elif isinstance(move, Leave):
             state.remove(move.pod)
         else:
@@ -54,7 +54,7 @@ def devices_for(
     *claims, generated = unallocated_claims(cluster, state, pod)
     allocations = {key: chosen[key] for key in (*claims, generated) if key in chosen}
     if all(key in allocations for key in claims) and (
-        generated in allocations or not requested(cluster, pod)
+        generated in allocations or not device_backed_resources(cluster, pod)
     ):
         return allocations
     return {**framework_for(cluster, pod).reserve(state, pod, node), **allocations}
@@ -104,7 +104,7 @@ def device_rejection(
     if generated in allocations:
         resources = served_resources(cluster, pod, node)
         claims.append((index.specs.of(claim_for(cluster.pods[pod].pod, resources)), generated))
-    return retrace(index, state.claims, node, [(spec, allocations[key]) for spec, key in claims])
+    return why_not_allocatable(index, state.claims, node, [(spec, allocations[key]) for spec, key in claims])
 
 
 def deallocate(cluster: Cluster, state: State, claims: Iterable[int]) -> list[Move]:
@@ -112,7 +112,7 @@ def deallocate(cluster: Cluster, state: State, claims: Iterable[int]) -> list[Mo
     moves: list[Move] = []
     for claim in claims:
         key = claim_keys(cluster)[claim]
-        if state.claims is not None and key in state.claims.allocations and state.claims.idle(key):
+        if state.claims is not None and key in state.claims.allocations and state.claims.is_idle(key):
             state.deallocate(key)
             moves.append(Deallocate(claim))
     return moves

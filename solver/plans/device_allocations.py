@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ...framework.dra.allocation import reread
+from ...framework.dra.allocation import allocation_from_document
 from ...framework.dra.checker import NewAllocation, faults
 from ...framework.dra.extended import claim_for, served_resources
 from ...framework.dra.index import device_index
@@ -36,7 +36,9 @@ def read_allocations(cluster: Cluster, allocations: tuple[dict[str, Any], ...]) 
     by_claim: dict[str, Allocation] = {}
     for item in allocations:
         try:
-            by_claim[item["claim"]] = reread(item["devices"], newest.__getitem__, item["node"] or "")
+            by_claim[item["claim"]] = allocation_from_document(
+                item["devices"], newest.__getitem__, item["node"] or ""
+            )
         except KeyError:
             continue
     return by_claim

@@ -132,7 +132,7 @@ def steps_of(cluster: Cluster, outcome: Outcome) -> tuple[Step, ...]:
 
 def limits_of(cluster: Cluster) -> Limits | None:
     """Return the eviction limits for the plan document, or None if there are none."""
-    return cluster.snapshot.limits.words()
+    return cluster.snapshot.limits.document()
 
 
 def _step(cluster: Cluster, move: Move) -> Step:

@@ -8,7 +8,7 @@ from ...framework.cycle.runtime import framework_for
 from ...framework.state.moves import Bind, Deallocate, Leave, bound_nodes
 from .apply import apply_moves
 from .outcome import Outcome
-from .preemptors import preemptors
+from .preemptors import preemptor_by_victim
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -39,7 +39,7 @@ def derive_nominations(
             if isinstance(move, Bind | Deallocate):
                 apply_moves(cluster, without_evictions, [move], allocations)
     placed = bound_nodes(moves)
-    preemptor_of = preemptors(cluster, moves, frozenset(nominated))
+    preemptor_of = preemptor_by_victim(cluster, moves, frozenset(nominated))
     victims: dict[int, list[int]] = {pod: [] for pod in placed if pod in nominated}
     for victim, preemptor in preemptor_of.items():
         if preemptor is not None and preemptor in victims:

@@ -14,7 +14,7 @@ from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ...framework.dra.ranks import first_available_ranks
+from ...framework.dra.ranks import total_alternative_rank
 from ...framework.index.caches import Dependency, cached
 from ...framework.planning.measures.group_preferences import (
     desired_count_shortfall,
@@ -137,10 +137,14 @@ def _level_tiers(
         costs.update(_cost(cluster, v, violates=v in violating))
     values: list[TierValue] = []
     weights = placed_weight(cluster, outcome.placed)
-    if cluster.kept:  # planners add these two tiers: pods that must keep a place, and the pods in question
-        values.append(TierValue(tiers.KEPT, "max", sum(i in outcome.placed for i in cluster.kept)))
-    if cluster.asked:
-        values.append(TierValue(tiers.ASKED, "max", int(any(i in outcome.placed for i in cluster.asked))))
+    if (
+        cluster.protected_pods
+    ):  # planners add these two tiers: pods that must keep a place, and the pods in question
+        values.append(TierValue(tiers.KEPT, "max", sum(i in outcome.placed for i in cluster.protected_pods)))
+    if cluster.queried_pods:
+        values.append(
+            TierValue(tiers.ASKED, "max", int(any(i in outcome.placed for i in cluster.queried_pods)))
+        )
     for level, victims in victim_priorities(cluster).items():
         if cluster.snapshot.weight_by:
             values.append(TierValue(tiers.weight(level), "max", weights[tiers.weight(level)]))
@@ -152,7 +156,7 @@ def _level_tiers(
 def _preference_tiers(cluster: Cluster, outcome: Outcome, end: State, prefer: str) -> list[TierValue]:
     """Return the tiers below the levels, which measure soft constraints in the final state `end`."""
     values = [TierValue(tiers.FALLBACK, "min", excess(cluster, end, outcome.placed, fallen_back_constraints))]
-    ranks = first_available_ranks(cluster, outcome.allocations)
+    ranks = total_alternative_rank(cluster, outcome.allocations)
     values.append(TierValue(tiers.FIRST_AVAILABLE, "min", ranks))
     shortfall = desired_count_shortfall(cluster, end, outcome.placed)
     values.append(TierValue(tiers.DESIRED_COUNT, "min", shortfall))
@@ -168,7 +172,7 @@ def _preference_tiers(cluster: Cluster, outcome: Outcome, end: State, prefer: st
 @cached(Dependency.STRUCTURE)
 def _prefers_topology(cluster: Cluster) -> bool:
     """Whether the round has a preferred-topology tier: a group with a preferred key may gain a member."""
-    incoming = frozenset(cluster.round)
+    incoming = frozenset(cluster.round_pods)
     return any(g.preferred_keys and not incoming.isdisjoint(g.members) for g in groups(cluster))
 
 
@@ -199,7 +203,7 @@ def _charges(cluster: Cluster, outcome: Outcome, evicted: Sequence[int]) -> list
         charged = tuple(charged_budgets(cluster, v))
         if not charged:
             continue
-        priority, guard = pods[v].priority, pods[v].guard
+        priority, guard = pods[v].priority, pods[v].min_priority_to_violate_pdb
         highest_priority = max(strongest.get(n, priority) for n in preemptor_nodes(cluster, v))
         may_violate = guard is None or highest_priority >= max(guard, priority + 1)
         if (priority, guard) not in costs:
@@ -216,7 +220,11 @@ def _tiers_of_victims(level: int, victims: Sequence[int]) -> list[str]:
 
 def _cost(cluster: Cluster, victim: int, *, violates: bool) -> Counter[str]:
     """Return a victim's contribution to each tier; a guarded victim that violates counts at its guard."""
-    levels, priority, guard = cluster.levels, cluster.pods[victim].priority, cluster.pods[victim].guard
+    levels, priority, guard = (
+        cluster.levels,
+        cluster.pods[victim].priority,
+        cluster.pods[victim].min_priority_to_violate_pdb,
+    )
     level = charged_level(levels, priority, guard if violates else None)
     if level is None:  # no pending pod reaches its guard: the outcome is invalid, so ignore the guard
         level = charged_level(levels, priority)

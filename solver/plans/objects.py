@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from ...framework.dra.index import claim_keys, device_index
 from ...framework.index.caches import Dependency, cached
-from ...framework.rules.eviction_budgets import covering
+from ...framework.rules.eviction_budgets import budgets_covering
 from ...framework.state.moves import Bind, Deallocate, bound_nodes
 from ...framework.volumes.pod_volumes import uses_of
 from ...framework.volumes.storage import storage_of
@@ -90,7 +90,7 @@ def _eviction_verdicts(
             continue
         i = cluster.pod_index[step.mark]
         pod = cluster.pods[i].pod
-        pdbs = [budget.source for budget in covering(cluster, i)]
+        pdbs = [budget.source for budget in budgets_covering(cluster, i)]
         covered[i] = tuple(b.key for b in pdbs)
         if len(pdbs) != 1 or pod.name in pdbs[0].status.disrupted_pods:
             continue

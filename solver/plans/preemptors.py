@@ -40,7 +40,7 @@ def _nearest_first(cluster: Cluster, victim: int) -> Iterable[int]:
     return dict.fromkeys((cluster.pods[victim].initial_node, *preemptor_nodes(cluster, victim)))
 
 
-def preemptors(
+def preemptor_by_victim(
     cluster: Cluster, moves: Sequence[Move], preferred: frozenset[int] = frozenset()
 ) -> dict[int, int | None]:
     """Name a preemptor for each victim; None if no pod bound afterwards qualifies.

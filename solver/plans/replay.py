@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, ClassVar, NamedTuple
 
 from ...framework.cycle.runtime import framework_for
 from ...framework.dra.index import claim_keys
-from ...framework.planning.measures.group_rules import faults_of_groups, placements_of
+from ...framework.planning.measures.group_rules import group_violation_messages, placements_of
 from ...framework.rules.composites import Composite
 from ...framework.rules.eviction_limits import broken_limits
 from ...framework.state.moves import Bind, Deallocate, Leave, Mark, Move, bound_nodes, pods_leaving
@@ -25,7 +25,7 @@ from .nominations import derive_nominations
 from .objective import evaluate_outcome
 from .objects import objects_of
 from .outcome import Outcome
-from .preemptors import preemptors
+from .preemptors import preemptor_by_victim
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -177,7 +177,7 @@ def _deallocation_error(state: State, claim: str) -> str:
     """Return why a claim may not be deallocated, or an empty string if it may."""
     if state.claims is None or claim not in state.claims.allocations:
         return f"deallocates {claim}, which is not allocated"
-    if not state.claims.idle(claim):
+    if not state.claims.is_idle(claim):
         return f"deallocates {claim}, which is reserved for other pods"
     return ""
 
@@ -190,13 +190,13 @@ def inadmissible(cluster: Cluster, moves: Sequence[Move]) -> Iterator[str]:
     evicted = pods_leaving(moves)
     for pod in sorted(marked - evicted):
         yield f"{pods[pod].key} is marked for eviction but never removed"
-    for pod, preemptor in preemptors(cluster, moves).items():
+    for pod, preemptor in preemptor_by_victim(cluster, moves).items():
         if pod in pending:
             yield f"{pods[pod].key} is bound and evicted in the same round"
         elif preemptor is None:
             yield f"{pods[pod].key} is evicted but no preemptor is placed on its node"
     placed = {pod: node for pod, node in bound_nodes(moves).items() if pod not in evicted}
-    yield from faults_of_groups(cluster, placed, evicted)
+    yield from group_violation_messages(cluster, placed, evicted)
 
 
 def outcome_of(plan: Plan, moves: Sequence[Move], chosen: Mapping[str, Allocation]) -> Outcome:

@@ -21,9 +21,9 @@ def trivial_bound(cluster: Cluster, name: str) -> int:
     if name == tiers.SCORES:
         return max_points(cluster)
     if name == tiers.KEPT:  # counts the pods that a planner wants to stay scheduled
-        return len(cluster.kept.intersection(cluster.pending))
+        return len(cluster.protected_pods.intersection(cluster.pending))
     if name == tiers.ASKED:  # 1 if one of the pods that a planner asks about is scheduled
-        return int(not cluster.asked.isdisjoint(cluster.pending))
+        return int(not cluster.queried_pods.isdisjoint(cluster.pending))
     # Both counters give 0 for any other tier, which is a cost.
     waiting = Counter(tiers.scheduled(cluster.pods[i].priority) for i in cluster.pending)
     return waiting[name] + placed_weight(cluster, cluster.pending)[name]

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, TypeVar
 
 from ..deadline import NEVER, Deadline
-from ..ordering.deferring import attempt
+from ..ordering.deferring import apply_with_retries
 from ..plans.objective import evaluate_outcome
 
 if TYPE_CHECKING:
@@ -30,12 +30,12 @@ class Candidate:
     value: ObjectiveVector
     prefer: str
 
-    def revise(self, moves: Sequence[Move], chosen: Mapping[str, Allocation]) -> bool:
+    def try_replace(self, moves: Sequence[Move], chosen: Mapping[str, Allocation]) -> bool:
         """Replace the plan by these steps and device allocations; return whether that was accepted.
 
         The steps must have an admissible order, and an objective vector that is no worse.
         """
-        attempted = attempt(self.cluster, moves, chosen)
+        attempted = apply_with_retries(self.cluster, moves, chosen)
         outcome = attempted.outcome()
         if outcome is None:
             return False

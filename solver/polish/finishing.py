@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ..deadline import OutOfTime
-from ..failures import contained
+from ..failures import containing_errors
 from ..plans.trivial_bounds import trivial_bound
 from ..search.incumbent import Incumbent
 from .candidate import Candidate
@@ -34,15 +34,15 @@ def polished(
     plan = Candidate(cluster, result.best, result.valuation, prefer)
     proven = all(attained for _, attained in result.bounds.values())
     if not proven:
-        with contained(), suppress(OutOfTime):
+        with containing_errors(), suppress(OutOfTime):
             reprieve(plan)
     if prefer == "none" and not deadline.expired:
-        with contained(), suppress(OutOfTime):
+        with containing_errors(), suppress(OutOfTime):
             before = plan.outcome
             relocate(plan, baseline, deadline)
             if not proven and plan.outcome is not before:
                 reprieve(plan)
-    with contained(), suppress(OutOfTime):
+    with containing_errors(), suppress(OutOfTime):
         drop_needless_waits(plan)
     search_costs, bounds = result.valuation.costs, result.bounds
     if plan.value.costs != search_costs:

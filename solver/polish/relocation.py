@@ -15,11 +15,11 @@ import numpy as np
 from ...framework.cycle.runtime import framework_for
 from ...framework.definitions import names
 from ...framework.definitions.status import Status
-from ...framework.dra.ranks import first_available_ranks
+from ...framework.dra.ranks import total_alternative_rank
 from ...framework.planning.measures.group_rules import nodes_for_member
 from ...framework.planning.measures.soft_constraints import has_soft_constraints
 from ...framework.rules.affinity_groups import matching_term_groups
-from ...framework.rules.composites import above
+from ...framework.rules.composites import ancestors_of
 from ...framework.rules.eviction_units import preemptor_nodes
 from ...framework.rules.groups import group_of
 from ...framework.rules.spread import fallen_back_constraints
@@ -78,7 +78,7 @@ def relocate(plan: Candidate, baseline: Mapping[int, int], deadline: Deadline) -
         moved_last = sorted(moves, key=lambda move: isinstance(move, Bind) and move.pod in nodes)
         victims_first = sorted(moved_last, key=lambda move: isinstance(move, Bind))
         orders = (victims_first, moved_last) if old.victims else (moved_last,)
-        return any(plan.revise(order, chosen) for order in orders)
+        return any(plan.try_replace(order, chosen) for order in orders)
 
     apply_by_bisection(search.edits, apply, deadline)
 
@@ -272,7 +272,9 @@ class _Relocation:
         keys += [terms.term.topology_key for terms in matching_term_groups(cluster, "required_affinity", pod)]
         if (group := group_of(cluster, pod)) is not None:
             keys += [
-                key for g in (group, *above(cluster, group)) for key in g.topology_keys + g.preferred_keys
+                key
+                for g in (group, *ancestors_of(cluster, group))
+                for key in g.topology_keys + g.preferred_keys
             ]
         for key in keys:
             ids = cluster.domains(key).ids
@@ -295,7 +297,7 @@ class _Relocation:
             apply_moves(cluster, state, [Bind(pod, node)])
             applied.append(pod)
         rank_change = sum(
-            first_available_ranks(cluster, self._devices(pod)) - first_available_ranks(cluster, devices)
+            total_alternative_rank(cluster, self._devices(pod)) - total_alternative_rank(cluster, devices)
             for pod, (_, devices) in before.items()
             if devices
         )

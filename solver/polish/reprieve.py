@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 from ...encoders.build import build_problem
 from ...framework.cycle.runtime import framework_for
 from ...framework.definitions import names
-from ...framework.dra.extended import requested
+from ...framework.dra.extended import device_backed_resources
 from ...framework.plugins.node_resources_fit import resource_demand
 from ...framework.rules.eviction_units import unit_group
 from ...framework.state.moves import Bind, Deallocate
@@ -75,7 +75,9 @@ def _units(plan: Candidate, *, terminating: bool) -> list[Unit]:
         (v for v in plan.outcome.victims if pods[v].terminating == terminating),
         key=lambda v: (-pods[v].priority, v not in plan.value.violates, pods[v].usage, v),
     )
-    return list(dict.fromkeys(g.unit if (g := unit_group(plan.cluster, v)) else (v,) for v in victims))
+    return list(
+        dict.fromkeys(g.evicted_together if (g := unit_group(plan.cluster, v)) else (v,) for v in victims)
+    )
 
 
 class _Reprieves:
@@ -93,7 +95,7 @@ class _Reprieves:
         plan, outcome = self._plan, self._plan.outcome
         reprieved = {v for unit in units for v in unit}
         moves = [m for m in outcome.moves if isinstance(m, Deallocate) or m.pod not in reprieved]
-        if any(plan.revise(moves, chosen) for chosen in _device_choices(outcome)):
+        if any(plan.try_replace(moves, chosen) for chosen in _device_choices(outcome)):
             return True
         if len(units) > 1 or len(outcome.moves) > _FEW_STEPS:
             return False
@@ -102,7 +104,7 @@ class _Reprieves:
             outcome.placed, frozenset(outcome.victims) - reprieved, outcome.allocations, claims
         )
         order = self._sequencer.order(assignment, NEVER).moves
-        return order is not None and plan.revise(order, outcome.allocations)
+        return order is not None and plan.try_replace(order, outcome.allocations)
 
 
 def _device_choices(outcome: Outcome) -> Iterable[Mapping[str, Allocation]]:
@@ -150,7 +152,11 @@ class _NodeCheck:
         cluster, node = self._cluster, self._cluster.pods[victim].initial_node
         free = cluster.allocatable[:, node] - self._state.requested[:, node] - cluster.usage[victim]
         # Skip pods whose extended resources may come from devices, and those whose profile checks none.
-        demands = (resource_demand(cluster, i) for i in self._new.get(node, ()) if not requested(cluster, i))
+        demands = (
+            resource_demand(cluster, i)
+            for i in self._new.get(node, ())
+            if not device_backed_resources(cluster, i)
+        )
         totals = map(sum, zip(*filter(None, demands), strict=True))  # by resource
         return all(
             total <= max(available, 0) for total, available in zip(totals, free.tolist(), strict=False)

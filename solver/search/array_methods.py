@@ -14,7 +14,7 @@ from ..deadline import Deadline
 from ..kernel.compiler import is_compiling
 from .relaxation_methods import ColumnGeneration, Dive, IntegerProgram, RackNeighbourhoods
 from .relaxed_problem import RelaxedProblem
-from .scheduler import Method, unlocked
+from .scheduler import Method, search_lock_released
 
 if TYPE_CHECKING:
     from collections.abc import Hashable
@@ -44,14 +44,14 @@ class LocalSearchMethod(Method):
         self.unavailable = False  # whether the kernel or the array model will never be there
         self._constructed = False
 
-    def resource(self, tier: int) -> Hashable:
+    def exclusion_key(self, tier: int) -> Hashable:
         """Return a new key: any number of threads may search a tier."""
         return object()
 
     def applies(self, tier: int) -> bool:
         """Whether the array model has the tier, and the kernel is ready or may be."""
         if (local := self._arrays.local) is not None:
-            return tier < self._arrays.n_tiers and (not self._constructed or local.has_candidates(tier + 1))
+            return tier < self._arrays.n_tiers and (not self._constructed or local.can_change_tier(tier + 1))
         return tier < self._arrays.n_tiers and not self.unavailable and not is_compiling()
 
     def is_urgent(self, tier: int) -> bool:
@@ -70,13 +70,13 @@ class LocalSearchMethod(Method):
             return True
         deadline = min(Deadline.after(budget), self.state.deadline)  # starting the engines does not count
         improved = False
-        with unlocked():
+        with search_lock_released():
             if self._constructed:
                 improved = local.improve(tier + 1, deadline)
             elif not local.improvements:  # otherwise the background threads have built one
                 improved = local.construct(None, deadline)
         self._constructed = True
-        self.state.credit_plan(improved)
+        self.state.record_improvement(improved)
         return local.best is not None
 
 
@@ -91,7 +91,7 @@ class RelaxedRound(RelaxedProblem):
         """Return the methods of the relaxation."""
         problem = self.state.problem
         integer_share = _SHARE_WITHOUT_GANGS
-        if any(group.constrained or group.unit for group in groups(problem.cluster)):
+        if any(group.is_constrained or group.evicted_together for group in groups(problem.cluster)):
             integer_share = _SHARE_FOR_PREEMPTING_GANGS if problem.victims else _SHARE_FOR_GANGS
         return [
             ColumnGeneration(self, share=3.0, urgent=True),
@@ -105,7 +105,7 @@ class RelaxedRound(RelaxedProblem):
         assert self._arrays.local is not None
         return self._arrays.local
 
-    def describes(self, tier: int) -> bool:
+    def has_model_for(self, tier: int) -> bool:
         """Whether the tier counts pods; the relaxation does not describe `fallback`, the last one."""
         return self._arrays.local is not None and tier < self._arrays.n_tiers - 1
 
@@ -115,7 +115,7 @@ class RelaxedRound(RelaxedProblem):
 
     def relaxation(self, tier: int) -> NodeRelaxation | None:
         """Return the relaxation if it has been built and describes the tier."""
-        return self._arrays.relaxation if self.describes(tier) else None
+        return self._arrays.relaxation if self.has_model_for(tier) else None
 
     def costs(self, tier: int) -> tuple[int, ...]:
         """Return the array model's costs of the best plan or candidate, down to a tier."""
@@ -131,12 +131,14 @@ class RelaxedRound(RelaxedProblem):
     def add_bound(self, tier: int, cost: int) -> None:
         """Record a lower bound on a tier's cost in the array model."""
         state = self.state
-        state.add_bound(state.names[tier], self._local.model.costs.value(tier + 1, cost), state.above(tier))
+        state.add_bound(
+            state.names[tier], self._local.model.costs.value(tier + 1, cost), state.values_above(tier)
+        )
 
     def adopt(self, tier: int, hint: Assignment, deadline: Deadline) -> None:
         """Let local search repair a solution. A gain in the lower tiers alone is not credited."""
         local, alternative = self._local, self.costs(tier)
-        with unlocked():
+        with search_lock_released():
             improved = local.adopt(hint, alternative, deadline)
         if improved and local.best is not None:
-            self.state.credit_plan(local.best.costs[: tier + 1] < alternative)
+            self.state.record_improvement(local.best.costs[: tier + 1] < alternative)

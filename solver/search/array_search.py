@@ -23,7 +23,7 @@ from ..kernel import search as search_kernel
 from ..kernel.compiler import load_kernel
 from ..local.search import LocalSearch
 from ..node_relaxation.relaxation import NodeRelaxation
-from ..ordering.decoding import complete, salvage
+from ..ordering.decoding import apply_and_fill, salvage
 from ..plans.apply import new_allocations
 from ..plans.objective import evaluate_outcome
 from ..plans.outcome import Outcome
@@ -56,7 +56,7 @@ def array_model(problem: Problem) -> ArrayModel | None:
 
     def build() -> ArrayModel | None:
         cluster = problem.cluster
-        if cluster.asked or not (problem.fits_in_64_bits and problem.classes and cluster.n_nodes):
+        if cluster.queried_pods or not (problem.fits_in_64_bits and problem.classes and cluster.n_nodes):
             return None
         names = list(evaluate_outcome(cluster, Outcome(), end=problem.state).by_name())
         model = build_model(problem, build_costs(problem, names))
@@ -118,7 +118,7 @@ class ArraySearch:
         self._decoded: Solution | None = None  # the last solution that was decoded
         self._decoding_per_step = _DECODING_PER_STEP
         self._decoded_at = monotonic()
-        self._end = state.deadline  # `update` shortens the state's deadline, to leave time for decoding
+        self._end = state.deadline  # `refresh_costs` shortens the state's deadline, to leave time to decode
         if local is not None:
             self._attach(local)
 
@@ -126,14 +126,14 @@ class ArraySearch:
     def n_tiers(self) -> int:
         """How many of the first tiers the array model has; 0 if the round cannot have one."""
         problem = self._state.problem
-        suits = problem.fits_in_64_bits and not problem.cluster.asked
+        suits = problem.fits_in_64_bits and not problem.cluster.queried_pods
         return self._state.names.index(tiers.FALLBACK) + 1 if suits else 0
 
-    def covers(self, tier: int) -> bool:
+    def is_searching_tier(self, tier: int) -> bool:
         """Whether local search is running, and describes a tier for nearly all pods."""
         if self.local is None or tier >= self.n_tiers:
             return False
-        pending = self.local.model.size[: self.local.model.n_pending]
+        pending = self.local.model.class_size[: self.local.model.n_pod_classes]
         return bool(pending @ self.local.pinned[: len(pending)] <= _MAX_PINNED * pending.sum())
 
     def start(self) -> bool:
@@ -172,8 +172,8 @@ class ArraySearch:
         for name in self._state.names[: self.n_tiers]:
             self._state.bound(name)  # records the trivial bounds, before other threads read them
         self.local = local
-        local.floor = self._floor
-        self._state.candidates = self
+        local.lower_bound = self._floor
+        self._state.candidate_source = self
 
     def _floor(self, given: Sequence[int]) -> int:
         """Return the best lower bound on the tier below the `given` costs, all in the array model's terms."""
@@ -195,10 +195,10 @@ class ArraySearch:
 
     def _decoding_seconds(self, solution: Solution) -> float:
         assert self.local is not None
-        changed = solution.assignment.nodes != self.local.model.home[self.local.model.item_class]
+        changed = solution.assignment.nodes != self.local.model.victim_node[self.local.model.item_class]
         return self._decoding_per_step * int(changed.sum())
 
-    def update(self) -> tuple[int, ...]:
+    def refresh_costs(self) -> tuple[int, ...]:
         """Record the latest bounds, and return the candidate's costs; empty if there is no candidate.
 
         The candidate is first decoded if that is cheap, or if it attains all bounds.
@@ -210,7 +210,7 @@ class ArraySearch:
             closed = all(cost <= self._floor(costs[:k]) for k, cost in enumerate(costs))
             state.deadline = self._end.reserving(1.5 * seconds)
             if closed or monotonic() - self._decoded_at >= _DECODING_INTERVAL * seconds:
-                self.flush()
+                self.commit_candidate()
                 candidate = None if closed else self._candidate()
         candidate_costs = () if candidate is None else self._plan_costs(candidate.costs)
         self.record_bounds(candidate_costs or state.incumbent.valuation.costs)
@@ -228,8 +228,8 @@ class ArraySearch:
         for k, name in enumerate(model.costs.names):
             state.add_bound(name, model.costs.value(k + 1, self.relaxation.bound(given[:k])), above[:k])
 
-    def flush(self) -> None:
-        """Decode the best solution, if it beats the incumbent. `update` reserves the time for that."""
+    def commit_candidate(self) -> None:
+        """Decode the best solution, if it beats the incumbent. `refresh_costs` reserves the time for that."""
         with uninterrupted():
             self._decode_candidate()
 
@@ -251,11 +251,11 @@ class ArraySearch:
                 if state.incumbent.best is outcome:
                     self._loaded = outcome
         self._decoding_per_step = (monotonic() - start) / max(len(attempt.moves), 1)
-        if not valid or local.pinned[: local.model.n_pending].any():
+        if not valid or local.pinned[: local.model.n_pod_classes].any():
             # Let the filters place the pods that were rejected, or that local search may not move.
             allocations = new_allocations(state.problem.state, attempt.end)
             moves = attempt.moves if valid else salvage(state.problem, attempt.moves, allocations)
-            state.offer(*complete(state.problem, moves, allocations, deadline=self._end))
+            state.offer(*apply_and_fill(state.problem, moves, allocations, deadline=self._end))
         if not valid:
             self._pin({move.pod for move in attempt.rejected})
         self._decoded_at = monotonic()
@@ -268,7 +268,7 @@ class ArraySearch:
             return
         self._loaded = best
         costs = self.array_costs(state.incumbent.valuation.costs)
-        if local.pinned[: local.model.n_pending].any():
+        if local.pinned[: local.model.n_pod_classes].any():
             self._pin(set())  # the pinned classes must take their nodes in the new plan
         elif local.best is None or costs < local.best.costs or local.best is self._decoded:
             local.load(assignment_of(local.model, best), Deadline.after(0))
@@ -280,13 +280,13 @@ class ArraySearch:
         model, plan = local.model, assignment_of(local.model, best)
         pinned = local.pinned.copy()
         pinned[model.item_class[np.isin(model.pods, list(rejected))]] = True
-        pinned[model.n_pending :] = False
+        pinned[model.n_pod_classes :] = False
         pinned[list(model.gangs.running_members)] = True
         _pin_gangs(model, pinned)
         # Victims that are evicted from the nodes of pinned pods must stay evicted.
-        nodes = plan.nodes[pinned[model.item_class] & (model.item_class < model.n_pending)]
+        nodes = plan.nodes[pinned[model.item_class] & (model.item_class < model.n_pod_classes)]
         evicted = model.item_class[plan.nodes == OUT]
-        pinned[evicted[np.isin(model.home[evicted], nodes[nodes != OUT])]] = True
+        pinned[evicted[np.isin(model.victim_node[evicted], nodes[nodes != OUT])]] = True
         _pin_gangs(model, pinned)
         self._loaded = best
         local.reset(plan, pinned, Deadline.after(0))

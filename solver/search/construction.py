@@ -12,7 +12,7 @@ import numpy as np
 
 from ...framework.state.moves import Deallocate, bound_nodes, pods_leaving
 from ...models import tiers
-from ..ordering.decoding import complete, salvage
+from ..ordering.decoding import apply_and_fill, salvage
 from ..plans.nominations import derive_nominations
 from ..plans.replay import inadmissible
 from .scheduler import Method
@@ -57,7 +57,7 @@ class Construction(Method):
         """Offer both plans."""
         state = self.state
         self._done = True
-        state.offer(*complete(state.problem, (), deadline=deadline))
+        state.offer(*apply_and_fill(state.problem, (), deadline=deadline))
         if not all(state.closed(tiers.scheduled(level)) for level in state.problem.levels):
             state.offer(*smallest_first(state.problem, deadline))
         return False
@@ -78,7 +78,7 @@ def admissible_part(problem: Problem, outcome: Outcome, deadline: Deadline | Non
     undone = bound_nodes(outcome.moves).keys() & pods_leaving(outcome.moves)
     moves = [move for move in outcome.moves if isinstance(move, Deallocate) or move.pod not in undone]
     retained = salvage(problem, moves, outcome.allocations)
-    completed = complete(problem, retained, outcome.allocations, deadline=deadline).outcome
+    completed = apply_and_fill(problem, retained, outcome.allocations, deadline=deadline).outcome
     return None if any(True for _ in inadmissible(problem.cluster, completed.moves)) else completed
 
 
@@ -95,12 +95,12 @@ def smallest_first(problem: Problem, deadline: Deadline) -> Completed:
         free = problem.cluster.allocatable[:, nodes] - state.requested[:, nodes]
         return int(nodes[np.argmin(weights @ free)])
 
-    return complete(problem, (), order=order, choose=choose, deadline=deadline)
+    return apply_and_fill(problem, (), order=order, choose=choose, deadline=deadline)
 
 
 def _weights(problem: Problem) -> np.ndarray:
     """Return the weight of one unit of each resource; it is high if demand exceeds the free capacity."""
-    free = np.maximum(problem.free_now, 0).sum(axis=1).astype(float)
+    free = np.maximum(problem.initial_free, 0).sum(axis=1).astype(float)
     demand = np.zeros(len(free))
     for cls in problem.classes:
         demand += cls.request.astype(float) * cls.size

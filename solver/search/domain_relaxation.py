@@ -159,7 +159,7 @@ class DomainRelaxation:
             members = self._max_members(with_cuts, values, level, deadline)
             if members is None:
                 return None
-            bound = max(bound, members + with_cuts.master.single.get(level, 0))
+            bound = max(bound, members + with_cuts.master.max_ungrouped_pods.get(level, 0))
             if bound == pending:
                 break
         return bound
@@ -169,16 +169,19 @@ class DomainRelaxation:
     ) -> int | None:
         """Bound the placed group members of a priority in one master; -1 if it cannot reach the `values`."""
         master = with_cuts.master
-        if level not in master.grouped:
+        if level not in master.placed_members:
             return 0
-        above = [each for each in self.problem.levels if each > level and each in master.grouped]
-        # `grouped` counts a level's placed group members, and `single` bounds its other placed pods.
-        floors = tuple(values[tiers.scheduled(each)] - master.single.get(each, 0) for each in above)
+        above = [each for each in self.problem.levels if each > level and each in master.placed_members]
+        # `placed_members` counts a level's placed group members, and `max_ungrouped_pods` bounds its other
+        # placed pods.
+        floors = tuple(
+            values[tiers.scheduled(each)] - master.max_ungrouped_pods.get(each, 0) for each in above
+        )
         if floors not in with_cuts.solved:
             model = with_cuts.model(with_cuts.refuted if self._cuts_are_valid(master) else ())
             for each, floor in zip(above, floors, strict=True):
-                model.add(master.grouped[each].expression() >= floor)
-            model.maximize(master.grouped[level].expression())
+                model.add(master.placed_members[each].expression() >= floor)
+            model.maximize(master.placed_members[level].expression())
             with_cuts.record(floors, self._search(model, deadline)[0])
         return with_cuts.bounds.get(floors)
 
@@ -226,15 +229,15 @@ class DomainRelaxation:
         is_relaxation = not with_cuts.undecided and (not with_cuts.refuted or self._cuts_are_valid(master))
         best: cp_model.CpSolver | None = None
         floors: _Floors = ()
-        for level in sorted(master.grouped, reverse=True):
-            members = master.grouped[level].expression()
+        for level in sorted(master.placed_members, reverse=True):
+            members = master.placed_members[level].expression()
             if floors in with_cuts.solutions:
                 best = with_cuts.solutions[floors]
             else:
                 model.maximize(members)
                 if best is not None:
                     _set_hint(model, best)
-                end = deadline.fraction(1 if level == min(master.grouped) else 0.6)
+                end = deadline.fraction(1 if level == min(master.placed_members) else 0.6)
                 result, solver = self._search(model, end, enough=end.fraction(0.1))
                 if is_relaxation:
                     with_cuts.record(floors, result)

@@ -17,7 +17,7 @@ from ..deadline import monotonic
 from ..lns.search import LargeNeighbourhoodSearch
 from ..model.round_model import Completion, combinable_tiers
 from ..ordering.decoding import count_by_class
-from .scheduler import Method, unlocked
+from .scheduler import Method, search_lock_released
 from .state import Decoded
 
 if TYPE_CHECKING:
@@ -62,15 +62,17 @@ class ModelMethod(Method):
         """Fix the tiers above at the plan's values; return the tiers to search together, and a deadline."""
         state = self.state
         model = state.model
-        state.flush()
+        state.commit_candidate()
         name = state.names[tier]
         senses = {t.name: t.sense for t in state.incumbent.valuation.tiers}
         state.add_bound(name, state.trivial_bound(name), ())
         # A range is (lowest, highest). The tiers above must be no worse, and this one cannot beat its bound.
-        ranges = {n: (value, None) if senses[n] == "max" else (None, value) for n, value in state.above(tier)}
+        ranges = {
+            n: (value, None) if senses[n] == "max" else (None, value) for n, value in state.values_above(tier)
+        }
         bound = state.bound(name)
         model.set_ranges({**ranges, name: (None, bound) if senses[name] == "max" else (bound, None)})
-        is_large = state.large or model.variables > state.params.small_model
+        is_large = state.is_large or model.variables > state.params.small_model
         reserve = min(_ORDER_SECONDS, _ORDER_SHARE * state.options.time_limit)
         group = combinable_tiers(model.goals, state.names[tier:], separate_placements=is_large)
         return group, min(deadline, state.deadline.reserving(reserve))
@@ -89,7 +91,7 @@ class WholeModel(ModelMethod):
 
     def __init__(self, state: SearchState, covered: Callable[[int], bool] = lambda _: False) -> None:
         super().__init__(state, covered)
-        self.share = 0.5 if state.large else 2.0
+        self.share = 0.5 if state.is_large else 2.0
         self._searched_tiers: set[int] = set()
 
     def applies(self, tier: int) -> bool:
@@ -100,11 +102,11 @@ class WholeModel(ModelMethod):
     def is_urgent(self, tier: int) -> bool:
         """Whether the model is small, and all tiers above are proven."""
         state = self.state
-        return not state.large and tier not in self._searched_tiers and not any(state.gaps()[:tier])
+        return not state.is_large and tier not in self._searched_tiers and not any(state.gaps()[:tier])
 
     def first_budget(self, tier: int) -> float:
         """Return a share of the time if the model is small."""
-        if self.state.large:
+        if self.state.is_large:
             return 4 * super().first_budget(tier)
         return _FIRST_SHARE * self.state.options.time_limit
 
@@ -115,7 +117,7 @@ class WholeModel(ModelMethod):
         self._searched_tiers.add(tier)
         group, deadline = self._prepare(tier, deadline)
         name = state.names[tier]
-        model, above = state.model, state.above(tier)
+        model, above = state.model, state.values_above(tier)
         goals = [each for each in group if each in model.goals]
         if deadline.expired:
             return False
@@ -163,7 +165,7 @@ class Neighbourhoods(ModelMethod):
         state = self.state
         group, deadline = self._prepare(tier, deadline)
         goals = [name for name in group if name in state.model.goals]
-        above = state.above(tier)
+        above = state.values_above(tier)
         if deadline.expired:
             return False
         while self._is_open(tier, above, deadline):
@@ -230,8 +232,8 @@ class LinearRelaxation(ModelMethod):
         stopper = new_interrupter()
         cost, goal = model.cost(name), model.goals[name]
         start = monotonic()
-        above = state.above(tier)
-        with unlocked():
+        above = state.values_above(tier)
+        with search_lock_released():
             bound, interrupted = run_interruptibly(
                 lambda: lp_bound(rows, cost, seconds, stopper), stopper.interrupt
             )

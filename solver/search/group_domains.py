@@ -63,8 +63,8 @@ class GroupDomains(Method):
         is_cut_short = plan_deadline.expired
         if assignment is not None:
             state.offer(*order_and_complete(state.problem, state.sequencer, assignment, state.deadline))
-        state.flush()
+        state.commit_candidate()
         values, closed = state.incumbent.valuation.by_name(), set(filter(state.closed, state.names))
         for name, bound in self._relaxation.bounds(values, deadline, closed).items():
-            state.add_bound(name, bound, state.above(state.names.index(name)))
+            state.add_bound(name, bound, state.values_above(state.names.index(name)))
         return is_cut_short or deadline.expired

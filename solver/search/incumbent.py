@@ -53,7 +53,7 @@ class Incumbent:
         self._best_by_tier = [(cost, best) for cost in valuation.costs]
         self._record: Record | None = None
 
-    def follow(self, record: Record) -> None:
+    def report_to(self, record: Record) -> None:
         """Send every tier's value and bound to a record, now and at each change."""
         self._record = record
         self._note(*self._position)

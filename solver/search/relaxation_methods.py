@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final
 from ..backends.cpsat import new_solver
 from ..deadline import Deadline
 from ..kernel.compiler import is_compiling
-from .scheduler import Method, unlocked
+from .scheduler import Method, search_lock_released
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Sequence
@@ -84,7 +84,7 @@ class ColumnGeneration(RelaxedMethod):
     def applies(self, tier: int) -> bool:
         """Whether the problem has a model of the tier, and the kernel is ready or may be."""
         ready = self._problem.relaxation(tier) is not None or not (self._unavailable or is_compiling())
-        return ready and self._problem.describes(tier)
+        return ready and self._problem.has_model_for(tier)
 
     def is_urgent(self, tier: int) -> bool:
         """Whether the tier has no bound from it yet, unless it has had more time than is left."""
@@ -93,7 +93,7 @@ class ColumnGeneration(RelaxedMethod):
         has_time = self.state.tally(self.name).seconds < self.state.deadline.remaining
         return has_time and not relaxation.has_first_bound(self._problem.costs(tier)[:-1])
 
-    def resource(self, tier: int) -> Hashable:
+    def exclusion_key(self, tier: int) -> Hashable:
         """Return the key of the tier's master."""
         return _MASTER, tier
 
@@ -107,7 +107,7 @@ class ColumnGeneration(RelaxedMethod):
         *given, cost = problem.costs(tier)
         deadline = min(Deadline.after(budget), self.state.deadline)
         plan = problem.assignment(tier)
-        with unlocked(needs_costs_above=False):  # its cuts hold for any costs above
+        with search_lock_released(needs_costs_above=False):  # its cuts hold for any costs above
             can_improve = relaxation.improve(given, cost, plan, deadline)
         bound = relaxation.bound(given)
         self._add_bound(tier, given, bound)
@@ -128,7 +128,7 @@ class _PlanMethod(RelaxedMethod):
         lowest = state.costs[tier]
         while not state.deadline.expired:
             self._adopt(tier, self._solution(tier, deadline))
-            costs = state.update()  # a solution that the filters reject is no gain
+            costs = state.refresh_costs()  # a solution that the filters reject is no gain
             if costs[:tier] != above or (costs[tier] >= lowest and deadline.expired):
                 break
             if not (state.gaps()[tier] and self.applies(tier)):
@@ -149,7 +149,7 @@ class Dive(_PlanMethod):
         *given, cost = self._problem.costs(tier)
         return relaxation.can_dive(given, cost)
 
-    def resource(self, tier: int) -> Hashable:
+    def exclusion_key(self, tier: int) -> Hashable:
         """Return the key of the tier's master."""
         return _MASTER, tier
 
@@ -158,7 +158,7 @@ class Dive(_PlanMethod):
         plan = self._problem.assignment(tier)
         relaxation = self._relaxation(tier)
         deadline = self.state.deadline.fraction(0.7)  # in place of the turn's
-        with unlocked():
+        with search_lock_released():
             return relaxation.dive(given, cost, plan, deadline)
 
 
@@ -188,7 +188,7 @@ class IntegerProgram(_IntegerMethod):
         if tier in self._searched_tiers or any(self.state.gaps()[:tier]):
             return False
         integer = self._relaxation(tier).integer
-        return bool(integer.divisions) and integer.size <= _SMALL_FORM
+        return bool(integer.gang_domains) and integer.size <= _SMALL_FORM
 
     def first_budget(self, tier: int) -> float:
         """Return enough time for the first LP: a turn does not continue the previous one."""
@@ -201,7 +201,7 @@ class IntegerProgram(_IntegerMethod):
         integer = self._relaxation(tier).integer
         solver = self._solver(deadline.remaining)
         self._searched_tiers.add(tier)
-        with unlocked():
+        with search_lock_released():
             bound, hint, complete = integer.branch(given, cost, plan, solver)
         if bound is not None:
             self._add_bound(tier, given, bound)
@@ -216,11 +216,11 @@ class RackNeighbourhoods(_IntegerMethod, _PlanMethod):
 
     def applies(self, tier: int) -> bool:
         """Whether gangs also have a domain to choose."""
-        return super().applies(tier) and bool(self._relaxation(tier).integer.divisions)
+        return super().applies(tier) and bool(self._relaxation(tier).integer.gang_domains)
 
     def _solution(self, tier: int, deadline: Deadline) -> Assignment | None:
         *given, cost = self._problem.costs(tier)
         plan = self._problem.assignment(tier)
         integer = self._relaxation(tier).integer
-        with unlocked():
+        with search_lock_released():
             return integer.search_racks(given, cost, plan, self._solver, deadline)

@@ -31,7 +31,7 @@ class RelaxedProblem(ABC):
         return relaxation is not None and relaxation.can_branch(self.costs(tier)[:-1])
 
     @abstractmethod
-    def describes(self, tier: int) -> bool:
+    def has_model_for(self, tier: int) -> bool:
         """Whether a model is valid for a tier, and small enough to be worth solving."""
 
     @abstractmethod

@@ -1,7 +1,7 @@
 """The main loop of every search: methods take turns on the open tiers, in one thread or in several.
 
 `turns` has the rule that divides the time. One lock guards the search state. A turn holds it throughout,
-except in its `unlocked` blocks, so only those run in parallel.
+except in its `search_lock_released` blocks, so only those run in parallel.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, ClassVar, Final
 
 from ..deadline import Deadline, OutOfTime, expiring_when, monotonic
-from ..failures import contained
+from ..failures import containing_errors
 from ..turns import Account, tier_weights
 
 if TYPE_CHECKING:
@@ -41,8 +41,8 @@ class Method(ABC):
     share : float
         Its weight in the division of time.
     concurrent : bool
-        Whether it may run in any thread; it then computes in `unlocked` blocks. The other methods run in
-        the calling thread.
+        Whether it may run in any thread; it then computes in `search_lock_released` blocks. The other methods
+        run in the calling thread.
     """
 
     name: ClassVar[str]
@@ -64,7 +64,7 @@ class Method(ABC):
         """Return the seconds of its first turn on a tier."""
         return 0.25
 
-    def resource(self, tier: int) -> Hashable:
+    def exclusion_key(self, tier: int) -> Hashable:
         """Return a key for the data that its turn changes. Turns with the same key never overlap."""
         return self, tier
 
@@ -97,7 +97,7 @@ def schedule(state: SearchState, methods: Sequence[Method], threads: int = 1) ->
 
 
 @contextmanager
-def unlocked(*, needs_costs_above: bool = True) -> Iterator[None]:
+def search_lock_released(*, needs_costs_above: bool = True) -> Iterator[None]:
     """Let other turns run during a block, which must not change the search state.
 
     Its deadlines expire as soon as the turn is obsolete: the search ends, the tier is closed, or, if
@@ -162,19 +162,19 @@ class _Scheduler:
 
     def _next_turn(self, *, is_main: bool) -> _Turn | None:
         """Choose the method and tier with the least time per weight. Only the main thread heeds urgency."""
-        costs = self._state.update()
+        costs = self._state.refresh_costs()
         candidates = []  # debt, the method's position, the tier, and the turn's budget
         stalls = {tier: self._stalls[costs[: tier + 1]] for tier in range(len(costs))}
         self._weights = tier_weights(costs, self._state.gaps(), stalls)
-        busy = {turn.method.resource(turn.tier) for turn in self._running}
+        busy = {turn.method.exclusion_key(turn.tier) for turn in self._running}
         for rank, method in enumerate(self._methods):
             for tier, weight in self._weights.items():
                 account = self._accounts[method, tier]
-                account.follow(costs[:tier])
-                if method in self._failed or account.finished == costs[: tier + 1]:
+                account.reset_if_costs_changed(costs[:tier])
+                if method in self._failed or account.finished_at_costs == costs[: tier + 1]:
                     continue
                 with self._guarded(method):
-                    is_free = (is_main or method.concurrent) and method.resource(tier) not in busy
+                    is_free = (is_main or method.concurrent) and method.exclusion_key(tier) not in busy
                     if is_free and method.applies(tier):
                         budget = method.first_budget(tier)
                         urgent = is_main and method.is_urgent(tier)
@@ -200,10 +200,10 @@ class _Scheduler:
         try:
             with state.turn_of(method.name) as tally, self._guarded(method):
                 if not _run(method, turn.tier, Deadline.after(turn.seconds)):
-                    costs = state.update()
+                    costs = state.refresh_costs()
                     # The method can gain no more, unless another thread has changed its problem meanwhile.
                     if not turn.was_unlocked or costs[: turn.tier] == turn.given:
-                        account.finished = costs[: turn.tier + 1]
+                        account.finished_at_costs = costs[: turn.tier + 1]
         finally:
             self._running.remove(turn)
             _current.reset(token)
@@ -213,7 +213,7 @@ class _Scheduler:
 
     @contextmanager
     def released(self, turn: _Turn, *, needs_costs_above: bool) -> Iterator[None]:
-        """See `unlocked`. The first such block starts the other threads, so small rounds never have any."""
+        """See `search_lock_released`. Other threads start with the first such block."""
 
         def is_obsolete() -> bool:
             is_outdated = needs_costs_above and self._state.costs[: turn.tier] != turn.given
@@ -246,7 +246,7 @@ class _Scheduler:
     def _guarded(self, method: Method) -> Iterator[None]:
         """Let an internal error end the method, not the search."""
         succeeded = False
-        with contained():
+        with containing_errors():
             yield
             succeeded = True
         if not succeeded:

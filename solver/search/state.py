@@ -22,10 +22,10 @@ from ...models.errors import InternalError
 from ...models.plan import MethodStats
 from ...models.progress import ProgressListener, ignore_progress
 from ...models.tiers import PREFERENCES
-from ..deadline import Deadline, monotonic, peek
+from ..deadline import Deadline, monotonic, peek_clock
 from ..model.round_model import RoundModel
 from ..options import Progress
-from ..ordering.decoding import assign_pods, complete, salvage
+from ..ordering.decoding import apply_and_fill, assign_pods, salvage
 from ..ordering.sequencer import Sequencer
 from ..plans.objective import evaluate_outcome
 from ..plans.outcome import Outcome, dump
@@ -76,10 +76,10 @@ def decisions(problem: Problem) -> int:
 class Candidates(Protocol):
     """A search whose best solution may not be a plan yet, because decoding takes time."""
 
-    def update(self) -> tuple[int, ...]:
+    def refresh_costs(self) -> tuple[int, ...]:
         """Record new bounds; return the first tiers' costs if they beat the incumbent's, else ()."""
 
-    def flush(self) -> None:
+    def commit_candidate(self) -> None:
         """Turn the best solution into a plan."""
 
 
@@ -118,7 +118,7 @@ class SearchState:
     names : list of str
         The tiers, in order.
     costs : tuple of int
-        The costs of the best plan or candidate, as of the last `update`.
+        The costs of the best plan or candidate, as of the last `refresh_costs`.
     interrupted : bool
         Whether Ctrl-C was received.
     listener : ProgressListener
@@ -134,7 +134,7 @@ class SearchState:
     start: float
     listener: ProgressListener = ignore_progress
     interrupted: bool = False
-    candidates: Candidates | None = None
+    candidate_source: Candidates | None = None
     deadline: Deadline = field(init=False)
     decisions: int = field(init=False)
     incumbent: Incumbent = field(init=False)
@@ -173,7 +173,7 @@ class SearchState:
         return self._model is not None
 
     @property
-    def large(self) -> bool:
+    def is_large(self) -> bool:
         """Whether the round is too large for CP-SAT to go first."""
         return self.decisions > self.params.small_model
 
@@ -194,16 +194,16 @@ class SearchState:
 
     # -- tiers --
 
-    def update(self) -> tuple[int, ...]:
+    def refresh_costs(self) -> tuple[int, ...]:
         """Return the costs of the best plan or candidate."""
-        first_costs = () if self.candidates is None else self.candidates.update()
+        first_costs = () if self.candidate_source is None else self.candidate_source.refresh_costs()
         self.costs = (*first_costs, *self.incumbent.valuation.costs[len(first_costs) :])
         return self.costs
 
-    def flush(self) -> None:
+    def commit_candidate(self) -> None:
         """Make the incumbent as good as the best candidate."""
-        if self.candidates is not None:
-            self.candidates.flush()
+        if self.candidate_source is not None:
+            self.candidate_source.commit_candidate()
         self.costs = self.incumbent.valuation.costs
 
     def gaps(self) -> list[int]:
@@ -213,7 +213,7 @@ class SearchState:
             gaps[tier] = self.costs[tier] - self.incumbent.cost(name, self.bound(name, self.costs))
         return gaps
 
-    def above(self, tier: int) -> list[tuple[str, int]]:
+    def values_above(self, tier: int) -> list[tuple[str, int]]:
         """Return the name and value of each tier above one, in the best plan or candidate."""
         return [
             (name, self.incumbent.cost(name, cost))
@@ -247,10 +247,10 @@ class SearchState:
     def _max_scheduled(self) -> dict[str, int]:
         """The trivial bound of each tier that counts placed pods, or their weight."""
         maxima = {tiers.scheduled(level): 0 for level in self.problem.levels}
-        asked = self.problem.cluster.asked
+        asked = self.problem.cluster.queried_pods
         if asked:
             maxima[tiers.ASKED] = 0
-        kept = self.problem.cluster.kept
+        kept = self.problem.cluster.protected_pods
         if kept:
             maxima[tiers.KEPT] = 0
         for cls in self.problem.classes:
@@ -284,7 +284,7 @@ class SearchState:
         self.incumbent.offer(outcome, value)
         return value
 
-    def credit_plan(self, improved: bool) -> None:
+    def record_improvement(self, improved: bool) -> None:
         """Note whether the current method has improved the best candidate."""
         if improved:
             self.turn.plans += 1
@@ -311,12 +311,12 @@ class SearchState:
         result = self.sequencer.order(assignment, self.deadline.fraction(_ORDERING_SHARE))
         if result.moves is None:
             retained = salvage(self.problem, result.partial, chosen)
-            self.offer(*complete(self.problem, retained, chosen, deadline=self.deadline))
+            self.offer(*apply_and_fill(self.problem, retained, chosen, deadline=self.deadline))
             if result.conflict is None:
                 return Decoded.FELL_SHORT
             self.model.add_nogood(result.conflict, result.relaxing, solution)
             return Decoded.EXCLUDED
-        value = self.offer(*complete(self.problem, result.moves, chosen, deadline=self.deadline))
+        value = self.offer(*apply_and_fill(self.problem, result.moves, chosen, deadline=self.deadline))
         costs = {t.name: t.cost for t in value.tiers}
         modelled = [n for n in names if n in solution.goals]
         expected = [self.incumbent.cost(n, solution.goals[n]) for n in modelled]
@@ -362,7 +362,7 @@ class SearchState:
         """Report the progress of a tier to the caller."""
         if self.progress is not None:
             sense = next(t.sense for t in self.incumbent.valuation.tiers if t.name == tier)
-            self.progress(Progress(tier, sense, incumbent, bound, peek() - self.start))
+            self.progress(Progress(tier, sense, incumbent, bound, peek_clock() - self.start))
 
     def report_best(self, tier: str) -> None:
         """Report the best plan's value of a tier, and its bound, to the caller."""

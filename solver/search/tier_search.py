@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...models.progress import ProgressListener, ignore_progress
 from ..deadline import OutOfTime, monotonic
-from ..failures import contained, report
+from ..failures import containing_errors, report
 from ..kernel.compiler import is_compiling
 from ..record import Record
 from ..warm import COLD, WarmStart
@@ -97,7 +97,7 @@ class RoundSearch:
         """Whether Ctrl-C ended the search."""
         return self.state.interrupted
 
-    def proven(self) -> dict[str, tuple[int, bool]]:
+    def bounds_with_status(self) -> dict[str, tuple[int, bool]]:
         """Return each tier's bound, and whether the best plan attains it."""
         return {name: (bound, bound == self.state.value(name)) for name, bound in self.bounds.items()}
 
@@ -110,16 +110,19 @@ class RoundSearch:
         state, arrays = self.state, self._arrays
         # On a large round, local search takes the place of the construction.
         construction = Construction(
-            state, is_needed=lambda: not (state.large and (arrays.covers(0) or self._local.applies(0)))
+            state,
+            is_needed=lambda: (
+                not (state.is_large and (arrays.is_searching_tier(0) or self._local.applies(0)))
+            ),
         )
         relaxed = RelaxedRound(state, arrays)
         on_arrays = [self._local, *relaxed.methods()]
-        exact = [construction, WholeModel(state, arrays.covers)]
+        exact = [construction, WholeModel(state, arrays.is_searching_tier)]
         return [
-            *(on_arrays + exact if state.large else exact + on_arrays),
+            *(on_arrays + exact if state.is_large else exact + on_arrays),
             GroupDomains(state),
-            Neighbourhoods(state, arrays.covers),
-            LinearRelaxation(state, arrays.covers),
+            Neighbourhoods(state, arrays.is_searching_tier),
+            LinearRelaxation(state, arrays.is_searching_tier),
         ]
 
     def run(self, candidates: Iterable[Outcome], warm_start: WarmStart = COLD) -> None:
@@ -138,10 +141,10 @@ class RoundSearch:
                 state.incumbent.add_bound(bound.tier, bound.value, bound.given)
             if not all([*map(state.closed, state.names)]) and warm_start.start is not None:
                 self._consider(warm_start.start)
-            state.incumbent.follow(self._record)
+            state.incumbent.report_to(self._record)
             self._end_head_start()
             grace = max(_MIN_GRACE, _GRACE_SHARE * self.options.time_limit)
-            with contained(), state.deadline.reserving(-grace).enforced():
+            with containing_errors(), state.deadline.reserving(-grace).enforced():
                 schedule(state, self.methods(), self.options.workers)
         except OutOfTime:
             pass
@@ -169,7 +172,7 @@ class RoundSearch:
         """Stop the background threads, and add their work to the statistics."""
         head_start, self.head_start = self.head_start, None
         if head_start is not None:
-            with contained():
+            with containing_errors():
                 head_start.stop()
             self.state.tally(self._local.name).add(
                 Tally(seconds=head_start.seconds, turns=1, plans=head_start.local.improvements)
@@ -178,12 +181,12 @@ class RoundSearch:
     def _finish(self) -> None:
         """Decode the last candidate, and report every tier."""
         state, local = self.state, self._arrays.local
-        with contained():
-            state.flush()
+        with containing_errors():
+            state.commit_candidate()
             self._arrays.record_bounds(state.costs)
         if (
             local is None
-            and state.large
+            and state.is_large
             and any(state.gaps())
             and (self._arrays.kernel_missing or is_compiling())
         ):

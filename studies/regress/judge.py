@@ -32,7 +32,7 @@ def judge_vector(
     Parameters
     ----------
     limits : sequence of ConditionalBound
-        Bounds on every plan of the round, including greedy's; see `limits_of`.
+        Bounds on every plan of the round, including greedy's; see `recorded_and_new_bounds`.
     """
     difference = first_difference(recorded, current)
     comparable_tiers = comparable(current, difference.name if difference else None)
@@ -109,7 +109,9 @@ class ConditionalBound(NamedTuple):
     description: str
 
 
-def limits_of(recorded: Sequence[KnownTier], current: Sequence[Tier], version: str) -> list[ConditionalBound]:
+def recorded_and_new_bounds(
+    recorded: Sequence[KnownTier], current: Sequence[Tier], version: str
+) -> list[ConditionalBound]:
     """Return the optimal scheduler's recorded and new bounds."""
     stored = [(tier, f"the bound {tier.bound} that {tier.bound_by} proved") for tier in recorded]
     new = [(tier, f"the bound {tier.bound} that {version} proves") for tier in current]

@@ -17,7 +17,7 @@ from ...models.plan import Tier
 from ...models.results.regress import JudgedInstance, JudgedRound
 from ...models.results.study import ERROR
 from ..batch import study
-from .judge import judge_vector, limits_of
+from .judge import judge_vector, recorded_and_new_bounds
 from .update import best_of, first_known
 
 if TYPE_CHECKING:
@@ -167,7 +167,11 @@ def _judge_round(
     current = vectors(row)
     # If `admissible` is false, the optimal scheduler returned greedy's outcome, which breaks a rule of plans
     # (docs/model.md). Bounds hold only for plans that obey those rules.
-    limits = limits_of(recorded.tiers["optimal"], current["optimal"], version) if row.admissible else []
+    limits = (
+        recorded_and_new_bounds(recorded.tiers["optimal"], current["optimal"], version)
+        if row.admissible
+        else []
+    )
     # Whether each scheduler must respect those bounds. `judge_vector` checks the optimal one's by itself.
     bounded = {"optimal": False, "greedy": True, "given": row.given_admissible}
     judgements = tuple(

@@ -37,7 +37,7 @@ def test_custom_score_follows_each_pods_label(plugin_scope):
         name = "PreferLabelledNode"
         scope = plugin_scope
 
-        def by_load(self, data):
+        def depends_only_on_load(self, data):
             return True
 
         def score(self, data, state, i, nodes):

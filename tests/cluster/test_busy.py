@@ -131,7 +131,7 @@ def test_drain_handles_group_restart_and_node_bound_pod(cluster):
     answer = cluster.ask("drain", "n1")
     # The worker is deleted before its eviction, as the group's controller would do.
     restart = "kubectl delete pod worker-0 -n shop --wait=false"
-    kubectl = cluster.kubectl_then("*mutatingadmissionpolicies\\ -f*", restart)
+    kubectl = cluster.kubectl_with_write_hook("*mutatingadmissionpolicies\\ -f*", restart)
     with cluster.applying(answer, KUBECTL=kubectl) as await_output:
         assert "verify that shop/worker-0 lands on n2" in await_output("once its operator allows it")
         assert (cluster.nodes_of("leader"), cluster.nodes_of("worker")) == (["n3"], ["n2"])

@@ -32,7 +32,7 @@ STALE = {
 def test_stale_answer_is_refused_before_first_change(cluster, message):
     answer, change = drain(cluster), STALE[message]
     (cluster.shell if isinstance(change, str) else cluster.add)(change)
-    kubectl = cluster.kubectl_then("*", "touch written")
+    kubectl = cluster.kubectl_with_write_hook("*", "touch written")
     assert message in cluster.apply(answer, code=1, WAIT_SECONDS="0", KUBECTL=kubectl).stderr
     assert not (cluster.folder / "written").exists()
     assert not cluster.ask("check", cluster.save(answer), code=1)["holds"]
@@ -50,7 +50,7 @@ def test_drain_goes_on_if_pod_lands_elsewhere(cluster):
     answer = drain(cluster)
     cluster.add(node("n3", disk="ssd"))
     cluster.save(bare_pod("late", 3000, nodeName="n2"), "late.json")
-    kubectl = cluster.kubectl_then("*/eviction*", "kubectl create -n shop -f late.json")
+    kubectl = cluster.kubectl_with_write_hook("*/eviction*", "kubectl create -n shop -f late.json")
     assert "landed on n3" in cluster.apply(answer, KUBECTL=kubectl).stdout
     assert (cluster.nodes_of("web"), cluster.cordoned(), cluster.leftovers()) == (["n3"], ["n1"], [])
 
@@ -81,7 +81,7 @@ def test_context_is_pinned(cluster):
     config = cluster.folder / "own.kubeconfig"
     config.write_text((cluster.folder / "admin.kubeconfig").read_text())
     switch = "kubectl config set-context other --cluster test --user nobody; kubectl config use-context other"
-    kubectl = cluster.kubectl_then("*/eviction*", switch)
+    kubectl = cluster.kubectl_with_write_hook("*/eviction*", switch)
     cluster.apply(drain(cluster), KUBECTL=kubectl, KUBECONFIG=str(config))
     assert "current-context: other" in config.read_text()
     assert cluster.nodes_of("web") == ["n2"]
@@ -131,7 +131,7 @@ def test_node_whose_maintenance_fails_stays_cordoned(cluster):
 
 @pytest.mark.parametrize("signal, code", [("INT", 130), ("TERM", 143)])
 def test_interrupt_cleans_up(cluster, signal, code):
-    kubectl = cluster.kubectl_then("*nominatedNodeName*", f"kill -{signal} $SCRIPT_PID")
+    kubectl = cluster.kubectl_with_write_hook("*nominatedNodeName*", f"kill -{signal} $SCRIPT_PID")
     error = cluster.apply(drain(cluster), code=code, KUBECTL=kubectl).stderr
     assert "evict shop/web-" in error.partition("completed:")[2].partition("stopped at:")[0]
     assert (cluster.cordoned(), cluster.leftovers()) == ([], [])
@@ -140,7 +140,9 @@ def test_interrupt_cleans_up(cluster, signal, code):
 
 def test_cleanup_mode_reopens_cluster_that_was_steered_by_cordons(cluster):
     arguments = (drain(cluster), "--steering", "cordons")
-    cluster.apply(*arguments, code=-9, KUBECTL=cluster.kubectl_then("*/eviction*", "kill -9 $SCRIPT_PID"))
+    cluster.apply(
+        *arguments, code=-9, KUBECTL=cluster.kubectl_with_write_hook("*/eviction*", "kill -9 $SCRIPT_PID")
+    )
     assert (cluster.cordoned(), cluster.held()) == (["n1"], ["n1", "n2"])
     cluster.apply(*arguments, CLEANUP="1")
     assert (cluster.cordoned(), cluster.leftovers()) == ([], [])
@@ -153,7 +155,7 @@ def test_cleanup_mode_after_kill_at_every_write(cluster):
         log.write_text("")
         answer = drain(cluster)
         kill = f'echo "$*" >>writes; [ $(wc -l <writes) -ne {last} ] || kill -9 $SCRIPT_PID'
-        result = cluster.apply(answer, code=None, KUBECTL=cluster.kubectl_then("*", kill))
+        result = cluster.apply(answer, code=None, KUBECTL=cluster.kubectl_with_write_hook("*", kill))
         if result.returncode == 0:
             break
         assert result.returncode == -9, result.stderr

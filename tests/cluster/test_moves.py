@@ -109,6 +109,6 @@ def test_only_moved_workloads_are_gated(cluster):
     create = "kubectl create -n shop -f other.json"
     wait = "until kubectl get pods -n shop -l app=other -o yaml | grep reason: >reason; do sleep 0.1; done"
     answer = cluster.ask("rebalance", "--goal", "free-nodes")
-    cluster.apply(answer, KUBECTL=cluster.kubectl_then("*/eviction*", f"{create}; {wait}"))
+    cluster.apply(answer, KUBECTL=cluster.kubectl_with_write_hook("*/eviction*", f"{create}; {wait}"))
     assert (cluster.folder / "reason").read_text().split() == ["reason:", "Unschedulable"]
     assert (cluster.nodes_of("web"), cluster.cordoned()) == (["n2"], ["n1"])

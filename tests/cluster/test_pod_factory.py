@@ -9,7 +9,7 @@ from support.control_plane.objects import DISK, GPU, bare_pod, gpu, node, resour
 from kubestow import load
 from kubestow.models.kubernetes.requests import pod_requests
 from kubestow.models.lifecycle.pod_factory import PodFactory
-from kubestow.simulation.node_pods import NodePods
+from kubestow.simulation.node_pods import NewNodePodFactory
 
 RUNTIME = {
     "handler": "sandbox",
@@ -78,7 +78,7 @@ def test_new_node_gets_pods_of_its_daemon_sets(cluster):
     cluster.add(node("n2"))
     cluster.await_running("agent", 2)
     after = snapshot_of(cluster, dump(cluster))
-    [predicted] = NodePods(before, after).of(after.nodes[1], ("n1",))
+    [predicted] = NewNodePodFactory(before, after).of(after.nodes[1], ("n1",))
     [real] = (pod for pod in after.pods if pod.spec.node_name == "n2")
     assert demands(predicted) == demands(real)
 

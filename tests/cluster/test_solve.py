@@ -92,7 +92,9 @@ def test_plan_applies_with_documented_role_despite_lost_responses(cluster):
 def test_cleanup_mode_after_kill_leaves_other_cordons(cluster):
     plan = device_preemption(cluster)
     cluster.shell("kubectl cordon n2")
-    cluster.apply(plan, code=-9, KUBECTL=cluster.kubectl_then("*/eviction*", "kill -9 $SCRIPT_PID"))
+    cluster.apply(
+        plan, code=-9, KUBECTL=cluster.kubectl_with_write_hook("*/eviction*", "kill -9 $SCRIPT_PID")
+    )
     assert cluster.held() == ["n1"]
     cluster.apply(plan, CLEANUP="1")
     assert (cluster.cordoned(), cluster.leftovers()) == (["n2"], [])

@@ -5,7 +5,7 @@ import json
 import pytest
 from click.testing import CliRunner
 from support.builders.core import cluster, group, manifest, node, pod
-from support.builders.devices import user
+from support.builders.devices import pod_with_claims
 
 from kubestow.cli import main
 
@@ -29,7 +29,7 @@ def run_fit(tmp_path):
         "stranger": cluster(TEMPLATE.member("h"), group("g", gang=2)),
         "two": cluster(TEMPLATE, TEMPLATE.named("y")),
         "none": cluster(node("a")),
-        "unclaimed": cluster(user("x", made=[("cards",)])),
+        "unclaimed": cluster(pod_with_claims("x", made=[("cards",)])),
         "unclassed": cluster(
             TEMPLATE.volume(name="scratch", ephemeral={"volumeClaimTemplate": {"spec": FAST}})
         ),

@@ -12,7 +12,7 @@ import kubestow
 from kubestow.cli import main
 from kubestow.commands.group import BAD_INPUT, BROKEN_PIPE, BUG, DONE, INCOMPLETE, INTERRUPTED
 from kubestow.instances import catalogue, scenarios
-from kubestow.instances.dump import DUMP, DUMP_TO_FILE, resource
+from kubestow.instances.dump import DUMP, DUMP_TO_FILE, kubectl_resource_name
 from kubestow.models.kubernetes.kinds import KINDS
 
 
@@ -161,7 +161,7 @@ def test_help_has_all_commands_of_dump():
 def test_dump_has_every_kind_that_is_read():
     resources = ",".join(DUMP_TO_FILE)
     not_served = {"KubeSchedulerConfiguration", "SnapshotInfo"}
-    assert all(resource(kind) in resources for kind in set(KINDS) - not_served)
+    assert all(kubectl_resource_name(kind) in resources for kind in set(KINDS) - not_served)
 
 
 ROOT = Path(kubestow.__path__[0])

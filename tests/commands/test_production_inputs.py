@@ -36,9 +36,9 @@ def _in_folder(folder, monkeypatch):
 
 @pytest.mark.slow
 def test_large_model_plan_is_checked_rendered_and_applied(folder, monkeypatch):
-    large_flags, large = [], SearchState.large.fget
+    large_flags, large = [], SearchState.is_large.fget
     monkeypatch.setattr(
-        SearchState, "large", property(lambda state: large_flags.append(large(state)) or large_flags[-1])
+        SearchState, "is_large", property(lambda state: large_flags.append(large(state)) or large_flags[-1])
     )
     text = run(f"solve cluster.json -o json {LIMIT}")
     assert any(large_flags)

@@ -17,7 +17,7 @@ from kubestow.commands.regress import regress
 from kubestow.instances import catalogue
 from kubestow.instances.suites.best_known import load_known
 from kubestow.instances.suites.file import load_suite
-from kubestow.models.tiers import OF_LEVEL
+from kubestow.models.tiers import LEVEL_TIER_PATTERN
 from kubestow.studies.regress.timing import Installed
 
 POD = pod("p").req(cpu="1")
@@ -429,7 +429,7 @@ def test_best_known_values_match_catalogue_expectations(name):
         expected = getattr(catalogue.describe(name).expect, scheduler)
         totals = dict.fromkeys(("scheduled", "violations", "fallback"), 0)
         for tier in outcome:
-            level = OF_LEVEL.fullmatch(tier.name)
+            level = LEVEL_TIER_PATTERN.fullmatch(tier.name)
             kind = level[1] if level else tier.name
             totals[kind] = totals.get(kind, 0) + tier.value
         expected_totals = (expected.scheduled, expected.violations, expected.fallbacks)

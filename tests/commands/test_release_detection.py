@@ -62,7 +62,7 @@ def test_resumed_study_does_not_reuse_runs_of_another_release(chosen, used):
         study = {"instances": ["dump.json"], "schedulers": ["greedy"], "variants": [variant]}
         Path("s.yaml").write_text(json.dumps(study))
         written_by("study", "s.yaml", "--into", "out")
-    assert {row.kube_version for row in StudyFolder("out").of_plan()} == {used}
+    assert {row.kube_version for row in StudyFolder("out").rows_in_plan_order()} == {used}
 
 
 def test_default_release_is_noted_with_answer_only(chosen, used):

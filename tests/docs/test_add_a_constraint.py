@@ -119,7 +119,9 @@ def test_family_relation_is_order_sensitive(toy):
     assert relations.components == (
         Component(frozenset({class_by_name["leader"].index, class_by_name["follower"].index}), frozenset()),
     )
-    assert [name for name, cls in class_by_name.items() if relations.is_carrier(cls)] == ["follower"]
+    assert [name for name, cls in class_by_name.items() if relations.depends_on_other_pods(cls)] == [
+        "follower"
+    ]
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ from support.docs.plugin_table import PAGE, updated_page
 from support.paths import ROOT
 
 from kubestow.framework.definitions.default_plugins import PLUGINS as ENTRIES
-from kubestow.framework.definitions.default_plugins import spelled
+from kubestow.framework.definitions.default_plugins import configuration_name
 from kubestow.framework.plugins import (
     dynamic_resources,
     inter_pod_affinity,
@@ -51,7 +51,9 @@ def test_every_plugin_has_paragraph():
 
 def test_disabled_points_exist_in_their_plugins():
     changes = [line.strip("|").split("|")[:2] for line in SWITCHED_OFF.splitlines() if line.startswith("| ")]
-    points_by_plugin = {entry.name: {spelled(point) for point in entry.points} for entry in ENTRIES.values()}
+    points_by_plugin = {
+        entry.name: {configuration_name(point) for point in entry.points} for entry in ENTRIES.values()
+    }
     named = {name for plugins, _ in changes for name in re.findall(r"[A-Z][A-Za-z]+", plugins)}
     assert named == points_by_plugin.keys() - {"NodeUnschedulable", "NodeName", "ImageLocality"}
     for plugins, points in changes:

@@ -35,7 +35,7 @@ def masters(*objects):
 def optimum(master, model=None):
     """Return a model's maximum number of placed members, and the (group, domain) pairs that attain it."""
     model = master.model if model is None else model
-    terms = next(iter(master.grouped.values()), Terms())
+    terms = next(iter(master.placed_members.values()), Terms())
     model.maximize(terms.expression())
     solver = cp_model.CpSolver()
     solver.parameters.num_workers = 1

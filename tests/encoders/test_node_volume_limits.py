@@ -2,7 +2,7 @@
 
 import pytest
 from support.builders.core import cluster, node, pod
-from support.builders.storage import MAKE, attachment, bound, claim, csi_driver, csi_node
+from support.builders.storage import PROVISIONING_CLASS, attachment, bound, claim, csi_driver, csi_node
 from support.oracle.feasibility import Case, admits, both_engines
 
 from kubestow.framework.build import build_cluster
@@ -117,7 +117,7 @@ CASES = [
         cluster(
             A,
             B,
-            MAKE,
+            PROVISIONING_CLASS,
             csi_node("a", volumes=1),
             claim("x", storage="make"),
             claim("y", storage="make"),

@@ -8,7 +8,7 @@ from support.builders.core import cluster, group, node, pod, workload
 from support.oracle.feasibility import admits
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.planning.measures.group_rules import faults_of_groups
+from kubestow.framework.planning.measures.group_rules import group_violation_messages
 from kubestow.framework.rules.eviction_units import preemptor_nodes
 from kubestow.models.snapshot import Snapshot
 
@@ -38,7 +38,7 @@ def by_rules(case):
 
     def is_allowed(cluster, placed, victims):
         pods = cluster.pods
-        return not any(faults_of_groups(cluster, placed, victims)) and all(
+        return not any(group_violation_messages(cluster, placed, victims)) and all(
             any(
                 n in preemptor_nodes(cluster, v) and pods[i].priority > pods[v].priority
                 for i, n in placed.items()

@@ -3,7 +3,7 @@
 import pytest
 from support.builders.core import cluster, node, pod
 from support.builders.storage import (
-    MAKE,
+    PROVISIONING_CLASS,
     WAIT,
     bound,
     claim,
@@ -22,7 +22,7 @@ P, Q, R = (pod(name).claim(claimed) for name, claimed in zip("pqr", "xyz", stric
 
 
 def round_(*objects):
-    return cluster(A, B, WAIT, MAKE, objects)
+    return cluster(A, B, WAIT, PROVISIONING_CLASS, objects)
 
 
 CASES = [

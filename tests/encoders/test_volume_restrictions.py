@@ -2,7 +2,7 @@
 
 import pytest
 from support.builders.core import cluster, node, pod
-from support.builders.storage import MAKE, bound, claim
+from support.builders.storage import PROVISIONING_CLASS, bound, claim
 from support.oracle.feasibility import Case, admits, both_engines
 
 from kubestow.framework.build import build_cluster
@@ -67,7 +67,7 @@ CASES = [
         cluster(
             A,
             B,
-            MAKE,
+            PROVISIONING_CLASS,
             claim("x", storage="make", modes=("ReadWriteOncePod",)),
             pod("p").claim("x"),
             pod("q").claim("x"),

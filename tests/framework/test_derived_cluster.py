@@ -67,7 +67,7 @@ def test_derived_classes_equal_fresh_after_pod_churn(seed):
     assert [comparable_fields(info) for info in derived.pods] == [
         comparable_fields(info) for info in fresh.pods
     ]
-    assert derived.unit_pods == fresh.unit_pods
+    assert derived.count_class_representatives == fresh.count_class_representatives
 
 
 @pytest.mark.parametrize("name", ["guarded-service", "stockout-falls-back", "a-driver-prepares-a-claim"])

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 from support.paths import DATA
 
-from kubestow.instances.dump import resource
+from kubestow.instances.dump import kubectl_resource_name
 from kubestow.instances.manifests import snapshot_of
 from kubestow.instances.notes.missing_kinds import missing_kinds, missing_owners
 from kubestow.instances.parsing.unknown_fields import unknown_fields
@@ -139,7 +139,7 @@ def test_missing_kind_that_pods_need_is_noted(objects, missing):
     lines = missing_kinds(snapshot_of(objects))
     assert kinds(lines) == [plural(kind) for kind in missing]
     for kind, line in zip(missing, lines, strict=True):
-        assert f"add {resource(kind)} to `kubectl get`" in line
+        assert f"add {kubectl_resource_name(kind)} to `kubectl get`" in line
         assert "\n" not in line
 
 

@@ -13,7 +13,7 @@ from kubestow.instances.live.cluster import Target
 from kubestow.instances.live.fetch import ClusterReader
 from kubestow.instances.manifests import load_snapshot, snapshot_of
 from kubestow.models.errors import InputError
-from kubestow.models.kubernetes.custom_workloads import reduced
+from kubestow.models.kubernetes.custom_workloads import to_custom_workload
 from kubestow.models.kubernetes.requests import pod_requests
 from kubestow.models.kubernetes.workload_kinds import KindTable
 from kubestow.models.kubernetes.workload_units import workload_units
@@ -108,7 +108,9 @@ def test_invalid_workload_field_error_names_field(item, message):
 
 
 def test_anonymous_workload_gives_the_same_plan():
-    objects = list(anonymous([*nodes(a1x=5), reduced(leader_worker_set(), KindTable())], Anonymiser()))
+    objects = list(
+        anonymous([*nodes(a1x=5), to_custom_workload(leader_worker_set(), KindTable())], Anonymiser())
+    )
     assert "acme" not in str(objects)
     assert len(solve(objects).plan.placed()) == 3
 

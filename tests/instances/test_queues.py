@@ -23,7 +23,7 @@ from kubestow.instances.manifests import parse_snapshot, snapshot_of
 from kubestow.instances.node_groups.existing import existing_shapes
 from kubestow.instances.writing import snapshot_json
 from kubestow.models.errors import InputError
-from kubestow.models.inputs.purchases import MILLION
+from kubestow.models.inputs.purchases import PRICE_SCALE
 from kubestow.models.inputs.template import Template
 from kubestow.models.quota_tree import QuotaUsage
 from kubestow.planners.diagnosis.why.question import why
@@ -479,7 +479,7 @@ def test_assumed_price_counts_cards_and_not_their_slots():
     cards = "GPU-a,10,16384,100,T4,0,true:GPU-b,10,16384,100,T4,0,true:"
     node["metadata"]["annotations"] = {"hami.io/node-nvidia-register": cards}
     [offer] = existing_shapes(snapshot_of([node])).offers
-    assert offer.price == (3 + 2) * MILLION
+    assert offer.price == (3 + 2) * PRICE_SCALE
 
 
 def test_borrowing_from_queue_with_pending_job_is_conditional():

@@ -21,13 +21,13 @@ from support.builders.what_if import budget, node, pod, workload
 
 import kubestow
 from kubestow.encoders.build import build_problem
-from kubestow.framework.planning.packing import first
+from kubestow.framework.planning.packing import first_node
 from kubestow.framework.state.moves import Bind, Leave, Mark
-from kubestow.planners.disruption.rebalance.decoding import outcome_of, replays
+from kubestow.planners.disruption.rebalance.decoding import outcome_of, passes_replay
 from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
 from kubestow.planners.disruption.rebalance.search import MoveSearch
 from kubestow.planners.disruption.rebalance.starts import move_in_batches
-from kubestow.solver.failures import STRICT, collected
+from kubestow.solver.failures import STRICT_ENV_VAR, collecting_errors
 from kubestow.solver.options import SolveOptions
 
 NODES = [node("a", "x"), node("b", "x"), node("c", "y"), node("d", "y")]
@@ -174,10 +174,10 @@ def problem_of(*objects):
 
 
 def test_a_candidate_that_fails_the_replay_is_reported_and_not_kept(monkeypatch):
-    monkeypatch.delenv(STRICT)
+    monkeypatch.delenv(STRICT_ENV_VAR)
     problem = problem_of(*replicas("ab", cpu="3"))
     state = MoveSearch(problem, SolveOptions()).state
-    with collected() as notes:
+    with collecting_errors() as notes:
         assert not state.offer(*outcome_of(problem, [Mark(0), Leave(0), Bind(2, 1)])).within_limits
     assert "internal error: RuntimeError: a candidate plan failed its replay" in notes[0]
     assert not state.incumbent.best.moves
@@ -185,13 +185,13 @@ def test_a_candidate_that_fails_the_replay_is_reported_and_not_kept(monkeypatch)
 
 def test_a_heuristic_never_returns_a_pod_to_its_node():
     problem = problem_of(*replicas("a"))
-    assert move_in_batches(problem, problem.state.copy(), [0], ~problem.mobility.kept, first)[-1] == Bind(
-        1, 1
-    )
+    assert move_in_batches(
+        problem, problem.state.copy(), [0], ~problem.mobility.has_unmovable_pod, first_node
+    )[-1] == Bind(1, 1)
 
 
 def test_a_partly_bound_gang_does_not_reopen_its_budget():
     problem = problem_of(gang(3), *replicas("aaa", template=MEMBER), budget(maxUnavailable=2))
     start = [Mark(0), Leave(0), Mark(1), Leave(1), Bind(3, 1)]
-    assert replays(problem, [*start, Bind(4, 1), Mark(2), Leave(2), Bind(5, 1)])
-    assert not replays(problem, [*start, Mark(2), Leave(2), Bind(4, 1), Bind(5, 1)])
+    assert passes_replay(problem, [*start, Bind(4, 1), Mark(2), Leave(2), Bind(5, 1)])
+    assert not passes_replay(problem, [*start, Mark(2), Leave(2), Bind(4, 1), Bind(5, 1)])

@@ -10,16 +10,16 @@ from support.builders.devices import (
     first_of,
     gpu,
     model,
+    pod_with_claims,
     request,
     slice_,
     slice_on,
-    user,
     zone,
 )
 
 GPU = device_class("gpu")
 HIGH = 10
-p, q = user("p", "x").created(9), user("q", "y").created(1)
+p, q = pod_with_claims("p", "x").created(9), pod_with_claims("q", "y").created(1)
 CARD = {"card": {"memory": "4"}}
 FULL = gpu("full", takes={"card": {"memory": "4"}}, size="full")
 HALVES = [gpu(f"half-{k}", takes={"card": {"memory": "2"}}, size="half") for k in range(2)]
@@ -125,7 +125,7 @@ ROUNDS = {
             claim("y", request("r", has_size("half"))),
             q,
             claim("z", request("r", has_size("half"))),
-            user("s", "z"),
+            pod_with_claims("s", "z"),
         ],
         (2, 0, {}),
     ),
@@ -140,14 +140,14 @@ ROUNDS = {
             claim("y", request("r", has_size("half"))),
             q,
             claim("z", request("r", has_size("half"))),
-            user("s", "z"),
+            pod_with_claims("s", "z"),
         ],
         (2, 0, {}),
     ),
     "shares of a device fit as long as its capacity lasts": (
         [node("a"), GPU, slice_on("a", gpu("g0", shared=True, capacity={"memory": "4"}))]
         + [claim(c, request("r", capacity={"memory": "2"})) for c in "xyz"]
-        + [p, q, user("s", "z")],
+        + [p, q, pod_with_claims("s", "z")],
         (2, 0, {}),
     ),
     "a claim of two pods is allocated where both fit": (
@@ -159,7 +159,7 @@ ROUNDS = {
             slice_on("b", gpu("g0")),
             claim("x"),
             p.req(cpu="1"),
-            user("q", "x").req(cpu="1"),
+            pod_with_claims("q", "x").req(cpu="1"),
         ],
         (2, 0, {}),
     ),
@@ -172,8 +172,8 @@ ROUNDS = {
             slice_("net", gpu("n0"), nodeSelector=zone("z1")),
             claim("x"),
             p.req(cpu="1"),
-            user("q", "x").req(cpu="1"),
-            user("s", "x").req(cpu="1"),
+            pod_with_claims("q", "x").req(cpu="1"),
+            pod_with_claims("s", "x").req(cpu="1"),
         ],
         (2, 0, {}),
     ),
@@ -183,7 +183,7 @@ ROUNDS = {
             GPU,
             slice_on("a", gpu("g0")),
             claim("held", has=[("r", "a", "g0")], at="a", users=["v"]),
-            user("v", "held").priority(0).on("a"),
+            pod_with_claims("v", "held").priority(0).on("a"),
             claim("x"),
             p.priority(HIGH),
         ],
@@ -195,8 +195,8 @@ ROUNDS = {
             GPU,
             slice_on("a", gpu("g0")),
             claim("held", has=[("r", "a", "g0")], at="a", users=["v", "w"]),
-            user("v", "held").priority(0).on("a"),
-            user("w", "held").priority(HIGH).on("a"),
+            pod_with_claims("v", "held").priority(0).on("a"),
+            pod_with_claims("w", "held").priority(HIGH).on("a"),
             claim("x"),
             p.priority(HIGH),
         ],
@@ -254,14 +254,14 @@ ROUNDS = {
         [node("a", cpu="1", zone="z1"), node("b", cpu="1", zone="z1"), node("c", cpu="1", zone="z2"), GPU]
         + [slice_("net", gpu("n0"), nodeSelector=zone("z1")), slice_on("c", gpu("g0")), claim("x")]
         + [group("g", gang=2, resourceClaims=[{"name": "e0", "resourceClaimName": "x"}])]
-        + [user(name, "x").req(cpu="1").member("g") for name in ("p", "q")],
+        + [pod_with_claims(name, "x").req(cpu="1").member("g") for name in ("p", "q")],
         (2, 0, {}),
     ),
     "a gang that cannot have all its devices takes none": (
         [node("a"), GPU, slice_on("a", gpu("g0"), gpu("g1")), group("g", gang=3)]
         + [claim(c) for c in "xyzw"]
-        + [user(f"m{k}", c).member("g") for k, c in enumerate("xyz")]
-        + [user("other", "w")],
+        + [pod_with_claims(f"m{k}", c).member("g") for k, c in enumerate("xyz")]
+        + [pod_with_claims("other", "w")],
         (1, 0, {}),
     ),
 }

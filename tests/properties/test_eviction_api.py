@@ -3,7 +3,7 @@
 import pytest
 from support.applicable import require, retry_until_applicable
 from support.assertions.expected_optima import high, low
-from support.assertions.plans import SHORT, solve_and_replay
+from support.assertions.plans import SHORT_SOLVE_OPTIONS, solve_and_replay
 from support.builders.core import budget, cluster, node, pod
 from support.generators.groups import small_groups
 from support.generators.guards import tiny_guards
@@ -101,7 +101,7 @@ def test_refused_victims_are_reported_as_violations(snapshot):
 def test_only_reported_victims_are_refused(make, seed):
     """This holds for any admissible plan, so a short search is enough."""
     snapshot = make(seed)
-    plan, _ = solve_and_replay(snapshot, SHORT)
+    plan, _ = solve_and_replay(snapshot, SHORT_SOLVE_OPTIONS)
     require(plan.stats.admissible and plan.evictions)
     assert refused_evictions(snapshot, plan, "mark") == reported_violations(plan)
 

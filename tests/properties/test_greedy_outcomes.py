@@ -10,7 +10,7 @@ from support.assertions.expected_optima import evicted, high, low, scheduled
 from support.assertions.plans import check_optimal
 from support.builders.core import cluster, node
 from support.builders.devices import claim as device_claim
-from support.builders.devices import device_class, gpu, request, slice_on, user
+from support.builders.devices import device_class, gpu, pod_with_claims, request, slice_on
 from support.generators.rounds import tiny
 from support.generators.variants import preempting
 from support.oracle.exhaustive import best_plan
@@ -128,7 +128,7 @@ FAILING_SELECTOR = cluster(
     slice_on("a", gpu("a0")),
     slice_on("b", gpu("b0", healthy=True)),
     device_claim("c", request("r")),
-    user("p", "c"),
+    pod_with_claims("p", "c"),
 )
 """A selector that fails at run time on one node, and matches the other node's device."""
 

@@ -3,7 +3,7 @@
 import pytest
 from support.generators.guards import tiny_guards
 from support.oracle.exhaustive import best_plan
-from support.oracle.valuation import level_of
+from support.oracle.valuation import eviction_level
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.state.moves import Leave
@@ -18,10 +18,11 @@ def test_generated_rounds_cover_guarded_violations():
         best = best_plan(cluster)
         victims = [v for v in cluster.bound if Leave(v) in best.moves]
         default_tiers = {
-            f"evicted[priority={level_of(cluster, v)},victim={cluster.pods[v].priority}]" for v in victims
+            f"evicted[priority={eviction_level(cluster, v)},victim={cluster.pods[v].priority}]"
+            for v in victims
         }
         nonzero_tiers = {name for name, (_, value) in best.tiers.items() if value}
         counts["violating"] += any(name.startswith("violations") for name in nonzero_tiers)
-        counts["guarded"] += any(cluster.pods[v].guard is not None for v in victims)
+        counts["guarded"] += any(cluster.pods[v].min_priority_to_violate_pdb is not None for v in victims)
         counts["moved"] += any(name.startswith("evicted") for name in nonzero_tiers - default_tiers)
     assert min(counts.values()) >= 3, counts

@@ -9,7 +9,12 @@ from functools import cache
 from random import Random
 
 import pytest
-from support.assertions.plans import SHORT, check_bounds_agree, most_are_proven, skip_unless_admissible
+from support.assertions.plans import (
+    SHORT_SOLVE_OPTIONS,
+    check_bounds_agree,
+    most_are_proven,
+    skip_unless_admissible,
+)
 from support.builders.core import KEYS
 from support.generators.devices import tiny_devices, tiny_mixed
 from support.generators.groups import tiny_groups
@@ -29,7 +34,7 @@ WITH_DEVICES = [(make, seed) for make in (tiny_devices, tiny_mixed) for seed in 
 @cache
 def original_plan(make, seed):
     """The plan of a round before any change."""
-    return solve(make(seed), SHORT)
+    return solve(make(seed), SHORT_SOLVE_OPTIONS)
 
 
 def shuffled(snapshot, rng):
@@ -75,7 +80,7 @@ def renamed(snapshot, rng):
 def test_tier_values_are_invariant_under_shuffle_and_rename(make, seed, change):
     """Every tier that is proven has the same value after the change."""
     changed = change(make(seed), Random(seed))
-    before, after = original_plan(make, seed), solve(changed, SHORT)
+    before, after = original_plan(make, seed), solve(changed, SHORT_SOLVE_OPTIONS)
     skip_unless_admissible(before, after)
     check_bounds_agree(changed, before, after)
 

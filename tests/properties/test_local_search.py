@@ -13,7 +13,7 @@ from support.generators.guards import tiny_guards
 from support.generators.rounds import small
 from support.generators.volumes import small_volumes
 from support.generators.whole_groups import tiny_wholes
-from support.runners.search_params import search_with
+from support.runners.search_params import set_search_parameters
 from support.sweeps import few_or_all
 
 from kubestow.framework.state.moves import Deallocate
@@ -29,7 +29,7 @@ from kubestow.solver.polish import reprieve
 def test_every_victim_is_needed_wherever_search_stops(make, seed, monkeypatch):
     """Each reading of the clock takes a millisecond, so the time limit selects a point in the search."""
     if seed % 2:
-        search_with(monkeypatch, small_model=0)
+        set_search_parameters(monkeypatch, small_model=0)
         monkeypatch.setattr(reprieve, "_FEW_STEPS", 0)
     ticks = count()
     with use_clock(lambda: next(ticks) / 1000):

@@ -11,7 +11,7 @@ import pytest
 from support.applicable import require, retry_until_applicable
 from support.assertions.plans import (
     OPTIONS,
-    SHORT,
+    SHORT_SOLVE_OPTIONS,
     check_bounds_agree,
     failure_report,
     most_are_proven,
@@ -44,9 +44,9 @@ ROUNDS = [pytest.param(make, seed, id=make(seed).name) for make, n in GENERATORS
 CHANGES = [shuffled, renamed, scaled, padded]
 
 OTHER_OPTIONS = {
-    "another seed": replace(SHORT, seed=17),
+    "another seed": replace(SHORT_SOLVE_OPTIONS, seed=17),
     "three workers": replace(OPTIONS, workers=3, time_limit=1),  # a work limit implies one worker
-    "hardly any time": replace(SHORT, work_limit=0.03),
+    "hardly any time": replace(SHORT_SOLVE_OPTIONS, work_limit=0.03),
 }
 
 
@@ -54,11 +54,12 @@ OTHER_OPTIONS = {
 @retry_until_applicable
 def test_irrelevant_changes_keep_bounds_consistent(make, seed):
     snapshot, rng = make(seed), Random(seed)
-    before = solve(snapshot, SHORT)
+    before = solve(snapshot, SHORT_SOLVE_OPTIONS)
     require(before.stats.admissible)
     documents = to_documents(snapshot)
     plans = {
-        change.__name__: solve(from_documents(change(documents, rng), snapshot), SHORT) for change in CHANGES
+        change.__name__: solve(from_documents(change(documents, rng), snapshot), SHORT_SOLVE_OPTIONS)
+        for change in CHANGES
     }
     for label, after in admissible_only(plans).items():
         check_bounds_agree(snapshot, before, after, label)
@@ -69,7 +70,7 @@ def test_irrelevant_changes_keep_bounds_consistent(make, seed):
 @retry_until_applicable
 def test_search_options_keep_bounds_consistent(make, seed):
     snapshot = make(seed)
-    usual = solve(snapshot, SHORT)
+    usual = solve(snapshot, SHORT_SOLVE_OPTIONS)
     require(usual.stats.admissible)
     other_plans = {label: solve(snapshot, options) for label, options in OTHER_OPTIONS.items()}
     plans = {"usual": usual, **admissible_only(other_plans)}
@@ -100,7 +101,7 @@ def copies_are_independent(snapshot):
 def check_copies(snapshot):
     """Check two copies against twice the values and bounds of one, down to the first unproven tier."""
     twice = side_by_side(snapshot, snapshot, name=f"twice {snapshot.name}")
-    single_plan, doubled_plan = solve(snapshot, SHORT), solve(twice, SHORT)
+    single_plan, doubled_plan = solve(snapshot, SHORT_SOLVE_OPTIONS), solve(twice, SHORT_SOLVE_OPTIONS)
     skip_unless_admissible(single_plan, doubled_plan)
     for single, doubled in zip(single_plan.tiers, doubled_plan.tiers, strict=True):
         assert single.name == doubled.name
@@ -132,5 +133,5 @@ def test_two_copies_double_values_and_bounds(make, seed):
 def test_most_metamorphic_rounds_are_proven():
     """Also, enough rounds qualify for the test of two copies."""
     rounds = [make(seed) for make, n in GENERATORS.items() for seed in range(n)]
-    assert most_are_proven([(snapshot, solve(snapshot, SHORT)) for snapshot in rounds])
+    assert most_are_proven([(snapshot, solve(snapshot, SHORT_SOLVE_OPTIONS)) for snapshot in rounds])
     assert len(COPIED) >= 25

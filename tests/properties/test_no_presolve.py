@@ -6,7 +6,7 @@ A presolve bug, such as google/or-tools#5293, gives a wrong "OPTIMAL" that repla
 import pytest
 from ortools.sat.python import cp_model
 from support.applicable import require, retry_until_applicable
-from support.assertions.plans import SHORT, check_bounds_agree
+from support.assertions.plans import SHORT_SOLVE_OPTIONS, check_bounds_agree
 from support.builders.core import cluster, node, pod
 from support.generators.devices import tiny_devices, tiny_mixed
 from support.generators.groups import tiny_groups
@@ -24,7 +24,7 @@ ROUNDS = [
 
 def compare_without_presolve(snapshot):
     """Solve with and without presolve, and compare every tier; return the second run's CP-SAT calls."""
-    presolved = solve(snapshot, SHORT)
+    presolved = solve(snapshot, SHORT_SOLVE_OPTIONS)
     original_solve = cp_model.CpSolver.solve
     calls = 0
 
@@ -36,7 +36,7 @@ def compare_without_presolve(snapshot):
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(cp_model.CpSolver, "solve", solve_without_presolve)
-        check_bounds_agree(snapshot, presolved, solve(snapshot, SHORT))
+        check_bounds_agree(snapshot, presolved, solve(snapshot, SHORT_SOLVE_OPTIONS))
     return calls
 
 

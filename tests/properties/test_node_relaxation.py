@@ -8,7 +8,7 @@ import pytest
 from support.applicable import require, retry_until_applicable
 from support.generators.families import TINY
 from support.oracle import exhaustive
-from support.runners.kernels import compiled, model_of
+from support.runners.kernels import ensure_compiled, model_of
 from support.sweeps import few_or_all
 
 from kubestow.solver.arrays.decoding import assignment_of
@@ -62,7 +62,7 @@ def check_bound(bound, plans, tier):
 @retry_until_applicable
 def test_no_admissible_plan_beats_a_bound(make, seed):
     """Every cut of both forms is checked, and then the bounds that `NodeRelaxation` makes of them."""
-    model, random, kernel = model_of(make(seed)), Random(seed), compiled(relaxation_kernel)
+    model, random, kernel = model_of(make(seed)), Random(seed), ensure_compiled(relaxation_kernel)
     plans, program, start = admissible_costs(model), build_program(model), assignment_of(model, Outcome())
     relaxation = NodeRelaxation(model, kernel, seed)
     for tier in bounded_tiers(model):
@@ -95,4 +95,4 @@ def test_no_admissible_plan_beats_the_integer_form(make, seed):
             with metering():
                 result = IntegerForm(program, limits).solve(cost + 2, solver(10))
             assert result.complete
-            assert program.forced[tier + 1] <= result.bound <= cost, f"tier {tier}, given {limits}"
+            assert program.unavoidable_cost[tier + 1] <= result.bound <= cost, f"tier {tier}, given {limits}"

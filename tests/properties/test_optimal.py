@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from support.assertions.plans import AMPLE_SECONDS, OPTIONS, check_optimal
 from support.generators.devices import tiny_device_rounds, tiny_devices, tiny_mixed
 from support.generators.eviction_limits import tiny_limit_rounds, tiny_limits
-from support.generators.families import TINY, supported_cluster
+from support.generators.families import TINY, cluster_or_skip
 from support.generators.group_trees import tiny_tree_rounds, tiny_trees
 from support.generators.groups import tiny_group_rounds, tiny_groups
 from support.generators.guards import tiny_guard_rounds, tiny_guards
@@ -35,7 +35,7 @@ from support.generators.whole_groups import (
     tiny_wholes,
     tiny_wholes_in_trees,
 )
-from support.runners.search_params import cp_sat_not_first, search_with
+from support.runners.search_params import cp_sat_not_first, set_search_parameters
 from support.sweeps import few_or_all, seeds
 
 from kubestow.solver.api import SolveOptions
@@ -133,11 +133,11 @@ STRATEGIES = {
 def test_plan_of_seeded_round_equals_exhaustive_search(generator, configuration, seed, monkeypatch):
     snapshot = generator(seed)
     if generator in MAY_BE_UNSUPPORTED:
-        supported_cluster(snapshot)
+        cluster_or_skip(snapshot)
     if not configuration.cp_sat_first:
         cp_sat_not_first(monkeypatch)
     if configuration.parameters:
-        search_with(monkeypatch, **configuration.parameters)
+        set_search_parameters(monkeypatch, **configuration.parameters)
     check_optimal(snapshot, configuration.options)
 
 

@@ -6,8 +6,8 @@ import pytest
 from support.applicable import require, retry_until_applicable
 from support.assertions.plans import OPTIONS, check_optimal, solve_and_replay
 from support.builders.core import KEYS, cluster, group, node, pod, workload
-from support.builders.devices import claim, device_class, gpu, request, slice_on, user
-from support.builders.storage import MAKE, bound, csi_node
+from support.builders.devices import claim, device_class, gpu, pod_with_claims, request, slice_on
+from support.builders.storage import PROVISIONING_CLASS, bound, csi_node
 from support.generators.profiles import tiny_profiled
 
 from kubestow.framework.build import build_cluster
@@ -99,7 +99,7 @@ ZONED = group("g", KEYS["zone"], desired=6)
             [
                 node("a"),
                 csi_node("a", volumes=0),
-                MAKE,
+                PROVISIONING_CLASS,
                 *bound("x"),
                 with_reduced_profile(pod("p").claim("x")),
                 pod("q").claim("x"),
@@ -113,8 +113,8 @@ ZONED = group("g", KEYS["zone"], desired=6)
                 node("a"),
                 device_class(),
                 claim("c", request("r")),
-                with_reduced_profile(user("p", "c")),
-                user("q", "c"),
+                with_reduced_profile(pod_with_claims("p", "c")),
+                pod_with_claims("q", "c"),
             ],
             without("DynamicResources"),
             1,
@@ -127,8 +127,8 @@ ZONED = group("g", KEYS["zone"], desired=6)
                 device_class(),
                 slice_on("a", gpu("d0")),
                 claim("c", request("r")),
-                with_reduced_profile(user("p", "c").select(disk="b")),
-                user("q", "c"),
+                with_reduced_profile(pod_with_claims("p", "c").select(disk="b")),
+                pod_with_claims("q", "c"),
             ],
             without("NodeAffinity", filter=["DynamicResources"]),
             2,
@@ -140,7 +140,7 @@ ZONED = group("g", KEYS["zone"], desired=6)
                 device_class(),
                 slice_on("a", gpu("d0")),
                 claim("c", request("r")),
-                with_reduced_profile(user("p", "c")),
+                with_reduced_profile(pod_with_claims("p", "c")),
             ],
             without(filter=["DynamicResources"]),
             0,

@@ -4,7 +4,7 @@ import pytest
 from support.applicable import require, retry_until_applicable
 from support.assertions.expected_optima import high, low
 from support.assertions.plans import OPTIONS
-from support.assertions.tampering import Tampering, set_fields, steps, tier
+from support.assertions.tampering import Tampering, set_fields, tier, with_steps
 from support.builders.core import budget, cluster, node
 from support.generators.rounds import small
 
@@ -32,56 +32,64 @@ STEPS = (MARK, LEAVE, BIND_P, BIND_R)
 TAMPERINGS = [
     Tampering(
         "an unknown pod",
-        steps(*STEPS, Step(bind="default/x", node="a")),
+        with_steps(*STEPS, Step(bind="default/x", node="a")),
         "step 4 names an unknown pod or node",
     ),
     Tampering(
         "an unknown node",
-        steps(Step(bind="default/p", node="x")),
+        with_steps(Step(bind="default/p", node="x")),
         "step 0 names an unknown pod or node",
     ),
-    Tampering("a pod bound twice", steps(*STEPS, BIND_R), "step 4 binds default/r, which is not pending"),
+    Tampering(
+        "a pod bound twice", with_steps(*STEPS, BIND_R), "step 4 binds default/r, which is not pending"
+    ),
     Tampering(
         "a gated pod bound",
-        steps(Step(bind="default/g", node="b")),
+        with_steps(Step(bind="default/g", node="b")),
         "step 0 binds default/g, which is not pending",
     ),
     Tampering(
         "a running pod bound",
-        steps(Step(bind="default/v", node="b")),
+        with_steps(Step(bind="default/v", node="b")),
         "step 0 binds default/v, which is not pending",
     ),
     Tampering(
         "bound before the victim has left",
-        steps(MARK, BIND_P, LEAVE, BIND_R),
+        with_steps(MARK, BIND_P, LEAVE, BIND_R),
         "step 1 binds default/p to a: NodeResourcesFit: Insufficient cpu",
     ),
     Tampering(
         "bound to a node that a static filter rejects",
-        steps(Step(bind="default/p", node="b")),
+        with_steps(Step(bind="default/p", node="b")),
         "step 0 binds default/p to b: NodeAffinity: node(s) didn't match Pod's node affinity/selector",
     ),
     Tampering(
-        "removed before it is marked", steps(LEAVE, BIND_P), "step 0 removes default/v before it is marked"
+        "removed before it is marked",
+        with_steps(LEAVE, BIND_P),
+        "step 0 removes default/v before it is marked",
     ),
-    Tampering("marked twice", steps(MARK, MARK), "step 1 marks default/v, which is already terminating"),
-    Tampering("removed twice", steps(MARK, LEAVE, LEAVE), "step 2 moves default/v, which is not running"),
+    Tampering("marked twice", with_steps(MARK, MARK), "step 1 marks default/v, which is already terminating"),
+    Tampering(
+        "removed twice", with_steps(MARK, LEAVE, LEAVE), "step 2 moves default/v, which is not running"
+    ),
     Tampering(
         "a pending pod is marked",
-        steps(Step(mark="default/q")),
+        with_steps(Step(mark="default/q")),
         "step 0 moves default/q, which is not running",
     ),
     Tampering(
-        "marked but never removed", steps(MARK, BIND_R), "default/v is marked for eviction but never removed"
+        "marked but never removed",
+        with_steps(MARK, BIND_R),
+        "default/v is marked for eviction but never removed",
     ),
     Tampering(
         "a wasted eviction",
-        steps(MARK, LEAVE, BIND_R),
+        with_steps(MARK, LEAVE, BIND_R),
         "default/v is evicted but no preemptor is placed on its node",
     ),
     Tampering(
         "a newly bound pod evicted",
-        steps(*STEPS, Step(mark="default/r"), Step(leave="default/r")),
+        with_steps(*STEPS, Step(mark="default/r"), Step(leave="default/r")),
         "default/r is bound and evicted in the same round",
     ),
     Tampering(
@@ -119,7 +127,7 @@ TAMPERINGS = [
         "do not match the recomputed values",
     ),
     Tampering("a bound that the plan beats", tier(0, bound=0), "has value 1 beyond its bound 0"),
-    Tampering("an empty step", steps(*STEPS, Step()), "step 4 must specify exactly one action"),
+    Tampering("an empty step", with_steps(*STEPS, Step()), "step 4 must specify exactly one action"),
     Tampering(
         "a nomination listed as a binding",
         set_fields(
@@ -168,7 +176,7 @@ TAMPERINGS = [
     ),
     Tampering(
         "two actions in one step",
-        steps(MARK.model_copy(update={"leave": "default/v"}), *STEPS[1:]),
+        with_steps(MARK.model_copy(update={"leave": "default/v"}), *STEPS[1:]),
         "step 0 must specify exactly one action",
     ),
     Tampering("a tier at its bound marked unproven", tier(0, proven=False), "proven flag contradicts"),
@@ -183,7 +191,7 @@ TAMPERINGS = [
 @pytest.fixture(scope="module")
 def plan():
     """The round's plan with the steps in a fixed order, and without the objects derived from them."""
-    return steps(*STEPS)(solve(ROUND, OPTIONS)).model_copy(update={"objects": None})
+    return with_steps(*STEPS)(solve(ROUND, OPTIONS)).model_copy(update={"objects": None})
 
 
 def test_untampered_plan_replays(plan):
@@ -224,7 +232,7 @@ def test_replay_rejects_guarded_victim_that_violates_pdb():
 
 def test_inadmissible_outcome_is_still_checked_against_its_steps():
     """A wasted eviction is allowed in such an outcome, but its lists must match its steps."""
-    outcome = steps(MARK, LEAVE, BIND_R)(solve(ROUND, OPTIONS))
+    outcome = with_steps(MARK, LEAVE, BIND_R)(solve(ROUND, OPTIONS))
     stats = outcome.stats.model_copy(update={"admissible": False})
     with pytest.raises(ReplayFailure, match="bindings and nominations do not match the steps"):
         replay(build_cluster(ROUND), outcome.model_copy(update={"stats": stats}))
@@ -237,7 +245,7 @@ def test_plan_missing_any_step_is_rejected(seed):
     full_plan = solve_greedy(snapshot)
     require(full_plan.steps)
     for number in range(len(full_plan.steps)):
-        drop_step = steps(*full_plan.steps[:number], *full_plan.steps[number + 1 :])
+        drop_step = with_steps(*full_plan.steps[:number], *full_plan.steps[number + 1 :])
         with pytest.raises(ReplayFailure):
             replay(build_cluster(snapshot), drop_step(full_plan))
 

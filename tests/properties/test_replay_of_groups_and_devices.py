@@ -2,9 +2,18 @@
 
 import pytest
 from support.assertions.plans import OPTIONS
-from support.assertions.tampering import Tampering, set_fields, steps
+from support.assertions.tampering import Tampering, set_fields, with_steps
 from support.builders.core import cluster, group, node, pod
-from support.builders.devices import DRIVER, claim, device_class, gpu, request, slice_, slice_on, user
+from support.builders.devices import (
+    DRIVER,
+    claim,
+    device_class,
+    gpu,
+    pod_with_claims,
+    request,
+    slice_,
+    slice_on,
+)
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.plan import Binding, Placement, Step
@@ -20,13 +29,13 @@ ROUND = cluster(
     slice_on("c", gpu("g0")),
     claim("held", has=[("r", "a", "g1")], at="a", users=["v"]),
     claim("idle", has=[("r", "b", "g0")], at="b"),
-    user("v", "held").on("a"),
+    pod_with_claims("v", "held").on("a"),
     group("g", "rack", gang=2),
     claim("x"),
     claim("y"),
     claim("z"),
-    user("m", "x").req(cpu="1").member("g"),
-    user("n", "y").req(cpu="1").member("g"),
+    pod_with_claims("m", "x").req(cpu="1").member("g"),
+    pod_with_claims("n", "y").req(cpu="1").member("g"),
     pod("w").req(cpu="9"),
 )
 DEALLOCATE = Step(deallocate="default/idle")
@@ -59,27 +68,27 @@ def combined(*changes):
 TAMPERINGS = [
     Tampering(
         "a claim is not deallocated first",
-        steps(BIND_M, BIND_N),
+        with_steps(BIND_M, BIND_N),
         "step 1 binds default/n to b: DynamicResources: cannot allocate all claims",
     ),
     Tampering(
         "an unknown claim",
-        steps(Step(deallocate="default/no"), BIND_M),
+        with_steps(Step(deallocate="default/no"), BIND_M),
         "step 0 names an unknown claim",
     ),
     Tampering(
         "a claim deallocated twice",
-        steps(DEALLOCATE, DEALLOCATE),
+        with_steps(DEALLOCATE, DEALLOCATE),
         "step 1 deallocates default/idle, which is not allocated",
     ),
     Tampering(
         "a claim without devices deallocated",
-        steps(Step(deallocate="default/x")),
+        with_steps(Step(deallocate="default/x")),
         "step 0 deallocates default/x, which is not allocated",
     ),
     Tampering(
         "the claim of a running pod deallocated",
-        steps(Step(deallocate="default/held"), *STEPS),
+        with_steps(Step(deallocate="default/held"), *STEPS),
         "step 0 deallocates default/held, which is reserved for other pods",
     ),
     Tampering(
@@ -136,12 +145,12 @@ TAMPERINGS = [
         "claim default/z is allocated but no pod uses it",
     ),
     Tampering(
-        "half a gang", combined(steps(BIND_M), allocations(X)), "gang default/g has only 1 of 2 members"
+        "half a gang", combined(with_steps(BIND_M), allocations(X)), "gang default/g has only 1 of 2 members"
     ),
     Tampering(
         "a gang in two racks",
         combined(
-            steps(BIND_M, Step(bind="default/n", node="c")),
+            with_steps(BIND_M, Step(bind="default/n", node="c")),
             allocations(X, allocation("y", "c", ("c", "g0"))),
         ),
         "pod group default/g is in more than one domain of rack: r1, r2",
@@ -179,7 +188,7 @@ def plan():
     solved = solve(ROUND, OPTIONS)
     assert len(solved.placed()) == 2
     bindings = (Binding(pod="default/m", node="a"), Binding(pod="default/n", node="b"))
-    return combined(steps(*STEPS), allocations(X, Y), set_fields(bindings=lambda _: bindings))(solved)
+    return combined(with_steps(*STEPS), allocations(X, Y), set_fields(bindings=lambda _: bindings))(solved)
 
 
 def test_untampered_plan_replays(plan):
@@ -210,7 +219,7 @@ def test_replay_rejects_gang_bound_before_its_last_victim_leaves():
         name: (Step(mark=f"default/{name}"), Step(leave=f"default/{name}")) for name in ("v", "w")
     }
     bind_steps = {b.node: Step(bind=b.pod, node=b.node) for b in plan.nominations}
-    reordered = steps(*eviction_steps["v"], bind_steps["a"], *eviction_steps["w"], bind_steps["b"])(plan)
+    reordered = with_steps(*eviction_steps["v"], bind_steps["a"], *eviction_steps["w"], bind_steps["b"])(plan)
     with pytest.raises(ReplayFailure, match="default/w is evicted but no preemptor is placed on its node"):
         replay(build_cluster(snapshot), reordered)
 
@@ -222,8 +231,8 @@ def test_shared_claim_is_checked_on_node_of_first_user():
         slice_on("b", gpu("g0")),
         slice_("net", gpu("n0"), allNodes=True),
         claim("x", request("r", mode="All")),
-        user("q", "x").req(cpu="1").created(1).select(hostname="b"),
-        user("p", "x").req(cpu="1").created(9).select(hostname="a"),
+        pod_with_claims("q", "x").req(cpu="1").created(1).select(hostname="b"),
+        pod_with_claims("p", "x").req(cpu="1").created(9).select(hostname="a"),
     )
     plan = solve(snapshot, OPTIONS)
     assert [a["devices"][0]["device"] for a in plan.allocations] == ["n0"]

@@ -81,7 +81,7 @@ def test_pod_that_never_preempts_does_not_wait():
 def test_replay_rejects_waiting_for_stuck_pod():
     optimal, _ = check_optimal(ROLLOUT)
     [refuted] = (finding for finding in check_plan(STUCK["overdue"], optimal) if finding.holds is False)
-    assert "no preemptor" in refuted.how
+    assert "no preemptor" in refuted.explanation
 
 
 def test_bounds_are_not_reused_after_a_pod_becomes_stuck():
@@ -130,7 +130,9 @@ def test_version_1_certificate_verifies_under_its_own_rule(minutes_ago, conditio
     certificates = tuple(item.model_copy(update={"relaxation": 1}) for item in current_certificates)
     snapshot = cluster(NODE, OLD.terminating(minutes_ago=minutes_ago), NEW, DATABASE)
     findings = check_plan(snapshot, plan.model_copy(update={"certificates": certificates}))
-    verified = [finding for finding in findings if finding.how.startswith("verified by its certificate")]
+    verified = [
+        finding for finding in findings if finding.explanation.startswith("verified by its certificate")
+    ]
     assert len(verified) == len(certificates) > 0
     assert all(("if no pod waits" in finding.claim) == conditional for finding in verified)
 

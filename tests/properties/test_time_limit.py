@@ -5,7 +5,7 @@ from functools import cache
 
 import pytest
 from support.applicable import require, retry_until_applicable
-from support.assertions.plans import SHORT, failure_report, solve_and_replay
+from support.assertions.plans import SHORT_SOLVE_OPTIONS, failure_report, solve_and_replay
 from support.generators.devices import small_devices, small_mixed
 from support.generators.groups import small_groups
 from support.generators.rounds import small
@@ -26,7 +26,7 @@ ROUNDS = [
 
 @cache
 def best_known_plan(make, seed):
-    return solve(make(seed), SHORT)
+    return solve(make(seed), SHORT_SOLVE_OPTIONS)
 
 
 @pytest.mark.parametrize("limit", LIMITS)
@@ -36,7 +36,7 @@ def test_bounds_are_valid_at_any_work_limit(make, seed, limit):
     """The bound of a tier admits the best known value, as long as the tiers above are equal."""
     snapshot = make(seed)
     best = best_known_plan(make, seed)
-    optimal, greedy = solve_and_replay(snapshot, replace(SHORT, work_limit=limit))
+    optimal, greedy = solve_and_replay(snapshot, replace(SHORT_SOLVE_OPTIONS, work_limit=limit))
     assert optimal.vector() <= greedy.vector(), failure_report(snapshot, "worse than greedy", plan=optimal)
     assert (optimal.status == "OPTIMAL") == all(t.proven for t in optimal.tiers)
     require(best.stats.admissible and optimal.stats.admissible)

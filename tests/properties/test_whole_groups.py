@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 import pytest
 from support.applicable import require, retry_until_applicable
 from support.assertions.plans import OPTIONS, check_optimal, check_same, solve_and_replay
-from support.assertions.tampering import steps
+from support.assertions.tampering import with_steps
 from support.builders.combined_rounds import side_by_side
 from support.builders.core import budget, cluster, composite, group, node, pod
 from support.generators.whole_groups import (
@@ -46,8 +46,8 @@ def test_generated_rounds_often_evict_composite_groups():
         optimal, greedy = solve_and_replay(tiny_whole_trees(seed))
         index = build_cluster(tiny_whole_trees(seed))
         names = {info.key: info.pod.spec.scheduling_group for info in index.pods}
-        whole_groups = {item for root in composites(index) for item in root.inner()}
-        member_keys = {index.pods[i].key for unit in whole_groups for i in unit.unit}
+        whole_groups = {item for root in composites(index) for item in root.composites_in_subtree()}
+        member_keys = {index.pods[i].key for unit in whole_groups for i in unit.evicted_together}
         group_evictions = [e for e in optimal.evictions if e.pod in member_keys]
         counts["whole"] += bool(group_evictions)
         counts["several groups"] += len({names[e.pod].pod_group_name for e in group_evictions}) > 1
@@ -64,7 +64,12 @@ def test_generated_rounds_often_evict_groups_with_siblings():
     for seed in range(80):
         optimal = solve(tiny_wholes_in_trees(seed), OPTIONS)
         index = build_cluster(tiny_wholes_in_trees(seed))
-        whole_groups = {index.pods[i].key: g for g in groups(index) if len(g.unit) > 1 for i in g.unit}
+        whole_groups = {
+            index.pods[i].key: g
+            for g in groups(index)
+            if len(g.evicted_together) > 1
+            for i in g.evicted_together
+        }
         siblings = {index.pods[i].key for g in groups(index) if g.parent for i in g.pending}
         group_evictions = [e for e in optimal.evictions if e.pod in whole_groups]
         counts["whole"] += bool(group_evictions)
@@ -81,7 +86,7 @@ def test_generated_rounds_often_evict_whole_groups():
         if not optimal.stats.admissible:
             continue
         index = build_cluster(tiny_wholes(seed))
-        member_keys = {index.pods[i].key for g in groups(index) for i in g.unit}
+        member_keys = {index.pods[i].key for g in groups(index) for i in g.evicted_together}
         group_evictions = [e for e in optimal.evictions if e.pod in member_keys]
         counts["whole"] += bool(group_evictions)
         counts["of several nodes"] += len({e.node for e in group_evictions}) > 1
@@ -279,7 +284,7 @@ def test_replay_rejects_invalid_group_eviction(forged_steps, message):
     plan = solve(snapshot, OPTIONS)
     replay(index, plan)
     with pytest.raises(ReplayFailure) as failure:
-        replay(index, steps(*forged_steps)(plan))
+        replay(index, with_steps(*forged_steps)(plan))
     assert message in str(failure.value)
 
 

@@ -9,10 +9,10 @@ from support.builders.devices import (
     first_of,
     gpu,
     model,
+    pod_with_claims,
     request,
     slice_,
     slice_on,
-    user,
     zone,
 )
 from support.runners.groups import rack
@@ -205,9 +205,9 @@ def test_devices_report_state_and_holders():
         GPUS,
         slice_on("a", gpu("g0"), gpu("g1"), gpu("g2"), gpu("g3")),
         claim("held", has=[("r", "a", "g0")], at="a", users=["v"]),
-        user("v", "held").priority(20).on("a"),
+        pod_with_claims("v", "held").priority(20).on("a"),
         claim("idle", has=[("r", "a", "g1")], at="a"),
-        [claim("x"), group("g", gang=1), user("p", "x").member("g")],
+        [claim("x"), group("g", gang=1), pod_with_claims("p", "x").member("g")],
     )
     assert states(view.domains[0].nodes[0].devices) == [
         ("a/g0", "taken", False, ("default/v",)),
@@ -223,16 +223,16 @@ def test_device_of_victim_is_shown_with_new_holder():
         device_class(),
         slice_on("a", gpu("g0")),
         claim("held", has=[("r", "a", "g0")], at="a", users=["v"]),
-        user("v", "held").priority(0).on("a"),
+        pod_with_claims("v", "held").priority(0).on("a"),
         claim("x"),
-        user("p", "x").priority(10),
+        pod_with_claims("p", "x").priority(10),
     )
     assert states(view.domains[0].nodes[0].devices) == [("a/g0", "taken", True, ("default/p",))]
 
 
 def test_admin_access_leaves_device_free():
     view = solved_topology(
-        GPUS, slice_on("a", gpu("g0")), claim("x", request("r", admin=True)), user("p", "x")
+        GPUS, slice_on("a", gpu("g0")), claim("x", request("r", admin=True)), pod_with_claims("p", "x")
     )
     assert states(view.domains[0].nodes[0].devices) == [("a/g0", "free", False, ())]
 
@@ -244,8 +244,8 @@ def test_shared_device_has_several_holders():
         device_class(),
         slice_on("a", shared),
         [claim(c, request("r", capacity={"memory": "2"})) for c in "xy"],
-        user("p", "x"),
-        user("q", "y"),
+        pod_with_claims("p", "x"),
+        pod_with_claims("q", "y"),
     )
     assert states(view.domains[0].nodes[0].devices) == [("a/g0", "taken", True, ("default/p", "default/q"))]
 
@@ -258,7 +258,7 @@ def test_allocated_partition_marks_full_card_spent():
         device_class(),
         slice_on("a", full, *halves, counters={"card": {"memory": "4"}}),
         claim("x", first_of("r", alternative("half", model("half")))),
-        user("p", "x"),
+        pod_with_claims("p", "x"),
     )
     assert [d.state for d in view.domains[0].nodes[0].devices] == ["spent", "taken", "free"]
 
@@ -270,6 +270,6 @@ def test_group_claim_is_attributed_to_group():
         slice_on("a", gpu("g0")),
         claim("x"),
         group("g", gang=2, resourceClaims=[{"name": "e0", "resourceClaimName": "x"}]),
-        [user(name, "x").member("g") for name in "pq"],
+        [pod_with_claims(name, "x").member("g") for name in "pq"],
     )
     assert states(view.domains[0].nodes[0].devices) == [("a/g0", "taken", True, ("default/g",))]

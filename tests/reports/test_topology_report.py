@@ -7,7 +7,7 @@ import pytest
 from click.testing import CliRunner
 from rich.console import Console
 from support.builders.core import cluster, group, manifest, node, pod
-from support.builders.devices import claim, device_class, gpu, slice_, slice_on, user
+from support.builders.devices import claim, device_class, gpu, pod_with_claims, slice_, slice_on
 from support.runners.groups import rack
 
 from kubestow.cli import main
@@ -42,9 +42,9 @@ GANG = [
     claim("held", has=[("r", "a", "g0")], at="a", users=["old"]),
     group("g", "rack", gang=3),
     group("h", "block", gang=9),
-    user("old", "held").req(cpu="1").priority(10).member("g").on("a"),
+    pod_with_claims("old", "held").req(cpu="1").priority(10).member("g").on("a"),
     claim("x"),
-    user("m-0", "x").req(cpu="2").priority(10).member("g"),
+    pod_with_claims("m-0", "x").req(cpu="2").priority(10).member("g"),
     pod("m-1").req(cpu="2").priority(10).member("g"),
     pod("n").priority(10).member("h"),
     pod("other").req(cpu="1"),
@@ -158,14 +158,19 @@ def test_line_that_is_wider_than_page_is_not_cut_in_pipe(monkeypatch):
 def test_many_pods_and_devices_are_counted():
     full = [node("a", cpu="40"), device_class(), slice_on("a", *(gpu(f"g{k}") for k in range(20)))]
     text = render(
-        full, group("g"), pod("m").member("g").times(12), pod("p").times(5), claim("x"), user("q", "x")
+        full,
+        group("g"),
+        pod("m").member("g").times(12),
+        pod("p").times(5),
+        claim("x"),
+        pod_with_claims("q", "x"),
     )
     assert "│ a  0/40 cpu  12 A 6 ●  [1 ● 19 ·] │" in text
 
 
 def test_large_cluster_is_row_for_each_domain():
     racks = [rack(f"r{r}", *((f"n-{r}-{k}", 4) for k in range(2))) for r in range(40)]
-    cards = [device_class(), slice_on("n-0-0", gpu("g0"), gpu("g1")), user("p", "x").on("n-0-0")]
+    cards = [device_class(), slice_on("n-0-0", gpu("g0"), gpu("g1")), pod_with_claims("p", "x").on("n-0-0")]
     cards.append(claim("x", has=[("r", "n-0-0", "g0")], at="n-0-0", users=["p"]))
     text = render(racks, cards, group("g", "rack", gang=3), MEMBER.times(3))
     head, first, second = text.splitlines()[1], *text.splitlines()[3:5]

@@ -9,7 +9,7 @@ import kubestow as ks
 from kubestow.cli import main
 from kubestow.framework.state.moves import Bind
 from kubestow.models.errors import BoundContradiction
-from kubestow.solver.failures import STRICT
+from kubestow.solver.failures import STRICT_ENV_VAR
 from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.search.construction import Construction
 
@@ -22,7 +22,7 @@ def broken(*arguments, **keywords):
 
 @pytest.fixture
 def lenient(monkeypatch):
-    monkeypatch.delenv(STRICT)
+    monkeypatch.delenv(STRICT_ENV_VAR)
     return monkeypatch
 
 

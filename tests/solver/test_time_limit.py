@@ -10,8 +10,8 @@ from support.generators.devices import small_mixed
 from support.generators.groups import small_groups
 from support.generators.rounds import small
 from support.generators.volumes import small_volumes
-from support.runners.kernels import compiled
-from support.runners.search_params import cp_sat_not_first, search_with
+from support.runners.kernels import ensure_compiled
+from support.runners.search_params import cp_sat_not_first, set_search_parameters
 from support.sweeps import few_or_all
 
 from kubestow.encoders import Context, encode
@@ -23,7 +23,7 @@ from kubestow.models import checkpoints
 from kubestow.solver import api
 from kubestow.solver.arrays.costs import build_costs
 from kubestow.solver.arrays.model import build_model
-from kubestow.solver.deadline import Deadline, OutOfTime, peek, uninterrupted, use_clock
+from kubestow.solver.deadline import Deadline, OutOfTime, peek_clock, uninterrupted, use_clock
 from kubestow.solver.decomposition.components import find_parts
 from kubestow.solver.kernel import relaxation, search
 from kubestow.solver.node_relaxation.program import build_program
@@ -65,10 +65,10 @@ class JumpingClock:
 @pytest.mark.parametrize("seed", range(few_or_all(2, 60)))
 def test_run_stops_promptly_at_any_clock_reading(make, first, seed, monkeypatch):
     """Every checkpoint reads the clock here, so a step that ignored the deadline would read it often."""
-    compiled(search), compiled(relaxation)
+    ensure_compiled(search), ensure_compiled(relaxation)
     monkeypatch.setattr(checkpoints, "_INTERVAL", 1)
     if first == "local search":
-        search_with(monkeypatch, small_model=0)
+        set_search_parameters(monkeypatch, small_model=0)
         cp_sat_not_first(monkeypatch)
     # Time is reserved for decoding the last solution, so its steps are not counted.
     monkeypatch.setattr(
@@ -113,12 +113,12 @@ STEPS = ["classes", "components", "variables", "CP-SAT model", "array model", "r
 def test_a_long_step_counts_as_work_and_is_aborted_halfway(name, steps):
     with metering(), uninterrupted():
         steps[name]()
-        work = peek()
+        work = peek_clock()
     assert work > 0
     with metering():
         with pytest.raises(OutOfTime), Deadline(work / 2).enforced():
             steps[name]()
-        assert peek() < work / 2 + 0.001
+        assert peek_clock() < work / 2 + 0.001
 
 
 def test_the_listener_of_model_building_can_abort_within_a_family():

@@ -3,7 +3,7 @@
 from itertools import count
 
 import pytest
-from support.runners.search_params import search_with
+from support.runners.search_params import set_search_parameters
 
 import kubestow as ks
 from kubestow.instances.generators.generated import deployments
@@ -31,7 +31,7 @@ def test_a_planner_refuses_a_work_limit():
 
 
 def test_work_limit_and_seed_make_array_search_reproducible(monkeypatch):
-    search_with(monkeypatch, small_model=0, huge_model=0)
+    set_search_parameters(monkeypatch, small_model=0, huge_model=0)
     snapshot = snapshot_of(deployments(20, 2, demand=1.2))
     first, second = (solve(snapshot, SolveOptions(work_limit=0.8, seed=5, workers=n)) for n in (1, 4))
     assert {"local search", "node relaxation"} <= {method.name for method in first.stats.methods}

@@ -15,7 +15,7 @@ from kubestow.reports.studies.tables import conclusion
 from kubestow.solver.options import SolveOptions
 from kubestow.studies.execute import execute
 from kubestow.studies.folder import StudyFolder, locked, writing
-from kubestow.studies.pace import Pace
+from kubestow.studies.pace import RunCounter
 from kubestow.studies.parts import COLUMNS, decode, encode
 from kubestow.studies.plan import plan_of
 from kubestow.studies.report import report_of
@@ -46,7 +46,7 @@ def work(shared, run, report):
 
 
 def execute_runs(folder, do=work, runs=RUNS, **options):
-    return execute(folder, runs, SolveOptions(workers=1), Pace(), do, **options)
+    return execute(folder, runs, SolveOptions(workers=1), RunCounter(), do, **options)
 
 
 optional = {
@@ -93,7 +93,7 @@ def test_run_files_are_compacted_when_session_ends(tmp_path):
         names = sorted(file.name for file in (tmp_path / "out/runs").iterdir())
         assert names == sorted(f"{run.id}.csv" for run in RUNS[:2])
     assert [file.name for file in (tmp_path / "out/runs").iterdir()] == ["all-000001.csv"]
-    assert [row.run for row in StudyFolder(tmp_path / "out").of_plan()] == [RUNS[0].id, RUNS[1].id]
+    assert [row.run for row in StudyFolder(tmp_path / "out").rows_in_plan_order()] == [RUNS[0].id, RUNS[1].id]
 
 
 def test_parts_left_after_compaction_count_once(tmp_path):
@@ -104,7 +104,7 @@ def test_parts_left_after_compaction_count_once(tmp_path):
         parts = {file: file.read_bytes() for file in (tmp_path / "out/runs").iterdir()}
     for file, content in parts.items():
         file.write_bytes(content)
-    assert len(StudyFolder(tmp_path / "out").of_plan()) == 2
+    assert len(StudyFolder(tmp_path / "out").rows_in_plan_order()) == 2
     with open_folder(tmp_path):
         assert [file.name for file in (tmp_path / "out/runs").iterdir()] == ["all-000002.csv"]
 
@@ -122,7 +122,7 @@ def test_folder_is_readable_during_compaction(tmp_path, monkeypatch):
             return decode(content, form)
 
         monkeypatch.setattr("kubestow.studies.folder.decode", decoded)
-        assert len(StudyFolder(tmp_path / "out").of_plan()) == 2
+        assert len(StudyFolder(tmp_path / "out").rows_in_plan_order()) == 2
 
 
 def test_draft_files_are_ignored_and_removed(tmp_path):
@@ -130,7 +130,7 @@ def test_draft_files_are_ignored_and_removed(tmp_path):
         pass
     draft = tmp_path / "out/runs/.x.csv.draft"
     draft.write_text("half a r")
-    assert StudyFolder(tmp_path / "out").of_plan() == []
+    assert StudyFolder(tmp_path / "out").rows_in_plan_order() == []
     with open_folder(tmp_path):
         assert not draft.exists()
 
@@ -156,7 +156,7 @@ def test_runs_that_are_no_longer_part_of_study_are_not_counted(tmp_path):
     with open_folder(tmp_path) as folder:
         execute_runs(folder)
     with open_folder(tmp_path, runs=RUNS[:1]) as folder:
-        assert len(folder.of_plan()) == 1
+        assert len(folder.rows_in_plan_order()) == 1
     report = report_of(tmp_path / "out")
     assert (report.planned, report.done, report.beside) == (1, 1, 2)
     assert "2 more in the folder are no longer part of the study" in conclusion(report)
@@ -172,7 +172,7 @@ def test_failed_runs_are_retried_only_on_request(tmp_path, retry, now):
     with open_folder(tmp_path) as folder:
         result = execute_runs(folder, retry_errors=retry)
     assert (result.now, result.failed) == (now, 1 - now)
-    assert len(StudyFolder(tmp_path / "out").of_plan()) == 3
+    assert len(StudyFolder(tmp_path / "out").rows_in_plan_order()) == 3
 
 
 @pytest.mark.slow
@@ -180,7 +180,7 @@ def test_interrupted_run_is_not_stored(tmp_path):
     with open_folder(tmp_path) as folder:
         result = execute_runs(folder, lambda shared, run, report: Solved(rows_of(run), interrupted=True))
         assert (result.now, result.interrupted) == (0, True)
-        assert folder.of_plan() == []
+        assert folder.rows_in_plan_order() == []
 
 
 @pytest.mark.slow
@@ -195,7 +195,7 @@ def test_killed_worker_gives_error_row_and_others_continue(tmp_path):
 
     with open_folder(tmp_path) as folder:
         result = execute_runs(folder, killed)
-        [row] = [row for row in folder.of_plan() if row.status == "ERROR"]
+        [row] = [row for row in folder.rows_in_plan_order() if row.status == "ERROR"]
     assert (result.now, result.failed) == (3, 1)
     assert row.run == RUNS[1].id
     assert "exited with code -9" in row.error

@@ -14,7 +14,7 @@ from support.sweeps import few_or_all
 from kubestow.solver.options import SolveOptions
 from kubestow.studies.execute import execute
 from kubestow.studies.folder import StudyFolder, writing
-from kubestow.studies.pace import Pace
+from kubestow.studies.pace import RunCounter
 from kubestow.studies.plan import plan_of
 from kubestow.studies.reading import read_study
 
@@ -28,7 +28,7 @@ seeds: 2
 """
 
 
-class PipeReporter(Pace):
+class PipeReporter(RunCounter):
     """Write the ID of each finished run to a pipe."""
 
     def __init__(self, pipe):
@@ -117,5 +117,5 @@ def test_killed_study_loses_and_repeats_no_run(tmp_path, form, kills):
     assert not set(started_runs(tmp_path)[before:]) & stored
     folder = StudyFolder(results)
     assert len(folder.planned) == 80
-    assert [row.run for row in folder.of_plan()] == folder.planned
+    assert [row.run for row in folder.rows_in_plan_order()] == folder.planned
     assert len(list((results / "runs").iterdir())) == 1

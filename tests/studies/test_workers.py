@@ -14,7 +14,7 @@ from kubestow.encoders.family import Family
 from kubestow.framework.plugins.base import StaticFilter
 from kubestow.solver.engines.shipping import pack
 from kubestow.solver.options import SolveOptions
-from kubestow.studies.pace import Pace
+from kubestow.studies.pace import RunCounter
 from kubestow.studies.session import run_study
 
 CLUSTER = ks.cluster([ks.node(name, cpu="1") for name in "abc"], ks.pod("p").req(cpu="1").times(3))
@@ -73,7 +73,7 @@ def test_dask_study_survives_worker_loss_and_file_edits(first_node_rejected, das
     worker = ("Registered to", "worker", address, "--nthreads=1", "--no-nanny", "--local-directory=.")
     first, _ = dask(*worker)
 
-    class Disturbing(Pace):
+    class Disturbing(RunCounter):
         def finished(self, run, solved):
             if run.scheduler == "optimal":
                 Path("v.yaml").write_text("changes: [{cordon: a}]")
@@ -81,7 +81,7 @@ def test_dask_study_survives_worker_loss_and_file_edits(first_node_rejected, das
                 dask(*worker)
 
     run_study("s.yaml", "out", SolveOptions(engine="dask", dask=address), Disturbing(), form="csv")
-    assert [row.value for row in ks.Study.load("out").folder.of_plan() if not row.number] == [1, 1]
+    assert [row.value for row in ks.Study.load("out").folder.rows_in_plan_order() if not row.number] == [1, 1]
 
 
 def test_unpicklable_object_is_rejected():

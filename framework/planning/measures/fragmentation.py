@@ -22,7 +22,7 @@ def fragmentation(cluster: Cluster, state: State) -> dict[str, float]:
     The workload consists of the pods on nodes and the pods of the round, equally weighted. A resource is
     omitted if none of it is free or there are no pods.
     """
-    workload = [*cluster.round, *np.flatnonzero(state.node_of >= 0).tolist()]
+    workload = [*cluster.round_pods, *np.flatnonzero(state.node_of >= 0).tolist()]
     if not workload:
         return {}
     free = np.maximum(cluster.allocatable - state.requested, 0).astype(np.float64)

@@ -7,7 +7,8 @@ whole or not at all, and gains no member if evicted. See also `composite_rules`.
 
 Sources: docs/reference/groups.md; KEP-4671, KEP-5732, KEP-5710, KEP-6012.
 
-`Group.unit` lists the running pods that are evicted together, and `Group.waits` is why a group is blocked.
+`Group.evicted_together` lists the running pods that are evicted together, and `Group.waiting_reason` is why a
+group is blocked.
 """
 
 from collections.abc import Collection, Iterator, Mapping
@@ -17,13 +18,13 @@ import numpy as np
 
 from ...definitions.arrays import Bools
 from ...rules.composites import Composite, composites
-from ...rules.eviction_units import evicted_with, units
+from ...rules.eviction_units import eviction_unit_of, eviction_units
 from ...rules.groups import Group, group_of, groups
 from ...workload.composite_rules import (
     faults_of_composite,
     faults_of_domains,
     final_nodes,
-    nodes_above,
+    nodes_allowed_by_ancestors,
     nodes_in_domains,
     title,
 )
@@ -42,7 +43,7 @@ class DomainOfGroup(NamedTuple):
     scheduled: int
 
 
-def faults_of_groups(
+def group_violation_messages(
     cluster: "Cluster", placed: Mapping[int, int], victims: Collection[int]
 ) -> Iterator[str]:
     """Yield a message for each rule of a pod group that the final state violates.
@@ -59,15 +60,15 @@ def faults_of_groups(
     for group, new in _gaining(cluster, placed):
         yield from _faults(cluster, group, new, placed, evicted)
     for group in partly_evicted(cluster, evicted):
-        evicted_pod = next(cluster.pods[i].key for i in group.unit if i in evicted)
-        remaining_pod = next(cluster.pods[i].key for i in group.unit if i not in evicted)
+        evicted_pod = next(cluster.pods[i].key for i in group.evicted_together if i in evicted)
+        remaining_pod = next(cluster.pods[i].key for i in group.evicted_together if i not in evicted)
         yield (
             f"{title(group)} must be evicted as a whole: {evicted_pod} is evicted but {remaining_pod} is not"
         )
 
 
 def broken_groups(cluster: "Cluster", placed: Mapping[int, int], victims: Collection[int]) -> list[Group]:
-    """Return the groups that gain members but violate a rule; arguments as for `faults_of_groups`."""
+    """Return the groups that gain members but violate a rule; arguments as for `group_violation_messages`."""
     evicted = frozenset(victims)
     gaining = _gaining(cluster, placed)
     return [g for g, new in gaining if any(True for _ in _faults(cluster, g, new, placed, evicted))]
@@ -75,7 +76,7 @@ def broken_groups(cluster: "Cluster", placed: Mapping[int, int], victims: Collec
 
 def _gaining(cluster: "Cluster", placed: Mapping[int, int]) -> Iterator[tuple[Group, list[int]]]:
     """Yield each group that gains members, with its new members; composite groups come last."""
-    trees = (item for root in composites(cluster) for item in root.inner())
+    trees = (item for root in composites(cluster) for item in root.composites_in_subtree())
     for group in (*groups(cluster), *trees):
         new = [i for i in group.members if i in placed]
         if new:
@@ -85,7 +86,11 @@ def _gaining(cluster: "Cluster", placed: Mapping[int, int]) -> Iterator[tuple[Gr
 def partly_evicted(cluster: "Cluster", victims: Collection[int]) -> list[Group]:
     """Return the groups that must be evicted as a whole but lose only some members."""
     evicted = frozenset(victims)
-    return [unit for unit in units(cluster) if 0 < len(evicted.intersection(unit.unit)) < len(unit.unit)]
+    return [
+        unit
+        for unit in eviction_units(cluster)
+        if 0 < len(evicted.intersection(unit.evicted_together)) < len(unit.evicted_together)
+    ]
 
 
 def nodes_for_member(cluster: "Cluster", state: "State", i: int) -> Bools:
@@ -98,13 +103,13 @@ def nodes_for_member(cluster: "Cluster", state: "State", i: int) -> Bools:
     if group is None:
         return np.ones(cluster.n_nodes, dtype=np.bool_)
     members = sum(state.node_of[j] >= 0 for j in group.members)
-    atomic_group = evicted_with(cluster, group)
+    atomic_group = eviction_unit_of(cluster, group)
     evicted = atomic_group is not None and any(
-        state.node_of[j] < 0 or state.terminating[j] for j in atomic_group.unit
+        state.node_of[j] < 0 or state.terminating[j] for j in atomic_group.evicted_together
     )
-    if group.waits is not None or members + 1 < group.quorum or evicted:
+    if group.waiting_reason is not None or members + 1 < group.quorum or evicted:
         return np.zeros(cluster.n_nodes, dtype=np.bool_)
-    return nodes_in_domains(cluster, state, group) & nodes_above(cluster, state, group)
+    return nodes_in_domains(cluster, state, group) & nodes_allowed_by_ancestors(cluster, state, group)
 
 
 def _faults(
@@ -114,10 +119,11 @@ def _faults(
     if isinstance(group, Composite):
         yield from faults_of_composite(cluster, group, placed, evicted)
         return
-    if group.waits is not None:
-        yield f"{cluster.pods[new[0]].key} is placed, but pod group {group.key} is blocked: {group.waits}"
-    atomic_group = evicted_with(cluster, group)
-    if atomic_group is not None and not evicted.isdisjoint(atomic_group.unit):
+    if group.waiting_reason is not None:
+        member = cluster.pods[new[0]].key
+        yield f"{member} is placed, but pod group {group.key} is blocked: {group.waiting_reason}"
+    atomic_group = eviction_unit_of(cluster, group)
+    if atomic_group is not None and not evicted.isdisjoint(atomic_group.evicted_together):
         yield f"{cluster.pods[new[0]].key} is placed, and its {title(atomic_group)} is evicted"
     member_nodes = final_nodes(cluster, group, placed, evicted)
     if len(member_nodes) < group.quorum:

@@ -15,7 +15,7 @@ from ...cycle.runtime import framework_for
 from ...definitions import names
 from ...index.caches import Dependency, cached
 from ...index.cluster import Cluster
-from ...rules.affinity import matches_incoming, preferred_affinity, preferred_anti_affinity
+from ...rules.affinity import incoming_term_matches, preferred_affinity, preferred_anti_affinity
 from ...rules.affinity_groups import term_matcher
 from ...rules.spread import SpreadConstraint, soft_constraints
 from ...state.state import State
@@ -68,12 +68,12 @@ def soft_points(cluster: Cluster, end: State, placed: Mapping[int, int]) -> int:
                 continue
             if (term, domain) not in n_matching:
                 n_matching[term, domain] = _matching_in(cluster, end, term, domain)
-            n_other_matches = n_matching[term, domain] - int(matches_incoming(cluster, term, i))
+            n_other_matches = n_matching[term, domain] - int(incoming_term_matches(cluster, term, i))
             if n_other_matches > 0:
                 total += weight * sign * term.weight
     for weight, pods in _by_weight(cluster, placed, names.POD_TOPOLOGY_SPREAD).items():
         if weight:
-            total -= 100 * weight * excess(cluster, end, pods, schedule_anyway)
+            total -= 100 * weight * excess(cluster, end, pods, soft_spread_constraints)
     return total
 
 
@@ -87,7 +87,7 @@ def max_points(cluster: Cluster) -> int:
     return total
 
 
-@cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].but_claims)
+@cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].cls_ignoring_claims)
 def static_points(cluster: Cluster, i: int) -> Ints:
     """Return pod i's points on each node from the criteria that ignore other pods; int64[N], shared."""
     framework = framework_for(cluster, i)
@@ -113,7 +113,7 @@ def preferred_terms(cluster: Cluster, i: int) -> Iterator[tuple[AffinityTerm, in
         yield term, -1
 
 
-def schedule_anyway(cluster: Cluster, i: int) -> tuple[SpreadConstraint, ...]:
+def soft_spread_constraints(cluster: Cluster, i: int) -> tuple[SpreadConstraint, ...]:
     """Return the constraints of pod i that are declared soft; fallbacks have their own tier."""
     return tuple(c for c in soft_constraints(cluster, i) if not c.fallen_back)
 

@@ -15,9 +15,9 @@ from ....models.plan import UnmetSoftConstraints
 from ...cycle.runtime import framework_for
 from ...definitions import names
 from ...index.caches import Dependency, cached
-from ...rules.affinity import matches_incoming
+from ...rules.affinity import incoming_term_matches
 from ...rules.affinity_groups import term_matcher
-from .preferences import preferred_terms, schedule_anyway
+from .preferences import preferred_terms, soft_spread_constraints
 from .skew import domain_counts
 
 if TYPE_CHECKING:
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ...state.state import State
 
 
-@cached(Dependency.STRUCTURE, key=lambda cluster, pod: cluster.pods[pod].but_claims)
+@cached(Dependency.STRUCTURE, key=lambda cluster, pod: cluster.pods[pod].cls_ignoring_claims)
 def has_soft_constraints(cluster: Cluster, pod: int) -> bool:
     """Whether a pod states a preference, or does not tolerate a PreferNoSchedule taint."""
     static = (_raw_scores(cluster, pod, name).any() for name in (names.NODE_AFFINITY, names.TAINT_TOLERATION))
@@ -41,7 +41,7 @@ def unmet_soft_constraints(cluster: Cluster, end: State, placed: Mapping[int, in
     classes: dict[int, list[int]] = {}
     for pod in placed:
         if has_soft_constraints(cluster, pod):
-            classes.setdefault(cluster.pods[pod].but_claims, []).append(pod)
+            classes.setdefault(cluster.pods[pod].cls_ignoring_claims, []).append(pod)
     totals = dict.fromkeys(UnmetSoftConstraints.model_fields, 0)
     for pods in classes.values():
         pod, nodes = pods[0], np.array([placed[i] for i in pods])
@@ -61,7 +61,11 @@ def _raw_scores(cluster: Cluster, pod: int, plugin: str) -> Ints:
 
 def _declared_spread(cluster: Cluster, pod: int) -> tuple[SpreadConstraint, ...]:
     """Return the pod's ScheduleAnyway constraints, without the scheduler's defaults."""
-    return schedule_anyway(cluster, pod) if cluster.pods[pod].pod.spec.topology_spread_constraints else ()
+    return (
+        soft_spread_constraints(cluster, pod)
+        if cluster.pods[pod].pod.spec.topology_spread_constraints
+        else ()
+    )
 
 
 def _missed_terms(cluster: Cluster, end: State, pod: int, nodes: Ints, sign: int) -> int:
@@ -71,7 +75,7 @@ def _missed_terms(cluster: Cluster, end: State, pod: int, nodes: Ints, sign: int
         if term_sign == sign and (matcher := term_matcher(cluster, term)) is not None:
             domains = cluster.domains(term.topology_key)
             matches = domains.to_nodes(end.tally(matcher, domains.bins))[nodes]
-            self_match = int(matches_incoming(cluster, term, pod))
+            self_match = int(incoming_term_matches(cluster, term, pod))
             has_other_match = matches > self_match
             missed |= ~has_other_match if sign > 0 else has_other_match
     return int(missed.sum())

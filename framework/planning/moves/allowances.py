@@ -15,7 +15,7 @@ import numpy as np
 from ....models.kubernetes.controllers import Job
 from ....models.lifecycle.jobs import retries_left
 from ....models.lifecycle.owners import Owners
-from ...rules.eviction_budgets import EvictionBudget, covering, eviction_budgets
+from ...rules.eviction_budgets import EvictionBudget, budgets_covering, eviction_budgets
 from .ready_replicas import ReadyReplicas
 
 if TYPE_CHECKING:
@@ -89,13 +89,13 @@ class Allowances:
         cluster = self._cluster
         healthy: dict[int, list[int]] = defaultdict(list)
         for old, new in replacement.items():
-            for budget in covering(cluster, old):
+            for budget in budgets_covering(cluster, old):
                 if budget.is_healthy(cluster, old):
                     healthy[budget.index].append(old)
                     self._healthy_before[budget.index] += 1
                 else:
                     self.unhealthy.add(old)
-            for budget in covering(cluster, new):
+            for budget in budgets_covering(cluster, new):
                 healthy[budget.index].append(new)
         return [np.array(healthy[budget.index], dtype=np.int64) for budget in eviction_budgets(cluster)]
 
@@ -115,7 +115,7 @@ class Allowances:
 
     def refusing_budget(self, state: State, pod: int) -> EvictionBudget | None:
         """Return the budget that refuses a pod's eviction now."""
-        for budget in covering(self._cluster, pod):
+        for budget in budgets_covering(self._cluster, pod):
             healthy_now = _count_running(state, self._healthy_if_running[budget.index])
             gained = healthy_now - self._healthy_before[budget.index]
             if budget.refuses(self._cluster, pod, gained):
@@ -131,7 +131,7 @@ class Allowances:
                     return quota
         return None
 
-    def permit(self, state: State, pod: int) -> bool:
+    def may_evict(self, state: State, pod: int) -> bool:
         """Whether a pod may be evicted now.
 
         A Job is charged only for its original pods here. The replay also counts evictions of replacements.
@@ -150,7 +150,7 @@ class Allowances:
         others = (i for i in self.restarts.get(pod, ()) if i != pod)
         return [pod, *(i for i in others if state.node_of[i] >= 0 and not state.terminating[i])]
 
-    def batch(self, state: State, pods: Iterable[int]) -> list[int]:
+    def evictable_together(self, state: State, pods: Iterable[int]) -> list[int]:
         """Return the pods that may be evicted together now, preferring the first, with those they restart."""
         batch: list[int] = []
         marked: list[int] = []
@@ -160,7 +160,7 @@ class Allowances:
                 or pod in self.job_of
                 or pod in self.restarts
                 or self.replicas.covers(pod)
-                or covering(self._cluster, pod)
+                or budgets_covering(self._cluster, pod)
             )
             if not is_limited:
                 batch.append(pod)
@@ -171,17 +171,17 @@ class Allowances:
                     batch += together
                     marked += together
         for pod in marked:
-            state.unmark(pod)
+            state.unmark_terminating(pod)
         return batch
 
     def _mark_all(self, state: State, pods: Sequence[int]) -> bool:
         """Mark all pods if their evictions are permitted, and otherwise none."""
         for count, pod in enumerate(pods):
-            if not self.permit(state, pod):
+            if not self.may_evict(state, pod):
                 for earlier in pods[:count]:
-                    state.unmark(earlier)
+                    state.unmark_terminating(earlier)
                 return False
-            state.mark(pod)
+            state.mark_terminating(pod)
         return True
 
 

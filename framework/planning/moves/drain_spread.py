@@ -54,12 +54,12 @@ class DrainSpread:
 
     Attributes
     ----------
-    strict : dict
+    original_pods : dict
         The pods that have such constraints, as they are before `softened`.
     """
 
     def __init__(self, cluster: Cluster, pods: Iterable[int] = (), *, rolling: bool = False) -> None:
-        self.strict: dict[int, Pod] = {}
+        self.original_pods: dict[int, Pod] = {}
         self._constraints: dict[int, list[_Constraint]] = {}
         for i in pods:
             if not hard_constraints(cluster, i):
@@ -80,13 +80,13 @@ class DrainSpread:
                 for c in hard_constraints(cluster, i)
             ]
             if any(c.honours_cordon or c.can_relax for c in constraints):
-                self.strict[i] = pod
+                self.original_pods[i] = pod
                 self._constraints[i] = constraints
 
     def softened(self, snapshot: Snapshot) -> Snapshot:
         """Return a snapshot in which the constraints that are checked here are soft."""
         changed = {}
-        for i, pod in self.strict.items():
+        for i, pod in self.original_pods.items():
             # A pod without constraints has the profile's defaults. Giving it any soft one disables them.
             key = self._constraints[i][0].parsed.topology_key
             explicit = pod.spec.topology_spread_constraints or (

@@ -67,5 +67,5 @@ def place_replacements(
     cohorts: dict[int, list[int]] = defaultdict(list)
     for pod in initial_nodes:
         cohorts[rules.cohort.get(pod, pod)].append(pod)
-    with rules.reserving(state):
+    with rules.reserving_nominees(state):
         return [bind for pods in cohorts.values() for bind in place_cohort(pods)]

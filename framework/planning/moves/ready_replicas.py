@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final, TypeVar
 
 from ....models.kubernetes.budgets import is_healthy
 from ....models.kubernetes.workload_kinds import KindTable
-from ...rules.eviction_budgets import covering
+from ...rules.eviction_budgets import budgets_covering
 from ...state.moves import Bind, Mark
 
 if TYPE_CHECKING:
@@ -39,7 +39,7 @@ def workload_name(pod: Pod) -> str:
     owner = pod.metadata.controller
     if owner is None or owner.kind == "Job":
         return ""
-    if custom_workload := _KINDS.unit_of(pod):
+    if custom_workload := _KINDS.workload_unit_of(pod):
         kind_spec, workload_key, _ = custom_workload
         if kind_spec.units:  # the kind has replicas, each of which is a group of pods
             return f"{kind_spec.kind} {workload_key}"
@@ -58,12 +58,13 @@ def _protected_by_budget(cluster: Cluster, ready: Mapping[str, list[int]]) -> li
     covered: dict[int, set[str]] = defaultdict(set)
     if ready:
         for i in cluster.bound:
-            for budget in covering(cluster, i):
+            for budget in budgets_covering(cluster, i):
                 covered[budget.index].add(workload_name(cluster.pods[i].pod))
 
     def has_own_budget(i: int) -> bool:
         return any(
-            b.source.status.desired_healthy and len(covered[b.index]) == 1 for b in covering(cluster, i)
+            b.source.status.desired_healthy and len(covered[b.index]) == 1
+            for b in budgets_covering(cluster, i)
         )
 
     return [workload for workload, pods in ready.items() if all(map(has_own_budget, pods))]

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ...cycle.runtime import framework_for
-from ...rules.composites import above
+from ...rules.composites import ancestors_of
 from ...rules.groups import Group, group_of, groups
 from ...rules.shared_volumes import merged_sets, volume_sharers
 from ...workload.composite_rules import has_quorum, nodes_in_domains
@@ -32,15 +32,15 @@ class MoveRules:
 
     Attributes
     ----------
-    replacement : mapping
+    replacement_by_pod : mapping
         Running pod to the pod that replaces it.
     allowances : Allowances
         The limits on evictions. It receives, and describes, the arguments `quotas` and `restarting`.
     spread : DrainSpread
         The spread constraints whose meaning changes during a drain.
-    sharers : list of tuple
+    volume_sharers : list of tuple
         Sets of running pods that share a volume, and so must move to the same node.
-    wholes : list of tuple
+    evicted_together : list of tuple
         Sets of running pods that belong to a group that can only be evicted as a whole.
     cohort : dict
         For each replacement, an ID that it shares with the other pods of its gang or its volumes.
@@ -61,18 +61,18 @@ class MoveRules:
         migrating: Iterable[int] = (),
     ) -> None:
         self.cluster = cluster
-        self.replacement = replacement
+        self.replacement_by_pod = replacement
         self.migrating = frozenset(i for old in migrating for i in (old, replacement[old]))
         self.allowances = Allowances(cluster, replacement, quotas, restarting, self.migrating)
         self.spread = spread or DrainSpread(cluster)
-        self.sharers = [pods for pods in volume_sharers(cluster) if pods[0] in replacement]
-        self.wholes = [pods for pods in wholes if pods[0] in replacement]
+        self.volume_sharers = [pods for pods in volume_sharers(cluster) if pods[0] in replacement]
+        self.evicted_together = [pods for pods in wholes if pods[0] in replacement]
         # Each set of sharers with its replacements: they may never be on different nodes.
-        shared = [[*pods, *(replacement[i] for i in pods)] for pods in self.sharers]
+        shared = [[*pods, *(replacement[i] for i in pods)] for pods in self.volume_sharers]
         self._same_node = {i: pods for pods in shared for i in pods}
-        self._must_leave_first = {replacement[i]: list(pods) for pods in self.wholes for i in pods}
+        self._must_leave_first = {replacement[i]: list(pods) for pods in self.evicted_together for i in pods}
         # The members of each group's topmost ancestor, or of the group itself if it has none.
-        trees = ((group, *above(cluster, group))[-1].members for group in groups(cluster))
+        trees = ((group, *ancestors_of(cluster, group))[-1].members for group in groups(cluster))
         self.cohort = {i: pods[0] for pods in merged_sets((*shared, *trees)) for i in pods}
         self.nominees = {
             info.index: cluster.node_index[name]
@@ -86,7 +86,7 @@ class MoveRules:
     def groups_of(self, pod: int) -> tuple[Group, ...]:
         """Return a pod's group and the groups above it."""
         group = group_of(self.cluster, pod)
-        return () if group is None else (group, *above(self.cluster, group))
+        return () if group is None else (group, *ancestors_of(self.cluster, group))
 
     def may_return(self, pod: int) -> bool:
         """Whether a replacement may return to its node: for other devices, or because its group restarts."""
@@ -119,7 +119,7 @@ class MoveRules:
         for group in self.groups_of(pod):
             # A group that is evicted as a whole gains no replacement until all its old pods have left.
             old_pods_remain = (state.node_of[self._must_leave_first.get(pod, [])] >= 0).any()
-            is_blocked = group.waits is not None
+            is_blocked = group.waiting_reason is not None
             ready = not is_blocked and not old_pods_remain
             yield (
                 "its pod group's constraints reject it",
@@ -128,23 +128,23 @@ class MoveRules:
         for node in {int(state.node_of[i]) for i in self._same_node.get(pod, ())} - {-1}:
             yield "its ReadWriteOnce volume cannot be attached", np.arange(self.cluster.n_nodes) == node
 
-    def refusal(self, state: State, pod: int, node: int, uncordoned: Bools | None = None) -> str:
+    def why_binding_refused(self, state: State, pod: int, node: int, uncordoned: Bools | None = None) -> str:
         """Return why a replacement that passes the filters may not be bound to a node; empty if it may."""
         for reason, allowed in self._restrictions(state, pod):
             if not allowed[node]:
                 return reason
-        if pod in self.spread.strict:
-            with self.reserving(state):
+        if pod in self.spread.original_pods:
+            with self.reserving_nominees(state):
                 if not self.nodes(state, pod, uncordoned)[node]:
                     return "it breaks a topology spread constraint"
         if node in self._nominated_nodes:
-            with self.reserving(state):
+            with self.reserving_nominees(state):
                 if node not in framework_for(self.cluster, pod).bindable(state, pod, nominated=True):
                     return "capacity is reserved for a nominated pod"
         return ""
 
     @contextmanager
-    def reserving(self, state: State) -> Iterator[None]:
+    def reserving_nominees(self, state: State) -> Iterator[None]:
         """Within the block, nominate the pending `nominees` so that their capacity is reserved."""
         pending = [i for i in self.nominees if state.node_of[i] < 0 and i not in state.nominated]
         for i in pending:
@@ -153,7 +153,7 @@ class MoveRules:
             yield
         finally:
             for i in pending:
-                state.withdraw(i)
+                state.withdraw_nomination(i)
 
     def below_quorum(self, state: State, pods: Iterable[int]) -> frozenset[int]:
         """Return the placed replacements whose gang is incomplete.

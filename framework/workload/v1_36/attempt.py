@@ -8,8 +8,8 @@ To *assume* a member is to place it in the trial state. Permit succeeds once the
 `minCount` members. During the run the members are *in flight*: their nominations reserve only a pod slot
 (`state.nominations`).
 
-`walk` yields the members' attempts, `attempt` turns them into an outcome, and `group_fits` only answers yes
-or no.
+`place_members` yields the members' attempts, `try_placement` turns them into an outcome, and `group_fits`
+only answers yes or no.
 
 Source: kube-scheduler 1.36.2 schedule_one_podgroup.go (podGroupSchedulingDefaultAlgorithm).
 """
@@ -125,11 +125,11 @@ class CountedOutcome(PlacementOutcome):
 def with_members_in_flight(state: "State", info: PodGroupInfo) -> "State":
     """Return a copy of a state in which the group's members are in flight."""
     trial = state.copy()
-    trial.fly((*info.pods, *info.group.deleted))
+    trial.set_in_flight((*info.pods, *info.group.deleted))
     return trial
 
 
-def walk(
+def place_members(
     variant: "V1_36",
     trial: "State",
     info: PodGroupInfo,
@@ -174,10 +174,10 @@ def walk(
                 last_failure[cls] = (version, cycle)
             continue
         n_scheduled += 1
-        pdb_tracker.count(cycle.victims)
+        pdb_tracker.count_evictions(cycle.victims)
         yield MemberAttempt(cycle, Permit.SUCCESS if n_scheduled >= info.group.quorum else Permit.WAIT)
         for j in cleared_by(trial, cycle):
-            trial.withdraw(j)
+            trial.withdraw_nomination(j)
         trial.place(i, cycle.node, cycle.allocations)
 
 
@@ -195,7 +195,9 @@ def _find(
     framework = framework_for(variant.cluster, i)
     cycle = find_node(framework, trial, i, placement.nodes)
     if post_filter and cycle.outcome != "bound" and not cycle.error:
-        run_post_filter(framework, trial, cycle, pdb_tracker, ineligible=variant.ineligible(info))
+        run_post_filter(
+            framework, trial, cycle, pdb_tracker, ineligible=variant.why_members_cannot_preempt(info)
+        )
         if cycle.outcome == "nominated":
             cycle.allocations = framework.reserve(trial, i, cycle.node)
     return cycle
@@ -219,7 +221,7 @@ def cleared_by(state: "State", cycle: Cycle, in_flight: Collection[int] = ()) ->
     return [j for j in nominees if (0 if j in in_flight else pods[j].priority) < pods[i].priority]
 
 
-def attempt(
+def try_placement(
     variant: "V1_36",
     trial: "State",
     info: PodGroupInfo,
@@ -229,7 +231,7 @@ def attempt(
     post_filter: bool,
 ) -> SimulatedOutcome:
     """Run the algorithm in a placement, and return its outcome; assumed members are taken back."""
-    attempts = tuple(walk(variant, trial, info, placement, pdb_tracker, post_filter=post_filter))
+    attempts = tuple(place_members(variant, trial, info, placement, pdb_tracker, post_filter=post_filter))
     for member in reversed(attempts):
         if member.permit is not None:
             trial.take_back(member.cycle.pod)
@@ -262,7 +264,7 @@ def group_fits(
     permitted = False
     missing = info.group.quorum - len(info.scheduled)
     n_remaining = len(info.pods)
-    for member in walk(variant, trial, info, placement, pdb_tracker, post_filter=False):
+    for member in place_members(variant, trial, info, placement, pdb_tracker, post_filter=False):
         n_remaining -= 1
         if member.cycle.error:
             permitted = False
@@ -282,10 +284,12 @@ def group_fits(
 
 def is_error_free(variant: "V1_36", trial: "State", info: PodGroupInfo) -> bool:
     """Whether no member's cycle can end in an error, wherever pods are."""
-    return trial.claims is None and all(cannot_fail(variant, trial, pods[0]) for pods in info.pod_sets)
+    return trial.claims is None and all(
+        cannot_end_in_error(variant, trial, pods[0]) for pods in info.pod_sets
+    )
 
 
-def cannot_fail(variant: "V1_36", trial: "State", i: int) -> bool:
+def cannot_end_in_error(variant: "V1_36", trial: "State", i: int) -> bool:
     """Whether no cycle of pod i can end in an error in any state, apart from device errors."""
     framework, affinity = framework_for(variant.cluster, i), variant.cluster.pods[i].pod.spec.affinity
     profile = framework.profile

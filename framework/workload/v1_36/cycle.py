@@ -22,11 +22,11 @@ from .attempt import (
     PlacementOutcome,
     SimulatedOutcome,
     Verdict,
-    attempt,
+    try_placement,
     with_members_in_flight,
 )
 from .equivalent_members import EquivalentMembers
-from .messages import WAITING, unavailable
+from .messages import WAITING, no_placement_message
 from .outcome import ExhaustiveCycle, GroupResult
 from .preemption import find_victims
 
@@ -53,12 +53,12 @@ def try_group(
         return _preempt(variant, state, info, pdb_tracker, placements.message, outcomes=(), chosen=None)
     trial = with_members_in_flight(state, info)
     # Counting ignores preemption. It also saves nothing for one placement, which is simulated in any case.
-    members_may_preempt = not variant.ineligible(info)
+    members_may_preempt = not variant.why_members_cannot_preempt(info)
     may_count = len(placements) > 1 and not members_may_preempt
     equivalent = EquivalentMembers.of(variant, trial, info) if may_count else None
     outcomes: list[PlacementOutcome] = []
     for placement in placements:
-        outcome = _count(equivalent, trial, info, placement) or attempt(
+        outcome = _count(equivalent, trial, info, placement) or try_placement(
             variant, trial, info, placement, pdb_tracker, post_filter=True
         )
         outcomes.append(outcome)
@@ -79,9 +79,9 @@ def try_group(
         best = feasible[candidates.index(variant.choose(state, info, candidates))]
     chosen = best
     if not isinstance(chosen, SimulatedOutcome):
-        chosen = attempt(variant, trial, info, best.placement, pdb_tracker, post_filter=True)
+        chosen = try_placement(variant, trial, info, best.placement, pdb_tracker, post_filter=True)
     if not feasible:
-        rejection_reason = unavailable(variant, len(placements))
+        rejection_reason = no_placement_message(variant, len(placements))
         return _preempt(variant, state, info, pdb_tracker, rejection_reason, tuple(outcomes), chosen)
     waits = chosen.verdict is Verdict.WAITING
     return ExhaustiveCycle(

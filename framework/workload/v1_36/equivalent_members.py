@@ -2,8 +2,8 @@
 
 If members interact only through node capacity, the filling order is irrelevant and per-node counts add up.
 
-`EquivalentMembers.of` checks that this holds. The count then replaces the *group algorithm* (`attempt`),
-which runs a scheduling cycle for each member. N is the number of nodes.
+`EquivalentMembers.of` checks that this holds. The count then replaces the *group algorithm*
+(`try_placement`), which runs a scheduling cycle for each member. N is the number of nodes.
 """
 
 from collections.abc import Hashable
@@ -13,7 +13,7 @@ import numpy as np
 
 from ...cycle.runtime import framework_for
 from ...definitions.arrays import Bools, Ints
-from ...dra.extended import requested
+from ...dra.extended import device_backed_resources
 from ...dra.index import device_index
 from ...dra.pod_claims import ClaimProblem
 from ...dra.repeated_allocation import RepeatedAllocation
@@ -26,7 +26,7 @@ from ...rules.affinity_groups import matching_term_groups
 from ...rules.spread import hard_constraints
 from ...volumes.pod_volumes import uses_of
 from ..placement import PodGroupInfo
-from .attempt import cannot_fail
+from .attempt import cannot_end_in_error
 
 if TYPE_CHECKING:
     from ...index.cluster import Cluster
@@ -79,7 +79,7 @@ class EquivalentMembers:
             return None
         if hard_constraints(cluster, first) or not _claims_are_free(cluster, trial, info):
             return None
-        return cls(variant, info) if cannot_fail(variant, trial, first) else None
+        return cls(variant, info) if cannot_end_in_error(variant, trial, first) else None
 
     def fit(self, state: "State") -> bool | None:
         """Whether the group algorithm succeeds in a state; None if it has to be tried."""
@@ -118,9 +118,11 @@ class EquivalentMembers:
         """Evaluate every node; None if the filters cannot be evaluated independently."""
         i, framework = self._info.pods[0], self._framework
         members = np.zeros(framework.cluster.n_nodes, dtype=np.int64)
-        view = framework.view(state, i)  # cached filter results; None if the pod is rejected or needs devices
+        view = framework.class_view(
+            state, i
+        )  # cached filter results; None if the pod is rejected or needs devices
         if view is not None:
-            nodes = framework.passing(view, state, i, None)
+            nodes = framework.feasible_nodes(view, state, i, None)
             members[nodes] = self._n_fitting_by_node(state, nodes)
             return _NodeCapacities(members)
         cycle = framework.pre_filter(state, i)
@@ -128,13 +130,15 @@ class EquivalentMembers:
             return None
         devices: RepeatedAllocation | None = None
         passed = np.ones(len(members), dtype=np.bool_)
-        if cycle.outside is not None:
-            passed &= ~cycle.outside
-        for plugin, data in cycle.entries:
-            if not plugin.in_turn:  # of the expensive (`in_turn`) filters, only devices can be counted
+        if cycle.excluded_nodes is not None:
+            passed &= ~cycle.excluded_nodes
+        for plugin, data in cycle.active_filters:
+            if (
+                not plugin.skips_rejected_nodes
+            ):  # of the expensive (`skips_rejected_nodes`) filters, only devices can be counted
                 passed &= plugin.filter_all(data, state, i) == 0
                 continue
-            devices = plugin.repeats(data) if isinstance(plugin, DynamicResources) else None
+            devices = plugin.repetition_counter(data) if isinstance(plugin, DynamicResources) else None
             if devices is None:
                 return None
         unsure = np.zeros(len(members), dtype=np.bool_)
@@ -150,7 +154,7 @@ class EquivalentMembers:
         demand = resource_demand(cluster, i)
         if demand is None:
             return n_fitting
-        expected = state.nominations.expected(i) if state.nominated else None
+        expected = state.nominations.competing_usage(i) if state.nominated else None
         slots = cluster.allowed_pods[nodes] - state.pod_count[nodes]
         if expected is not None:
             slots = slots - expected.count[nodes]
@@ -170,7 +174,7 @@ def _equivalence_key(cluster: "Cluster", i: int) -> Hashable | None:
     info, index = cluster.pods[i], device_index(cluster)
     if info.ports or info.terms != PodTerms() or info.usage != info.request:
         return None
-    if i in uses_of(cluster).pods or requested(cluster, i):
+    if i in uses_of(cluster).pods or device_backed_resources(cluster, i):
         return None
     specs: tuple[int, ...] = ()
     if index is not None:
@@ -183,7 +187,7 @@ def _equivalence_key(cluster: "Cluster", i: int) -> Hashable | None:
         specs = tuple(index.spec(claim.key).number for claim in claims)
     # Labels matter only if another pod's anti-affinity can match them.
     is_repelled = bool(matching_term_groups(cluster, "required_anti_affinity", i))
-    labels_class = info.unit if is_repelled else None
+    labels_class = info.count_class if is_repelled else None
     return signature(info, volumes=(), claims=()), labels_class, specs
 
 

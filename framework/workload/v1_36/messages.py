@@ -22,7 +22,7 @@ NOT_REGISTERED: Final = "default preemption plugin is not registered, workload a
 NO_VICTIMS: Final = "No preemption victims found for incoming preemptor"
 
 
-def unavailable(variant: "V1_36", n_placements: int) -> str:
+def no_placement_message(variant: "V1_36", n_placements: int) -> str:
     """Report that no placement takes the group."""
     if not variant.by_placement:
         return UNSCHEDULABLE

@@ -13,7 +13,7 @@ from enum import Enum
 from typing import TYPE_CHECKING, Any
 
 from ...cycle.candidate_cost import Candidate as NodeVictims
-from ...cycle.cycle import Cycle, complete
+from ...cycle.cycle import Cycle, fill_in_details
 from ...cycle.preemption import Preemption
 from ...cycle.runtime import framework_for
 from ...state.state import NO_ALLOCATIONS
@@ -24,7 +24,7 @@ from .attempt import (
     PlacementOutcome,
     SimulatedOutcome,
     cleared_by,
-    walk,
+    place_members,
     with_members_in_flight,
 )
 from .messages import NOT_PERMITTED, UNSCHEDULABLE
@@ -116,8 +116,10 @@ class ExhaustiveCycle(GroupCycle):
             return
         messages: dict[FilterResult, str] = {}
         cluster, trial = self.variant.cluster, with_members_in_flight(state, self.info)
-        for attempt in walk(self.variant, trial, self.info, outcome.placement, pdb_tracker, post_filter=True):
-            complete(framework_for(cluster, attempt.cycle.pod), trial, attempt.cycle)
+        for attempt in place_members(
+            self.variant, trial, self.info, outcome.placement, pdb_tracker, post_filter=True
+        ):
+            fill_in_details(framework_for(cluster, attempt.cycle.pod), trial, attempt.cycle)
             result = attempt.cycle.result
             rejected = attempt.cycle.node < 0
             if result is None or not rejected:
@@ -165,24 +167,26 @@ class ExhaustiveCycle(GroupCycle):
                 lost = cleared_by(state, attempt.cycle, self.info.pods)
                 cleared[attempt.cycle.pod] = lost
                 for j in lost:
-                    state.withdraw(j)
+                    state.withdraw_nomination(j)
         newly_evicted = dict.fromkeys(j for j, _ in self.evictions() if not state.terminating[j])
         for j in newly_evicted:
-            state.mark(j)
-        pdb_tracker.charge(j for j in newly_evicted if state.cluster.pods[j].guard is not None)
+            state.mark_terminating(j)
+        pdb_tracker.charge(
+            j for j in newly_evicted if state.cluster.pods[j].min_priority_to_violate_pdb is not None
+        )
         for member_cycle in self.outcomes():
             if member_cycle.outcome == "bound":
-                state.withdraw(member_cycle.pod)
+                state.withdraw_nomination(member_cycle.pod)
                 state.place(member_cycle.pod, member_cycle.node, member_cycle.allocations)
             elif member_cycle.outcome == "nominated":
                 state.nominate(member_cycle.pod, member_cycle.node)
             elif not member_cycle.keeps_nomination:
-                state.withdraw(member_cycle.pod)
+                state.withdraw_nomination(member_cycle.pod)
             if member_cycle.deallocated:
                 state.deallocate(member_cycle.deallocated)
         for displaced in cleared.values():
             for j in displaced:
-                state.withdraw(j)
+                state.withdraw_nomination(j)
         return cleared
 
     # -- the group's entry in a trace --

@@ -4,8 +4,8 @@ If the group fits without all lower-priority units, they are reprieved one at a 
 algorithm for each: first those that would violate a budget, then the others, each by descending importance.
 The rest are victims. The trial's assignment is discarded.
 
-The *group algorithm* tries the group's pods one by one (`attempt`). A *budget* is a PodDisruptionBudget, and
-a *protected* pod may not be evicted at all (`reprieve_order`).
+The *group algorithm* tries the group's pods one by one (`try_placement`). A *budget* is a
+PodDisruptionBudget, and a *protected* pod may not be evicted at all (`reprieve_order`).
 
 Source: kube-scheduler 1.36.2 framework/preemption, schedule_one_podgroup.go; KEP-5710.
 
@@ -19,7 +19,13 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ...cycle.group_victims import VictimUnit
-from ...cycle.preemption import LIMITED, NEVER, NO_EVICTIONS, QUEUED, guarded_by
+from ...cycle.preemption import (
+    EVICTION_LIMIT_MESSAGE,
+    NO_EVICTIONS,
+    POLICY_NEVER_MESSAGE,
+    QUEUEING_SYSTEM_MESSAGE,
+    protected_victims_status,
+)
 from ...cycle.reprieve_order import protected
 from ...definitions import names
 from ...definitions.default_plugins import POST_FILTER
@@ -27,9 +33,9 @@ from ...definitions.status import Code
 from ...rules.groups import Group, group_of
 from ...rules.queue_preemption import preempts_by_priority
 from ..placement import Placement, PodGroupInfo
-from .attempt import attempt, group_fits, is_error_free, with_members_in_flight
+from .attempt import group_fits, is_error_free, try_placement, with_members_in_flight
 from .equivalent_members import EquivalentMembers
-from .messages import NO_VICTIMS, NOT_REGISTERED, NOT_WITH_CONSTRAINTS, unavailable
+from .messages import NO_VICTIMS, NOT_REGISTERED, NOT_WITH_CONSTRAINTS, no_placement_message
 
 if TYPE_CHECKING:
     from ...cycle.pdb_tracker import PdbTracker
@@ -79,7 +85,7 @@ def breaking(units: Sequence[VictimUnit], pdb_tracker: "PdbTracker") -> frozense
 
 def _breaks(pdb_tracker: "PdbTracker", remaining: list[int], j: int) -> bool:
     """Charge pod j to its budgets (`remaining`, modified); return whether one of them is exhausted."""
-    for b in pdb_tracker.charges(j):
+    for b in pdb_tracker.budgets_to_charge(j):
         if remaining[b] <= 0:
             return True
         remaining[b] -= 1
@@ -131,7 +137,7 @@ def find_victims(
     for unit in evictable:
         for j in unit.pods:
             trial.remove(j, devices=False)
-    first = attempt(variant, trial, info, everywhere, pdb_tracker, post_filter=False)
+    first = try_placement(variant, trial, info, everywhere, pdb_tracker, post_filter=False)
     if not first.feasible:
         if first.error:
             return PreemptionResult(Code.ERROR, first.error, tries=1)
@@ -142,15 +148,17 @@ def find_victims(
                     trial.remove(j, devices=False)
         if (
             protected_pods
-            and attempt(variant, trial, info, everywhere, pdb_tracker, post_filter=False).feasible
+            and try_placement(variant, trial, info, everywhere, pdb_tracker, post_filter=False).feasible
         ):
-            return PreemptionResult(Code.UNSCHEDULABLE, guarded_by(cluster, protected_pods).message, tries=2)
-        return PreemptionResult(Code.UNSCHEDULABLE, unavailable(variant, n_placements=1), tries=1)
+            return PreemptionResult(
+                Code.UNSCHEDULABLE, protected_victims_status(cluster, protected_pods).message, tries=2
+            )
+        return PreemptionResult(Code.UNSCHEDULABLE, no_placement_message(variant, n_placements=1), tries=1)
 
     victims = _reprieve_in_order(variant, state, trial, info, evictable, pdb_tracker)
     tries = 1 + len(evictable)  # once without all units, then once for each
     if not pdb_tracker.within_limits(victims):
-        return PreemptionResult(Code.UNSCHEDULABLE, LIMITED, tries)
+        return PreemptionResult(Code.UNSCHEDULABLE, EVICTION_LIMIT_MESSAGE, tries)
     return PreemptionResult(Code.SUCCESS, "", tries, victims)
 
 
@@ -161,9 +169,9 @@ def _why_ineligible(cluster: "Cluster", state: "State", info: PodGroupInfo) -> s
     if info.group.topology_keys:
         return NOT_WITH_CONSTRAINTS
     if any(cluster.pods[i].pod.spec.preemption_policy == "Never" for i in info.pods):
-        return NEVER
+        return POLICY_NEVER_MESSAGE
     if not all(preempts_by_priority(cluster, i) for i in info.pods):
-        return QUEUED
+        return QUEUEING_SYSTEM_MESSAGE
     if cluster.snapshot.limits.evictions == 0 and not state.terminating.any():
         return NO_EVICTIONS
     return ""
@@ -199,4 +207,4 @@ def _reprieve(state: "State", trial: "State", unit: VictimUnit) -> None:
     for j in unit.pods:
         trial.place(j, int(state.node_of[j]))
         if state.terminating[j]:
-            trial.mark(j)
+            trial.mark_terminating(j)

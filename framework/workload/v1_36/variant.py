@@ -67,7 +67,7 @@ class V1_36(WorkloadCycleVariant):
         """Report the number whenever placements are generated, even one for the whole cluster."""
         return self.by_placement
 
-    def ineligible(self, info: PodGroupInfo) -> str:
+    def why_members_cannot_preempt(self, info: PodGroupInfo) -> str:
         """Return why members may not look for victims one by one; empty if they may."""
         if info.group.topology_keys:
             return BY_PLACEMENT

@@ -23,15 +23,15 @@ from ...kubernetes.resource_api import (
 from ..faults import FieldError, FieldErrors, at_most_items, child_path, required_text, unique
 from .metadata import new_node_selector_errors
 from .names import (
-    attribute_name,
-    driver_name,
+    attribute_name_error,
+    driver_name_error,
     format_errors,
-    label_name,
-    label_value,
+    label_name_error,
+    label_value_error,
     list_format_errors,
-    object_name,
-    pool_name,
-    qualified_name,
+    object_name_error,
+    pool_name_error,
+    qualified_name_error,
 )
 
 _MAX_STRING_BYTES = 64
@@ -48,8 +48,8 @@ _MAX_SETS, _MAX_SETS_WITH_DEVICES = 8, 32
 def new_slice_errors(item: ResourceSlice) -> FieldErrors:
     """Validate a new slice."""
     spec = item.spec
-    yield from format_errors(spec.driver, driver_name, "spec.driver")
-    yield from format_errors(spec.pool.name, pool_name, "spec.pool.name")
+    yield from format_errors(spec.driver, driver_name_error, "spec.driver")
+    yield from format_errors(spec.pool.name, pool_name_error, "spec.pool.name")
     yield from _node_selection_errors(spec, "spec")
     if spec.node_selector is not None and len(spec.node_selector.node_selector_terms) != 1:
         yield FieldError("spec.nodeSelector.nodeSelectorTerms", "must have exactly one term")
@@ -62,14 +62,14 @@ def new_slice_errors(item: ResourceSlice) -> FieldErrors:
     maximum = _MAX_SETS_WITH_DEVICES if spec.devices else _MAX_SETS
     yield from at_most_items(len(spec.shared_counters), maximum, "spec.sharedCounters")
     for index, counters in enumerate(spec.shared_counters):
-        yield from format_errors(counters.name, label_name, f"spec.sharedCounters[{index}].name")
+        yield from format_errors(counters.name, label_name_error, f"spec.sharedCounters[{index}].name")
         yield from _counter_errors(counters.counters, f"spec.sharedCounters[{index}].counters")
 
 
 def _node_selection_errors(item: Device | ResourceSliceSpec, path: str) -> FieldErrors:
     if item.node_name is not None:
         yield from required_text(item.node_name, f"{path}.nodeName")
-        yield from format_errors(item.node_name, object_name, f"{path}.nodeName")
+        yield from format_errors(item.node_name, object_name_error, f"{path}.nodeName")
     yield from new_node_selector_errors(item.node_selector, f"{path}.nodeSelector")
     if item.all_nodes is False:
         yield FieldError(f"{path}.allNodes", "must be true if set")
@@ -92,14 +92,14 @@ def _counter_errors(counters: Mapping[str, Counter], path: str) -> FieldErrors:
         yield FieldError(path, "required")
     yield from at_most_items(len(counters), _MAX_COUNTERS, path)
     for name in counters:
-        if problem := label_name(name):
+        if problem := label_name_error(name):
             yield FieldError(path, problem)
 
 
 def _device_errors(device: Device, path: str) -> FieldErrors:
-    yield from format_errors(device.name, label_name, f"{path}.name")
+    yield from format_errors(device.name, label_name_error, f"{path}.name")
     for name, attribute in device.attributes.items():
-        if problem := attribute_name(name):
+        if problem := attribute_name_error(name):
             yield FieldError(f"{path}.attributes", problem)
         where = child_path(f"{path}.attributes", name)
         texts = [("string", attribute.string_value), ("version", attribute.version_value)]
@@ -112,7 +112,7 @@ def _device_errors(device: Device, path: str) -> FieldErrors:
             if getattr(attribute, field) == ():
                 yield FieldError(f"{where}.{field}", "must have a value")
     for name, capacity in device.capacity.items():
-        if problem := attribute_name(name):
+        if problem := attribute_name_error(name):
             yield FieldError(f"{path}.capacity", problem)
         # A policy for an unshared device has no effect, so the scheduler ignores it.
         if device.allow_multiple_allocations and capacity.request_policy is not None:
@@ -123,14 +123,14 @@ def _device_errors(device: Device, path: str) -> FieldErrors:
     yield from at_most_items(len(device.consumes_counters), _MAX_CONSUMED_SETS, f"{path}.consumesCounters")
     for index, consumption in enumerate(device.consumes_counters):
         where = f"{path}.consumesCounters[{index}]"
-        yield from format_errors(consumption.counter_set, label_name, f"{where}.counterSet")
+        yield from format_errors(consumption.counter_set, label_name_error, f"{where}.counterSet")
         yield from _counter_errors(consumption.counters, f"{where}.counters")
     yield from _condition_errors(device, path)
 
 
 def _taint_errors(taint: DeviceTaint, path: str) -> FieldErrors:
-    yield from format_errors(taint.key, qualified_name, f"{path}.key")
-    yield from format_errors(taint.value, label_value, f"{path}.value")
+    yield from format_errors(taint.key, qualified_name_error, f"{path}.key")
+    yield from format_errors(taint.value, label_value_error, f"{path}.value")
 
 
 def _condition_errors(device: Device, path: str) -> FieldErrors:
@@ -139,7 +139,7 @@ def _condition_errors(device: Device, path: str) -> FieldErrors:
         ("bindingFailureConditions", device.binding_failure_conditions),
     ):
         yield from at_most_items(len(conditions), _MAX_CONDITIONS, f"{path}.{name}")
-        yield from list_format_errors(conditions, qualified_name, f"{path}.{name}")
+        yield from list_format_errors(conditions, qualified_name_error, f"{path}.{name}")
         yield from unique(conditions, f"{path}.{name}", "")
     for index, condition in enumerate(device.binding_failure_conditions):
         if condition in device.binding_conditions:
@@ -206,6 +206,6 @@ def new_taint_rule_errors(rule: DeviceTaintRule) -> FieldErrors:
     yield from _taint_errors(rule.spec.taint, "spec.taint")
     selector = rule.spec.device_selector
     if selector is not None:
-        yield from format_errors(selector.driver, driver_name, "spec.deviceSelector.driver")
-        yield from format_errors(selector.pool, pool_name, "spec.deviceSelector.pool")
-        yield from format_errors(selector.device, label_name, "spec.deviceSelector.device")
+        yield from format_errors(selector.driver, driver_name_error, "spec.deviceSelector.driver")
+        yield from format_errors(selector.pool, pool_name_error, "spec.deviceSelector.pool")
+        yield from format_errors(selector.device, label_name_error, "spec.deviceSelector.device")

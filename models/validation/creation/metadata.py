@@ -11,32 +11,32 @@ from ...kubernetes.meta import ObjectMeta, OwnerReference
 from ..faults import FieldError, FieldErrors
 from .names import (
     Rule,
-    annotation_key,
-    driver_name,
+    annotation_key_error,
+    driver_name_error,
     format_errors,
     label_errors,
-    label_value,
+    label_value_error,
     list_format_errors,
-    object_name,
-    qualified_name,
-    short_name,
+    object_name_error,
+    qualified_name_error,
+    short_name_error,
 )
 
 _MAX_ANNOTATION_BYTES = 256 * 1024
 
-# The kinds whose names follow a stricter rule than `object_name`.
+# The kinds whose names follow a stricter rule than `object_name_error`.
 _NAME_RULES: dict[str, Rule] = {
-    "Namespace": short_name,
-    "Service": short_name,
-    "StatefulSet": short_name,
-    "CSIDriver": driver_name,
+    "Namespace": short_name_error,
+    "Service": short_name_error,
+    "StatefulSet": short_name_error,
+    "CSIDriver": driver_name_error,
 }
 
 
 def new_metadata_errors(meta: ObjectMeta, kind: str) -> FieldErrors:
     """Validate a new object's metadata."""
-    yield from format_errors(meta.name, _NAME_RULES.get(kind, object_name), "metadata.name")
-    yield from format_errors(meta.namespace, short_name, "metadata.namespace")
+    yield from format_errors(meta.name, _NAME_RULES.get(kind, object_name_error), "metadata.name")
+    yield from format_errors(meta.namespace, short_name_error, "metadata.namespace")
     yield from map_errors(meta, "metadata")
     yield from _owner_errors(meta.owner_references, "metadata.ownerReferences")
 
@@ -45,7 +45,7 @@ def map_errors(meta: ObjectMeta, path: str) -> FieldErrors:
     """Validate labels and annotations, of an object or of a template of one."""
     yield from label_errors(meta.labels, f"{path}.labels")
     for key in meta.annotations:
-        if problem := annotation_key(key):
+        if problem := annotation_key_error(key):
             yield FieldError(f"{path}.annotations", problem)
     if sum(len(key) + len(value) for key, value in meta.annotations.items()) > _MAX_ANNOTATION_BYTES:
         yield FieldError(f"{path}.annotations", "must have at most 256 KiB")
@@ -68,19 +68,19 @@ def new_selector_errors(selector: LabelSelector | None, path: str) -> FieldError
     yield from label_errors(selector.match_labels, f"{path}.matchLabels")
     for index, item in enumerate(selector.match_expressions):
         where = f"{path}.matchExpressions[{index}]"
-        yield from format_errors(item.key, qualified_name, f"{where}.key")
-        yield from list_format_errors(item.values, label_value, f"{where}.values")
+        yield from format_errors(item.key, qualified_name_error, f"{where}.key")
+        yield from list_format_errors(item.values, label_value_error, f"{where}.values")
 
 
 def new_node_term_errors(term: NodeSelectorTerm, path: str, *, values: bool) -> FieldErrors:
     """Find invalid label keys and node names in a term, and invalid label values if `values` is set."""
     for index, item in enumerate(term.match_expressions):
         where = f"{path}.matchExpressions[{index}]"
-        yield from format_errors(item.key, qualified_name, f"{where}.key")
+        yield from format_errors(item.key, qualified_name_error, f"{where}.key")
         if values:
-            yield from list_format_errors(item.values, label_value, f"{where}.values")
+            yield from list_format_errors(item.values, label_value_error, f"{where}.values")
     for index, item in enumerate(term.match_fields):
-        yield from list_format_errors(item.values, object_name, f"{path}.matchFields[{index}].values")
+        yield from list_format_errors(item.values, object_name_error, f"{path}.matchFields[{index}].values")
 
 
 def new_node_selector_errors(selector: NodeSelector | None, path: str) -> FieldErrors:

@@ -36,7 +36,7 @@ def _got_suffix(text: str) -> str:
 
 
 @lru_cache(maxsize=1 << 16)
-def label_name(text: str) -> str:
+def label_name_error(text: str) -> str:
     """Return why a string is not a DNS label."""
     if len(text) <= _MAX_LABEL and _LABEL.fullmatch(text):
         return ""
@@ -47,7 +47,7 @@ def label_name(text: str) -> str:
 
 
 @lru_cache(maxsize=1 << 16)
-def subdomain(text: str) -> str:
+def subdomain_error(text: str) -> str:
     """Return why a string is not a DNS subdomain: labels of any length, joined by dots."""
     if len(text) <= _MAX_SUBDOMAIN and _SUBDOMAIN.fullmatch(text):
         return ""
@@ -57,19 +57,19 @@ def subdomain(text: str) -> str:
     )
 
 
-def object_name(text: str) -> str:
+def object_name_error(text: str) -> str:
     """Return why a string is not a valid name for most objects: a DNS subdomain, ignoring case."""
     # The lower-case form is tested, but the message quotes the text as it was written.
-    return subdomain(text) if subdomain(text.lower()) else ""
+    return subdomain_error(text) if subdomain_error(text.lower()) else ""
 
 
-def short_name(text: str) -> str:
+def short_name_error(text: str) -> str:
     """Return why a string is not a name without dots: a DNS label, ignoring case."""
-    return label_name(text) if label_name(text.lower()) else ""
+    return label_name_error(text) if label_name_error(text.lower()) else ""
 
 
 @lru_cache(maxsize=1 << 16)
-def driver_name(text: str) -> str:
+def driver_name_error(text: str) -> str:
     """Return why a string is not a driver name: a short subdomain, ignoring case."""
     if len(text) <= _MAX_LABEL and _SUBDOMAIN.fullmatch(text.lower()) and text.isascii():
         return ""
@@ -77,10 +77,10 @@ def driver_name(text: str) -> str:
 
 
 @lru_cache(maxsize=1 << 16)
-def qualified_name(text: str) -> str:
+def qualified_name_error(text: str) -> str:
     """Return why a string is not a key: a name, optionally after a DNS subdomain and a slash."""
     prefix, slash, name = text.rpartition("/")
-    if len(name) <= _MAX_LABEL and _NAME_PART.fullmatch(name) and not (slash and subdomain(prefix)):
+    if len(name) <= _MAX_LABEL and _NAME_PART.fullmatch(name) and not (slash and subdomain_error(prefix)):
         return ""
     return (
         f"must be a name of at most {_MAX_LABEL} letters, digits, '-', '_' and '.', with a letter or digit "
@@ -89,7 +89,7 @@ def qualified_name(text: str) -> str:
 
 
 @lru_cache(maxsize=1 << 16)
-def label_value(text: str) -> str:
+def label_value_error(text: str) -> str:
     """Return why a string is not a label value."""
     if not text or (len(text) <= _MAX_LABEL and _NAME_PART.fullmatch(text)):
         return ""
@@ -99,16 +99,20 @@ def label_value(text: str) -> str:
     )
 
 
-def annotation_key(text: str) -> str:
+def annotation_key_error(text: str) -> str:
     """Return why a string is not an annotation key, ignoring case."""
-    return qualified_name(text.lower())
+    return qualified_name_error(text.lower())
 
 
 @lru_cache(maxsize=1 << 12)
-def attribute_name(text: str) -> str:
+def attribute_name_error(text: str) -> str:
     """Return why a string is not the name of a device attribute or capacity."""
     domain, slash, name = text.rpartition("/")
-    if len(name) <= _MAX_IDENTIFIER and _IDENTIFIER.fullmatch(name) and not (slash and driver_name(domain)):
+    if (
+        len(name) <= _MAX_IDENTIFIER
+        and _IDENTIFIER.fullmatch(name)
+        and not (slash and driver_name_error(domain))
+    ):
         return ""
     return (
         f"must be at most {_MAX_IDENTIFIER} letters, digits and '_' with no leading digit, "
@@ -116,15 +120,15 @@ def attribute_name(text: str) -> str:
     )
 
 
-def full_attribute_name(text: str) -> str:
+def full_attribute_name_error(text: str) -> str:
     """Return why a string is not an attribute name with its domain."""
-    return attribute_name(text) if "/" in text else f"must be <domain>/<name>{_got_suffix(text)}"
+    return attribute_name_error(text) if "/" in text else f"must be <domain>/<name>{_got_suffix(text)}"
 
 
 @lru_cache(maxsize=1 << 12)
-def pool_name(text: str) -> str:
+def pool_name_error(text: str) -> str:
     """Return why a string is not a pool name: DNS subdomains joined by slashes."""
-    if len(text) <= _MAX_SUBDOMAIN and not any(subdomain(part) for part in text.split("/")):
+    if len(text) <= _MAX_SUBDOMAIN and not any(subdomain_error(part) for part in text.split("/")):
         return ""
     return (
         f"must be DNS subdomains joined by slashes, of at most {_MAX_SUBDOMAIN} characters{_got_suffix(text)}"
@@ -132,7 +136,7 @@ def pool_name(text: str) -> str:
 
 
 @lru_cache(maxsize=1 << 12)
-def port_name(text: str) -> str:
+def port_name_error(text: str) -> str:
     """Return why a string is not a container port name."""
     if len(text) <= _MAX_PORT_NAME and _PORT.fullmatch(text):
         return ""
@@ -142,7 +146,7 @@ def port_name(text: str) -> str:
     )
 
 
-def decimal_integer(text: str) -> str:
+def decimal_integer_error(text: str) -> str:
     """Return why a string is not a canonical 64-bit integer: no `+` sign, no leading zeros."""
     if _DECIMAL.fullmatch(text) and len(text) <= _MAX_INT64_LENGTH and -(2**63) <= int(text) < 2**63:
         return ""
@@ -150,7 +154,7 @@ def decimal_integer(text: str) -> str:
 
 
 @lru_cache(maxsize=1 << 12)
-def address(text: str) -> str:
+def address_error(text: str) -> str:
     """Return why a string is not an IP address; legacy leading zeros are accepted."""
     # Here and not at the top: few inputs name an address, and the module takes long to import.
     from ipaddress import IPv6Address
@@ -186,7 +190,7 @@ def list_format_errors(texts: Iterable[str], rule: Rule, path: str) -> FieldErro
 def label_errors(labels: Mapping[str, str], path: str) -> FieldErrors:
     """Validate labels, or a map that selects labels."""
     for key, value in labels.items():
-        if problem := qualified_name(key):
+        if problem := qualified_name_error(key):
             yield FieldError(path, problem)
-        if problem := label_value(value):
+        if problem := label_value_error(value):
             yield FieldError(child_path(path, key), problem)

@@ -7,7 +7,7 @@ import re
 
 from ...kubernetes.node import Node
 from ..faults import FieldError, FieldErrors
-from .names import format_errors, label_value, qualified_name
+from .names import format_errors, label_value_error, qualified_name_error
 
 _FEATURE = re.compile(r"[A-Z][A-Za-z0-9]*(?:/[A-Za-z][A-Za-z0-9]*)*")
 _MAX_FEATURE_LENGTH = 253
@@ -16,8 +16,8 @@ _MAX_FEATURE_LENGTH = 253
 def new_node_errors(node: Node) -> FieldErrors:
     """Validate a new node."""
     for index, taint in enumerate(node.spec.taints):
-        yield from format_errors(taint.key, qualified_name, f"spec.taints[{index}].key")
-        yield from format_errors(taint.value, label_value, f"spec.taints[{index}].value")
+        yield from format_errors(taint.key, qualified_name_error, f"spec.taints[{index}].key")
+        yield from format_errors(taint.value, label_value_error, f"spec.taints[{index}].value")
     features = node.status.declared_features
     for index, name in enumerate(features):
         where = f"status.declaredFeatures[{index}]"

@@ -11,13 +11,13 @@ from ...kubernetes.pod import PodSpec, Toleration, TopologySpreadConstraint
 from ..faults import FieldError, FieldErrors
 from .metadata import new_node_selector_errors, new_node_term_errors, new_selector_errors
 from .names import (
-    decimal_integer,
+    decimal_integer_error,
     format_errors,
     label_errors,
-    label_value,
+    label_value_error,
     list_format_errors,
-    qualified_name,
-    short_name,
+    qualified_name_error,
+    short_name_error,
 )
 
 _REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
@@ -48,10 +48,10 @@ def new_placement_errors(spec: PodSpec, labels: Mapping[str, str] | None, path: 
 def _toleration_errors(tolerations: Sequence[Toleration], path: str) -> FieldErrors:
     for index, item in enumerate(tolerations):
         where = f"{path}[{index}]"
-        yield from format_errors(item.key, qualified_name, f"{where}.key")
+        yield from format_errors(item.key, qualified_name_error, f"{where}.key")
         if item.operator == "Equal":
-            yield from format_errors(item.value, label_value, f"{where}.value")
-        elif item.operator in ("Lt", "Gt") and (problem := decimal_integer(item.value)):
+            yield from format_errors(item.value, label_value_error, f"{where}.value")
+        elif item.operator in ("Lt", "Gt") and (problem := decimal_integer_error(item.value)):
             yield FieldError(f"{where}.value", problem)
 
 
@@ -59,7 +59,7 @@ def _merged_key_errors(
     selector: LabelSelector | None, keys: Sequence[str], labels: Mapping[str, str] | None, path: str
 ) -> FieldErrors:
     """Find keys that are both in a selector and in `matchLabelKeys` (KEP-3243, KEP-3633)."""
-    yield from list_format_errors(keys, qualified_name, path)
+    yield from list_format_errors(keys, qualified_name_error, path)
     if selector is None or not keys:
         return
     selector_keys = [*selector.match_labels, *(item.key for item in selector.match_expressions)]
@@ -109,11 +109,11 @@ def _pod_affinity_errors(
 
 
 def _pod_term_errors(term: PodAffinityTerm, labels: Mapping[str, str] | None, path: str) -> FieldErrors:
-    yield from format_errors(term.topology_key, qualified_name, f"{path}.topologyKey")
-    yield from list_format_errors(term.namespaces, short_name, f"{path}.namespaces")
+    yield from format_errors(term.topology_key, qualified_name_error, f"{path}.topologyKey")
+    yield from list_format_errors(term.namespaces, short_name_error, f"{path}.namespaces")
     yield from new_selector_errors(term.label_selector, f"{path}.labelSelector")
     yield from new_selector_errors(term.namespace_selector, f"{path}.namespaceSelector")
     yield from _merged_key_errors(
         term.label_selector, term.match_label_keys, labels, f"{path}.matchLabelKeys"
     )
-    yield from list_format_errors(term.mismatch_label_keys, qualified_name, f"{path}.mismatchLabelKeys")
+    yield from list_format_errors(term.mismatch_label_keys, qualified_name_error, f"{path}.mismatchLabelKeys")

@@ -13,7 +13,14 @@ from ...kubernetes.volumes import Volume
 from ..faults import FieldError, FieldErrors, in_enum, required_text
 from ..resources import name_errors
 from .metadata import map_errors
-from .names import driver_name, format_errors, label_name, object_name, port_name, qualified_name
+from .names import (
+    driver_name_error,
+    format_errors,
+    label_name_error,
+    object_name_error,
+    port_name_error,
+    qualified_name_error,
+)
 from .placement import new_placement_errors
 from .resources import new_amount_errors, new_pod_level_errors, new_resource_errors
 from .sources import in_tree_errors
@@ -41,8 +48,8 @@ def new_template_errors(
 
 def _spec_errors(spec: PodSpec, labels: Mapping[str, str] | None, path: str) -> FieldErrors:
     yield from in_enum(spec.restart_policy, _RESTART_POLICIES, f"{path}.restartPolicy")
-    yield from format_errors(spec.node_name, object_name, f"{path}.nodeName")
-    yield from format_errors(spec.priority_class_name, object_name, f"{path}.priorityClassName")
+    yield from format_errors(spec.node_name, object_name_error, f"{path}.nodeName")
+    yield from format_errors(spec.priority_class_name, object_name_error, f"{path}.priorityClassName")
     yield from _container_errors(spec, path)
     yield from _host_port_errors(spec, path)
     if spec.overhead:
@@ -53,16 +60,18 @@ def _spec_errors(spec: PodSpec, labels: Mapping[str, str] | None, path: str) -> 
         yield from new_pod_level_errors(spec, path)
     yield from new_placement_errors(spec, labels, path)
     for index, gate in enumerate(spec.scheduling_gates):
-        yield from format_errors(gate.name, qualified_name, f"{path}.schedulingGates[{index}].name")
+        yield from format_errors(gate.name, qualified_name_error, f"{path}.schedulingGates[{index}].name")
     if spec.volumes:
         yield from new_volume_errors(spec.volumes, f"{path}.volumes")
     yield from new_pod_claim_errors(spec.resource_claims, f"{path}.resourceClaims")
     if spec.workload_ref is not None:
-        yield from format_errors(spec.workload_ref.name, object_name, f"{path}.workloadRef.name")
-        yield from format_errors(spec.workload_ref.pod_group, label_name, f"{path}.workloadRef.podGroup")
+        yield from format_errors(spec.workload_ref.name, object_name_error, f"{path}.workloadRef.name")
+        yield from format_errors(
+            spec.workload_ref.pod_group, label_name_error, f"{path}.workloadRef.podGroup"
+        )
     if spec.scheduling_group is not None:
         yield from format_errors(
-            spec.scheduling_group.pod_group_name, object_name, f"{path}.schedulingGroup.podGroupName"
+            spec.scheduling_group.pod_group_name, object_name_error, f"{path}.schedulingGroup.podGroupName"
         )
 
 
@@ -70,11 +79,11 @@ def _container_errors(spec: PodSpec, path: str) -> FieldErrors:
     for part, containers in (("containers", spec.containers), ("initContainers", spec.init_containers)):
         for index, container in enumerate(containers):
             where = f"{path}.{part}[{index}]"
-            yield from format_errors(container.name, label_name, f"{where}.name")
+            yield from format_errors(container.name, label_name_error, f"{where}.name")
             yield from in_enum(container.restart_policy, _RESTART_POLICIES, f"{where}.restartPolicy")
             yield from new_resource_errors(container.resources, f"{where}.resources")
             for number, port in enumerate(container.ports):
-                yield from format_errors(port.name, port_name, f"{where}.ports[{number}].name")
+                yield from format_errors(port.name, port_name_error, f"{where}.ports[{number}].name")
 
 
 def _host_port_errors(spec: PodSpec, path: str) -> FieldErrors:
@@ -116,12 +125,12 @@ def new_pod_claim_errors(claims: Sequence[PodResourceClaim], path: str) -> Field
     """Validate the resource claims of a new pod or pod group."""
     for index, claim in enumerate(claims):
         where = f"{path}[{index}]"
-        yield from format_errors(claim.name, label_name, f"{where}.name")
+        yield from format_errors(claim.name, label_name_error, f"{where}.name")
         for name, value in (
             ("resourceClaimName", claim.resource_claim_name),
             ("resourceClaimTemplateName", claim.resource_claim_template_name),
         ):
-            if value is not None and (problem := object_name(value)):
+            if value is not None and (problem := object_name_error(value)):
                 yield FieldError(f"{where}.{name}", problem)
 
 
@@ -129,11 +138,11 @@ def new_volume_errors(volumes: Sequence[Volume], path: str) -> FieldErrors:
     """Validate a pod's volumes."""
     for index, volume in enumerate(volumes):
         where = f"{path}[{index}]"
-        yield from format_errors(volume.name, label_name, f"{where}.name")
+        yield from format_errors(volume.name, label_name_error, f"{where}.name")
         yield from in_tree_errors(volume, where)
         if volume.csi is not None:
             yield from required_text(volume.csi.driver, f"{where}.csi.driver")
-            yield from format_errors(volume.csi.driver, driver_name, f"{where}.csi.driver")
+            yield from format_errors(volume.csi.driver, driver_name_error, f"{where}.csi.driver")
         template = volume.ephemeral.volume_claim_template if volume.ephemeral is not None else None
         if template is not None:
             yield from new_claim_spec_errors(template.spec, f"{where}.ephemeral.volumeClaimTemplate.spec")

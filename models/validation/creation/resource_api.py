@@ -5,7 +5,7 @@ Source: kubernetes pkg/apis/resource/validation.
 
 from collections.abc import Sequence
 
-from ...kubernetes.requests import extended_resource
+from ...kubernetes.requests import is_extended_resource
 from ...kubernetes.resource_api import (
     DeviceClaim,
     DeviceClass,
@@ -17,29 +17,38 @@ from ...kubernetes.resource_api import (
 )
 from ..faults import FieldError, FieldErrors
 from .metadata import map_errors
-from .names import format_errors, full_attribute_name, label_name, label_value, object_name, qualified_name
-from .resources import resource_name
+from .names import (
+    format_errors,
+    full_attribute_name_error,
+    label_name_error,
+    label_value_error,
+    object_name_error,
+    qualified_name_error,
+)
+from .resources import resource_name_error
 
 
 def _toleration_errors(tolerations: Sequence[DeviceToleration], path: str) -> FieldErrors:
     for index, item in enumerate(tolerations):
-        yield from format_errors(item.key, qualified_name, f"{path}[{index}].key")
-        yield from format_errors(item.value, label_value, f"{path}[{index}].value")
+        yield from format_errors(item.key, qualified_name_error, f"{path}[{index}].key")
+        yield from format_errors(item.value, label_value_error, f"{path}[{index}].value")
 
 
 def _request_errors(request: ExactDeviceRequest | DeviceSubRequest, path: str) -> FieldErrors:
-    yield from format_errors(request.device_class_name, object_name, f"{path}.deviceClassName")
+    yield from format_errors(request.device_class_name, object_name_error, f"{path}.deviceClassName")
     yield from _toleration_errors(request.tolerations, f"{path}.tolerations")
 
 
 def _claim_errors(claim: DeviceClaim, path: str) -> FieldErrors:
     for index, request in enumerate(claim.requests):
         where = f"{path}.requests[{index}]"
-        yield from format_errors(request.name, label_name, f"{where}.name")
+        yield from format_errors(request.name, label_name_error, f"{where}.name")
         if request.exactly is not None:
             yield from _request_errors(request.exactly, f"{where}.exactly")
         for number, alternative in enumerate(request.first_available):
-            yield from format_errors(alternative.name, label_name, f"{where}.firstAvailable[{number}].name")
+            yield from format_errors(
+                alternative.name, label_name_error, f"{where}.firstAvailable[{number}].name"
+            )
             yield from _request_errors(alternative, f"{where}.firstAvailable[{number}]")
     for index, constraint in enumerate(claim.constraints):
         for name, value in (
@@ -48,7 +57,7 @@ def _claim_errors(claim: DeviceClaim, path: str) -> FieldErrors:
         ):
             # If both are set, the API server validates only the first.
             if value is not None:
-                if problem := full_attribute_name(value):
+                if problem := full_attribute_name_error(value):
                     yield FieldError(f"{path}.constraints[{index}].{name}", problem)
                 break
 
@@ -67,7 +76,7 @@ def new_claim_template_errors(template: ResourceClaimTemplate) -> FieldErrors:
 def new_device_class_errors(item: DeviceClass) -> FieldErrors:
     """Validate a new device class."""
     name = item.spec.extended_resource_name
-    if name is not None and (not extended_resource(name) or resource_name(name)):
+    if name is not None and (not is_extended_resource(name) or resource_name_error(name)):
         yield FieldError(
             "spec.extendedResourceName",
             f"must be <domain>/<name> outside kubernetes.io, such as nvidia.com/gpu, not {name!r}",

@@ -11,19 +11,19 @@ from functools import lru_cache
 
 from ...kubernetes.pod import Container, Pod, PodSpec, ResourceRequirements
 from ...kubernetes.quantity import format_quantity, parse_quantity
-from ...kubernetes.requests import aggregate_containers, extended_resource
+from ...kubernetes.requests import aggregate_containers, is_extended_resource
 from ..faults import FieldError, FieldErrors, child_path
-from .names import format_errors, label_name, qualified_name
+from .names import format_errors, label_name_error, qualified_name_error
 
 _HUGE_PAGES = "hugepages-"
 
 
 @lru_cache(maxsize=4096)
-def resource_name(name: str) -> str:
+def resource_name_error(name: str) -> str:
     """Return why a string is not a container resource name."""
-    if extended_resource(name) and (problem := qualified_name(f"requests.{name}")):
+    if is_extended_resource(name) and (problem := qualified_name_error(f"requests.{name}")):
         return problem
-    return qualified_name(name)
+    return qualified_name_error(name)
 
 
 @lru_cache(maxsize=4096)
@@ -39,7 +39,7 @@ def _page_size(name: str) -> Fraction:
 def new_amount_errors(amounts: Mapping[str, Fraction], path: str) -> FieldErrors:
     """Find invalid resource names, and amounts that are not a multiple of the huge page size."""
     for name, quantity in amounts.items():
-        if problem := resource_name(name):
+        if problem := resource_name_error(name):
             yield FieldError(child_path(path, name), problem)
         elif name.startswith(_HUGE_PAGES):
             page_size = _page_size(name)
@@ -117,4 +117,4 @@ def _claim_errors(resources: ResourceRequirements, path: str) -> FieldErrors:
             partly_used.add(claim.name)
         else:
             fully_used.add(claim.name)
-        yield from format_errors(claim.request, label_name, f"{path}[{index}].request")
+        yield from format_errors(claim.request, label_name_error, f"{path}[{index}].request")

@@ -17,7 +17,7 @@ from ...kubernetes.scheduling import (
     Workload,
 )
 from ..faults import FieldError, FieldErrors, required_text
-from .names import format_errors, label_name, object_name, qualified_name, subdomain
+from .names import format_errors, label_name_error, object_name_error, qualified_name_error, subdomain_error
 from .pod import new_pod_claim_errors
 
 
@@ -30,17 +30,17 @@ def new_priority_class_errors(item: PriorityClass) -> FieldErrors:
 def _group_errors(spec: GroupSpec, path: str) -> FieldErrors:
     for index, item in enumerate(spec.scheduling_constraints.topology):
         yield from format_errors(
-            item.key, qualified_name, f"{path}.schedulingConstraints.topology[{index}].key"
+            item.key, qualified_name_error, f"{path}.schedulingConstraints.topology[{index}].key"
         )
     yield from new_pod_claim_errors(spec.resource_claims, f"{path}.resourceClaims")
-    yield from format_errors(spec.priority_class_name, object_name, f"{path}.priorityClassName")
+    yield from format_errors(spec.priority_class_name, object_name_error, f"{path}.priorityClassName")
 
 
 def new_workload_errors(item: Workload) -> FieldErrors:
     """Validate a new workload."""
     controller = item.spec.controller_ref
     if controller is not None:
-        yield from format_errors(controller.api_group, subdomain, "spec.controllerRef.apiGroup")
+        yield from format_errors(controller.api_group, subdomain_error, "spec.controllerRef.apiGroup")
         for name, value in (("kind", controller.kind), ("name", controller.name)):
             yield from required_text(value, f"spec.controllerRef.{name}")
             yield from format_errors(value, _path_segment, f"spec.controllerRef.{name}")
@@ -54,11 +54,11 @@ def _templates_errors(
 ) -> FieldErrors:
     for index, leaf in enumerate(pod_groups):
         where = f"{path}.podGroupTemplates[{index}]"
-        yield from format_errors(leaf.name, label_name, f"{where}.name")
+        yield from format_errors(leaf.name, label_name_error, f"{where}.name")
         yield from _group_errors(leaf, where)
     for index, template in enumerate(composites):
         where = f"{path}.compositePodGroupTemplates[{index}]"
-        yield from format_errors(template.name, label_name, f"{where}.name")
+        yield from format_errors(template.name, label_name_error, f"{where}.name")
         yield from _group_errors(template, where)
         yield from _templates_errors(
             template.pod_group_templates, template.composite_pod_group_templates, where
@@ -74,11 +74,13 @@ def _path_segment(text: str) -> str:
 def _reference_errors(spec: PodGroupSpec) -> FieldErrors:
     if spec.workload_ref is not None:
         yield from format_errors(
-            spec.workload_ref.workload_name, object_name, "spec.workloadRef.workloadName"
+            spec.workload_ref.workload_name, object_name_error, "spec.workloadRef.workloadName"
         )
-        yield from format_errors(spec.workload_ref.template_name, label_name, "spec.workloadRef.templateName")
+        yield from format_errors(
+            spec.workload_ref.template_name, label_name_error, "spec.workloadRef.templateName"
+        )
     parent = spec.parent_composite_pod_group_name
-    yield from format_errors(parent, object_name, "spec.parentCompositePodGroupName")
+    yield from format_errors(parent, object_name_error, "spec.parentCompositePodGroupName")
 
 
 def new_pod_group_errors(item: PodGroup | CompositePodGroup) -> FieldErrors:

@@ -7,7 +7,7 @@ Source: kubernetes pkg/apis/core/validation (ValidateService).
 
 from ...kubernetes.controllers import Service
 from ..faults import FieldErrors, in_enum
-from .names import address, format_errors, label_errors
+from .names import address_error, format_errors, label_errors
 
 
 def new_service_errors(service: Service) -> FieldErrors:
@@ -18,4 +18,4 @@ def new_service_errors(service: Service) -> FieldErrors:
         spec.type or None, ("ClusterIP", "NodePort", "LoadBalancer", "ExternalName"), "spec.type"
     )
     if spec.cluster_ip != "None":
-        yield from format_errors(spec.cluster_ip, address, "spec.clusterIP")
+        yield from format_errors(spec.cluster_ip, address_error, "spec.clusterIP")

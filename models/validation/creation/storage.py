@@ -18,7 +18,13 @@ from ...kubernetes.storage import (
 from ...kubernetes.volumes import PersistentVolumeClaimSpec
 from ..faults import FieldError, FieldErrors, in_enum, required_text, unique
 from .metadata import new_node_selector_errors, new_selector_errors
-from .names import driver_name, format_errors, list_format_errors, object_name, qualified_name
+from .names import (
+    driver_name_error,
+    format_errors,
+    list_format_errors,
+    object_name_error,
+    qualified_name_error,
+)
 from .sources import in_tree_errors
 
 _EXCLUSIVE_MODE = "ReadWriteOncePod"
@@ -32,9 +38,9 @@ def _access_mode_errors(modes: tuple[str, ...], path: str) -> FieldErrors:
 def new_claim_spec_errors(spec: PersistentVolumeClaimSpec, path: str) -> FieldErrors:
     """Validate a new claim's spec."""
     yield from _access_mode_errors(spec.access_modes, f"{path}.accessModes")
-    yield from format_errors(spec.storage_class_name, object_name, f"{path}.storageClassName")
+    yield from format_errors(spec.storage_class_name, object_name_error, f"{path}.storageClassName")
     yield from format_errors(
-        spec.volume_attributes_class_name, object_name, f"{path}.volumeAttributesClassName"
+        spec.volume_attributes_class_name, object_name_error, f"{path}.volumeAttributesClassName"
     )
     request = spec.resources.requests.get("storage")
     if request is not None and request <= 0:
@@ -60,11 +66,11 @@ def new_persistent_volume_errors(volume: PersistentVolume) -> FieldErrors:
             yield FieldError(
                 "spec.capacity.storage", f"must be greater than 0, not {format_quantity(quantity)}"
             )
-    yield from format_errors(spec.storage_class_name, object_name, "spec.storageClassName")
+    yield from format_errors(spec.storage_class_name, object_name_error, "spec.storageClassName")
     if spec.volume_attributes_class_name is not None:
         yield from required_text(spec.volume_attributes_class_name, "spec.volumeAttributesClassName")
         yield from format_errors(
-            spec.volume_attributes_class_name, object_name, "spec.volumeAttributesClassName"
+            spec.volume_attributes_class_name, object_name_error, "spec.volumeAttributesClassName"
         )
         if spec.csi is None:
             yield FieldError("spec.csi", "required with a volumeAttributesClassName")
@@ -78,7 +84,7 @@ def new_persistent_volume_errors(volume: PersistentVolume) -> FieldErrors:
     yield from in_tree_errors(spec, "spec")
     if spec.csi is not None:
         yield from required_text(spec.csi.driver, "spec.csi.driver")
-        yield from format_errors(spec.csi.driver, driver_name, "spec.csi.driver")
+        yield from format_errors(spec.csi.driver, driver_name_error, "spec.csi.driver")
         yield from required_text(spec.csi.volume_handle, "spec.csi.volumeHandle")
     if spec.local is not None and spec.node_affinity is None:
         yield FieldError("spec.nodeAffinity", "required for a local volume")
@@ -88,7 +94,7 @@ def new_persistent_volume_errors(volume: PersistentVolume) -> FieldErrors:
 
 def new_storage_class_errors(item: StorageClass) -> FieldErrors:
     """Validate a new storage class."""
-    yield from format_errors(item.provisioner.lower(), qualified_name, "provisioner")
+    yield from format_errors(item.provisioner.lower(), qualified_name_error, "provisioner")
     seen: list[dict[str, frozenset[str]]] = []
     for index, term in enumerate(item.allowed_topologies):
         where = f"allowedTopologies[{index}].matchLabelExpressions"
@@ -103,7 +109,7 @@ def _topology_errors(term: TopologySelectorTerm, path: str) -> FieldErrors:
     if not term.match_label_expressions:
         yield FieldError(path, "must have at least one entry")
     for index, condition in enumerate(term.match_label_expressions):
-        yield from format_errors(condition.key, qualified_name, f"{path}[{index}].key")
+        yield from format_errors(condition.key, qualified_name_error, f"{path}[{index}].key")
         yield from unique(condition.values, f"{path}[{index}].values", "")
     yield from unique((item.key for item in term.match_label_expressions), path, "key")
 
@@ -112,21 +118,21 @@ def new_csi_node_errors(item: CSINode) -> FieldErrors:
     """Validate a new CSINode."""
     for index, driver in enumerate(item.spec.drivers):
         where = f"spec.drivers[{index}]"
-        yield from format_errors(driver.name, driver_name, f"{where}.name")
-        yield from list_format_errors(driver.topology_keys, qualified_name, f"{where}.topologyKeys")
+        yield from format_errors(driver.name, driver_name_error, f"{where}.name")
+        yield from list_format_errors(driver.topology_keys, qualified_name_error, f"{where}.topologyKeys")
         yield from unique(driver.topology_keys, f"{where}.topologyKeys", "")
 
 
 def new_storage_capacity_errors(item: CSIStorageCapacity) -> FieldErrors:
     """Validate a new CSIStorageCapacity."""
-    yield from format_errors(item.storage_class_name, object_name, "storageClassName")
+    yield from format_errors(item.storage_class_name, object_name_error, "storageClassName")
     yield from new_selector_errors(item.node_topology, "nodeTopology")
 
 
 def new_attachment_errors(item: VolumeAttachment) -> FieldErrors:
     """Validate a new attachment."""
-    yield from format_errors(item.spec.attacher, driver_name, "spec.attacher")
-    yield from format_errors(item.spec.node_name, object_name, "spec.nodeName")
+    yield from format_errors(item.spec.attacher, driver_name_error, "spec.attacher")
+    yield from format_errors(item.spec.node_name, object_name_error, "spec.nodeName")
     sources = (item.spec.source.persistent_volume_name or None, item.spec.source.inline_volume_spec)
     if sum(source is not None for source in sources) != 1:
         yield FieldError("spec.source", "must have exactly one of persistentVolumeName and inlineVolumeSpec")

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from ....models import tiers
 from ....models.inputs.changes import RemoveNode
-from ....models.inputs.purchases import MILLION
+from ....models.inputs.purchases import PRICE_SCALE
 from ....models.lifecycle.daemons import is_daemon
 from ....models.moves import MoveOptions
 from ....models.progress import ignore_progress
@@ -21,13 +21,13 @@ from ....models.results.provision import BoughtNodes, PurchaseTier
 from ....models.results.rebalance import Protected, Unmovable
 from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
-from ...assumptions import of_purchase
-from ...disruption.moves.assumptions import of_moves
+from ...assumptions import purchase_assumptions
+from ...disruption.moves.assumptions import move_assumptions
 from ...disruption.rebalance.decoding import in_batches, outcome_of
-from ...disruption.rebalance.document import rebalancing
+from ...disruption.rebalance.document import replay_to_document
 from ...disruption.rebalance.operator_conditions import operator_conditions
 from ...disruption.rebalance.soft_constraints import with_soft_constraints
-from ...disruption.rebalance.value import free_nodes
+from ...disruption.rebalance.value import freed_nodes
 from ..provision.owned import owned_nodes, remaining_offers
 from ..provision.trial import ProvisioningProblem
 from .round import ConsolidationRequest, PurchaseRound
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from ....models.progress import ProgressListener
     from ....models.snapshot import Snapshot
     from ....solver.plans.objective import TierValue
-    from ..provision.trial import Change
+    from ..provision.trial import ApplyChanges
     from .state import PurchasePlan
 
 # The share of the time limit for adjusting the best plan to the pods' soft constraints.
@@ -51,7 +51,7 @@ _POLISHING_SHARE: Final = 0.05
 def consolidate(
     snapshot: Snapshot,
     catalogue: Catalogue,
-    change: Change,
+    change: ApplyChanges,
     moves: MoveOptions | None = None,
     group_label: str = "",
     options: SolveOptions | None = None,
@@ -89,8 +89,8 @@ def consolidate(
     request = build_request(snapshot, catalogue, change, moves or MoveOptions(), group_label, options, watch)
     state, baseline = search(request, Deadline(start + options.time_limit), begin, watch)
     best = state.best
-    purchase_round = best.round
-    move_round = purchase_round.round
+    purchase_round = best.purchase_round
+    move_round = purchase_round.move_round
     batched = in_batches(purchase_round.problem, best.outcome)
     polishing_deadline = Deadline.after(_POLISHING_SHARE * options.time_limit)
     polished = with_soft_constraints(purchase_round.problem, batched, "none", polishing_deadline)
@@ -116,7 +116,7 @@ def consolidate(
         conditions=conditions,
         instance=snapshot.name,
         status="OPTIMAL" if all(tier.proven for tier in plan.tiers) else "FEASIBLE",
-        price_now=request.current_price / MILLION,
+        price_now=request.current_price / PRICE_SCALE,
         priced=len(request.owned),
         optimal=plan,
         heuristic=_plan_document(request, baseline, None, watch),
@@ -128,8 +128,8 @@ def consolidate(
         protected=tuple(_protected(request, purchase_round, plan)),
         changes=_changes(request, best, plan),
         assumptions=(
-            *of_purchase(snapshot, catalogue, request.owned),
-            *of_moves(snapshot, move_round.moving, admit=True),
+            *purchase_assumptions(snapshot, catalogue, request.owned),
+            *move_assumptions(snapshot, move_round.moving, admit=True),
         ),
         methods=state.statistics(),
         interrupted=state.interrupted or interrupted,
@@ -140,7 +140,7 @@ def consolidate(
 def build_request(
     snapshot: Snapshot,
     catalogue: Catalogue,
-    change: Change,
+    change: ApplyChanges,
     moves: MoveOptions,
     group_label: str,
     options: SolveOptions,
@@ -164,20 +164,20 @@ def _plan_document(
     listener: ProgressListener,
 ) -> ConsolidationPlan:
     """Replay a plan and build its document. `bounds` is by tier name, and None for the baseline."""
-    round_, offers = plan.round, request.provisioning.catalogue.offers
-    cluster = round_.round.cluster
-    reported = rebalancing(round_.round, plan.outcome, (), listener)
+    round_, offers = plan.purchase_round, request.provisioning.catalogue.offers
+    cluster = round_.move_round.cluster
+    reported = replay_to_document(round_.move_round, plan.outcome, (), listener)
     _, end = outcome_of(round_.problem, plan.outcome.moves)
-    is_removed = free_nodes(cluster, round_.round.mobility, end)
-    new_pods = _new_pods_by_node(round_.round.state, end)
+    is_removed = freed_nodes(cluster, round_.move_round.mobility, end)
+    new_pods = _new_pods_by_node(round_.move_round.state, end)
     return ConsolidationPlan(
         bought=tuple(
             BoughtNodes(
                 group=offer.group,
                 zone=offer.zone,
                 count=n,
-                price=offer.price / MILLION,
-                cost=n * offer.price / MILLION,
+                price=offer.price / PRICE_SCALE,
+                cost=n * offer.price / PRICE_SCALE,
                 nodes={
                     name: tuple(cluster.pods[i].key for i in new_pods.get(cluster.node_index[name], ()))
                     for name in names
@@ -191,12 +191,12 @@ def _plan_document(
                 node=name,
                 group=offers[request.owned[name]].group,
                 zone=offers[request.owned[name]].zone,
-                price=request.price_of(name) / MILLION,
+                price=request.price_of(name) / PRICE_SCALE,
             )
             for n, name in enumerate(cluster.node_names)
             if is_removed[n]
         ),
-        price=next(tier.value for tier in plan.value.tiers if tier.name == tiers.PRICE) / MILLION,
+        price=next(tier.value for tier in plan.value.tiers if tier.name == tiers.PRICE) / PRICE_SCALE,
         tiers=tuple(_tier(tier, (bounds or {}).get(tier.name)) for tier in plan.tiers),
         moves=reported.moves,
         bindings=reported.bindings,
@@ -209,7 +209,7 @@ def _protected(
     request: ConsolidationRequest, round_: PurchaseRound, plan: ConsolidationPlan
 ) -> Iterator[Protected]:
     """Return the existing nodes that may not be removed, each with the reason."""
-    reasons = dict(round_.round.protected)
+    reasons = dict(round_.move_round.protected)
     returned = {item.node for item in plan.returned}
     for group, members in request.members(round_.expanded).items():
         remaining = [name for name in members if name not in returned]
@@ -233,7 +233,7 @@ def _new_pods_by_node(before: State, end: State) -> dict[int, list[int]]:
 
 
 def _tier(tier: TierValue, bound: int | None) -> PurchaseTier:
-    unit = MILLION if tier.name == tiers.PRICE else 1
+    unit = PRICE_SCALE if tier.name == tiers.PRICE else 1
     return PurchaseTier(
         name=tier.name,
         sense=tier.sense,
@@ -247,7 +247,7 @@ def _changes(
     request: ConsolidationRequest, best: PurchasePlan, plan: ConsolidationPlan
 ) -> dict[str, object] | None:
     """Return the added and removed nodes as changes to the cluster."""
-    additions = request.provisioning.catalogue.change_set(best.round.counts)
+    additions = request.provisioning.catalogue.change_set(best.purchase_round.counts)
     removed = tuple(RemoveNode(item.node) for item in plan.returned)
     if not additions.changes and not removed:
         return None

@@ -16,8 +16,8 @@ from ....models import tiers
 from ....solver.backends.lexicographic import solve_lexicographic
 from ....solver.model.round_model import RoundModel
 from ...disruption.rebalance.spread_rows import add_final_spread_rows
-from ...packing.priced_model import NODES
-from ..provision.master import purchase_rows, without_daemon_coupling
+from ...packing.priced_model import NEW_NODES_TIER
+from ..provision.master import add_purchase_rows, relax_daemon_pod_rules
 
 if TYPE_CHECKING:
     from ....models.progress import ProgressListener
@@ -43,9 +43,9 @@ class ConsolidationMaster:
 
     def __init__(self, request: ConsolidationRequest, max_nodes: Counts, listener: ProgressListener) -> None:
         self._provisioning = request.provisioning
-        expanded = request.provisioning.stripped(max_nodes)
+        expanded = request.provisioning.expand_with_fitting_daemons(max_nodes)
         movers = {pod.key for pod in expanded.snapshot.pods if pod.spec.node_name}
-        cluster = without_daemon_coupling(expanded, movers)
+        cluster = relax_daemon_pod_rules(expanded, movers)
         round_ = request.round_on(cluster.snapshot, expanded, listener, paid=False)
         index = round_.cluster.node_index
         self._nodes = tuple(tuple(index[name] for name in names) for names in expanded.nodes)
@@ -63,11 +63,11 @@ class ConsolidationMaster:
         goals = [model.goals.get(name) or Goal(name, "max", Terms(), 0, 0) for name in placed]
         for name in (tiers.PRICE, tiers.MOVES):
             goals.append(model.goals.get(name) or Goal(name, "min", Terms(), 0, 0))
-        bought = purchase_rows(model.context, self._nodes, self._provisioning.catalogue, self.excluded)
+        bought = add_purchase_rows(model.context, self._nodes, self._provisioning.catalogue, self.excluded)
         nodes = Terms()
         for terms in bought:
             nodes.extend(terms)
-        goals.append(Goal(NODES, "min", nodes, 0, nodes.high))
+        goals.append(Goal(NEW_NODES_TIER, "min", nodes, 0, nodes.high))
         result = solve_lexicographic(model.context.model, goals, self._provisioning.options, deadline)
         if result.solution is None:
             return result, None

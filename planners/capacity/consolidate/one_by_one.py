@@ -12,10 +12,10 @@ from __future__ import annotations
 from functools import lru_cache
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ....framework.planning.packing import first
+from ....framework.planning.packing import first_node
 from ...disruption.rebalance.decoding import outcome_of
 from ...disruption.rebalance.starts import candidates, try_moving
-from ...disruption.rebalance.value import free_nodes
+from ...disruption.rebalance.value import freed_nodes
 from .round import PurchaseRound
 
 if TYPE_CHECKING:
@@ -43,7 +43,7 @@ class _PartialPlan(NamedTuple):
 
 def _plan_after(purchase: PurchaseRound, moves: list[Move]) -> _PartialPlan:
     _, end = outcome_of(purchase.problem, moves)
-    in_use = ~free_nodes(purchase.round.cluster, purchase.round.mobility, end)
+    in_use = ~freed_nodes(purchase.move_round.cluster, purchase.move_round.mobility, end)
     return _PartialPlan(purchase, moves, end, in_use)
 
 
@@ -53,9 +53,9 @@ def one_by_one(
     """Visit each node once; return the purchase and its moves. Replacements stop at the deadline."""
     catalogue = request.provisioning.catalogue
     # Each replacement changes the numbers of pods and nodes, so they are carried over by name.
-    first_cluster = round_.round.cluster
+    first_cluster = round_.move_round.cluster
     plan = _plan_after(round_, list(round_.greedy))
-    receiving_nodes = {node for _, _, node in round_.named(plan.moves)}
+    receiving_nodes = {node for _, _, node in round_.moves_by_name(plan.moves)}
     round_after = lru_cache(maxsize=_CACHED_ROUNDS)(lambda counts: PurchaseRound(request, counts, listener))
 
     def alternatives(current: _PartialPlan, name: str) -> Iterator[_PartialPlan]:
@@ -68,22 +68,24 @@ def one_by_one(
                 return
             if catalogue.allows(counts_with_offer):
                 larger = round_after(counts_with_offer)
-                yield _plan_after(larger, larger.numbered(current.purchase.named(current.moves)))
+                yield _plan_after(
+                    larger, larger.moves_by_index(current.purchase.moves_by_name(current.moves))
+                )
 
     for number, pods in candidates(round_.problem):
         name = first_cluster.node_names[number]
         if name in receiving_nodes:
             continue
         for purchase, moves, before, in_use in alternatives(plan, name):
-            cluster = purchase.round.cluster
+            cluster = purchase.move_round.cluster
             destinations = in_use.copy()
-            if purchase.round.mobility.at_floor(cluster.node_index[name], destinations):
+            if purchase.move_round.mobility.is_group_at_min_size(cluster.node_index[name], destinations):
                 continue  # its node group is at the minimum size
             destinations[cluster.node_index[name]] = False
             evicted = [cluster.pod_index[first_cluster.pods[i].key] for i in pods]
-            after, steps = try_moving(purchase.problem, before, evicted, destinations, first)
+            after, steps = try_moving(purchase.problem, before, evicted, destinations, first_node)
             if steps is not None:
                 plan = _PartialPlan(purchase, moves + steps, after, destinations)
-                receiving_nodes.update(node for _, _, node in purchase.named(steps))
+                receiving_nodes.update(node for _, _, node in purchase.moves_by_name(steps))
                 break
     return plan.purchase, plan.moves

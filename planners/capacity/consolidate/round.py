@@ -93,7 +93,7 @@ class ConsolidationRequest:
         # An existing node stays if it is protected or has no price. A new one stays if it is paid for.
         stays = [
             paid if name in new_prices else is_protected or name not in self.owned
-            for name, is_protected in zip(names, round_.mobility.kept.tolist(), strict=True)
+            for name, is_protected in zip(names, round_.mobility.has_unmovable_pod.tolist(), strict=True)
         ]
         floors = []  # the nodes of each group with a minimum size, and how many of them may be removed
         for group, members in self.members(expanded).items():
@@ -103,8 +103,8 @@ class ConsolidationRequest:
         mobility = replace(
             round_.mobility,
             prices=np.array(prices, dtype=np.int64),
-            kept=np.array(stays, dtype=np.bool_),
-            floors=tuple(floors),
+            has_unmovable_pod=np.array(stays, dtype=np.bool_),
+            max_emptied_by_group=tuple(floors),
         )
         return replace(round_, mobility=mobility)
 
@@ -118,30 +118,30 @@ class PurchaseRound:
         The new nodes of each offer.
     expanded : ExpandedCluster
         The cluster with those nodes.
-    round : MoveRound
+    move_round : MoveRound
         The rebalancing round on that cluster.
     """
 
     def __init__(self, request: ConsolidationRequest, counts: Counts, listener: ProgressListener) -> None:
         self.counts = counts
-        self.expanded = request.provisioning.stripped(counts)
-        self.round = request.round_on(self.expanded.snapshot, self.expanded, listener, paid=True)
+        self.expanded = request.provisioning.expand_with_fitting_daemons(counts)
+        self.move_round = request.round_on(self.expanded.snapshot, self.expanded, listener, paid=True)
         self._listener = listener
 
     @cached_property
     def problem(self) -> Problem:
         """The round in the form that the encoders and heuristics use."""
-        return build_problem(self.round.cluster, self._listener, self.round.mobility)
+        return build_problem(self.move_round.cluster, self._listener, self.move_round.mobility)
 
     @cached_property
     def greedy(self) -> tuple[Move, ...]:
         """The bindings that kube-scheduler makes for the pending pods."""
-        outcome, _ = greedy_outcome(self.round.input_cluster, listener=self._listener)
+        outcome, _ = greedy_outcome(self.move_round.input_cluster, listener=self._listener)
         return tuple(outcome.moves) if outcome.admissible else ()
 
-    def named(self, moves: Iterable[Move]) -> list[Named]:
+    def moves_by_name(self, moves: Iterable[Move]) -> list[Named]:
         """Return moves with names in place of numbers, which change from one purchase to the next."""
-        cluster = self.round.cluster
+        cluster = self.move_round.cluster
         named_moves: list[Named] = []
         for move in moves:
             match move:
@@ -153,9 +153,9 @@ class PurchaseRound:
                     named_moves.append((Deallocate, claim_keys(cluster)[claim], ""))
         return named_moves
 
-    def numbered(self, moves: Iterable[Named]) -> list[Move]:
-        """Convert the result of `named`, possibly from another purchase, to this round's numbers."""
-        cluster = self.round.cluster
+    def moves_by_index(self, moves: Iterable[Named]) -> list[Move]:
+        """Convert the result of `moves_by_name`, possibly from another purchase, to this round's numbers."""
+        cluster = self.move_round.cluster
         numbered_moves: list[Move] = []
         for kind, key, node in moves:
             if kind is Deallocate:

@@ -26,7 +26,7 @@ from ...disruption.rebalance.relaxation import MoveRelaxation
 from ..joint_search import JointModel
 from ..provision.estimate import Estimator
 from ..provision.order import PurchaseLimits
-from ..provision.sample import sample
+from ..provision.sample import sample_offers
 from .one_by_one import one_by_one
 from .round import PurchaseRound
 from .state import ConsolidationState, PurchasePlan
@@ -59,26 +59,28 @@ def search(
     begin("one node at a time")
     estimate = limits.minimum
     if provisioning.pending and provisioning.catalogue.offers:
-        estimate, _ = Estimator(provisioning, sample(provisioning), limits).order("price")
+        estimate, _ = Estimator(provisioning, sample_offers(provisioning), limits).choose_purchase("price")
     start = monotonic()
     unchanged = PurchasePlan.of(PurchaseRound(request, limits.minimum, listener), ())
     setup = monotonic() - start
     deadline = deadline.reserving(min(_SETUPS_FOR_ANSWER * setup, deadline.remaining / 4))
-    round_ = unchanged.round if estimate == limits.minimum else PurchaseRound(request, estimate, listener)
+    round_ = (
+        unchanged.purchase_round if estimate == limits.minimum else PurchaseRound(request, estimate, listener)
+    )
     baseline_deadline = deadline.fraction(_BASELINE_SHARE).reserving(setup)
     baseline = PurchasePlan.of(*one_by_one(request, round_, listener, baseline_deadline))
     state = ConsolidationState(
-        unchanged.round.problem,
+        unchanged.purchase_round.problem,
         replace(provisioning.options, time_limit=max(deadline.remaining, 1e-6), tiers=None),
         params=DEFAULT,
         progress=None,
         start=monotonic(),
         trial_seconds=setup,
-        begin=begin,
+        announce_step=begin,
         request=request,
         best=min(unchanged, baseline, key=lambda plan: plan.costs),
         listener=listener,
-        starts={plan.round.counts: plan for plan in (unchanged, baseline)},
+        starts={plan.purchase_round.counts: plan for plan in (unchanged, baseline)},
     )
     try:
         schedule(state, methods(state, list(dict.fromkeys([estimate, *state.starts]))))
@@ -111,10 +113,12 @@ class AggregateBounds(Method):
     def _relaxation(self) -> tuple[MoveRelaxation, list[list[int]]]:
         """The relaxation, and each offer's nodes in it. The first of them stands for all further copies."""
         state, provisioning = self.state, self.state.request.provisioning
-        problem, nodes = state.sample
+        problem, nodes = state.problem_with_sample_nodes
         cluster = problem.cluster
         # Only pods with a feasible node can be placed, which tightens the bounds of the placement tiers.
-        provisioning.expect_only(cluster.pods[i].key for c in problem.classes if c.mask.any() for i in c.pods)
+        provisioning.set_placeable_pods(
+            cluster.pods[i].key for c in problem.classes if c.mask.any() for i in c.pods
+        )
         for name in map(tiers.scheduled, provisioning.levels):
             state.add_bound(name, state.trivial_bound(name), ())
         copies = {node: 1 for offer_nodes in nodes for node in offer_nodes}
@@ -133,7 +137,7 @@ class AggregateBounds(Method):
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Bound a tier; return False, since it is bounded only once for the same values above it."""
         state = self.state
-        state.begin("aggregate relaxation bound")
+        state.announce_step("aggregate relaxation bound")
         relaxation, _ = self._relaxation
         name = state.names[tier]
         seconds = max(_RELAXATION_SHARE * state.deadline.remaining, 1.0)
@@ -142,9 +146,9 @@ class AggregateBounds(Method):
             # They are tried after the autoscaler's estimate, which is the first purchase.
             self._purchases[1:1] = [counts for counts in proposals if counts not in self._purchases]
         self._bounded.add(state.costs[:tier])
-        bound = relaxation.solve(name, state.above(tier), state.options, Deadline.after(seconds)).bound
+        bound = relaxation.solve(name, state.values_above(tier), state.options, Deadline.after(seconds)).bound
         if bound is not None:
-            state.add_bound(name, bound, state.above(tier))
+            state.add_bound(name, bound, state.values_above(tier))
         return False
 
     def _propose(self, deadline: Deadline) -> list[Counts]:
@@ -185,7 +189,7 @@ class PurchaseMoves(Method):
     def applies(self, tier: int) -> bool:
         """Whether a purchase is left, and there is time for its round. It works on all tiers at once."""
         state = self.state
-        has_work = bool(self._purchases) or state.best_purchase not in state.solved
+        has_work = bool(self._purchases) or state.best_purchase not in state.solved_purchases
         return has_work and not any(state.gaps()[:tier]) and state.deadline.remaining > state.trial_seconds
 
     def is_urgent(self, tier: int) -> bool:

@@ -18,7 +18,7 @@ from ....solver.plans.outcome import Outcome
 from ...disruption.rebalance.decoding import outcome_of
 from ...disruption.rebalance.search import MoveSearch
 from ...disruption.rebalance.value import value_of
-from ...packing.priced_model import NODES
+from ...packing.priced_model import NEW_NODES_TIER
 from ..joint_search import BuyingState
 from ..provision.daemon_nodes import nodes_for_daemons
 from ..provision.order import PurchaseLimits
@@ -43,7 +43,7 @@ _MIN_PAIRS_PER_NEW_NODE: Final = 100
 class PurchasePlan:
     """The round after a purchase, with a plan of moves and its tiers."""
 
-    round: PurchaseRound
+    purchase_round: PurchaseRound
     outcome: Outcome
     value: ObjectiveVector
 
@@ -51,12 +51,14 @@ class PurchasePlan:
     def of(cls, round_: PurchaseRound, moves: Sequence[Move]) -> PurchasePlan:
         """Evaluate some moves."""
         outcome, end = outcome_of(round_.problem, moves)
-        return cls(round_, outcome, value_of(round_.round.cluster, round_.round.mobility, outcome, end))
+        return cls(
+            round_, outcome, value_of(round_.move_round.cluster, round_.move_round.mobility, outcome, end)
+        )
 
     @property
     def tiers(self) -> tuple[TierValue, ...]:
         """The objective value: the tiers of the moves, then the number of nodes bought."""
-        return (*self.value.tiers, TierValue(NODES, "min", sum(self.round.counts)))
+        return (*self.value.tiers, TierValue(NEW_NODES_TIER, "min", sum(self.purchase_round.counts)))
 
     @property
     def costs(self) -> tuple[int, ...]:
@@ -95,21 +97,21 @@ class ConsolidationState(BuyingState):
     @property
     def best_purchase(self) -> Counts:
         """The purchase of the best plan."""
-        return self.best.round.counts
+        return self.best.purchase_round.counts
 
     @cached_property
-    def sample(self) -> tuple[Problem, list[list[int]]]:
+    def problem_with_sample_nodes(self) -> tuple[Problem, list[list[int]]]:
         """The problem with at least one optional new node of each offer, and those nodes by offer."""
         provisioning = self.request.provisioning
         minimum = PurchaseLimits(provisioning.catalogue, None).minimum
-        expanded = provisioning.stripped(tuple(max(count, 1) for count in minimum))
+        expanded = provisioning.expand_with_fitting_daemons(tuple(max(count, 1) for count in minimum))
         round_ = self.request.round_on(expanded.snapshot, expanded, self.listener, paid=False)
         nodes = [[round_.cluster.node_index[name] for name in names] for names in expanded.nodes]
         return build_problem(round_.cluster, self.listener, round_.mobility), nodes
 
     @cached_property
     def _nodes_for_daemons(self) -> Counts:
-        problem, nodes = self.sample
+        problem, nodes = self.problem_with_sample_nodes
         return nodes_for_daemons(problem, [each[0] for each in nodes], sum(self.request.minimum.values()))
 
     def useful_nodes(self) -> Counts:
@@ -120,7 +122,7 @@ class ConsolidationState(BuyingState):
         """
         provisioning = self.request.provisioning
         catalogue = provisioning.catalogue
-        movable_pods = len(self.best.round.round.mobility.successors)
+        movable_pods = len(self.best.purchase_round.move_round.mobility.replacement_by_pod)
         pods = len(provisioning.pending) + movable_pods
         is_complete = not any(self.gaps()[: len(provisioning.levels)])
         group_limits = {item.name: item.maximum for item in catalogue.limits}
@@ -150,12 +152,14 @@ class ConsolidationState(BuyingState):
 
         A repeated search continues from the purchase's plan, with another seed.
         """
-        if counts in self.solved:
+        if counts in self.solved_purchases:
             return True
-        self.begin(f"moves with {sum(counts)} new nodes")
+        self.announce_step(f"moves with {sum(counts)} new nodes")
         with uninterrupted():
             start = self.starts.get(counts)
-            round_ = PurchaseRound(self.request, counts, self.listener) if start is None else start.round
+            round_ = (
+                PurchaseRound(self.request, counts, self.listener) if start is None else start.purchase_round
+            )
             seed = (self.options.seed + self._searches) % 2**31
             options = replace(self.options, time_limit=max(seconds, 1e-6), prefer="none", seed=seed)
             search = MoveSearch(round_.problem, options, None, self.listener)
@@ -167,11 +171,11 @@ class ConsolidationState(BuyingState):
         incumbent = search.state.incumbent
         plan = PurchasePlan(round_, incumbent.best, incumbent.valuation)
         if plan.costs < self.best.costs:
-            self.credit_plan(improved=True)
+            self.record_improvement(improved=True)
             self.best = plan
             self.starts[counts] = plan
             # The incumbent only tracks the tiers; see `evaluate`.
             self.incumbent.offer(Outcome(), self.evaluate(Outcome()))
         if all(map(search.state.closed, search.state.names)):
-            self.solved.append(counts)
-        return counts in self.solved
+            self.solved_purchases.append(counts)
+        return counts in self.solved_purchases

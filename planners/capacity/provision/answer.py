@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ....models import tiers
-from ....models.inputs.purchases import MILLION
+from ....models.inputs.purchases import PRICE_SCALE
 from ....models.progress import ignore_progress
 from ....models.results.provision import (
     BoughtNodes,
@@ -17,7 +17,7 @@ from ....models.results.provision import (
 )
 from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
-from ...assumptions import about, of_purchase
+from ...assumptions import assumption_about, purchase_assumptions
 from .master import PRICE
 from .owned import owned_nodes, remaining_offers
 from .search import search
@@ -32,13 +32,13 @@ if TYPE_CHECKING:
     from ....models.snapshot import Snapshot
     from ....solver.options import ProgressCallback
     from .search import PurchaseResult
-    from .trial import Change, PurchaseEvaluation
+    from .trial import ApplyChanges, PurchaseEvaluation
 
 
 def provision(
     snapshot: Snapshot,
     catalogue: Catalogue,
-    change: Change,
+    change: ApplyChanges,
     max_price: int | None = None,
     options: SolveOptions | None = None,
     progress: ProgressCallback | None = None,
@@ -101,12 +101,12 @@ def provision(
         )
     return Provision(
         instance=snapshot.name,
-        max_price=None if max_price is None else max_price / MILLION,
+        max_price=None if max_price is None else max_price / PRICE_SCALE,
         status="OPTIMAL" if all(tier.proven for tier in reported) else "FEASIBLE",
         purchase=_purchase(provisioning, best),
         tiers=reported,
         heuristics=heuristics,
-        saved=(min(as_good) - best.price) / MILLION if as_good else None,
+        saved=(min(as_good) - best.price) / PRICE_SCALE if as_good else None,
         waiting=tuple(sorted(pod for pod in (*provisioning.pending, *gated, *unmapped) if pod not in placed)),
         refusals=() if result.interrupted else tuple(offer_rejections(provisioning, best, max_price)),
         daemons=provisioning.expanded(best.counts).daemons,
@@ -118,9 +118,9 @@ def provision(
         methods=result.methods,
         assumptions=(
             "no running pod moves or is preempted",
-            *about("no node is bought for pods with scheduling gates", gated),
-            *about("no node is bought for pods whose scheduler has no profile", unmapped),
-            *of_purchase(snapshot, catalogue, owned),
+            *assumption_about("no node is bought for pods with scheduling gates", gated),
+            *assumption_about("no node is bought for pods whose scheduler has no profile", unmapped),
+            *purchase_assumptions(snapshot, catalogue, owned),
         ),
         interrupted=result.interrupted,
         seconds=round(waited + monotonic() - start, 3),
@@ -141,14 +141,14 @@ def _purchase(provisioning: ProvisioningProblem, trial: PurchaseEvaluation) -> P
                 group=offer.group,
                 zone=offer.zone,
                 count=n,
-                price=offer.price / MILLION,
-                cost=n * offer.price / MILLION,
+                price=offer.price / PRICE_SCALE,
+                cost=n * offer.price / PRICE_SCALE,
                 nodes={name: tuple(sorted(pods_by_node.get(name, ()))) for name in node_names},
             )
             for offer, n, node_names in zip(offers, trial.counts, names, strict=True)
             if n
         ),
-        price=trial.price / MILLION,
+        price=trial.price / PRICE_SCALE,
         nodes=sum(trial.counts),
         scheduled=sum(trial.placed),
     )
@@ -168,7 +168,7 @@ def _tiers(provisioning: ProvisioningProblem, result: PurchaseResult) -> Iterato
         yield PurchaseTier(
             name=name,
             sense="max" if name.startswith("scheduled") else "min",
-            value=value / MILLION if is_price else value,
-            bound=bound / MILLION if is_price and bound is not None else bound,
+            value=value / PRICE_SCALE if is_price else value,
+            bound=bound / PRICE_SCALE if is_price and bound is not None else bound,
             proven=bound == value,
         )

@@ -18,7 +18,7 @@ from ...packing.aggregate.dimensions import capacity_tables
 if TYPE_CHECKING:
     from ....framework.definitions.arrays import Bools, Ints
     from .order import Floats, PurchaseLimits
-    from .sample import Sample
+    from .sample import OfferSample
     from .trial import Counts
 
 # The most classes with which a node is filled. If there are more, evenly spaced ones are used.
@@ -28,7 +28,7 @@ _MAX_CLASSES: Final = 96
 class Covering:
     """Fills new nodes by capacity alone. The caller finds out whether the pods can really go there."""
 
-    def __init__(self, sample: Sample, limits: PurchaseLimits) -> None:
+    def __init__(self, sample: OfferSample, limits: PurchaseLimits) -> None:
         problem = sample.problem
         self._limits = limits
         free, demand = capacity_tables(problem)
@@ -88,7 +88,7 @@ class Covering:
         return contents
 
 
-def _is_colocated(sample: Sample, pod: int) -> bool:
+def _is_colocated(sample: OfferSample, pod: int) -> bool:
     """Whether a pod must share a domain of several nodes with others, so that its nodes should too."""
     cluster = sample.problem.cluster
     group = group_of(cluster, pod)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ....framework.rules.affinity import matches_incoming, required_affinity
+from ....framework.rules.affinity import incoming_term_matches, required_affinity
 from ....framework.rules.spread import count_matcher, group_key, hard_constraints
 from ....models.kubernetes.node import HOSTNAME
 
@@ -45,7 +45,7 @@ def _nodes_for_affinity(problem: Problem, daemons_by_offer: Sequence[list[int]])
     cluster = problem.cluster
     terms = [term for cls in problem.classes for term in required_affinity(cluster, cls.pod)]
     return [
-        int(any(matches_incoming(cluster, term, daemon) for term in terms for daemon in daemons))
+        int(any(incoming_term_matches(cluster, term, daemon) for term in terms for daemon in daemons))
         for daemons in daemons_by_offer
     ]
 
@@ -56,8 +56,8 @@ def _nodes_for_spread(
     """Return the nodes of each offer whose daemons suffice to raise an empty domain to the fullest one."""
     cluster = problem.cluster
     # A count class, or unit, is a set of pods that selectors cannot tell apart.
-    pods_by_unit = np.bincount(cluster.unit_of)
-    units_by_offer = [cluster.unit_of[daemons].tolist() for daemons in daemons_by_offer]
+    pods_by_unit = np.bincount(cluster.count_class_of)
+    units_by_offer = [cluster.count_class_of[daemons].tolist() for daemons in daemons_by_offer]
     # New nodes that host a pod or that a group must have. Their daemons raise the count to be matched.
     other_nodes = sum(len(cls.pods) for cls in problem.classes) + minimum_nodes
     copies = [0] * len(daemons_by_offer)
@@ -67,7 +67,9 @@ def _nodes_for_spread(
             matcher = count_matcher(cluster, constraint)
             if matcher is None:
                 continue
-            counted_daemons = [sum(unit in matcher.by_unit for unit in units) for units in units_by_offer]
+            counted_daemons = [
+                sum(unit in matcher.weight_by_count_class for unit in units) for units in units_by_offer
+            ]
             if not any(counted_daemons):
                 continue
             needed = int(pods_by_unit[matcher.units].sum()) + max(counted_daemons) * other_nodes

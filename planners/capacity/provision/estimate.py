@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from .order import ExpansionOption, PurchaseLimits
-    from .sample import Sample
+    from .sample import OfferSample
     from .trial import Counts, ProvisioningProblem
 
 Expander = Literal["least-waste", "price"]
@@ -37,10 +37,12 @@ OFFERS_PER_STEP: Final = 8
 class Estimator:
     """Computes the purchase that the autoscaler would make, within the user's limits."""
 
-    def __init__(self, provisioning: ProvisioningProblem, sample: Sample, limits: PurchaseLimits) -> None:
+    def __init__(
+        self, provisioning: ProvisioningProblem, sample: OfferSample, limits: PurchaseLimits
+    ) -> None:
         self._provisioning, self._sample, self._limits = provisioning, sample, limits
 
-    def order(self, expander: Expander) -> tuple[Counts, dict[str, str]]:
+    def choose_purchase(self, expander: Expander) -> tuple[Counts, dict[str, str]]:
         """Order nodes until no offer helps; return the purchase, and the node that it meant for each pod."""
         provisioning, counts = self._provisioning, self._limits.minimum
         packer = FirstFitPacker(provisioning, self._sample, self._limits)
@@ -74,7 +76,7 @@ class Estimator:
         problem, pod_keys = sample.problem, {*pods}
         pending = [sum(problem.cluster.pods[i].key in pod_keys for i in cls.pods) for cls in problem.classes]
         pod_limits = np.minimum(sample.pod_limits(sample.nodes), np.array(pending)[:, None])
-        capacity = np.maximum(np.asarray(problem.free_now[:, sample.nodes], dtype=float), 0)
+        capacity = np.maximum(np.asarray(problem.initial_free[:, sample.nodes], dtype=float), 0)
         requests = np.array([cls.request for cls in problem.classes], dtype=float)
         ranked = []
         for k, offer in enumerate(offers):
@@ -84,7 +86,7 @@ class Estimator:
                 continue
             # How many nodes each resource needs, and how many the pod slots need.
             needed = np.divide(demand, capacity[:, k], out=np.zeros(len(capacity)), where=capacity[:, k] > 0)
-            slots = accepted.sum() / max(1, int(problem.slots_now[sample.nodes[k]]))
+            slots = accepted.sum() / max(1, int(problem.initial_slots[sample.nodes[k]]))
             nodes = max(1.0, np.ceil(max(slots, *needed)))
             wasted = 2 - needed[:2].sum() / nodes  # the unused share of CPU plus that of memory
             score = nodes * offer.price / accepted.sum() if expander == "price" else wasted

@@ -53,7 +53,7 @@ class PurchaseSearch(NodeExchange):
         self.kernel = kernel
         self.best = start
         self.costs = supply.costs(start)
-        self._n_levels = len(supply.levels)
+        self._n_levels = len(supply.level_tiers)
         self._all_placed = tuple(-n for n in supply.provisioning.max_placed)  # as costs of the levels
         self._attempt_seconds = _FIRST_ATTEMPT + _ATTEMPT_PER_POD * len(supply.pod_class)
 
@@ -68,7 +68,7 @@ class PurchaseSearch(NodeExchange):
     def restart(self, packing: Packing) -> None:
         """Return to a worse packing, because the filters rejected the best."""
         self.best, self.costs = packing, self._supply.costs(packing)
-        self.distrust_successes()
+        self.count_successes_as_failures()
 
     # -- placing more pods --
 
@@ -85,22 +85,24 @@ class PurchaseSearch(NodeExchange):
         allowed = np.ones(covering.pod_limits.shape, dtype=np.bool_)  # by class and offer
         has_gained = False  # whether more pods were placed since `allowed` was last reset
         has_unblocked = False  # whether nodes were added for blocking and supporting pods since then
-        while (absent := supply.absent(current)).any() and not self._is_too_expensive(current):
+        while (absent := supply.unplaced_by_class(current)).any() and not self._is_too_expensive(current):
             counts = supply.counts(current.offers)
             added = covering.additional_nodes(counts, absent, allowed)
             if not added and has_gained:  # drop the useless nodes, and give every zone another chance
-                current = supply.trimmed(best)
+                current = supply.without_empty_nodes(best)
                 has_gained = has_unblocked = False
                 allowed[:] = True
                 continue
             if not added and not has_unblocked:
                 added = covering.additional_nodes(counts, self._blocking_pods(current, absent))
-                added += self._nodes_for_supporters(supply.changed(current, (), added), absent)
+                added += self._nodes_for_supporters(supply.with_nodes_exchanged(current, (), added), absent)
                 has_unblocked = True
             if not added:
                 break
-            current = self._pack(supply.changed(current, (), added), self._all_placed, self._attempt_seconds)
-            mostly_absent = 2 * supply.absent(current) > absent
+            current = self._pack(
+                supply.with_nodes_exchanged(current, (), added), self._all_placed, self._attempt_seconds
+            )
+            mostly_absent = 2 * supply.unplaced_by_class(current) > absent
             allowed[np.ix_(mostly_absent, np.isin(zones, zones[added]))] = False
             if supply.costs(current)[: self._n_levels] < supply.costs(best)[: self._n_levels]:
                 best = current
@@ -110,7 +112,9 @@ class PurchaseSearch(NodeExchange):
     def _blocking_pods(self, packing: Packing, absent: Ints) -> Ints:
         """Count, by class, some pods that could leave an existing node which an absent pod may use."""
         supply, model = self._supply, self.model
-        usable = np.logical_or.reduce([model.regions[k] for k in np.unique(model.region[absent > 0])])
+        usable = np.logical_or.reduce(
+            [model.node_masks[k] for k in np.unique(model.mask_of_class[absent > 0])]
+        )
         blocking = np.isin(packing.nodes, np.flatnonzero(usable[supply.existing]))
         pods = np.flatnonzero(blocking & self._covering.pod_limits[supply.pod_class].any(axis=1))
         chosen = self.random.permutation(pods)[: _BLOCKING_PER_POD * absent.sum()]
@@ -141,13 +145,13 @@ class PurchaseSearch(NodeExchange):
         zones = self.zones[supply.sample.nodes]
         added: list[int] = []
         for zone in np.unique(zones):
-            counts = supply.counts(supply.changed(packing, (), added).offers)
+            counts = supply.counts(supply.with_nodes_exchanged(packing, (), added).offers)
             added += covering.additional_nodes(counts, pods, (zones == zone)[None, :])
         return added
 
     def _is_too_expensive(self, packing: Packing) -> bool:
         """Whether the best packing places all pods, and costs no more than the used nodes of this one."""
-        price = self._supply.costs(self._supply.trimmed(packing))[self._n_levels]
+        price = self._supply.costs(self._supply.without_empty_nodes(packing))[self._n_levels]
         return self.costs[: self._n_levels] == self._all_placed and price >= self.node_costs[0]
 
     # -- exchanging nodes --
@@ -180,7 +184,7 @@ class PurchaseSearch(NodeExchange):
     def attempt(self, layout: Layout, exchange: Exchange, failures: int, deadline: Deadline) -> bool:
         """Pack the pods after an exchange; keep the result and return True if it is better."""
         seconds = min(self._attempt_seconds * 2**failures, max(deadline.remaining, self._attempt_seconds))
-        hint = self._supply.changed(self.best, *self._in_offers(exchange))
+        hint = self._supply.with_nodes_exchanged(self.best, *self._in_offers(exchange))
         return self._offer_trimmed(self._pack(hint, self.costs[: self._n_levels], seconds))
 
     def _in_offers(self, exchange: Exchange) -> tuple[Ints, Ints]:
@@ -195,7 +199,7 @@ class PurchaseSearch(NodeExchange):
 
         Empty nodes can matter as topology domains, or through their DaemonSet pods.
         """
-        trimmed = self._supply.trimmed(packing)
+        trimmed = self._supply.without_empty_nodes(packing)
         gained = self.offer(packing)
         if len(trimmed.offers) < len(packing.offers):
             gained |= self.offer(self._pack(trimmed, self._supply.costs(packing)[: self._n_levels], 0))
@@ -207,15 +211,19 @@ class PurchaseSearch(NodeExchange):
         if not len(supply.existing) + len(hint.offers):
             return hint
         priced = supply.fixed_model(hint.offers)
-        floors = [priced.cost(name, -cost) for name, cost in zip(supply.levels, goal, strict=True)]
+        floors = [
+            priced.max_cost_of_value(name, -cost) for name, cost in zip(supply.level_tiers, goal, strict=True)
+        ]
         local = LocalSearch(priced.model, self.kernel, int(self.random.integers(2**24)))
         # `given` has the costs above a tier, so its length is the tier's index.
-        local.floor = lambda given: floors[len(given)] if len(given) < len(floors) else _NO_GOAL
+        local.lower_bound = lambda given: floors[len(given)] if len(given) < len(floors) else _NO_GOAL
         deadline = Deadline.after(seconds)
-        local.construct(priced.assignment(hint.nodes, priced.choice.kept, cards=hint.cards), deadline)
+        local.construct(
+            priced.assignment(hint.nodes, priced.choice.always_in_use, cards=hint.cards), deadline
+        )
         for tier, floor in enumerate(floors, start=1):
             if local.best is not None and local.best.costs[tier - 1] > floor and not deadline.expired:
                 local.improve(tier, deadline if tier == len(floors) else deadline.fraction(_LEVEL_SHARE))
         if local.best is None:
-            return supply.empty(supply.counts(hint.offers))
+            return supply.packing_without_pods(supply.counts(hint.offers))
         return supply.from_assignment(priced, local.best.assignment)

@@ -18,8 +18,8 @@ from ....encoders.build import build_problem
 from ....encoders.terms import Goal, Terms
 from ....framework.build import build_cluster
 from ....framework.rules.affinity import (
-    matches_existing,
-    matches_incoming,
+    existing_term_matches,
+    incoming_term_matches,
     required_affinity,
     required_anti_affinity,
 )
@@ -29,7 +29,7 @@ from ....models.kubernetes.node import HOSTNAME
 from ....models.kubernetes.pod import TopologySpreadConstraint
 from ....solver.backends.lexicographic import solve_lexicographic
 from ....solver.model.round_model import RoundModel
-from ...packing.priced_model import NODES
+from ...packing.priced_model import NEW_NODES_TIER
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Sequence
@@ -65,8 +65,8 @@ class PurchaseMaster:
     def __init__(self, provisioning: ProvisioningProblem, max_nodes: Counts, budget: int | None) -> None:
         self._provisioning = provisioning
         self._budget = budget
-        expanded = provisioning.stripped(max_nodes)
-        cluster = without_daemon_coupling(expanded)
+        expanded = provisioning.expand_with_fitting_daemons(max_nodes)
+        cluster = relax_daemon_pod_rules(expanded)
         self._nodes = tuple(tuple(cluster.node_index[name] for name in names) for names in expanded.nodes)
         optional = frozenset(n for nodes in self._nodes for n in nodes)
         self.problem: Problem = replace(build_problem(cluster), optional=optional)
@@ -79,21 +79,21 @@ class PurchaseMaster:
             model.goals.get(tiers.scheduled(level)) or _empty_goal(tiers.scheduled(level))
             for level in self._provisioning.levels
         ]
-        bought = purchase_rows(model.context, self._nodes, self._provisioning.catalogue, self.excluded)
+        bought = add_purchase_rows(model.context, self._nodes, self._provisioning.catalogue, self.excluded)
         price, nodes = Terms(), Terms()
         for terms, offer in zip(bought, self._provisioning.catalogue.offers, strict=True):
             price.extend(terms, offer.price)
             nodes.extend(terms)
         if self._budget is not None:
             model.context.model.add(price.expression() <= self._budget)
-        goals = [*levels, _cost_goal(PRICE, price), _cost_goal(NODES, nodes)]
+        goals = [*levels, _cost_goal(PRICE, price), _cost_goal(NEW_NODES_TIER, nodes)]
         result = solve_lexicographic(model.context.model, goals, self._provisioning.options, deadline)
         if result.solution is None:
             return result, None
         return result, tuple(result.value(_cost_goal("", terms)) for terms in bought)
 
 
-def purchase_rows(
+def add_purchase_rows(
     context: Context, nodes: Sequence[Sequence[int]], catalogue: Catalogue, excluded: Iterable[Counts]
 ) -> list[Terms]:
     """Add the purchase constraints; return the number of nodes bought of each offer.
@@ -144,7 +144,7 @@ def _empty_goal(name: str) -> Goal:
     return Goal(name, "max", Terms(), 0, 0)
 
 
-def without_daemon_coupling(expanded: ExpandedCluster, movers: Container[str] = frozenset()) -> Cluster:
+def relax_daemon_pod_rules(expanded: ExpandedCluster, movers: Container[str] = frozenset()) -> Cluster:
     """Return the cluster, relaxed if the DaemonSet pods of new nodes affect other nodes.
 
     They do so through spread or affinity over multi-node domains, for which the model cannot make them depend
@@ -159,7 +159,7 @@ def without_daemon_coupling(expanded: ExpandedCluster, movers: Container[str] = 
     new = {name for names in expanded.nodes for name in names}
     on_new_nodes = {i for i in cluster.bound if cluster.node_names[cluster.pods[i].initial_node] in new}
     # One pod represents all that selectors cannot tell apart, and one represents each class.
-    daemons = tuple({cluster.pods[i].unit: i for i in on_new_nodes}.values())
+    daemons = tuple({cluster.pods[i].count_class: i for i in on_new_nodes}.values())
     incoming = [*cluster.pending, *(i for i in cluster.bound if cluster.pods[i].key in movers)]
     classes = {cluster.pods[i].cls: i for i in incoming}
     relaxed = {cls for cls, i in classes.items() if _depends_on_daemons(cluster, i, daemons)}
@@ -189,9 +189,9 @@ def _depends_on_daemons(cluster: Cluster, i: int, daemons: Sequence[int]) -> boo
     for daemon in daemons:
         if any(spread_matches(cluster, constraint, i, daemon) for constraint in spread):
             return True
-        if any(matches_incoming(cluster, term, daemon) for term in terms):
+        if any(incoming_term_matches(cluster, term, daemon) for term in terms):
             return True
         for term in required_anti_affinity(cluster, daemon):
-            if term.topology_key != HOSTNAME and matches_existing(cluster, term, i):
+            if term.topology_key != HOSTNAME and existing_term_matches(cluster, term, i):
                 return True
     return False

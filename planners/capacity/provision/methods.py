@@ -1,7 +1,8 @@
 """The methods that take turns in the search for the cheapest new nodes (docs/provision.md).
 
 Each is a `Method` of the solver's scheduler. The tiers are the placed pods of each priority (the *levels*),
-then `PRICE`, then `NODES`. The methods share the list `starts`: purchases that local search has yet to pack.
+then `PRICE`, then `NEW_NODES_TIER`. The methods share the list `starts`: purchases that local search has yet
+to pack.
 
 A `tier` is an index into `state.names`, and the tiers *above* it are the more important ones. A tier is
 *closed* once the best plan attains its bound, and *open* until then; its entry in `state.gaps()` is the
@@ -20,7 +21,7 @@ from ....solver.deadline import Deadline
 from ....solver.kernel import search as search_kernel
 from ....solver.kernel.compiler import load_kernel
 from ....solver.search.scheduler import Method
-from ...packing.priced_model import NODES
+from ...packing.priced_model import NEW_NODES_TIER
 from ...packing.priced_search import PricedSearch
 from .master import PRICE
 from .relaxation import PurchaseRelaxation
@@ -43,7 +44,7 @@ _FIRST_BOUND_SHARE: Final = 0.15
 _MIN_SECONDS: Final = 0.5
 # Shares of the rest of a turn.
 _LEVEL_SHARE: Final = 0.4  # for bounding the placed pods of one priority
-_NODES_SHARE: Final = 0.25  # for bounding `NODES` in the turn of a higher tier
+_NODES_SHARE: Final = 0.25  # for bounding `NEW_NODES_TIER` in the turn of a higher tier
 _PLACING_SHARE: Final = 0.6  # for local search to place more pods, before it lowers the price
 # A model that was built for a price limit is reused while that limit is within this factor of the best price.
 _REUSE_FACTOR: Final = 1.3
@@ -77,11 +78,15 @@ class AggregateBounds(_PurchaseMethod):
     def _needs_price_bound(self, tier: int) -> bool:
         """Whether the best plan may place too few pods, and the price of placing that many has no bound."""
         state = self.state
-        return state.names[tier] == PRICE and not state.is_complete and state.costs[:tier] not in self._priced
+        return (
+            state.names[tier] == PRICE
+            and not state.places_max_pods
+            and state.costs[:tier] not in self._priced
+        )
 
     def applies(self, tier: int) -> bool:
         """Whether the relaxation is unsolved, or the price of an incomplete placement has no bound."""
-        goal = NODES if self.state.names[tier] == NODES else PRICE
+        goal = NEW_NODES_TIER if self.state.names[tier] == NEW_NODES_TIER else PRICE
         return (goal not in self._solved and self._is_first_open(tier)) or self._needs_price_bound(tier)
 
     def is_urgent(self, tier: int) -> bool:
@@ -95,30 +100,30 @@ class AggregateBounds(_PurchaseMethod):
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Bound all tiers, or the price of the best placement."""
         state, seconds = self.state, deadline.remaining
-        state.begin("aggregate relaxation bound")
+        state.announce_step("aggregate relaxation bound")
         relaxation = self._relaxation  # building it does not count against the turn
         deadline = Deadline.after(max(min(seconds, state.deadline.remaining), _MIN_SECONDS))
         if self._turns and self._needs_price_bound(tier):
             self._priced.add(state.costs[:tier])
-            self._solve(PRICE, state.above(tier), deadline)
+            self._solve(PRICE, state.values_above(tier), deadline)
             return True
         # Bound the price of placing all pods, and then the number of nodes at that price.
-        placed = [(name, state.trivial_bound(name)) for name in state.supply.levels]
+        placed = [(name, state.trivial_bound(name)) for name in state.supply.level_tiers]
         price = self._solve(PRICE, placed, deadline)
-        if price.used is None:  # not all pods fit
+        if price.copies_in_use is None:  # not all pods fit
             placed = self._bound_placements(deadline)
             price = self._solve(PRICE, placed, deadline)
-        used = price.used  # the copies of each node in the solution
+        used = price.copies_in_use  # the copies of each node in the solution
         if price.is_exact and price.bound is not None:
-            share = 1.0 if state.names[tier] == NODES else _NODES_SHARE
-            nodes = self._solve(NODES, [*placed, (PRICE, price.bound)], deadline.fraction(share))
-            self._solved |= {PRICE, NODES} if nodes.is_exact else {PRICE}
-            if nodes.is_exact and nodes.used is not None:
-                used = nodes.used
+            share = 1.0 if state.names[tier] == NEW_NODES_TIER else _NODES_SHARE
+            nodes = self._solve(NEW_NODES_TIER, [*placed, (PRICE, price.bound)], deadline.fraction(share))
+            self._solved |= {PRICE, NEW_NODES_TIER} if nodes.is_exact else {PRICE}
+            if nodes.is_exact and nodes.copies_in_use is not None:
+                used = nodes.copies_in_use
         elif price.is_exact:  # infeasible
-            self._solved |= {PRICE, NODES}
+            self._solved |= {PRICE, NEW_NODES_TIER}
         if used is not None and (price.is_exact or not self._turns):
-            self._starts.append(state.supply.empty(relaxation.purchase(used)))
+            self._starts.append(state.supply.packing_without_pods(relaxation.purchase(used)))
         self._turns += 1
         return True
 
@@ -126,7 +131,7 @@ class AggregateBounds(_PurchaseMethod):
         """Bound the placed pods of each priority, given the bounds above it."""
         state = self.state
         bounds: list[tuple[str, int]] = []
-        for tier, name in enumerate(state.supply.levels):
+        for tier, name in enumerate(state.supply.level_tiers):
             bound = state.bound(name, [-value for _, value in bounds])
             if any(state.gaps()[: tier + 1]):
                 optimum = self._solve(name, bounds, deadline.fraction(_LEVEL_SHARE))
@@ -173,7 +178,7 @@ class PurchaseLocalSearch(_PurchaseMethod):
         state, local = self.state, self.state.local
         budget = deadline.remaining  # loading the kernel does not count against the turn
         assert local is not None
-        state.begin("local search")
+        state.announce_step("local search")
         if self._turns or len(state.supply.pod_class) > _FEW_PODS:
             local.kernel = load_kernel(search_kernel, state.deadline) or local.kernel
         self._turns += 1
@@ -182,12 +187,12 @@ class PurchaseLocalSearch(_PurchaseMethod):
             local.start_from(self._starts.pop(), Deadline.after(min(budget, self.first_budget(tier))))
         else:
             deadline = min(Deadline.after(budget), state.deadline)
-            if not state.is_complete:
+            if not state.places_max_pods:
                 local.start_from(local.best, deadline.fraction(_PLACING_SHARE))
-            lower_bounds = state.bound(PRICE, state.costs), state.bound(NODES, state.costs)
+            lower_bounds = state.bound(PRICE, state.costs), state.bound(NEW_NODES_TIER, state.costs)
             if not local.exchange_nodes(lower_bounds, deadline):
                 self._stalled_at = min(local.costs, state.costs)
-        state.credit_plan(local.costs < before)
+        state.record_improvement(local.costs < before)
         return True
 
 
@@ -199,7 +204,7 @@ class BestRound(_PurchaseMethod):
     def applies(self, tier: int) -> bool:
         """Whether the best purchase may hold more pods."""
         state = self.state
-        return tier < len(state.supply.levels) and self._is_first_open(tier) and not state.best.proven
+        return tier < len(state.supply.level_tiers) and self._is_first_open(tier) and not state.best.proven
 
     def first_budget(self, tier: int) -> float:
         """Return the time for a round with a short search."""
@@ -208,7 +213,7 @@ class BestRound(_PurchaseMethod):
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Search the round from the best plan; return whether another turn could help."""
         state = self.state
-        state.flush()
+        state.commit_candidate()
         seconds = min(deadline.remaining, state.deadline.remaining - state.trial_seconds)
         if seconds <= 0:
             return False
@@ -218,7 +223,8 @@ class BestRound(_PurchaseMethod):
 class PricedPurchases(PricedSearch):
     """The node relaxation's view of provisioning: one array model with every node that could be bought.
 
-    For `PRICE` and `NODES`, the model has only as many copies of each offer as the best price could buy.
+    For `PRICE` and `NEW_NODES_TIER`, the model has only as many copies of each offer as the best price could
+    buy.
     """
 
     state: PurchaseState
@@ -229,17 +235,17 @@ class PricedPurchases(PricedSearch):
 
     def _max_price(self, tier: int) -> int | None:
         """Return the price limit of a tier's model, or None. An earlier limit is reused if it is close."""
-        levels = len(self.state.supply.levels)
+        levels = len(self.state.supply.level_tiers)
         if tier < levels:
             return None
         price = self.state.costs[levels]
         earlier_limits = (limit for limit in self._models if limit is not None)
         return next((limit for limit in earlier_limits if price <= limit <= _REUSE_FACTOR * price), price)
 
-    def describes(self, tier: int) -> bool:
-        """Whether the model has few enough nodes. It is used for `NODES` only once the price is proven."""
+    def has_model_for(self, tier: int) -> bool:
+        """Whether the model has few enough nodes. It minimises new nodes only once the price is proven."""
         state = self.state
-        if state.local is None or (state.names[tier] == NODES and any(state.gaps()[:tier])):
+        if state.local is None or (state.names[tier] == NEW_NODES_TIER and any(state.gaps()[:tier])):
             return False
         return 0 < sum(state.nodes_within(self._max_price(tier))) <= _LARGEST_SUPPLY
 
@@ -263,4 +269,4 @@ class PricedPurchases(PricedSearch):
         packing = state.supply.from_assignment(self.model(tier), hint)
         assert state.local is not None
         if state.supply.limits.permit(state.supply.counts(packing.offers)):
-            state.credit_plan(state.local.start_from(packing, deadline))
+            state.record_improvement(state.local.start_from(packing, deadline))

@@ -15,7 +15,7 @@ from ....framework.rules.groups import group_of
 from ....models import tiers
 from ...packing.aggregate.dimensions import capacity_tables
 from ...packing.aggregate.relaxation import AggregateRelaxation
-from ...packing.priced_model import NODES, NodeChoice
+from ...packing.priced_model import NEW_NODES_TIER, OptionalNodes
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping
@@ -68,10 +68,10 @@ class PurchaseRelaxation(AggregateRelaxation):
         max_copies = {node_type.node: node_type.max_nodes for node_type in self._types}
         budget = supply.limits.budget
         nodes = np.array([*sample.existing, *max_copies], dtype=np.int64)
-        choice = NodeChoice(
-            names=[*supply.levels, tiers.PRICE, NODES],
+        choice = OptionalNodes(
+            names=[*supply.level_tiers, tiers.PRICE, NEW_NODES_TIER],
             nodes=nodes,
-            kept=np.isin(nodes, sample.existing),
+            always_in_use=np.isin(nodes, sample.existing),
             prices=supply.node_prices,
             limits=[] if budget is None else [({each.node: each.price for each in self._types}, budget)],
         )

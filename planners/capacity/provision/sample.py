@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Sample:
+class OfferSample:
     """The capacities and pod limits of offered and existing nodes.
 
     Attributes
@@ -40,7 +40,7 @@ class Sample:
 
     problem: Problem
     nodes: Ints
-    twins: Ints
+    node_pairs: Ints
     existing: Ints
 
     def pod_limits(self, nodes: Ints) -> Ints:
@@ -68,13 +68,13 @@ class Sample:
             if max_pods is None:
                 continue
             # The limit applies to classes that have the constraint, match it, and count on all their nodes.
-            for cls in group.counted_carriers:
+            for cls in group.self_matching_carriers:
                 uncounted_nodes = cls.mask & ~group.eligible & (group.domain_of >= 0)
                 if not uncounted_nodes.any():
                     pods[cls.index] = pods[cls.index][:max_pods]
         return pods
 
-    def useful(self, minimum_nodes: int) -> Counts:
+    def max_useful_nodes(self, minimum_nodes: int) -> Counts:
         """Return how many nodes of each offer can host a pod, or help one through their DaemonSet pods.
 
         `minimum_nodes` is the sum of the groups' minimum sizes.
@@ -95,9 +95,9 @@ def _max_new_pods(group: SpreadGroup, is_new: Bools) -> int | None:
     running = group.matching.fixed * ~is_new
     reachable = sum((cls.limit for cls in group.matching.classes), running)
     caps_on_minimum = [reachable[nodes].sum() for nodes in domains if not is_new[nodes].any()]
-    if not caps_on_minimum and not group.counts_from_zero:
+    if not caps_on_minimum and not group.minimum_is_zero:
         return None
-    highest_minimum = 0 if group.counts_from_zero else min(caps_on_minimum)
+    highest_minimum = 0 if group.minimum_is_zero else min(caps_on_minimum)
     ceiling = highest_minimum + group.constraint.max_skew
     max_pods = 0
     for nodes in domains:
@@ -106,11 +106,11 @@ def _max_new_pods(group: SpreadGroup, is_new: Bools) -> int | None:
     return max_pods
 
 
-def sample(provisioning: ProvisioningProblem) -> Sample:
+def sample_offers(provisioning: ProvisioningProblem) -> OfferSample:
     """Build the sample."""
-    expanded = provisioning.stripped((2,) * len(provisioning.catalogue.offers))
+    expanded = provisioning.expand_with_fitting_daemons((2,) * len(provisioning.catalogue.offers))
     cluster = provisioning.cluster_of(expanded)
     problem = build_problem(cluster)
     pairs = np.array([cluster.node_index[n] for names in expanded.nodes for n in names], dtype=np.int64)
     existing = np.setdiff1d(np.arange(cluster.n_nodes), pairs)
-    return Sample(problem, nodes=pairs[::2], twins=pairs[1::2], existing=existing)
+    return OfferSample(problem, nodes=pairs[::2], node_pairs=pairs[1::2], existing=existing)

@@ -19,13 +19,13 @@ from ....solver.kernel import search as search_kernel
 from ....solver.kernel.compiler import load_kernel
 from ....solver.search.params import DEFAULT
 from ....solver.search.scheduler import schedule
-from ...packing.priced_model import NODES
+from ...packing.priced_model import NEW_NODES_TIER
 from ..joint_search import JointModel
 from .estimate import EXPANDERS, Estimator
 from .master import PRICE
 from .methods import AggregateBounds, BestRound, PricedPurchases, PurchaseLocalSearch
 from .order import PurchaseLimits
-from .sample import sample
+from .sample import sample_offers
 from .state import PurchaseState
 from .supply import Supply
 from .unsteered import UnsteeredSearch
@@ -92,13 +92,13 @@ def search(
     limits = PurchaseLimits(provisioning.catalogue, budget)
     if not provisioning.pending or not provisioning.catalogue.offers:
         best = provisioning.evaluate(limits.minimum, max(deadline.remaining, 1e-6))
-        names = [*map(tiers.scheduled, provisioning.levels), PRICE, NODES]
+        names = [*map(tiers.scheduled, provisioning.levels), PRICE, NEW_NODES_TIER]
         bounds = dict(zip(names, (*best.placed, best.price, sum(best.counts)), strict=True))
         return PurchaseResult(best, bounds if best.proven else {})
     begin("one node of each group")
-    supply = Supply(provisioning, sample(provisioning), limits)
+    supply = Supply(provisioning, sample_offers(provisioning), limits)
     pods = supply.sample.problem.cluster.pods
-    provisioning.expect_only(pods[i].key for placeable in supply.sample.placeable for i in placeable)
+    provisioning.set_placeable_pods(pods[i].key for placeable in supply.sample.placeable for i in placeable)
     orders, starts, trial_seconds = _autoscaler_orders(supply, deadline, begin)
     reserve = trial_seconds / 2 + min(_GREEDY_ROUNDS * trial_seconds, _SHARE_OF_GREEDY * deadline.remaining)
     state = PurchaseState(
@@ -110,7 +110,7 @@ def search(
         supply=supply,
         best=min(orders.values(), key=lambda trial: trial.objective),
         trial_seconds=trial_seconds,
-        begin=begin,
+        announce_step=begin,
     )
     unsteered = None
     try:
@@ -132,7 +132,7 @@ def search(
     bounds = {name: state.bound(name) for name in state.names}
     if highest_price := max(offer.price for offer in provisioning.catalogue.offers):
         nodes_for_price = -(-bounds[PRICE] // highest_price)  # rounded up
-        bounds[NODES] = max(bounds[NODES], nodes_for_price)
+        bounds[NEW_NODES_TIER] = max(bounds[NEW_NODES_TIER], nodes_for_price)
     return PurchaseResult(state.best, bounds, orders, unsteered, state.statistics(), state.interrupted)
 
 
@@ -161,7 +161,9 @@ def _autoscaler_orders(
     for expander in EXPANDERS:
         begin(f"autoscaler scale-up ({expander})")
         start = monotonic()
-        counts, placed = Estimator(supply.provisioning, supply.sample, supply.limits).order(expander)
+        counts, placed = Estimator(supply.provisioning, supply.sample, supply.limits).choose_purchase(
+            expander
+        )
         packings.append(supply.packing(counts, placed))
         ordered = monotonic()
         orders[expander] = supply.provisioning.evaluate(counts, seconds=0)
@@ -177,12 +179,12 @@ def _improve(state: PurchaseState, starts: list[Packing]) -> None:
         schedule(state, methods(state, starts))
     except KeyboardInterrupt:
         state.interrupted = True
-    if starts and state.local is not None and not state.is_complete:
+    if starts and state.local is not None and not state.places_max_pods:
         state.local.offer(starts[0])
-    state.flush()
-    if not state.is_complete:
+    state.commit_candidate()
+    if not state.places_max_pods:
         state.top_up(state.best)
-    if not state.is_complete and not state.interrupted:
+    if not state.places_max_pods and not state.interrupted:
         _place_with_supporters(state)
 
 
@@ -195,8 +197,8 @@ def _place_with_supporters(state: PurchaseState) -> None:
     if local is None or state.tally(PurchaseLocalSearch.name).seconds >= _EXTRA_SECONDS:
         return
     supply, cluster = state.supply, state.problem.cluster
-    absent = supply.absent(state.packing())
+    absent = supply.unplaced_by_class(state.packing())
     if any(absent[cls.index] and required_affinity(cluster, cls.pod) for cls in state.problem.classes):
         local.kernel = load_kernel(search_kernel, Deadline.after(_EXTRA_SECONDS)) or local.kernel
         local.start_from(state.packing(), Deadline.after(_EXTRA_SECONDS))
-        state.flush()
+        state.commit_candidate()

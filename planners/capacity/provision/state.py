@@ -5,8 +5,8 @@ of new nodes for each offer. A *trial* is a purchase whose round has been solved
 so the best packing of local search is first only a *candidate*, and is evaluated from time to time.
 
 A *packing* gives each pod a node without replaying the round. An *offer* is a kind of node that can be
-bought, and the *sample* is the cluster with two new nodes of each offer. `update` and `flush` are the hooks
-through which the solver's scheduler has a candidate evaluated.
+bought, and the *sample* is the cluster with two new nodes of each offer. `refresh_costs` and
+`commit_candidate` are the hooks through which the solver's scheduler has a candidate evaluated.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from ....solver.kernel import search as search_kernel
 from ....solver.plans.objective import ObjectiveVector, TierValue
 from ....solver.plans.outcome import Outcome
 from ...packing.exclusion import pod_limits
-from ...packing.priced_model import NODES, has_array_model
+from ...packing.priced_model import NEW_NODES_TIER, has_array_model
 from ..joint_search import BuyingState
 from .covering import Covering
 from .local_search import PurchaseSearch
@@ -47,7 +47,7 @@ _ROUND_SECONDS: Final = 0.3
 
 @dataclass(kw_only=True)
 class PurchaseState(BuyingState):
-    """The best purchase and the bounds. The inherited `problem` is that of the `Sample`.
+    """The best purchase and the bounds. The inherited `problem` is that of the `OfferSample`.
 
     Attributes
     ----------
@@ -74,18 +74,22 @@ class PurchaseState(BuyingState):
     def evaluate(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
         """Return the tiers of the best purchase. Outcomes of the sample mean nothing here."""
         best = self.best
-        placed = (TierValue(name, "max", n) for name, n in zip(self.supply.levels, best.placed, strict=True))
-        costs = TierValue(tiers.PRICE, "min", best.price), TierValue(NODES, "min", sum(best.counts))
+        placed = (
+            TierValue(name, "max", n) for name, n in zip(self.supply.level_tiers, best.placed, strict=True)
+        )
+        costs = TierValue(tiers.PRICE, "min", best.price), TierValue(NEW_NODES_TIER, "min", sum(best.counts))
         return ObjectiveVector((*placed, *costs), {}, within_limits=True)
 
     def trivial_bound(self, name: str) -> int:
         """Return the number of pods that have a feasible node for a placement tier, and 0 for a cost."""
-        return dict(zip(self.supply.levels, self.supply.provisioning.max_placed, strict=True)).get(name, 0)
+        return dict(zip(self.supply.level_tiers, self.supply.provisioning.max_placed, strict=True)).get(
+            name, 0
+        )
 
     @property
-    def is_complete(self) -> bool:
+    def places_max_pods(self) -> bool:
         """Whether the best plan or candidate places as many pods as any purchase."""
-        return not any(self.gaps()[: len(self.supply.levels)])
+        return not any(self.gaps()[: len(self.supply.level_tiers)])
 
     def packing(self) -> Packing:
         """Return the best plan or candidate."""
@@ -97,7 +101,7 @@ class PurchaseState(BuyingState):
     def max_nodes(self) -> Counts:
         """The most nodes of each offer that can help a pod, within stock, group sizes and the price limit."""
         supply, catalogue = self.supply, self.supply.provisioning.catalogue
-        useful = supply.sample.useful(sum(item.minimum for item in catalogue.limits))
+        useful = supply.sample.max_useful_nodes(sum(item.minimum for item in catalogue.limits))
         maxima = []
         groups = {item.name: item for item in catalogue.limits}
         for k, offer in enumerate(catalogue.offers):
@@ -117,7 +121,7 @@ class PurchaseState(BuyingState):
 
     def useful_nodes(self) -> Counts:
         """Return `max_nodes`, limited by the best price once no more pods can be placed."""
-        return self.nodes_within(self.best.price if all(map(self.closed, self.supply.levels)) else None)
+        return self.nodes_within(self.best.price if all(map(self.closed, self.supply.level_tiers)) else None)
 
     def master_size(self, max_nodes: Counts) -> int:
         """Return the pairs of a class and a feasible node in the master problem.
@@ -146,7 +150,7 @@ class PurchaseState(BuyingState):
     def solve_purchase(self, counts: Counts, seconds: float) -> bool:
         """Try a purchase, unless it is too expensive to be better; return whether its plan is proven."""
         too_expensive = (
-            self.is_complete and self.supply.provisioning.catalogue.price(counts) > self.best.price
+            self.places_max_pods and self.supply.provisioning.catalogue.price(counts) > self.best.price
         )
         return not too_expensive and self.try_purchase(counts, None, seconds).proven
 
@@ -154,7 +158,7 @@ class PurchaseState(BuyingState):
         """Keep a purchase with its round, unless it is worse than the best."""
         self.interrupted |= trial.plan.stats.interrupted
         if trial.objective <= self.best.objective:
-            self.credit_plan(trial.objective < self.best.objective)
+            self.record_improvement(trial.objective < self.best.objective)
             self.best = trial
             self.incumbent.offer(Outcome(), self.evaluate(Outcome()))
             if self.local is not None:
@@ -175,19 +179,19 @@ class PurchaseState(BuyingState):
         """Buy nodes for the pods that a plan leaves pending, while the filters accept them on some offer."""
         supply = self.supply
         while trial.placed != supply.provisioning.max_placed and not self.interrupted:
-            absent = supply.absent(supply.packing(trial.counts, trial.plan.placed()))
+            absent = supply.unplaced_by_class(supply.packing(trial.counts, trial.plan.placed()))
             if not self.covering.additional_nodes(trial.counts, absent):
                 return
             allowed = accepting_offers(supply.provisioning, supply.sample, trial)
             if not (added := self.covering.additional_nodes(trial.counts, absent, allowed)):
                 return
             before = trial
-            counts = supply.counts(np.append(supply.empty(trial.counts).offers, added))
+            counts = supply.counts(np.append(supply.packing_without_pods(trial.counts).offers, added))
             trial = self.try_purchase(counts, trial.plan.placed())
             if trial.placed <= before.placed:
                 return
             # Try again without the new nodes that stayed empty.
-            trimmed = supply.trimmed(supply.packing(counts, trial.plan.placed()))
+            trimmed = supply.without_empty_nodes(supply.packing(counts, trial.plan.placed()))
             if len(trimmed.offers) < sum(counts):
                 smaller = self.try_purchase(supply.counts(trimmed.offers), supply.placed(trimmed))
                 trial = smaller if smaller.placed >= trial.placed else trial
@@ -199,17 +203,17 @@ class PurchaseState(BuyingState):
             return None
         return local.best
 
-    def update(self) -> tuple[int, ...]:
+    def refresh_costs(self) -> tuple[int, ...]:
         """Return the costs of the best plan or candidate. A candidate is evaluated now and then."""
         if self.local is not None and self._candidate() is not None:
             self.costs = self.local.costs
             if any(self.gaps()) and monotonic() - self._evaluated_at < self._interval * self.trial_seconds:
                 self.deadline = self._end.reserving(2 * self.trial_seconds)
                 return self.costs
-        self.flush()
+        self.commit_candidate()
         return self.costs
 
-    def flush(self) -> None:
+    def commit_candidate(self) -> None:
         """Solve the candidate's round. If the filters reject pods, local search returns to the best plan."""
         if self.local is not None and (packing := self._candidate()) is not None:
             self._evaluated = packing

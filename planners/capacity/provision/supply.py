@@ -1,7 +1,7 @@
 """Represent purchases and their placements as arrays, for local search and the node relaxation.
 
 The nodes of a purchase are the existing nodes, followed by the new ones. Each new node is a copy of its
-offer's node in the `Sample`. Array shapes use K for offers, P for pending pods, B for new nodes, E for
+offer's node in the `OfferSample`. Array shapes use K for offers, P for pending pods, B for new nodes, E for
 existing nodes and N for the nodes of the sample.
 """
 
@@ -15,7 +15,7 @@ import numpy as np
 
 from ....models import tiers
 from ....solver.arrays.model import OUT, Assignment
-from ...packing.priced_model import NODES, NodeChoice, PricedModel
+from ...packing.priced_model import NEW_NODES_TIER, OptionalNodes, PricedModel
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ....framework.definitions.arrays import Bools, Ints
     from ...packing.priced_model import Limit
     from .order import PurchaseLimits
-    from .sample import Sample
+    from .sample import OfferSample
     from .trial import Counts, ProvisioningProblem
 
 
@@ -55,7 +55,7 @@ class Supply:
         The cluster's nodes in the sample.
     pod_class : int64[P]
         The class of each pending pod. Pods are numbered class by class.
-    levels : list of str
+    level_tiers : list of str
         The tier that counts the placed pods of each priority, highest first.
     prices : int64[K]
         The price of each offer.
@@ -63,7 +63,9 @@ class Supply:
         The offer and the price of each node of the sample; `OUT` and 0 for an existing node.
     """
 
-    def __init__(self, provisioning: ProvisioningProblem, sample: Sample, limits: PurchaseLimits) -> None:
+    def __init__(
+        self, provisioning: ProvisioningProblem, sample: OfferSample, limits: PurchaseLimits
+    ) -> None:
         self.provisioning, self.sample, self.limits = provisioning, sample, limits
         problem = sample.problem
         self.existing = sample.existing
@@ -73,7 +75,7 @@ class Supply:
         self.offer_of[sample.nodes] = np.arange(len(self.prices))
         self.node_prices = np.zeros_like(self.offer_of)
         self.node_prices[sample.nodes] = self.prices
-        self.levels = [tiers.scheduled(level) for level in provisioning.levels]
+        self.level_tiers = [tiers.scheduled(level) for level in provisioning.levels]
         self._keys = [problem.cluster.pods[i].key for cls in problem.classes for i in cls.pods]
         self._level = np.array(
             [provisioning.levels.index(c.priority) for c in problem.classes], dtype=np.int64
@@ -85,10 +87,12 @@ class Supply:
 
     def costs(self, packing: Packing) -> tuple[int, ...]:
         """Return the negated placed pods of each level, the price, and the number of new nodes."""
-        placed = np.bincount(self._level[self.pod_class[packing.nodes != OUT]], minlength=len(self.levels))
+        placed = np.bincount(
+            self._level[self.pod_class[packing.nodes != OUT]], minlength=len(self.level_tiers)
+        )
         return *(-placed).tolist(), int(self.prices[packing.offers].sum()), len(packing.offers)
 
-    def absent(self, packing: Packing) -> Ints:
+    def unplaced_by_class(self, packing: Packing) -> Ints:
         """Count the pods of each class that stay pending, although some purchase may place them."""
         placed = np.bincount(self.pod_class[packing.nodes != OUT], minlength=len(self._level))
         return np.asarray(np.maximum(self._placeable - placed, 0))
@@ -103,12 +107,12 @@ class Supply:
 
     # -- packings --
 
-    def empty(self, counts: Counts) -> Packing:
+    def packing_without_pods(self, counts: Counts) -> Packing:
         """Return a purchase on which no pod is placed."""
         nodes = np.full(len(self._keys), OUT)
-        return Packing(offers_of(counts), nodes, np.zeros_like(nodes))
+        return Packing(offer_of_each_node(counts), nodes, np.zeros_like(nodes))
 
-    def changed(
+    def with_nodes_exchanged(
         self, packing: Packing, closing: Sequence[int] | Ints, opening: Sequence[int] | Ints
     ) -> Packing:
         """Remove the new nodes at the positions `closing`, and add a node of each offer in `opening`.
@@ -122,7 +126,7 @@ class Supply:
         offers = np.append(packing.offers[retained[len(self.existing) :]], np.array(opening, dtype=np.int64))
         return Packing(offers, nodes, packing.cards * (nodes != OUT))
 
-    def trimmed(self, packing: Packing) -> Packing:
+    def without_empty_nodes(self, packing: Packing) -> Packing:
         """Remove the empty new nodes, as far as the groups' minimum sizes allow."""
         first = len(self.existing)
         counts = list(self.counts(packing.offers))
@@ -135,11 +139,11 @@ class Supply:
                 closing.append(node)
             else:
                 counts[packing.offers[node]] += 1
-        return self.changed(packing, closing, ())
+        return self.with_nodes_exchanged(packing, closing, ())
 
     def packing(self, counts: Counts, placed: Mapping[str, str]) -> Packing:
         """Return the packing of a plan, given the node names of its pods."""
-        offers = offers_of(counts)
+        offers = offer_of_each_node(counts)
         position = {name: k for k, name in enumerate(self._names(offers))}
         nodes = np.array([position.get(placed.get(key, ""), OUT) for key in self._keys], dtype=np.int64)
         return Packing(offers, nodes, np.zeros_like(nodes))
@@ -161,12 +165,14 @@ class Supply:
 
     def fixed_model(self, offers: Ints) -> PricedModel:
         """Return the model of the round after one purchase, in which all nodes are in use."""
-        return self._model(self.levels, offers, is_fixed=True, limits=())
+        return self._model(self.level_tiers, offers, is_fixed=True, limits=())
 
     def choice_model(self, max_nodes: Counts) -> PricedModel:
         """Return the model of all purchases with at most so many nodes of each offer."""
-        names = [*self.levels, tiers.PRICE, NODES]
-        return self._model(names, offers_of(max_nodes), is_fixed=False, limits=list(self._limit_rows()))
+        names = [*self.level_tiers, tiers.PRICE, NEW_NODES_TIER]
+        return self._model(
+            names, offer_of_each_node(max_nodes), is_fixed=False, limits=list(self._limit_rows())
+        )
 
     def _model(
         self, names: Sequence[str], offers: Ints, *, is_fixed: bool, limits: Sequence[Limit]
@@ -174,9 +180,9 @@ class Supply:
         sample, nodes = self.sample, self.sample_nodes(offers)
         # Whether each node is in use in every plan.
         kept = (np.arange(len(nodes)) < len(self.existing)) | is_fixed
-        twins = dict(zip(sample.nodes.tolist(), sample.twins.tolist(), strict=True))
-        choice = NodeChoice(
-            names=names, nodes=nodes, kept=kept, prices=self.node_prices, twins=twins, limits=limits
+        twins = dict(zip(sample.nodes.tolist(), sample.node_pairs.tolist(), strict=True))
+        choice = OptionalNodes(
+            names=names, nodes=nodes, always_in_use=kept, prices=self.node_prices, twins=twins, limits=limits
         )
         return PricedModel(sample.problem, choice)
 
@@ -209,9 +215,9 @@ class Supply:
         first, count = len(self.existing), len(self._keys)
         offers = self.offer_of[model.choice.nodes[first:]]
         packing = Packing(offers, assignment.nodes[:count], assignment.cards[:count])
-        return self.changed(packing, np.flatnonzero(~model.in_use(assignment)[first:]), ())
+        return self.with_nodes_exchanged(packing, np.flatnonzero(~model.in_use(assignment)[first:]), ())
 
 
-def offers_of(counts: Counts) -> Ints:
+def offer_of_each_node(counts: Counts) -> Ints:
     """Return the offer of each node of a purchase."""
     return np.repeat(np.arange(len(counts)), counts).astype(np.int64)

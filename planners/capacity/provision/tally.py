@@ -1,7 +1,7 @@
 """First-fit decreasing for the autoscaler's estimator (`estimate`).
 
 Running kube-scheduler's filters would need a new cluster for each added node. This packer uses the nodes of
-the `Sample` instead, which has nodes of each offer that stand for any number of copies. It keeps its own
+the `OfferSample` instead, which has nodes of each offer that stand for any number of copies. It keeps its own
 counts of pods by topology domain. In this module, `c` is a class of equivalent pending pods, `i` is a pod,
 `n` is a node of the sample, and a *carrier* is a pod that has a constraint in its spec.
 
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
     from ....framework.definitions.arrays import Ints
     from .order import Placed, PurchaseLimits
-    from .sample import Sample
+    from .sample import OfferSample
     from .trial import Counts, ProvisioningProblem
 
 Node = tuple[int, int]
@@ -76,7 +76,9 @@ class _SkewLimit(NamedTuple):
 class FirstFitPacker:
     """Fills the nodes of one growing purchase. Each call of `place_on_nodes` continues from the last."""
 
-    def __init__(self, provisioning: ProvisioningProblem, sample: Sample, limits: PurchaseLimits) -> None:
+    def __init__(
+        self, provisioning: ProvisioningProblem, sample: OfferSample, limits: PurchaseLimits
+    ) -> None:
         self._provisioning = provisioning
         self._sample = sample
         self._limits = limits
@@ -112,21 +114,22 @@ class FirstFitPacker:
                 self._counted[cls.index].append(counter)
             for cls in group.carriers:
                 self._allowed[cls.index] &= group.domain_of >= 0
-                counts_itself = cls.index in group.counting
+                counts_itself = cls.index in group.self_matching_indices
                 skew = rule.max_skew - 1 if counts_itself else rule.max_skew
                 self._skew_limits[cls.index].append(_SkewLimit(counter, skew, rule.min_domains))
 
     def _add_conflicts(self) -> None:
         """Add the counters of required anti-affinity and host ports."""
         problem, cluster = self._sample.problem, self._sample.problem.cluster
-        # The masks of `conflicts` are by count class (`unit_of`): pods that selectors cannot tell apart.
-        count_classes = cluster.unit_of[[c.pod for c in problem.classes]]
+        # The masks of `conflicts` are by count class (`count_class_of`): pods that selectors cannot tell
+        # apart.
+        count_classes = cluster.count_class_of[[c.pod for c in problem.classes]]
         running = np.array(problem.fixed_pods, dtype=int)
         for key, ids, carriers, matching in conflicts(problem):
             # A conflict works both ways: each side avoids the domains that hold a pod of the other.
             for counted, avoiding in ((carriers, matching), (matching, carriers)):
                 if avoiding[count_classes].any():
-                    nodes = problem.state.node_of[running[counted[cluster.unit_of[running]]]]
+                    nodes = problem.state.node_of[running[counted[cluster.count_class_of[running]]]]
                     on_node = np.bincount(nodes, minlength=len(ids))
                     counter = _Counter(ids.tolist(), on_node.tolist(), per_node=key == HOSTNAME)
                     for c in np.flatnonzero(counted[count_classes]).tolist():
@@ -137,7 +140,7 @@ class FirstFitPacker:
     def _add_affinities(self) -> None:
         """Add the counters of required pod affinity."""
         problem, cluster = self._sample.problem, self._sample.problem.cluster
-        for cls in problem.asking(names.INTER_POD_AFFINITY, problem.classes):
+        for cls in problem.classes_filtered_by(names.INTER_POD_AFFINITY, problem.classes):
             if terms := required_affinity(cluster, cls.pod):
                 matched = problem.select(partial(matches_all, cluster, terms), among=terms[0].selector)
                 counters = []

@@ -21,9 +21,9 @@ from ....models.lifecycle.daemons import is_daemon, is_mirror, target_node
 from ....models.lifecycle.owners import owner_key
 from ....models.progress import ignore_progress
 from ....solver.api import solve_both, solve_greedy_round
-from ....solver.ordering.decoding import complete, salvage
-from ....solver.ordering.deferring import attempt
-from ...comparison.what_if import settled
+from ....solver.ordering.decoding import apply_and_fill, salvage
+from ....solver.ordering.deferring import apply_with_retries
+from ...comparison.what_if import with_daemons_and_budgets
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from ....solver.options import ProgressCallback, SolveOptions
     from ....solver.plans.outcome import Outcome
 
-Change = Callable[["Snapshot", "ChangeSet"], "ChangedCluster"]
+ApplyChanges = Callable[["Snapshot", "ChangeSet"], "ChangedCluster"]
 
 Counts = tuple[int, ...]
 """How many nodes are bought of each offer."""
@@ -69,7 +69,7 @@ class PurchaseEvaluation:
     greedy_placed: Counts
 
     @property
-    def unsteered(self) -> PurchaseEvaluation:
+    def with_greedy_plan(self) -> PurchaseEvaluation:
         """The same purchase, with kube-scheduler's plan."""
         return replace(self, plan=self.greedy, placed=self.greedy_placed, proven=False)
 
@@ -129,7 +129,7 @@ class ProvisioningProblem:
         snapshot: Snapshot,
         catalogue: Catalogue,
         options: SolveOptions,
-        change: Change,
+        change: ApplyChanges,
         progress: ProgressCallback | None = None,
         listener: ProgressListener = ignore_progress,
         *,
@@ -182,7 +182,7 @@ class ProvisioningProblem:
         """An upper bound on the placed pods of each level."""
         return self._by_level(self.pending)
 
-    def expect_only(self, pods: Iterable[str]) -> None:
+    def set_placeable_pods(self, pods: Iterable[str]) -> None:
         """Lower `max_placed` to these pods, because no node and no offer can take the others."""
         self.max_placed = self._by_level(pods)
 
@@ -196,7 +196,7 @@ class ProvisioningProblem:
             return ExpandedCluster(self.snapshot, ((),) * len(counts), ())
         if counts not in self._expanded:
             changed = self._change(self.snapshot, self.catalogue.change_set(counts))
-            snapshot, daemons = settled(self.snapshot, changed)
+            snapshot, daemons = with_daemons_and_budgets(self.snapshot, changed)
             self._expanded[counts] = ExpandedCluster(snapshot, _by_offer(changed, counts), daemons)
         return self._expanded[counts]
 
@@ -209,7 +209,7 @@ class ProvisioningProblem:
         """Return the names of the new nodes of each offer, without placing their DaemonSet pods."""
         return _by_offer(self._change(self.snapshot, self.catalogue.change_set(counts)), counts)
 
-    def stripped(self, counts: Counts) -> ExpandedCluster:
+    def expand_with_fitting_daemons(self, counts: Counts) -> ExpandedCluster:
         """Return the cluster with a purchase, omitting DaemonSet pods that do not fit on the new nodes.
 
         They would need evictions, so no plan of these rounds places them.
@@ -266,13 +266,13 @@ class ProvisioningProblem:
 
 def _admissible_part(cluster: Cluster, nodes: Mapping[str, str]) -> Outcome:
     """Bind pods to the given nodes as far as the filters and their groups allow."""
-    attempted = attempt(
+    attempted = apply_with_retries(
         cluster, [Bind(cluster.pod_index[pod], cluster.node_index[n]) for pod, n in nodes.items()]
     )
     if (outcome := attempted.outcome()) is not None:
         return outcome
     problem = build_problem(cluster)
-    return complete(problem, salvage(problem, attempted.moves, {}), {}).outcome
+    return apply_and_fill(problem, salvage(problem, attempted.moves, {}), {}).outcome
 
 
 def _by_offer(changed: ChangedCluster, counts: Counts) -> tuple[tuple[str, ...], ...]:

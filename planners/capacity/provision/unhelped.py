@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ....framework.definitions.arrays import Bools
-    from .sample import Sample
+    from .sample import OfferSample
     from .trial import Counts, ProvisioningProblem, PurchaseEvaluation
 
 
@@ -49,7 +49,9 @@ def offer_rejections(
             yield OfferRefusal(pods=keys, offers=tuple(names), reason=reason)
 
 
-def accepting_offers(provisioning: ProvisioningProblem, sample: Sample, trial: PurchaseEvaluation) -> Bools:
+def accepting_offers(
+    provisioning: ProvisioningProblem, sample: OfferSample, trial: PurchaseEvaluation
+) -> Bools:
     """Return whether one more node would accept a pod that stays pending, by class and offer."""
     cluster, classes = sample.problem.cluster, sample.problem.classes
     class_of = {cluster.pods[i].key: cls.index for cls in classes for i in cls.pods}
@@ -65,7 +67,7 @@ def _rejections(provisioning: ProvisioningProblem, trial: PurchaseEvaluation) ->
     placed = trial.plan.placed()
     if provisioning.pending.keys() <= placed.keys():
         return
-    expanded = provisioning.stripped(tuple(n + 1 for n in trial.counts))
+    expanded = provisioning.expand_with_fitting_daemons(tuple(n + 1 for n in trial.counts))
     pods = (
         with_spec(pod, node_name=placed[pod.key]) if pod.key in placed else pod
         for pod in expanded.snapshot.pods

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ....solver.deadline import monotonic
-from .supply import offers_of
+from .supply import offer_of_each_node
 
 if TYPE_CHECKING:
     from ....solver.deadline import Deadline
@@ -63,12 +63,12 @@ class UnsteeredSearch:
         trial = self._supply.provisioning.evaluate(counts, seconds=0)
         self._seconds = max(self._seconds, monotonic() - start)
         self._trials += 1
-        return trial.unsteered
+        return trial.with_greedy_plan
 
     def _cheapest(self) -> PurchaseEvaluation | None:
         """Return the cheapest purchase so far on which greedy places enough pods, if there is one."""
         trials = self._supply.provisioning.evaluations.values()
-        sufficient = (trial.unsteered for trial in trials if trial.greedy_placed >= self._best.placed)
+        sufficient = (trial.with_greedy_plan for trial in trials if trial.greedy_placed >= self._best.placed)
         return min(sufficient, key=lambda trial: (trial.price, sum(trial.counts)), default=None)
 
     def _has_time(self) -> bool:
@@ -80,14 +80,14 @@ class UnsteeredSearch:
         Greedy gives new nodes to other pods too, so each step buys for a growing multiple of the absent pods.
         """
         supply = self._supply
-        trial = self._best.unsteered
+        trial = self._best.with_greedy_plan
         idle = 0  # steps in a row that placed no further pod
         factor = 1
         allowed = np.ones(self._covering.pod_limits.shape, dtype=np.bool_)
         while idle < _PATIENCE and self._has_time():
             if (cheapest := self._cheapest()) is not None and cheapest.price <= trial.price:
                 return
-            absent = supply.absent(supply.packing(trial.counts, trial.plan.placed()))
+            absent = supply.unplaced_by_class(supply.packing(trial.counts, trial.plan.placed()))
             hurried = self._deadline.remaining < _MANY_TRIALS * self._seconds
             factor *= 4 if hurried else 2
             max_factor = 1 + len(supply.pod_class) // max(absent.sum(), 1)  # enough for all pending pods
@@ -98,7 +98,7 @@ class UnsteeredSearch:
             if not added:
                 return
             before = trial
-            trial = self._greedy(supply.counts(np.append(offers_of(trial.counts), added)))
+            trial = self._greedy(supply.counts(np.append(offer_of_each_node(trial.counts), added)))
             idle = 0 if trial.placed > before.placed else idle + 1
             allowed[:, added] = idle == 0  # the next step avoids offers that did not help
 
@@ -111,7 +111,7 @@ class UnsteeredSearch:
         for _ in range(_DOUBLINGS):
             if self._cheapest() is not None or not self._has_time():
                 return
-            for offer in offers_of(counts).tolist():
+            for offer in offer_of_each_node(counts).tolist():
                 counts = self._supply.limits.with_one_node([offer], counts)
             self._greedy(counts)
 

@@ -17,7 +17,7 @@ from ....framework.definitions import names
 from ....framework.dra.capacity import capacities
 from ....framework.state.state import State
 from ....framework.volumes.claims import ANY_NODE, claims_of
-from ....framework.volumes.provisioning import provisioning
+from ....framework.volumes.provisioning import provisioning_verdicts
 from ....framework.volumes.unbound_volumes import unbound_volumes_of
 from ..dimensions import Dimension, device_selections, dimensions
 
@@ -63,8 +63,9 @@ def _local_volumes(cluster: Cluster) -> Iterator[Dimension]:
         if claims is not None and profile.binds_volumes and profile.filters(names.VOLUME_BINDING):
             for claim in {claim.key: claim for claim in claims.unbound}.values():
                 is_open = claim.selected == ANY_NODE and claim.reserved is None and not claim.shared
-                # `provisioning` gives each node's reason against dynamic provisioning, or 0 if there is none.
-                if is_open and provisioning(cluster, claim.requirements).all():
+                # `provisioning_verdicts` gives each node's reason against dynamic provisioning, or 0 if there
+                # is none.
+                if is_open and provisioning_verdicts(cluster, claim.requirements).all():
                     users[claim.requirements].append(pod)
     # The volumes that satisfy each claim. Those of one group are accessible from the same nodes.
     volumes = {}

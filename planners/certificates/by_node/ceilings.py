@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ....framework.definitions import names
-from ....framework.rules.affinity import matches_existing, matches_incoming, required_anti_affinity
+from ....framework.rules.affinity import existing_term_matches, incoming_term_matches, required_anti_affinity
 from ....framework.rules.spread import eligible_nodes, group_key, hard_constraints, spread_matches
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ class Ceiling:
         The classes of pending pods that have the constraint, and those that count toward the limit.
     running : list of int
         The running pods that count toward the limit unless they are evicted.
-    raising : list of int or None
+    raising_classes : list of int or None
         The classes whose pods can raise the minimum; None if the minimum is always 0.
     """
 
@@ -57,7 +57,7 @@ class Ceiling:
     carriers: list[int]
     counted: list[int]
     running: list[int]
-    raising: list[int] | None = None
+    raising_classes: list[int] | None = None
 
     @property
     def counts_every_carrier(self) -> bool:
@@ -72,7 +72,7 @@ class Ceiling:
         domains = self.domain[nodes]
         return np.bincount(domains[domains >= 0], minlength=self.domain.max() + 2)
 
-    def has_nodes(self) -> Bools:
+    def existing_domains(self) -> Bools:
         """Return which domains have a counted node, in the shape of `by_domain`."""
         return self.by_domain(np.arange(len(self.domain))) > 0
 
@@ -109,9 +109,11 @@ def _anti_affinity(model: NodeModel) -> Iterator[Ceiling]:
     for term in {**pending, **running}:
         key, domain = term.topology_key, cluster.domains(term.topology_key).ids
         classes, matching = model.select(
-            term.namespaces, term.selector, partial(matches_incoming, cluster, term)
+            term.namespaces, term.selector, partial(incoming_term_matches, cluster, term)
         )
-        repelled = [cls for cls in classes if filtered[cls] and matches_existing(cluster, term, pods[cls])]
+        repelled = [
+            cls for cls in classes if filtered[cls] and existing_term_matches(cluster, term, pods[cls])
+        ]
         if repelled and running[term]:
             # A repelled pod cannot join a running pod that has the term.
             yield Ceiling("", key, domain, limit=0, carriers=repelled, counted=[], running=running[term])
@@ -152,5 +154,5 @@ def _spread(model: NodeModel) -> Iterator[Ceiling]:
             carriers=list(carriers),
             counted=[cls for cls in classes if cls in carriers],
             running=[other for other in matching if not cluster.pods[other].terminating],
-            raising=classes if has_minimum else None,
+            raising_classes=classes if has_minimum else None,
         )

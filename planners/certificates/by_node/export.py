@@ -6,7 +6,8 @@ the rows of each kind. A label's `first` is the number of its first row, and its
 classes or the constraint that the rows are about.
 
 A *cut* is a set of dual values that proves a bound. Tiers are numbered by *position* from 1, which is also
-the number of the row that fixes a tier. `forced` is a tier's cost from pods that have no feasible node.
+the number of the row that fixes a tier. `unavoidable_cost` is a tier's cost from pods that have no feasible
+node.
 
 An error here cannot prove a false bound, because every certificate is verified before it is written.
 """
@@ -80,7 +81,7 @@ class PriceNames:
         tiers_above = list(enumerate(self._model.costs.names[: len(given)], start=1))
         for position, name in tiers_above:
             result[name] = prices[position]
-        for label in self._program.labels:
+        for label in self._program.row_labels:
             for name, price in self._rows(label, prices):
                 result[name] += price
         # The value of one pod of each of the verifier's classes.
@@ -91,7 +92,7 @@ class PriceNames:
         for position, name in tiers_above:
             # If a tier above has no slack, the solver's master problem requires all its pods to be placed.
             # The verifier has no such rule, so the tier's multiplier must outweigh those pods' values.
-            if given[position - 1] <= self._program.forced[position]:
+            if given[position - 1] <= self._program.unavoidable_cost[position]:
                 gains = self._verifier.model.gains.get(name, Counter())
                 for cls, gain in gains.items():
                     result[name] = max(result[name], _ROUNDING_MARGIN * values[cls] / gain)

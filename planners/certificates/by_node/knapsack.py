@@ -44,7 +44,7 @@ class Items(NamedTuple):
     copies: Ints
 
 
-class Rules(NamedTuple):
+class ConditionalLimits(NamedTuple):
     """Conditional limits among the items, from anti-affinity and topology spread.
 
     If an item that `carries` rule r is selected, at most `spare[r]` items that the rule `counts` may be
@@ -88,7 +88,7 @@ class Knapsack:
         Whether further calls of `tighten` cannot lower the bound.
     """
 
-    def __init__(self, items: Items, capacity: Ints, rules: Callable[[], Rules]) -> None:
+    def __init__(self, items: Items, capacity: Ints, rules: Callable[[], ConditionalLimits]) -> None:
         binding = items.copies @ items.demand.astype(float) > capacity  # other dimensions hold all items
         demand, capacity = items.demand[:, binding], capacity[binding]
         divisor = np.gcd.reduce(demand, axis=0)
@@ -105,7 +105,7 @@ class Knapsack:
         self._upper = self._linear
         self.finished = False
         self._find_rules = rules
-        self._rules: Rules | None = None
+        self._rules: ConditionalLimits | None = None
 
     @property
     def bound(self) -> int:
@@ -147,7 +147,7 @@ class Knapsack:
         keys = [(profit << 64) // size if size else 1 << 128 for profit, size in pairs]
         return np.array(sorted(range(len(keys)), key=keys.__getitem__, reverse=True), dtype=np.int64)
 
-    def _merge_equal_items(self, rules: Rules) -> None:
+    def _merge_equal_items(self, rules: ConditionalLimits) -> None:
         """Give the copies of equal items to the first of them."""
         table = np.column_stack((self._profit, self._demand, rules.counts, rules.carries))
         first: dict[bytes, int] = {}
@@ -182,7 +182,9 @@ class Knapsack:
         is_taken = reduced > 0  # by the linear solution
         return np.where(is_taken, copies - changes, 0), np.where(is_taken, copies, changes)
 
-    def _search(self, rules: Rules, best: int, width: int, spend: Callable[[int], None]) -> tuple[int, int]:
+    def _search(
+        self, rules: ConditionalLimits, best: int, width: int, spend: Callable[[int], None]
+    ) -> tuple[int, int]:
         """Run the dynamic program, keeping at most `width` states after each step.
 
         Return the best profit found (at least `best`), and the highest bound of any state that was dropped

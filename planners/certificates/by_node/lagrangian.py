@@ -11,7 +11,7 @@ of the eviction cost that it avoids. `ceilings` defines the terms *ceiling* and 
 
 A *row* is a linear inequality that every plan satisfies, and a *victim* is a running pod that may be evicted.
 Each `_add_*` method adds one kind of row: its constant part goes to `constant`, and its coefficients change
-the profits of new pods and the costs of evictions. `nodes` then builds the knapsacks from those.
+the profits of new pods and the costs of evictions. `node_subproblems` then builds the knapsacks from those.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ....framework.planning.measures.weights import weights_of
-from ....framework.rules.eviction_units import units
+from ....framework.rules.eviction_units import eviction_units
 from ..verifier import InvalidCertificate
 from .gangs import GANG_ROW, gang_terms
 from .knapsack import Items, Knapsack
@@ -86,7 +86,7 @@ class Lagrangian:
         self._add_domain_rows()
         self.constant += sum(self._eviction_cost[placements.victims].tolist())
 
-    def nodes(self) -> Iterator[Knapsack | int]:
+    def node_subproblems(self) -> Iterator[Knapsack | int]:
         """Yield each node's knapsack, or just its profit if no pending pod is profitable there."""
         model, placements = self._model, self._placements
         profitable = np.flatnonzero(self._class_profit > 0)
@@ -147,10 +147,10 @@ class Lagrangian:
 
     def _add_units(self) -> None:
         """Add the rows of groups that are evicted as a whole: a member is evicted exactly if its group is."""
-        for group in units(self._model.cluster):
-            multipliers = [self._pop_multiplier("unit", pod) for pod in group.unit]
-            self._eviction_cost[list(group.unit)] += multipliers
-            if self._placements.is_victim[group.unit[0]]:
+        for group in eviction_units(self._model.cluster):
+            multipliers = [self._pop_multiplier("unit", pod) for pod in group.evicted_together]
+            self._eviction_cost[list(group.evicted_together)] += multipliers
+            if self._placements.is_victim[group.evicted_together[0]]:
                 self.constant += min(-sum(multipliers), 0)
 
     def _add_domain_rows(self) -> None:
@@ -169,7 +169,7 @@ class Lagrangian:
             if match is None or (ceiling := ceilings.get(match[2])) is None:
                 raise InvalidCertificate(f"the input has no row {name}")
             kind, _, domain_name = match.groups()
-            selected = ceiling.has_nodes()
+            selected = ceiling.existing_domains()
             if domain_name is not None:
                 number = self._model.cluster.domains(ceiling.key).numbers.get(domain_name, -1)
                 selected &= np.arange(len(selected)) == number
@@ -217,7 +217,7 @@ class Lagrangian:
         self.constant += min((high - low) * sum(minimum.tolist()) - growth, 0)
         for cls in set(ceiling.carriers).intersection(ceiling.counted):
             self._local_profit[cls] -= (absolute + skew)[ceiling.domain]
-        for cls in ceiling.raising or ():
+        for cls in ceiling.raising_classes or ():
             self._local_profit[cls] += minimum[ceiling.domain]
         running_domains = ceiling.domain[self._model.initial_nodes[ceiling.running]]
         self._eviction_cost[ceiling.running] -= skew[running_domains]
@@ -229,7 +229,7 @@ class Lagrangian:
         the slope of the last rise, which admits only the pods that remain to be placed.
         """
         low, high, running, _ = self._placements.occupancy[ceiling]
-        running = running[ceiling.has_nodes()]
+        running = running[ceiling.existing_domains()]
         pods = int(self._model.sizes[list(set(ceiling.carriers).intersection(ceiling.counted))].sum())
         admitted = [
             min(int(np.maximum(ceiling.limit + level - running, 0).sum()), pods)

@@ -14,7 +14,7 @@ from ....framework.cycle.runtime import framework_for
 from ....framework.planning.measures.weights import weights_of
 from ....framework.rules.budgets import budgets, charged_budgets
 from ....framework.rules.eviction_limits import never_evict_mask
-from ....framework.rules.eviction_units import preemptor_nodes, units
+from ....framework.rules.eviction_units import eviction_units, preemptor_nodes
 from ....framework.rules.groups import group_of
 from ....framework.rules.preemptor_priority import min_preemptor_priority
 from ....framework.rules.victim_levels import charged_level
@@ -94,7 +94,7 @@ class NodeModel:
 
         `matches` is called for one pod of each set of pods with equivalent labels.
         """
-        labels = () if selector is None else self.cluster.units.select(namespaces, selector)
+        labels = () if selector is None else self.cluster.matchers.select(namespaces, selector)
         groups = (self._by_labels[label] for label in labels if label in self._by_labels)
         pods = [pod for group in groups if matches(group[0]) for pod in group]
         classes = [self.class_of[pod] for pod in pods if pod in self.class_of]
@@ -108,9 +108,9 @@ class NodeModel:
             if usable := tuple(way for way in ways if forbidden.isdisjoint(way)):
                 ways_of.update(dict.fromkeys(pods, usable))
         # A group that is evicted whole must stay if one of its members must.
-        for group in units(self.cluster):
-            if not all(pod in ways_of for pod in group.unit):
-                for pod in group.unit:
+        for group in eviction_units(self.cluster):
+            if not all(pod in ways_of for pod in group.evicted_together):
+                for pod in group.evicted_together:
                     ways_of.pop(pod, None)
         result = defaultdict(list)
         for pod, ways in ways_of.items():
@@ -123,8 +123,15 @@ class NodeModel:
         classes: dict[Hashable, list[int]] = defaultdict(list)
         for pod, mask in masks.items():
             info, group = cluster.pods[pod], group_of(cluster, pod)
-            objective = (info.priority, weights.get(pod), pod in cluster.kept, group and group.index)
-            classes[info.but_claims, objective, self.amounts[pod].tobytes(), mask.tobytes()].append(pod)
+            objective = (
+                info.priority,
+                weights.get(pod),
+                pod in cluster.protected_pods,
+                group and group.index,
+            )
+            classes[info.cls_ignoring_claims, objective, self.amounts[pod].tobytes(), mask.tobytes()].append(
+                pod
+            )
         return list(classes.values())
 
     def _gains(self) -> dict[str, Counter[int]]:
@@ -133,7 +140,7 @@ class NodeModel:
         for cls, (pod, *_) in enumerate(self.classes):
             priority = cluster.pods[pod].priority
             for tier, gain in (
-                (tiers.KEPT, int(pod in cluster.kept)),
+                (tiers.KEPT, int(pod in cluster.protected_pods)),
                 (tiers.weight(priority), weights.of_pod.get(pod, 0)),
                 (tiers.scheduled(priority), 1),
             ):
@@ -153,7 +160,7 @@ class NodeModel:
         for pod in np.flatnonzero(self.evictable).tolist():
             info = cluster.pods[pod]
             charged = tuple(charged_budgets(cluster, pod))
-            equivalent[info.terminating, info.priority, info.guard, charged].append(pod)
+            equivalent[info.terminating, info.priority, info.min_priority_to_violate_pdb, charged].append(pod)
         for (terminating, priority, guard, charged), pods in equivalent.items():
             level = charged_level(cluster.levels, priority)
             if terminating or level is None:

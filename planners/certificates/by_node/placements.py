@@ -18,7 +18,7 @@ from ....framework.rules.affinity import matches_all, required_affinity
 from ....framework.rules.groups import groups
 from ....framework.rules.spread import hard_constraints, nodes_with_keys
 from ....framework.workload.composite_rules import joint_domains
-from .knapsack import Rules
+from .knapsack import ConditionalLimits
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -75,7 +75,7 @@ class Placements:
         self._apply_groups()
         self.placeable = np.minimum(self.copies.sum(axis=1), model.sizes)
 
-    def rules(self, node: int, pods: Sequence[int]) -> Rules:
+    def rules(self, node: int, pods: Sequence[int]) -> ConditionalLimits:
         """Return the ceilings that limit combinations of items in a node's knapsack.
 
         `pods` has one pod for each item: a victim, or the first pod of a class. A ceiling that involves only
@@ -98,7 +98,7 @@ class Placements:
             counts[counted[ceiling], rule] = 1
             carries[carriers[ceiling], rule] = 1
         spare = [self.spare(ceiling)[ceiling.domain[node]] for ceiling in shared]
-        return Rules(counts, carries, np.array(spare, dtype=np.int64))
+        return ConditionalLimits(counts, carries, np.array(spare, dtype=np.int64))
 
     def spare(self, ceiling: Ceiling) -> Ints:
         """Return how many more counted pods each domain allows, besides those that cannot be evicted.
@@ -130,14 +130,14 @@ class Placements:
         model, pods = self._model, np.array(ceiling.running, dtype=np.int64)
         running = ceiling.by_domain(model.initial_nodes[pods])
         staying = ceiling.by_domain(model.initial_nodes[pods[~self.is_victim[pods]]])
-        if ceiling.raising is None:
+        if ceiling.raising_classes is None:
             return Occupancy(0, 0, running, staying)
-        exists = ceiling.has_nodes()
+        exists = ceiling.existing_domains()
         max_counts = running.copy()
-        for cls in ceiling.raising:
+        for cls in ceiling.raising_classes:
             max_counts += model.sizes[cls] * (ceiling.by_domain(np.flatnonzero(self.copies[cls])) > 0)
         # A carrier is filtered before it is bound, so it does not count itself.
-        max_earlier_pods = model.sizes[ceiling.raising].sum()
+        max_earlier_pods = model.sizes[ceiling.raising_classes].sum()
         if ceiling.counts_every_carrier:
             max_earlier_pods -= 1
         # For each k, the minimum is at most the mean of the k lowest domains with all these pods in them.
@@ -180,15 +180,15 @@ class Placements:
     def _apply_groups(self) -> None:
         """Exclude the topology domains that cannot hold a pod group's quorum.
 
-        A group that `waits`, for example for more members, cannot start anywhere.
+        A group that `waiting_reason`, for example for more members, cannot start anywhere.
         """
         model = self._model
         for group in groups(model.cluster):
             classes = sorted({model.class_of[pod] for pod in group.pending if pod in model.class_of})
-            if classes and (group.constrained or group.waits is not None):
+            if classes and (group.is_constrained or group.waiting_reason is not None):
                 domain = joint_domains(model.cluster, group) + 1  # 0 for a node in no domain
                 slots = np.zeros((domain.max() + 1, len(classes)), dtype=np.int64)
                 np.add.at(slots, domain, self.copies[classes].T)
                 members = np.minimum(slots, model.sizes[classes]).sum(axis=1) + len(group.running)
                 can_start = (members >= group.quorum)[domain] & (domain > 0)
-                self.copies[classes] *= can_start & (group.waits is None)
+                self.copies[classes] *= can_start & (group.waiting_reason is None)

@@ -60,7 +60,9 @@ class Prover:
         if self._relaxation is not None:
             *given, target = self._costs(self._relaxation, tier)
             model, program, cut = self._relaxation.best_cut(given)
-            if target > program.forced[len(given) + 1]:  # more than the cost of pods without a feasible node
+            if (
+                target > program.unavoidable_cost[len(given) + 1]
+            ):  # more than the cost of pods without a feasible node
                 if cut is None or cut.bound(given) < target:
                     return None
                 multipliers = PriceNames(model, program, self._verifier).multipliers(cut.prices, given)
@@ -70,7 +72,7 @@ class Prover:
                 return self._verified(tier, certificate, deadline)
         return self._verified(tier, certificate_of(tier.name, {}, margin=1, n_pods=1), deadline)
 
-    def from_new_prices(self, tier: Tier, deadline: Deadline) -> Certificate | None:
+    def certify_with_fresh_duals(self, tier: Tier, deadline: Deadline) -> Certificate | None:
         """Run column generation until the relaxation reaches the tier's bound, then try to certify it."""
         self._relaxation = self._relaxation or self._new_relaxation(deadline)
         if self._relaxation is None:

@@ -16,7 +16,7 @@ import numpy as np
 
 from ....framework.planning.measures.weights import weights_of
 from ....framework.rules.groups import groups
-from ..verifier import InvalidCertificate, certifiable, cost_of
+from ..verifier import InvalidCertificate, certifiable, signed_cost
 from .ceilings import ceilings_of
 from .lagrangian import Lagrangian
 from .model import NodeModel
@@ -71,10 +71,10 @@ class NodeVerifier:
         step = self._step(tier.name)
         spend = _limited(spend)
         # Costs are multiples of the step, so it suffices to exceed the last multiple below the bound.
-        needed = (cost_of(tier, tier.bound) - 1) // step * step * scale + 1
+        needed = (signed_cost(tier, tier.bound) - 1) // step * step * scale + 1
         max_profit = lagrangian.constant - needed
         knapsacks = []
-        for node in lagrangian.nodes():
+        for node in lagrangian.node_subproblems():
             if isinstance(node, int):  # the node's exact profit
                 max_profit -= node
             else:
@@ -88,7 +88,7 @@ class NodeVerifier:
         modelled = [
             each for each in above if certifiable(self.model.cluster, each) or each.name in self.model.gains
         ]
-        given = {each.name: cost_of(each, each.value) for each in modelled} | {tier.name: 0}
+        given = {each.name: signed_cost(each, each.value) for each in modelled} | {tier.name: 0}
         evictions = self.model.possible_evictions([each.name for each in modelled if each.value == 0])
         victims = np.array(sorted(pod for pods in evictions.values() for pod in pods), dtype=np.int64)
         if self._placements is None or not np.array_equal(self._placements.victims, victims):

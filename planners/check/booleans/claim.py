@@ -126,7 +126,7 @@ class ClaimVariables:
                 continue
             if len(self.uses) >= MAX_CHOICES:
                 raise TooLarge
-            shared = self._devices.shared(published.device)
+            shared = self._devices.allows_shares(published.device)
             max_uses = choice.max_uses if shared else 1
             times = booleans.model.new_int_var(0, max_uses, f"{'/'.join(id_)} for {self.key} {name}")
             self.uses[name, id_] = times
@@ -143,9 +143,9 @@ class ClaimVariables:
             and has_capacities(device_request, published)
         ):
             return False
-        if published.device.consumes_counters and not devices.partitions:
+        if published.device.consumes_counters and not devices.partitions_enabled:
             return False
-        if devices.shared(published.device):
+        if devices.allows_shares(published.device):
             spec = device_request.capacity.requests if device_request.capacity is not None else {}
             amounts = consumption(published.device, published.driver, spec)
             if amounts is None:
@@ -183,7 +183,7 @@ class ClaimVariables:
                 is_selected = devices.matches(choice.request, published) and has_capacities(
                     choice.request, published
                 )
-                if is_selected and not devices.shared(published.device):
+                if is_selected and not devices.allows_shares(published.device):
                     required.append(self.uses.get((name, id_), 0))
             for uses in required:
                 booleans.model.add(chosen + on_node <= 1 + uses)
@@ -220,4 +220,4 @@ class ClaimVariables:
         value = published.device.attributes.get(name)
         if value is None and published.driver == domain:
             value = published.device.attributes.get(short)
-        return set() if value is None else self._devices.compared(value)
+        return set() if value is None else self._devices.compared_values(value)

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 
 from ....framework.dra.capacity import capacities
 from ....framework.dra.checker_view import NodeAccess, PublishedDevices
-from ....framework.dra.extended import claim_for, requested, served_resources
+from ....framework.dra.extended import claim_for, device_backed_resources, served_resources
 from ....framework.dra.index import device_index
 from ....framework.dra.pod_claims import ClaimProblem
 from .claim import ClaimVariables
@@ -66,11 +66,11 @@ class _DeviceRows:
         claims = [*self._claims_of_pods(), *self._extended_resource_claims()]
         for id_, published in self._published.items():
             users = [(claim, name) for claim in claims for name in claim.choices_for(id_)]
-            if self._devices.shared(published.device):
+            if self._devices.allows_shares(published.device):
                 self._add_share_rows(published, users)
             else:
                 self._add_exclusive_rows(id_, users)
-        if self._devices.partitions:
+        if self._devices.partitions_enabled:
             self._add_counter_rows(claims)
         return claims
 
@@ -88,7 +88,7 @@ class _DeviceRows:
         victims = [v for v in consumers if isinstance(v, int) and v in booleans.evicted]
         if any(c not in pending and c not in booleans.evicted for c in consumers):
             return 0
-        if not victims and not self._claims.idle(key):
+        if not victims and not self._claims.is_idle(key):
             return 0
         released = booleans.model.new_bool_var(f"{key} is given back")
         for v in victims:
@@ -159,7 +159,7 @@ class _DeviceRows:
         booleans, cluster = self._booleans, self._booleans.cluster
         for i in cluster.pending:
             info = cluster.pods[i]
-            if not requested(cluster, i) or not self._index.needs_devices(i):
+            if not device_backed_resources(cluster, i) or not self._index.needs_devices(i):
                 continue
             if self._index.extended_claim(i) is not None:
                 continue  # A claim left over from an earlier attempt is not modelled.
@@ -181,7 +181,7 @@ class _DeviceRows:
         """Yield the claims that hold a device in the input, exclusively or in shares."""
         for key, allocation in self._claims.allocations.items():
             for result in allocation.results:
-                share = bool(result.share) and self._devices.sharing
+                share = bool(result.share) and self._devices.sharing_enabled
                 if tuple(result.id) == id_ and not result.admin and share == shares:
                     yield key, result
 
@@ -250,7 +250,7 @@ class _DeviceRows:
                     (amount, claim.uses[name, id_])
                     for amount, id_ in devices
                     for name in claim.choices_for(id_)
-                    if not self._devices.shared(self._published[id_].device)
+                    if not self._devices.allows_shares(self._published[id_].device)
                 ]
                 booleans.at_most([*retained_terms, *admin_terms], limit)
 

@@ -125,7 +125,7 @@ class BooleanModel:
         for v in self.victims:
             state.remove(v)
         if state.claims is not None:
-            for key in [key for key in state.claims.allocations if state.claims.idle(key)]:
+            for key in [key for key in state.claims.allocations if state.claims.is_idle(key)]:
                 state.claims.deallocate(key)
         return state
 
@@ -136,11 +136,13 @@ class BooleanModel:
         all_nodes = list(range(self.cluster.n_nodes))
         if cycle.rejected is not None:
             return all_nodes if cycle.rejected.plugin in skipped else []
-        passing = [n for n in all_nodes if cycle.outside is None or not cycle.outside[n]]
-        for plugin, data in cycle.entries:
+        passing = [n for n in all_nodes if cycle.excluded_nodes is None or not cycle.excluded_nodes[n]]
+        for plugin, data in cycle.active_filters:
             if plugin.name not in skipped:
-                # `permits` returns a verdict, which is 0 if the node passes.
-                passing = [n for n in passing if not plugin.permits(plugin.fork(data, self.emptied, i, n))]
+                # `check_exactly` returns a verdict, which is 0 if the node passes.
+                passing = [
+                    n for n in passing if not plugin.check_exactly(plugin.fork(data, self.emptied, i, n))
+                ]
         return passing
 
     def _non_monotone_filters(self, i: int) -> frozenset[str]:

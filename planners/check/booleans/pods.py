@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 from ....framework.definitions import names
 from ....framework.index.quota_charges import charges_on, is_charged
 from ....framework.rules.budgets import budgets
-from ....framework.rules.eviction_units import preemptor_nodes, units
-from ....framework.rules.groups import OFF_KEY, Group, groups
+from ....framework.rules.eviction_units import eviction_units, preemptor_nodes
+from ....framework.rules.groups import NO_DOMAIN, Group, groups
 from ....solver.plans.preemptors import may_preempt
 
 if TYPE_CHECKING:
@@ -96,8 +96,8 @@ def _preemption_rows(booleans: BooleanModel) -> None:
     for v, is_evicted in booleans.evicted.items():
         preemptors = [i for i in cluster.pending if may_preempt(cluster, i, v)]
         booleans.model.add(is_evicted <= booleans.placed(preemptors, preemptor_nodes(cluster, v)))
-    for group in units(cluster):
-        first, *others = group.unit
+    for group in eviction_units(cluster):
+        first, *others = group.evicted_together
         for v in others:
             booleans.model.add(_is_evicted(booleans, v) == _is_evicted(booleans, first))
     if limits.evictions is not None:
@@ -126,7 +126,7 @@ def _budget_rows(booleans: BooleanModel) -> None:
     for v in {v for victims in covering.values() for v in victims}:
         violates = violating[v] = booleans.model.new_bool_var(f"{v} violates")
         booleans.model.add(violates <= booleans.evicted[v])
-        guard = cluster.pods[v].guard
+        guard = cluster.pods[v].min_priority_to_violate_pdb
         if guard is not None:
             preemptors = [
                 i for i in cluster.pending if may_preempt(cluster, i, v) and cluster.pods[i].priority >= guard
@@ -143,7 +143,7 @@ def _group_rows(booleans: BooleanModel, group: Group) -> None:
     cluster, model = booleans.cluster, booleans.model
     is_placed = {i: booleans.placed([i]) for i in group.pending}
     stays = {v: 1 - _is_evicted(booleans, v) for v in group.running}
-    if group.waits is not None:  # the group cannot be scheduled in this round
+    if group.waiting_reason is not None:  # the group cannot be scheduled in this round
         model.add(sum(is_placed.values()) == 0)
         return
     for member_placed in is_placed.values():
@@ -157,8 +157,8 @@ def _group_rows(booleans: BooleanModel, group: Group) -> None:
         model.add_at_most_one(chosen.values())
         for i in group.pending:
             for n in booleans.nodes_of(i):
-                model.add(booleans.placement[i, n] <= (0 if ids[n] == OFF_KEY else chosen[int(ids[n])]))
+                model.add(booleans.placement[i, n] <= (0 if ids[n] == NO_DOMAIN else chosen[int(ids[n])]))
         for v, stay in stays.items():
             domain_id = int(ids[cluster.pods[v].initial_node])
             for member_placed in is_placed.values():
-                model.add(member_placed + stay <= 1 + (0 if domain_id == OFF_KEY else chosen[domain_id]))
+                model.add(member_placed + stay <= 1 + (0 if domain_id == NO_DOMAIN else chosen[domain_id]))

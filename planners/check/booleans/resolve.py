@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ....framework.dra.allocation import Pick, write
+from ....framework.dra.allocation import Pick, allocation_from_picks
 from ....framework.dra.index import claim_keys, device_index
 from ....framework.state.moves import Bind, Deallocate, Leave, Mark
 from ....framework.state.state import State
@@ -37,17 +37,17 @@ UNMODELLED_KINDS = frozenset(
 """The kinds of rules that the model omits, completely or in part."""
 
 
-def solved_again(cluster: Cluster) -> bool | None:
-    """Whether an admissible plan places a pod in question (`Snapshot.asked`); None if that is undecided."""
+def is_queried_pod_placeable(cluster: Cluster) -> bool | None:
+    """Whether an admissible plan places a queried pod (`Snapshot.asked`); None if that is undecided."""
     try:
         booleans = BooleanModel(cluster)
         add_pods(booleans)
         claims = add_devices(booleans)
     except TooLarge:
         return None
-    targets = [i for i in cluster.pending if i in cluster.asked]
+    targets = [i for i in cluster.pending if i in cluster.queried_pods]
     booleans.model.add(booleans.placed(targets) >= 1)
-    others = [i for i in cluster.pending if i not in cluster.asked]
+    others = [i for i in cluster.pending if i not in cluster.queried_pods]
     solution = booleans.solve(counts=[booleans.placed(others), *booleans.evicted.values()])
     if solution is None or solution is False:
         return solution
@@ -74,7 +74,7 @@ def _allocation(cluster: Cluster, claim: ClaimVariables, n: int, solution: cp_mo
     assert index is not None
     newest = {tuple(id_): device for id_, device in newest_devices(index).items()}
     alternatives = {
-        alternative.result: alternative
+        alternative.result_name: alternative
         for request in index.specs.of(claim.spec).requests
         for alternative in request.alternatives
     }
@@ -85,7 +85,7 @@ def _allocation(cluster: Cluster, claim: ClaimVariables, n: int, solution: cp_mo
         if choice_name == name
         for _ in range(solution.value(times))
     ]
-    return write(claim.key, picks, cluster.node_names[n])
+    return allocation_from_picks(claim.key, picks, cluster.node_names[n])
 
 
 def _orders(cluster: Cluster, outcome: Outcome) -> Iterator[tuple[Move, ...]]:
@@ -94,7 +94,7 @@ def _orders(cluster: Cluster, outcome: Outcome) -> Iterator[tuple[Move, ...]]:
     idle = (
         []
         if claims is None
-        else [key for key in outcome.allocations if key in claims.allocations and claims.idle(key)]
+        else [key for key in outcome.allocations if key in claims.allocations and claims.is_idle(key)]
     )
     prefix: list[Move] = [Deallocate(keys.index(key)) for key in idle]
     for v in outcome.victims:
@@ -102,7 +102,7 @@ def _orders(cluster: Cluster, outcome: Outcome) -> Iterator[tuple[Move, ...]]:
     for targets_last in (True, False):
         incoming = sorted(
             (i for i in cluster.pending if i in outcome.placed),
-            key=lambda i: (i in cluster.asked) == targets_last,
+            key=lambda i: (i in cluster.queried_pods) == targets_last,
         )
         yield *prefix, *(Bind(i, outcome.placed[i]) for i in incoming)
 

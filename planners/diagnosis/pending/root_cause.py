@@ -16,7 +16,7 @@ import numpy as np
 from ....framework.cycle.runtime import framework_for
 from ....framework.definitions import names
 from ....framework.index.caches import Dependency, cached
-from ....framework.index.shortfalls import condition
+from ....framework.index.shortfalls import format_condition
 from ....framework.rules.composites import gang_of
 from ....framework.rules.groups import group_of
 from ....framework.runs.quota_causes import quota_causes
@@ -89,11 +89,13 @@ def root_cause(cluster: Cluster, state: State, i: int) -> RootCause:
         return RootCause("quota", f"over quota: {exceeded[0].what}")
     if rejection is not None:
         return RootCause("quota", rejection.message)
-    nodes = np.ones(cluster.n_nodes, dtype=np.bool_) if cycle.outside is None else ~cycle.outside
+    nodes = (
+        np.ones(cluster.n_nodes, dtype=np.bool_) if cycle.excluded_nodes is None else ~cycle.excluded_nodes
+    )
     if not nodes.any():
         return RootCause("nodes", "the node that they name does not exist")
     # Apply the filters one after another. The cause is the filter that removes the last node.
-    for plugin, data in sorted(cycle.entries, key=lambda entry: _rank(entry[0])):
+    for plugin, data in sorted(cycle.active_filters, key=lambda entry: _rank(entry[0])):
         passing = nodes & (plugin.filter_passed(data, state, i, nodes) == 0)
         if not passing.any():
             return _cause_of(plugin, data, state, i, nodes)
@@ -107,7 +109,7 @@ def root_cause(cluster: Cluster, state: State, i: int) -> RootCause:
 
 def _rank(plugin: FilterPlugin) -> tuple[bool, int]:
     """Return the sort key of a filter: those of `_ORDER` first, and order-dependent ones last."""
-    return plugin.in_turn, _ORDER.index(plugin.name) if plugin.name in _ORDER else len(_ORDER)
+    return plugin.skips_rejected_nodes, _ORDER.index(plugin.name) if plugin.name in _ORDER else len(_ORDER)
 
 
 def _hold_reason(cluster: Cluster, i: int) -> str:
@@ -143,7 +145,7 @@ def _cause_of(plugin: FilterPlugin, data: Any, state: State, i: int, nodes: Bool
     node_state = plugin.fork(data, state, i, int(nodes.argmax()))
     verdict = plugin.check(node_state)
     if plugin.name == names.TAINT_TOLERATION:
-        taints = plugin.missing(node_state, verdict, state, i)[0].facts["taint"]
+        taints = plugin.shortfalls(node_state, verdict, state, i)[0].facts["taint"]
         return RootCause("nodes", f"taints such as {taints} exclude all {_eligible(cluster, i)}")
     if plugin.name == names.NODE_AFFINITY:
         scope = (
@@ -199,7 +201,9 @@ def _selector(cluster: Cluster, i: int) -> str:
     terms = _required_terms(cluster, i)
     if len(terms) > 1 or any(term.match_fields for term in terms):
         return ""
-    return ",".join([*conditions, *(condition(item) for term in terms for item in term.compiled.labels)])
+    return ",".join(
+        [*conditions, *(format_condition(item) for term in terms for item in term.compiled.labels)]
+    )
 
 
 def _bound_volumes(cluster: Cluster, i: int) -> Iterator[PersistentVolume]:

@@ -11,9 +11,9 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ....models.inputs import step_costs
-from ....models.inputs.changes import LIKE, AddNodes
+from ....models.inputs.changes import COPY_OF_NODE_PREFIX, AddNodes
 from ....solver.deadline import OutOfTime
-from ..why.core import COUNTING_DOMAINS, CoreSearch
+from ..why.core import NON_MONOTONE_KINDS, CoreSearch
 from ..why.counting import core_by_counting
 from ..why.domains import group_core_by_counting
 from ..why.placeable import Verdict, placeable
@@ -75,14 +75,14 @@ def steps_affecting(core: Sequence[Reason], steps: Sequence[Step]) -> list[Step]
 
     Return None if any step may, as when the core includes topology spread.
     """
-    if not core or any(reason.kind in COUNTING_DOMAINS for reason in core):
+    if not core or any(reason.kind in NON_MONOTONE_KINDS for reason in core):
         return None
     kinds = {reason.kind for reason in core if not _is_permanent(reason)}
 
     def affects(step: Step) -> bool:
         if step.kind in _RELAXED:
             return not kinds.isdisjoint(_RELAXED[step.kind])
-        if isinstance(step.change, AddNodes) and not step.change.source.startswith(LIKE):
+        if isinstance(step.change, AddNodes) and not step.change.source.startswith(COPY_OF_NODE_PREFIX):
             return bool(kinds)  # a node from a node group may differ from all existing nodes
         unaffected = _BY_LABELS if step.kind in _NEW_NODES else _STATIC
         return not kinds.issubset(unaffected)

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from ....framework.rules.budgets import budgets
 from ....models.inputs import step_costs
-from ....models.inputs.changes import LIKE, AddNodes, CordonNode, DeletePod
+from ....models.inputs.changes import COPY_OF_NODE_PREFIX, AddNodes, CordonNode, DeletePod
 from .pod_steps import changes_spread_counts, honours_taints, placeable_pods
 from .step import Step
 
@@ -126,7 +126,7 @@ def _budget_steps(inputs: MenuInputs) -> Iterator[Step]:
                     )
                     for extra in range(1, inputs.costs.budget + 1)
                 ]
-                yield from inputs.levels(template, cost, variants)
+                yield from inputs.graded_steps(template, cost, variants)
 
 
 def _with_disruptions_allowed(key: str, allowed: int, snapshot: Snapshot) -> Snapshot:
@@ -151,15 +151,19 @@ def _add_node_steps(inputs: MenuInputs) -> Iterator[Step]:
     may_harm_subject = affects_pdbs or changes_spread_counts(
         inputs, placeable_pods(inputs), lambda constraint: True
     )
-    sources = inputs.node_groups or tuple(LIKE + name for name in _distinct_nodes(inputs.snapshot))
+    sources = inputs.node_groups or tuple(
+        COPY_OF_NODE_PREFIX + name for name in _distinct_nodes(inputs.snapshot)
+    )
     for source in sources:
         description = (
-            f"Node {source.removeprefix(LIKE)}" if source.startswith(LIKE) else f"node group {source}"
+            f"Node {source.removeprefix(COPY_OF_NODE_PREFIX)}"
+            if source.startswith(COPY_OF_NODE_PREFIX)
+            else f"node group {source}"
         )
         yield Step(
             kind=step_costs.ADD_NODE,
             object=description,
-            text="one more node like it" if source.startswith(LIKE) else "add one node to it",
+            text="one more node like it" if source.startswith(COPY_OF_NODE_PREFIX) else "add one node to it",
             cost=cost,
             series=f"{step_costs.ADD_NODE} {source}",
             change=AddNodes(source),

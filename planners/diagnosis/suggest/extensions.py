@@ -14,13 +14,13 @@ from typing import TYPE_CHECKING, Final
 from ....framework.build import build_cluster
 from ....framework.cycle.runtime import framework_for
 from ....models.inputs import step_costs
-from ....models.inputs.changes import LIKE, AddNodes
+from ....models.inputs.changes import COPY_OF_NODE_PREFIX, AddNodes
 from ....models.lifecycle.owners import renamed_pod
 from ....solver.plans.outcome import Outcome
 from ....solver.plans.replay import inadmissible, replay_moves
 from ....solver.warm import start_from
-from ..why.pod_dependencies import co_scheduled
-from ..why.witness import direct_plans
+from ..why.pod_dependencies import with_group_members
+from ..why.witness import heuristic_plans
 from .change_sets import changed_fields
 from .pod_steps import placeable_pods
 from .trial import Feasibility, StepTrial, TrialOutcome, TrialRunner
@@ -41,7 +41,7 @@ _KINDS_NEEDING_EVICTIONS: Final = (step_costs.PRIORITY, step_costs.BUDGET)
 _GROUP_KINDS: Final = (step_costs.MIN_COUNT, step_costs.TOPOLOGY_WIDER, step_costs.TOPOLOGY_DROPPED)
 
 
-class Extensions:
+class IncrementalTrials:
     """A substitute for `TrialRunner` that only extends the plan of the unchanged round.
 
     `before` is that solved round, and `keys` are the subject's pods.
@@ -90,9 +90,9 @@ class Extensions:
             targets = {cluster.pod_index.get(key, -1) for key in keys}.intersection(cluster.pending)
             if error or not targets:
                 return None
-            to_place = [i for i in co_scheduled(cluster, frozenset(targets)) if state.node_of[i] < 0]
+            to_place = [i for i in with_group_members(cluster, frozenset(targets)) if state.node_of[i] < 0]
             to_place.sort(key=lambda i: i not in targets)
-            for extension in direct_plans(cluster, to_place, after=state):
+            for extension in heuristic_plans(cluster, to_place, after=state):
                 places_target = not targets.isdisjoint(extension.placed)
                 if places_target and not next(inadmissible(cluster, moves + extension.moves), ""):
                     break
@@ -121,7 +121,7 @@ def candidates(inputs: MenuInputs, menu: Menu, before: SolvedRound) -> list[tupl
     allowed = framework_for(cluster, pods[0]).static_mask(pods[0])
     # A copy of a node that the pod may not use cannot help, unless that node is only cordoned.
     useless = {
-        LIKE + node.name
+        COPY_OF_NODE_PREFIX + node.name
         for n, node in enumerate(cluster.nodes)
         if not (allowed[n] or node.spec.unschedulable)
     }

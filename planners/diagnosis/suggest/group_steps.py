@@ -139,7 +139,12 @@ def priority_steps(inputs: MenuInputs) -> Iterator[Step]:
     current = max(info.priority for info in subject.infos)
     others = [info for info in pods if info.key not in subject.keys]
     thresholds = sorted(
-        {info.priority for info in others} | {info.guard for info in others if info.guard is not None}
+        {info.priority for info in others}
+        | {
+            info.min_priority_to_violate_pdb
+            for info in others
+            if info.min_priority_to_violate_pdb is not None
+        }
     )
     classes = {
         item.value: item.name

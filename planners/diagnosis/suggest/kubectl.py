@@ -16,10 +16,10 @@ import re
 from shlex import quote
 from typing import TYPE_CHECKING, Any, Final
 
-from ....models.inputs.changes import LIKE, AddNodes, CordonNode, DeletePod, Patch
+from ....models.inputs.changes import COPY_OF_NODE_PREFIX, AddNodes, CordonNode, DeletePod, Patch
 from ....models.kubernetes.controllers import Deployment
 from .change_sets import difference
-from .templates import as_submitted, owner_of, rebased
+from .templates import owner_of, patch_for_template, without_derived_terms
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -74,8 +74,8 @@ def _lines(snapshot: Snapshot, change: Change) -> Iterator[str]:
             yield f"{command} --grace-period=0 --force" if _is_terminating(snapshot, target) else command
         case AddNodes(source, count):
             plural = "" if count == 1 else "s"
-            kind = "like" if source.startswith(LIKE) else "of group"
-            yield f"# add {count} node{plural} {kind} {_escape(source.removeprefix(LIKE))}"
+            kind = "like" if source.startswith(COPY_OF_NODE_PREFIX) else "of group"
+            yield f"# add {count} node{plural} {kind} {_escape(source.removeprefix(COPY_OF_NODE_PREFIX))}"
         case Patch(target, merge):
             yield from _patch_lines(snapshot, target, merge)
 
@@ -163,7 +163,7 @@ def _budget_spec(budget: PodDisruptionBudget, allowed: int) -> dict[str, Any]:
 
 def _pod_lines(snapshot: Snapshot, pod: Pod, spec: Mapping[str, Any]) -> Iterator[str]:
     """Yield the commands that apply a patch of a pod's spec: to the pod, its template or a new copy."""
-    changed = as_submitted({name: value for name, value in spec.items() if name not in _CONTAINERS})
+    changed = without_derived_terms({name: value for name, value in spec.items() if name not in _CONTAINERS})
     if "priority" in changed:
         if not changed.get("priorityClassName"):
             changed["priorityClassName"] = f"priority-{changed['priority']}"
@@ -181,14 +181,14 @@ def _pod_lines(snapshot: Snapshot, pod: Pod, spec: Mapping[str, Any]) -> Iterato
             yield f"# later pods of {_escape(f'{controller.kind}/{controller.name}')} need the toleration too"
         yield _toleration_command(pod, admitted["tolerations"], changed["tolerations"])
     elif owner:
-        patch = rebased(changed, as_submitted(admitted), owner.spec.to_manifest())
+        patch = patch_for_template(changed, without_derived_terms(admitted), owner.spec.to_manifest())
         yield from _workload_lines(owner.workload, pod, patch, requests)
     elif controller:
         edits = " ".join([_json({"spec": changed}), *requests] if changed else requests)
         workload = _escape(f"{controller.kind}/{controller.name}")
         yield f"# change the pod template of {workload}, which is not in the input: {edits}"
     else:
-        patches = (difference(admitted, as_submitted(admitted)), changed)
+        patches = (difference(admitted, without_derived_terms(admitted)), changed)
         yield _replacement(pod, [{"spec": patch} for patch in patches if patch], requests)
 
 

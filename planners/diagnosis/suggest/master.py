@@ -75,7 +75,7 @@ class MasterProblem:
                 row.append(selected.negated())
         self._model.add_bool_or(row)
 
-    def demand_better(self, steps: Sequence[Step]) -> None:
+    def require_cheaper_than(self, steps: Sequence[Step]) -> None:
         """Require later sets to cost less than `steps` in at least one of the kinds of step that it uses."""
         row: list[cp_model.LiteralT] = []
         for kind, cost in costs_by_kind(steps).items():

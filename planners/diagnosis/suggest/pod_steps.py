@@ -157,7 +157,7 @@ def _max_skew_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
     if constraints:
         for parsed in hard_constraints(inputs.subject.cluster, info.index):
             constraint = constraints[parsed.index]
-            keys = inputs.subject.like(info)
+            keys = inputs.subject.keys_of_class(info)
             template = Step(
                 kind=step_costs.MAX_SKEW,
                 object=inputs.class_name(info),
@@ -176,7 +176,7 @@ def _max_skew_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
                 )
                 for extra in range(1, inputs.costs.max_skew + 1)
             ]
-            yield from inputs.levels(template, cost, variants)
+            yield from inputs.graded_steps(template, cost, variants)
 
 
 def _narrower_count_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
@@ -207,7 +207,9 @@ def _narrower_count_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
                     cost=cost,
                     series=f"{kind} {info.key} {parsed.index}",
                     subject_only=True,
-                    lift=on_specs(inputs.subject.like(info), partial(_with_fields, parsed.index, fields)),
+                    lift=on_specs(
+                        inputs.subject.keys_of_class(info), partial(_with_fields, parsed.index, fields)
+                    ),
                     may_harm=True,
                     may_harm_subject=True,
                 )

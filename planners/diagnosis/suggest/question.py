@@ -25,11 +25,11 @@ from ....solver.api import solve_round
 from ....solver.deadline import NEVER, Deadline, monotonic
 from ....solver.plans.document import limits_of
 from ...assumptions import of_suggestions
-from ..why.placeable import within
+from ..why.placeable import options_for_step
 from ..why.subjects import find_subject, group_subject, pod_subject
 from .blocking import core_of, steps_affecting
 from .cluster_steps import cluster_steps
-from .extensions import Extensions
+from .extensions import IncrementalTrials
 from .group_steps import group_steps, priority_steps
 from .kubectl import kubectl_lines
 from .move_steps import move_steps
@@ -170,10 +170,8 @@ def subjects_of(
     for unscheduled in before.plan.unschedulable:
         i = cluster.pod_index[unscheduled.pod]
         group = group_of(cluster, i)
-        is_whole_group = group is not None and placed.keys().isdisjoint(
-            cluster.pods[j].key for j in group.members
-        )
-        key = ("group", group.key) if is_whole_group and group else cluster.pods[i].cls
+        whole = group is not None and placed.keys().isdisjoint(cluster.pods[j].key for j in group.members)
+        key = ("group", group.key) if whole and group else cluster.pods[i].cls
         equivalent_pods.setdefault(key, []).append(unscheduled.pod)
     for group_or_class, pods in equivalent_pods.items():
         group = group_of(cluster, cluster.pod_index[pods[0]])
@@ -229,7 +227,9 @@ def question_of(
     )
     is_slow = plan.status != "OPTIMAL" or _MIN_ROUNDS * plan.stats.wall_seconds > seconds
     extensions = (
-        Extensions(trials, before, subject.keys) if is_slow and cluster.n_nodes > _SMALL_NODES else None
+        IncrementalTrials(trials, before, subject.keys)
+        if is_slow and cluster.n_nodes > _SMALL_NODES
+        else None
     )
     return SuggestQuestion(
         plan, inputs, equivalent_pods, menu, trials, search, options.alternatives, extensions
@@ -271,7 +271,7 @@ class SuggestQuestion:
     trials: TrialRunner
     options: SolveOptions
     alternatives: int
-    extensions: Extensions | None = None
+    extensions: IncrementalTrials | None = None
     results: SuggestResults = field(default_factory=SuggestResults)
 
     @property
@@ -300,7 +300,7 @@ class SuggestQuestion:
 
         inputs, results, seed = self.inputs, self.results, self.options.seed
         try:
-            limited = within(self.options, self.trials.deadline, _CORE_SHARE)
+            limited = options_for_step(self.options, self.trials.deadline, _CORE_SHARE)
             results.core = core_of(self.subject, None if self.extensions else limited, self.trials.cutoff)
             needed = steps_affecting(results.core, self.menu.steps)
             # `needed` is None if any step may help, and empty if none can.

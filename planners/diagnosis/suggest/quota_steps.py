@@ -12,7 +12,7 @@ from functools import partial
 from math import gcd
 from typing import TYPE_CHECKING
 
-from ....framework.runs.quota_causes import demands, starting_with
+from ....framework.runs.quota_causes import demands, pods_starting_together
 from ....framework.state.state import State
 from ....instances.gangs.quota_edits import increases_for, with_increases
 from ....models.inputs import step_costs
@@ -36,7 +36,7 @@ def quota_steps(inputs: MenuInputs) -> Iterator[Step]:
     quotas = State.initial(cluster).quotas if inputs.snapshot.quotas else None
     if cost is None or quotas is None:
         return
-    pods = starting_with(cluster, inputs.subject.pods[0])  # the pods that must start together
+    pods = pods_starting_together(cluster, inputs.subject.pods[0])  # the pods that must start together
     all_demands = demands(cluster, cluster.pending)
     for demand in demands(cluster, pods):
         # The roots of the demand's quota trees identify the series.

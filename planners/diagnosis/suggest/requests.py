@@ -17,7 +17,7 @@ import numpy as np
 
 from ....framework.build import build_cluster
 from ....framework.cycle.runtime import framework_for
-from ....framework.index.shortfalls import readable
+from ....framework.index.shortfalls import format_rounded_amount
 from ....framework.state.state import State
 from ....models.inputs import step_costs
 from ..why.reasons.base import on_specs
@@ -92,13 +92,13 @@ def with_amount(inputs: MenuInputs, step: Step, amount: int) -> Step:
     new_amount = amount * step.request.unit
     factor = (new_amount - fixed_part) / (requested - fixed_part)
     injected = injected_containers(inputs.snapshot, info.pod)
-    lift = on_specs(inputs.subject.like(info), partial(_lowered, resource, factor, injected))
+    lift = on_specs(inputs.subject.keys_of_class(info), partial(_lowered, resource, factor, injected))
     return replace(step, text=_describe(resource, requested, new_amount), lift=lift)
 
 
 def _describe(resource: str, before: Fraction, after: Fraction) -> str:
     scale = _UNITS[resource][0]
-    old, new = (readable(resource, int(value * scale)) for value in (before, after))
+    old, new = (format_rounded_amount(resource, int(value * scale)) for value in (before, after))
     return f"request {new} {resource} instead of {old}"
 
 

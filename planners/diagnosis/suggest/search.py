@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
     from ....instances.gangs.quota_edits import Increase
     from ..why.reasons import Reason
-    from .extensions import Extensions
+    from .extensions import IncrementalTrials
     from .step import Menu, MenuInputs, RequestRange, Step
     from .trial import StepTrial, TrialRunner
 
@@ -74,7 +74,7 @@ class StepSetSearch:
         self,
         inputs: MenuInputs,
         menu: Menu,
-        trials: TrialRunner | Extensions,
+        trials: TrialRunner | IncrementalTrials,
         seed: int,
         results: SuggestResults,
         on_progress: Callable[[int], None],
@@ -111,7 +111,7 @@ class StepSetSearch:
                 if not steps:
                     results.complete = True
                     break
-                self._master.demand_better(steps)
+                self._master.require_cheaper_than(steps)
             else:
                 self._all_cuts_proven &= trial.outcome is not TrialOutcome.OPEN
                 self._master.rule_out(StepLevels.of(self._strengthen_cut(trial)), trial.fixed_series)

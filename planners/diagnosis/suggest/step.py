@@ -166,10 +166,10 @@ class MenuInputs:
 
     def class_name(self, info: PodInfo) -> str:
         """Name the pods of one class."""
-        pods = sorted(self.subject.like(info))
+        pods = sorted(self.subject.keys_of_class(info))
         return f"Pod {listed(pods)}"
 
-    def levels(self, template: Step, cost: int, variants: Sequence[tuple[str, Lift]]) -> Iterator[Step]:
+    def graded_steps(self, template: Step, cost: int, variants: Sequence[tuple[str, Lift]]) -> Iterator[Step]:
         """Yield a copy of `template` for each (text, lift) pair; level k costs k times `cost`."""
         for level, (text, lift) in enumerate(variants, start=1):
             yield replace(template, cost=cost * level, level=level, text=text, lift=lift)

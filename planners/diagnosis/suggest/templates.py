@@ -51,13 +51,13 @@ def injected_containers(snapshot: Snapshot, pod: Pod) -> frozenset[str]:
     return frozenset(item.name for item in (*pod.spec.containers, *pod.spec.init_containers)) - template_names
 
 
-def as_submitted(value: Any) -> Any:
+def without_derived_terms(value: Any) -> Any:
     """Remove the selector terms that the API server derives from `matchLabelKeys` and `mismatchLabelKeys`.
 
     The server rejects a new pod that already has them.
     """
     if isinstance(value, list):
-        return [as_submitted(item) for item in value]
+        return [without_derived_terms(item) for item in value]
     if not isinstance(value, dict):
         return value
     derived = {(key, "In") for key in value.get("matchLabelKeys", ())}
@@ -65,10 +65,12 @@ def as_submitted(value: Any) -> Any:
     if derived and (selector := value.get("labelSelector")):
         terms = [t for t in selector.get("matchExpressions", ()) if (t["key"], t["operator"]) not in derived]
         return {**value, "labelSelector": {**selector, "matchExpressions": terms}}
-    return {key: as_submitted(item) for key, item in value.items()}
+    return {key: without_derived_terms(item) for key, item in value.items()}
 
 
-def rebased(patch: Mapping[str, Any], pod: Mapping[str, Any], template: Mapping[str, Any]) -> dict[str, Any]:
+def patch_for_template(
+    patch: Mapping[str, Any], pod: Mapping[str, Any], template: Mapping[str, Any]
+) -> dict[str, Any]:
     """Convert a merge patch of a pod into a merge patch of its template.
 
     Each list of the template gains and loses the same items as the pod's list.
@@ -76,7 +78,7 @@ def rebased(patch: Mapping[str, Any], pod: Mapping[str, Any], template: Mapping[
     result = {}
     for key, value in patch.items():
         if isinstance(value, dict):
-            value = rebased(value, pod.get(key, {}), template.get(key, {}))
+            value = patch_for_template(value, pod.get(key, {}), template.get(key, {}))
         elif isinstance(value, list):
             before = pod.get(key, [])
             retained = [item for item in template.get(key, ()) if item in value or item not in before]

@@ -25,7 +25,7 @@ from ....models.errors import KubestowError
 from ....models.tiers import ASKED, KEPT
 from ....solver.api import solve_round
 from ....solver.deadline import Deadline, OutOfTime
-from ...comparison.what_if import settled
+from ...comparison.what_if import with_daemons_and_budgets
 from ..why.placeable import Verdict, placeable
 from .change_sets import change_set_of, changed_fields
 from .step import StepLevels
@@ -195,7 +195,7 @@ class TrialRunner:
         others = [step for step in steps if step.change is not None]
         if others:
             changes = change_set_of(changed, others, "trial", self._node_groups)
-            changed, _ = settled(changed, self._apply_changes(changed, changes))
+            changed, _ = with_daemons_and_budgets(changed, self._apply_changes(changed, changes))
         return changed
 
     def run(self, steps: tuple[Step, ...]) -> StepTrial:
@@ -267,7 +267,7 @@ class TrialRunner:
             changed = self._apply_changes(self._snapshot, changes)
         except KubestowError:
             return None
-        snapshot, _ = settled(self._snapshot, changed)
+        snapshot, _ = with_daemons_and_budgets(self._snapshot, changed)
         return snapshot
 
     def _options_for_remaining_time(self) -> SolveOptions:
@@ -283,7 +283,7 @@ class TrialRunner:
             case Verdict.YES:
                 return Feasibility.FEASIBLE
             case Verdict.NO:
-                return Feasibility.NEVER if answer.alone else Feasibility.INFEASIBLE
+                return Feasibility.NEVER if answer.ignores_other_pending else Feasibility.INFEASIBLE
             case Verdict.OPEN:
                 return Feasibility.OPEN
 

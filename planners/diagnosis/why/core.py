@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
 from ....solver.deadline import NEVER, Deadline, OutOfTime
-from .placeable import Verdict, placeable, within
+from .placeable import Verdict, options_for_step, placeable
 from .reasons import lifted
 
 if TYPE_CHECKING:
@@ -38,10 +38,10 @@ class Witness(NamedTuple):
     """
 
     answer: Placeability
-    alone: bool
+    only_this_lifted: bool
 
 
-COUNTING_DOMAINS = ("topologySpread", "podAffinity", "terminating")
+NON_MONOTONE_KINDS = ("topologySpread", "podAffinity", "terminating")
 """With a reason of these kinds, lifting a rule may make a pod less placeable."""
 
 
@@ -109,7 +109,7 @@ class CoreSearch:
         self._options, self._deadline = options, Deadline.after(options.time_limit)
         self._answers: dict[frozenset[int], Placeability] = {}
         # If no rule counts pods by domain, lifting a rule never makes a pod less placeable.
-        self.monotone = not any(reason.kind in COUNTING_DOMAINS for reason in reasons)
+        self.monotone = not any(reason.kind in NON_MONOTONE_KINDS for reason in reasons)
 
     @property
     def in_time(self) -> bool:
@@ -148,11 +148,15 @@ class CoreSearch:
         """Return the witness of a reason, or None if the `remaining` reasons are a core without it."""
         alone = self.query([item for item in self.reasons if item is not reason])
         if alone.verdict is Verdict.YES and self.monotone:
-            return Witness(alone, alone=True)
+            return Witness(alone, only_this_lifted=True)
         answer = self.query(remaining)
         if answer.verdict is Verdict.NO:
             return None
-        return Witness(alone, alone=True) if alone.verdict is Verdict.YES else Witness(answer, alone=False)
+        return (
+            Witness(alone, only_this_lifted=True)
+            if alone.verdict is Verdict.YES
+            else Witness(answer, only_this_lifted=False)
+        )
 
     def _halve(self, active: list[Reason]) -> list[Reason]:
         """Drop reasons in blocks of decreasing size, as long as a core remains.
@@ -178,7 +182,7 @@ class CoreSearch:
             if self._cutoff is not NEVER and self._cutoff.expired:
                 raise OutOfTime
             inactive = [reason for reason in self.reasons if id(reason) not in active_ids]
-            options = within(self._options, self._deadline)
+            options = options_for_step(self._options, self._deadline)
             self._answers[active_ids] = placeable(lifted(self._snapshot, inactive), options, self._like)
         return self._answers[active_ids]
 

@@ -18,10 +18,10 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from ....framework.definitions import names
-from ....framework.dra.extended import requested
+from ....framework.dra.extended import device_backed_resources
 from ....framework.index.affinity import parse_term
 from ....framework.index.ports import ANY_ADDRESS, HostPort, conflict
-from ....framework.index.shortfalls import amount
+from ....framework.index.shortfalls import format_amount
 from ....framework.rules.budgets import budgets, charged_budgets
 from ....framework.rules.preemptor_priority import min_preemptor_priority
 from ....framework.volumes.claims import claims_of
@@ -86,7 +86,11 @@ def fixed_pods_of(subject: Subject, active: Collection[Reason]) -> FixedPods:
         elif max_priority is None or info.priority >= max_priority:
             is_fixed = True
         else:
-            guarded = info.guard is not None and info.guard in guards and max_priority < info.guard
+            guarded = (
+                info.min_priority_to_violate_pdb is not None
+                and info.min_priority_to_violate_pdb in guards
+                and max_priority < info.min_priority_to_violate_pdb
+            )
             is_fixed = guarded and not exhausted.isdisjoint(charged_budgets(cluster, v))
         if is_fixed:
             fixed_pods.append(v)
@@ -189,7 +193,7 @@ def _row_figures(subject: Subject, reason: Reason, fixed: FixedPods, n: int) -> 
 
 def _amounts(resource: str, offered: int, used: int) -> dict[str, str]:
     numbers = {"allocatable": offered, "held": used, "free": offered - used}
-    return {name: amount(resource, number) for name, number in numbers.items()}
+    return {name: format_amount(resource, number) for name, number in numbers.items()}
 
 
 # -- excluded nodes, by kind of reason --
@@ -234,7 +238,7 @@ def _affinity(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools | Non
 
 def _request(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools | None:
     cluster, resource, i = subject.cluster, reason.facts["resource"], subject.pods[0]
-    if resource in requested(cluster, i):
+    if resource in device_backed_resources(cluster, i):
         return None  # devices may serve it
     r = cluster.resource_index[resource]
     short = cluster.pods[i].request[r] > cluster.allocatable[r] - fixed.used[r]
@@ -276,7 +280,7 @@ def _running_anti_affinity(subject: Subject, reason: Reason, fixed: FixedPods) -
             continue
         for spec_term in other.spec.affinity.pod_anti_affinity.required:
             term = parse_term(spec_term, other.namespace, cluster.namespaces)
-            if spec_term.topology_key == reason.facts["topologyKey"] and term.accepts(
+            if spec_term.topology_key == reason.facts["topologyKey"] and term.matches_incoming_pod(
                 info.namespace, info.labels, cluster.namespaces
             ):
                 ids = cluster.domains(spec_term.topology_key).ids

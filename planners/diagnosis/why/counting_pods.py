@@ -52,7 +52,7 @@ def excluded_by_anti_affinity(subject: Subject, reason: Reason, fixed_pods: tupl
 
 
 def _matches(term: AffinityTerm, cluster: Cluster, j: int) -> bool:
-    return term.matches(cluster.pods[j].namespace, cluster.pods[j].labels)
+    return term.matches_existing_pod(cluster.pods[j].namespace, cluster.pods[j].labels)
 
 
 def _other_pending(subject: Subject) -> list[int]:

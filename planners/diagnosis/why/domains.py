@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from ....framework.dra.extended import requested
-from ....framework.index.shortfalls import amount
+from ....framework.dra.extended import device_backed_resources
+from ....framework.index.shortfalls import format_amount
 from .counting import excluded_nodes, fixed_pods_of
 
 if TYPE_CHECKING:
@@ -121,7 +121,7 @@ def _member_capacity(subject: Subject, core: Collection[Reason], fixed: FixedPod
     core_requests = {
         (reason.facts["resource"], reason.facts["wanted"]) for reason in core if reason.kind == "request"
     }
-    served = {name for i in subject.pods for name in requested(cluster, i)}
+    served = {name for i in subject.pods for name in device_backed_resources(cluster, i)}
     n_members = len(subject.pods)
     capacity = np.full(cluster.n_nodes, n_members, dtype=np.int64)
     by_resource: list[Ints] = []
@@ -129,7 +129,7 @@ def _member_capacity(subject: Subject, core: Collection[Reason], fixed: FixedPod
         # A request that is not in the core is lifted, so it counts as zero.
         requests = [info.request[r] for info in subject.infos]
         min_request = min(
-            number if (name, amount(name, number)) in core_requests else 0 for number in requests
+            number if (name, format_amount(name, number)) in core_requests else 0 for number in requests
         )
         fitting = np.full(cluster.n_nodes, n_members, dtype=np.int64)
         if name not in served and min_request > 0:

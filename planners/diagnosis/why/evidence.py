@@ -25,18 +25,18 @@ def evidence_of(plan: Plan) -> dict[str, Any]:
     }
 
 
-def placement(answer: Placeability) -> dict[str, Any]:
+def placement_fields(answer: Placeability) -> dict[str, Any]:
     """Return the subject's nodes, the victims and the evidence of the plan in `answer`."""
     placed, evicted, evidence = _placement(answer)
     return {"placed": placed, "evicted": evicted, "evidence": evidence}
 
 
-def evidence_without(witness: Witness) -> dict[str, Any]:
+def witness_fields(witness: Witness) -> dict[str, Any]:
     """Return the plan that places the subject once one rule is removed, or empty fields without a plan.
 
     The field `others` says whether all other rules still applied, or those outside the core were removed too.
     """
-    answer, others = witness.answer, "standing" if witness.alone else "lifted"
+    answer, others = witness.answer, "standing" if witness.only_this_lifted else "lifted"
     if not answer.places:
         return {"others": others, "placed": {}, "evicted": [], "steps": [], "allocations": []}
     placed, evicted, evidence = _placement(answer)

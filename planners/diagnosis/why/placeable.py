@@ -5,8 +5,8 @@ scheduling cycle often finds a node at once (`witness`); otherwise the solver se
 this fails too, the search is repeated with the pending pods that could enable the placement
 (`pod_dependencies`). If there are none, the first answer is final.
 
-The pod or group is the *subject*. `Snapshot.asked` names its pods, and the tier `ASKED` is 1 if one of them
-is placed. A plan is *admissible* if it follows the rules for preemption and pod groups (docs/model.md).
+The pod or group is the *subject*. `Snapshot.asked` names its pods, and the tier `ASKED` is 1 if one of
+them is placed. A plan is *admissible* if it follows the rules for preemption and pod groups (docs/model.md).
 """
 
 from __future__ import annotations
@@ -27,8 +27,8 @@ from ....solver.plans.objective import evaluate_outcome
 from ....solver.plans.outcome import Outcome
 from ....solver.plans.replay import inadmissible, replay_moves
 from ....solver.search.tier_search import RoundSearch
-from .pod_dependencies import co_scheduled, counted_by, enabling_pods
-from .witness import direct_plans, plans_after_another_pod
+from .pod_dependencies import enabling_pods, pods_selected_by_rules, with_group_members
+from .witness import heuristic_plans, plans_after_another_pod
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -64,14 +64,14 @@ class Placeability:
         The round that was solved.
     outcome : Outcome
         A replayed plan that places the pod, if the verdict is YES.
-    alone : bool
+    ignores_other_pending : bool
         Whether it was decided without the other pending pods.
     """
 
     verdict: Verdict
     cluster: Cluster
     outcome: Outcome
-    alone: bool
+    ignores_other_pending: bool
 
     @property
     def places(self) -> bool:
@@ -79,7 +79,7 @@ class Placeability:
         return self.verdict is Verdict.YES
 
 
-def within(options: SolveOptions, deadline: Deadline, share: float = 1.0) -> SolveOptions:
+def options_for_step(options: SolveOptions, deadline: Deadline, share: float = 1.0) -> SolveOptions:
     """Return the options for a step that may use a share of the remaining time."""
     return replace(options, time_limit=max(share * deadline.remaining, MIN_SECONDS))
 
@@ -90,8 +90,8 @@ def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = 
     Parameters
     ----------
     snapshot : Snapshot
-        The round, with the pods in `asked`. No plan places a pod that is not in the scheduling queue. Of the
-        pods in `kept`, only running ones count.
+        The round, with the pods in `queried_pods`. No plan places a pod that is not in the scheduling queue.
+        Of the pods in `protected_pods`, only running ones count.
     options : SolveOptions
         Its `time_limit` applies to this call.
     like : Cluster, optional
@@ -100,17 +100,18 @@ def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = 
     start = monotonic()
     cluster = build_cluster(snapshot, like=like)
     require_supported(cluster)
-    targets = cluster.asked.intersection(cluster.pending)
+    targets = cluster.queried_pods.intersection(cluster.pending)
     if not targets:
-        return Placeability(Verdict.NO, cluster, Outcome(), alone=True)
-    # Optimise only down to the tier ASKED. It is the second tier if `Snapshot.kept` protects some pods.
-    tiers = 2 if cluster.kept else 1
+        return Placeability(Verdict.NO, cluster, Outcome(), ignores_other_pending=True)
+    # Optimise only down to the tier ASKED. It is the second tier if `Snapshot.kept` protects some
+    # pods.
+    tiers = 2 if cluster.protected_pods else 1
     options = SolveOptions(
         time_limit=options.time_limit, workers=options.workers, seed=options.seed, tiers=tiers
     )
-    subject_pods = co_scheduled(cluster, targets)
+    subject_pods = with_group_members(cluster, targets)
     # First, try the subject as the only pending pods: by heuristics, and then with the solver.
-    for plan in direct_plans(cluster, sorted(subject_pods, key=lambda i: i not in targets)):
+    for plan in heuristic_plans(cluster, sorted(subject_pods, key=lambda i: i not in targets)):
         answer = _replayed(cluster, plan, alone=True)
         if answer.verdict is Verdict.YES:
             return answer
@@ -124,8 +125,8 @@ def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = 
     # Second, add the pending pods that could enable it: one by heuristics, and then all with the solver.
     others = enabling_pods(cluster, targets)
     if search.bounds[ASKED] == 0 and not others:
-        return Placeability(Verdict.NO, cluster, Outcome(), alone=True)
-    dependencies = frozenset(counted_by(cluster, subject_pods, others))
+        return Placeability(Verdict.NO, cluster, Outcome(), ignores_other_pending=True)
+    dependencies = frozenset(pods_selected_by_rules(cluster, subject_pods, others))
     if len(subject_pods) == 1:
         for plan in plans_after_another_pod(cluster, subject_pods[0], others, dependencies):
             answer = _replayed(cluster, plan, alone=False)
@@ -161,7 +162,7 @@ def _with_others(
         return _replayed(subround, result.best, alone=False)
     upper_bound = result.bounds[ASKED][0]
     verdict = Verdict.NO if upper_bound == 0 else Verdict.OPEN
-    return Placeability(verdict, cluster, Outcome(), alone=False)
+    return Placeability(verdict, cluster, Outcome(), ignores_other_pending=False)
 
 
 def _likely_enablers(cluster: Cluster, subject_pods: Sequence[int], others: Sequence[int]) -> list[int]:
@@ -173,7 +174,7 @@ def _likely_enablers(cluster: Cluster, subject_pods: Sequence[int], others: Sequ
     if len(others) <= 2 * _FIRST_ENABLERS:
         return []
     pods = cluster.pods
-    dependencies = counted_by(cluster, subject_pods, others)
+    dependencies = pods_selected_by_rules(cluster, subject_pods, others)
     preemptors = [j for j in others if pods[j].preempts and group_of(cluster, j) is None]
     preemptors.sort(key=lambda j: (-pods[j].priority, pods[j].request[0], pods[j].cls))
     return [*dict.fromkeys((*dependencies[:_FIRST_ENABLERS], *preemptors[:_FIRST_ENABLERS]))]
@@ -184,7 +185,7 @@ def _replayed(cluster: Cluster, outcome: Outcome, *, alone: bool) -> Placeabilit
     run = replay_moves(cluster, outcome.moves, outcome.allocations)
     valid = (
         not (run.error or next(inadmissible(cluster, outcome.moves), ""))
-        and not cluster.asked.isdisjoint(outcome.placed)
+        and not cluster.queried_pods.isdisjoint(outcome.placed)
         and evaluate_outcome(cluster, outcome, end=run.end).within_limits
     )
     return Placeability(Verdict.YES if valid else Verdict.OPEN, cluster, outcome, alone)

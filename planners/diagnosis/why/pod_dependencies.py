@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....framework.dra.extended import requested
+from ....framework.dra.extended import device_backed_resources
 from ....framework.rules.groups import group_of
 from ....framework.rules.preemptor_priority import min_preemptor_priority
 from ....framework.rules.spread import hard_constraints, spread_matches
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ....framework.index.cluster import Cluster
 
 
-def co_scheduled(cluster: Cluster, targets: Iterable[int]) -> list[int]:
+def with_group_members(cluster: Cluster, targets: Iterable[int]) -> list[int]:
     """Return the pending `targets` and all pods that must be scheduled together with them.
 
     These are the members of their pod groups, and of the trees of groups that contain those.
@@ -42,18 +42,18 @@ def co_scheduled(cluster: Cluster, targets: Iterable[int]) -> list[int]:
 def enabling_pods(cluster: Cluster, targets: Iterable[int]) -> list[int]:
     """Return the enabling pods of `targets` in queue order, without the targets and their groups."""
     graph = _PodDependencies(cluster)
-    target_pods = frozenset(co_scheduled(cluster, targets))
+    target_pods = frozenset(with_group_members(cluster, targets))
     needed, frontier = set(target_pods), set(target_pods)
     while frontier and len(needed) < len(cluster.pending):
         dependencies: set[int] = set()
         for i in {graph.class_of[j]: j for j in frontier}.values():  # one pod of each class
             dependencies |= graph.of(i)
-        frontier = set(co_scheduled(cluster, dependencies)) - needed
+        frontier = set(with_group_members(cluster, dependencies)) - needed
         needed |= frontier
     return [i for i in cluster.pending if i in needed and i not in target_pods]
 
 
-def counted_by(cluster: Cluster, pods: Iterable[int], others: Iterable[int]) -> list[int]:
+def pods_selected_by_rules(cluster: Cluster, pods: Iterable[int], others: Iterable[int]) -> list[int]:
     """Return those of `others` that an affinity term or a spread constraint of one of `pods` selects."""
     graph = _PodDependencies(cluster)
     needed = {j for i in {graph.class_of[i]: i for i in pods}.values() for j in graph.counted_by(i)}
@@ -88,7 +88,9 @@ class _PodDependencies:
         return self._matching(
             lambda j: (
                 any(spread_matches(self._cluster, item, i, j) for item in constraints)
-                or any(term.matches(self._pods[j].namespace, self._pods[j].labels) for term in terms)
+                or any(
+                    term.matches_existing_pod(self._pods[j].namespace, self._pods[j].labels) for term in terms
+                )
             )
         )
 
@@ -118,7 +120,7 @@ class _PodDependencies:
         max_priority = max((pods[j].priority for j in self._preemptors), default=None)
         if max_priority is None:
             return []
-        running = [v for v in self._cluster.bound if v not in self._cluster.kept]
+        running = [v for v in self._cluster.bound if v not in self._cluster.protected_pods]
         # The priorities from which another pod can do something that pod i cannot.
         thresholds = []
         for v in running:
@@ -127,7 +129,7 @@ class _PodDependencies:
                 priority is None or required > priority or self._blocks_other_nodes(i, v)
             ):
                 thresholds.append(required)
-            guard = pods[v].guard
+            guard = pods[v].min_priority_to_violate_pdb
             if guard is not None and priority is not None and guard > priority:
                 thresholds.append(guard)
         if not thresholds:
@@ -140,10 +142,13 @@ class _PodDependencies:
         info, other = self._pods[i], self._pods[v]
         return (
             any(
-                term.accepts(info.namespace, info.labels, self._cluster.namespaces)
+                term.matches_incoming_pod(info.namespace, info.labels, self._cluster.namespaces)
                 for term in other.terms.required_anti_affinity
             )
-            or any(term.matches(other.namespace, other.labels) for term in info.terms.required_anti_affinity)
+            or any(
+                term.matches_existing_pod(other.namespace, other.labels)
+                for term in info.terms.required_anti_affinity
+            )
             or any(spread_matches(self._cluster, item, i, v) for item in hard_constraints(self._cluster, i))
             or (_has_claims(self._cluster, i) and _has_claims(self._cluster, v))
             or group_of(self._cluster, i) is not None
@@ -153,4 +158,4 @@ class _PodDependencies:
 
 def _has_claims(cluster: Cluster, i: int) -> bool:
     spec = cluster.pods[i].pod.spec
-    return bool(spec.volumes or spec.resource_claims or requested(cluster, i))
+    return bool(spec.volumes or spec.resource_claims or device_backed_resources(cluster, i))

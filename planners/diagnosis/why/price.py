@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any
 
 from ....models.tiers import ASKED
 from ....solver.api import solve_both, solve_round
-from .evidence import evidence_of, placement
-from .placeable import within
+from .evidence import evidence_of, placement_fields
+from .placeable import options_for_step
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -28,7 +28,7 @@ _BEST_PLAN_SHARE = 0.55
 """The best plan's share of the time; the other plan gets the rest."""
 
 
-def price(
+def cost_of_placing(
     snapshot: Snapshot,
     answer: Placeability,
     options: SolveOptions,
@@ -50,17 +50,17 @@ def price(
         A JSON value (docs/why.md): `answer` is `placed`, `atACost` or `placeable`.
     """
     keys = frozenset(snapshot.asked)
-    placeable = {"answer": "placeable", **placement(answer)}
+    placeable = {"answer": "placeable", **placement_fields(answer)}
     if deadline.expired:
         return placeable
     best, greedy = solve_both(
-        replace(snapshot, asked=()), within(options, deadline, _BEST_PLAN_SHARE), progress
+        replace(snapshot, asked=()), options_for_step(options, deadline, _BEST_PLAN_SHARE), progress
     )
     if keys & best.placed().keys():
         return {"answer": "placed", **_placed(best, greedy, keys), **_interruption(best)}
     if best.stats.interrupted or deadline.expired:
         return {**placeable, **_interruption(best)}
-    forced = solve_round(snapshot, within(options, deadline), progress, known=answer.outcome).plan
+    forced = solve_round(snapshot, options_for_step(options, deadline), progress, known=answer.outcome).plan
     if not forced.stats.admissible:
         # Greedy's inadmissible outcome beat every plan that was found.
         return {**placeable, **_interruption(forced)}
@@ -108,7 +108,7 @@ def _cost(
     best_placed, placed = best.placed(), forced.placed()
     return {
         "status": best.status if best.status == forced.status else "FEASIBLE",
-        "tier": None if k is None else difference(tiers, k),
+        "tier": None if k is None else placement_cost_at_tier(tiers, k),
         "placed": {pod: node for pod, node in placed.items() if pod in keys},
         "leftOut": sorted(best_placed.keys() - placed.keys()),
         "evicted": sorted({e.pod for e in forced.evictions} - {e.pod for e in best.evictions}),
@@ -118,7 +118,7 @@ def _cost(
     }
 
 
-def difference(tiers: Sequence[tuple[Tier, Tier]], k: int) -> dict[str, Any]:
+def placement_cost_at_tier(tiers: Sequence[tuple[Tier, Tier]], k: int) -> dict[str, Any]:
     """Describe the first tier that differs, and how much of the difference is proven.
 
     A bound holds given the values of the tiers above. If these are proven, every plan that places the pods is

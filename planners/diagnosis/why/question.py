@@ -2,7 +2,8 @@
 
 1. Try to exclude every node by counting, which is quick in a round of any size.
 2. Otherwise, decide whether any plan places the pod. If none does, find a minimal core of blocking rules.
-3. If one does, report that at once, and use the remaining time to compute the cost to other pods (`price`).
+3. If one does, report that at once, and use the remaining time to compute the cost to other pods
+   (`cost_of_placing`).
 
 The pod or group is the *subject*, and each rule that applies to it is a *reason*.
 """
@@ -20,10 +21,10 @@ from ....solver.plans.document import limits_of
 from .core import CoreSearch, find_core, other_cores
 from .counting import core_by_counting, counting_proof
 from .domains import counting_proof_of_group, domain_counts, group_core_by_counting
-from .evidence import evidence_without, placement
-from .placeable import Verdict, placeable, within
-from .pod_dependencies import co_scheduled
-from .price import price
+from .evidence import placement_fields, witness_fields
+from .placeable import Verdict, options_for_step, placeable
+from .pod_dependencies import with_group_members
+from .price import cost_of_placing
 from .reasons import reasons_of
 from .spread_counts import counts_of
 from .subjects import find_subject
@@ -91,18 +92,18 @@ def why(
     reasons = reasons_of(subject)
     counting_core = core_by_counting(subject, reasons) or group_core_by_counting(subject, reasons)
     if counting_core is None:
-        answer = placeable(query, within(options, deadline), cluster)
+        answer = placeable(query, options_for_step(options, deadline), cluster)
         if answer.verdict is Verdict.YES:
-            preliminary = {"answer": "placeable", **placement(answer)}
+            preliminary = {"answer": "placeable", **placement_fields(answer)}
             if on_placeable is not None:
                 on_placeable({**document, **preliminary})
             return {
                 **document,
-                **(preliminary if headline else price(query, answer, options, deadline, progress)),
+                **(preliminary if headline else cost_of_placing(query, answer, options, deadline, progress)),
             }
         if answer.verdict is Verdict.OPEN:
             return {**document, **_without_other_pending(query, subject, options, deadline)}
-    search = CoreSearch(query, reasons, within(options, deadline), cluster)
+    search = CoreSearch(query, reasons, options_for_step(options, deadline), cluster)
     core = search.first(counting_core)
     document |= _impossible(subject, core)
     if cores > 1 and core.proven:
@@ -133,7 +134,7 @@ def _impossible(subject: Subject, core: Core) -> dict[str, Any]:
 def _core(subject: Subject, core: Core) -> dict[str, Any]:
     proof = counting_proof(subject, core.reasons) or counting_proof_of_group(subject, core.reasons)
     rows = [
-        {**reason.document(), **counts_of(subject, reason), "without": evidence_without(witness)}
+        {**reason.document(), **counts_of(subject, reason), "without": witness_fields(witness)}
         for reason, witness in zip(core.reasons, core.witnesses, strict=True)
     ]
     return {"core": rows, "proof": proof or {"kind": "search"}}
@@ -147,7 +148,7 @@ def _without_other_pending(
     If the subject can be placed in that smaller round, it can in the whole round too, and the core is empty.
     """
     kept_keys = subject.keys.union(
-        subject.cluster.pods[i].key for i in co_scheduled(subject.cluster, subject.pods)
+        subject.cluster.pods[i].key for i in with_group_members(subject.cluster, subject.pods)
     )
     pods = tuple(pod for pod in query.pods if pod.spec.node_name or pod.key in kept_keys)
     smaller_round = replace(query, pods=pods)
@@ -157,7 +158,7 @@ def _without_other_pending(
     core = find_core(
         smaller_round,
         reasons,
-        within(options, deadline),
+        options_for_step(options, deadline),
         core_by_counting(reindexed_subject, reasons),
         cluster,
     )

@@ -28,7 +28,12 @@ def find_subject(cluster: Cluster, name: str) -> Subject:
     """
     pod_names = {pod.key for pod in cluster.snapshot.pods} | {pod.name for pod in cluster.snapshot.pods}
     matching_groups = [group for group in groups(cluster) if name in (group.key, group.name)]
-    trees = [item for root in composites(cluster) for item in root.inner() if name in (item.key, item.name)]
+    trees = [
+        item
+        for root in composites(cluster)
+        for item in root.composites_in_subtree()
+        if name in (item.key, item.name)
+    ]
     if name not in pod_names and not matching_groups and len(trees) == 1:
         return _composite_subject(cluster, trees[0])
     if name in pod_names or not matching_groups:

@@ -42,7 +42,7 @@ _MAX_DOMAINS: Final = 16
 """The number of domains that are tried for a group."""
 
 
-def direct_plans(
+def heuristic_plans(
     cluster: Cluster, subject_pods: Sequence[int], after: State | None = None
 ) -> Iterator[Outcome]:
     """Yield plans that place the pods one after another, with evictions if needed.
@@ -140,7 +140,7 @@ class _WitnessBuilder:
         chosen: dict[str, Allocation] = {}
         for v in victims:
             if not state.terminating[v]:
-                state.mark(v)
+                state.mark_terminating(v)
                 moves.append(Mark(v))
             state.remove(v)
             moves.append(Leave(v))
@@ -242,7 +242,11 @@ class _WitnessBuilder:
             for v in self._cluster.bound
             if min_preemptor_priority(self._cluster, v) <= priority
             and (never_evict is None or not never_evict[v])
-            and ((guard := pods[v].guard) is None or guard <= priority or pods[v].terminating)
+            and (
+                (guard := pods[v].min_priority_to_violate_pdb) is None
+                or guard <= priority
+                or pods[v].terminating
+            )
         ]
 
     def place_pair_by_preemption(self, first: int, pod: int, node: int) -> Iterator[Outcome]:

@@ -7,24 +7,24 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....framework.rules.eviction_budgets import covering
+from ....framework.rules.eviction_budgets import budgets_covering
 from ....framework.rules.protection import protected_nodes
 from ....models.kubernetes.workload_kinds import KindTable
-from ....models.lifecycle.operator_budgets import kind_that_opens_budget
+from ....models.lifecycle.operator_budgets import budget_opening_controller
 from ....models.lifecycle.owners import Owners, owner_key
 from ....models.lifecycle.unreplaced import unready_predecessors
-from ...assumptions import about, of_new_pods, workloads_of
+from ...assumptions import assumption_about, of_new_pods, workloads_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ....models.snapshot import Snapshot
-    from .moving import Moving
+    from .moving import MoveCluster
     from .task import DrainTask
 
 
-def of_moves(
-    snapshot: Snapshot, moving: Moving, *, drain: bool = False, admit: bool = False
+def move_assumptions(
+    snapshot: Snapshot, moving: MoveCluster, *, drain: bool = False, admit: bool = False
 ) -> Iterator[str]:
     """Yield the assumptions about the movable pods and the cluster around them.
 
@@ -36,21 +36,23 @@ def of_moves(
         Whether the plan also schedules the pending pods, so that nothing is assumed about them.
     """
     cluster, allowances, owners = moving.cluster, moving.rules.allowances, Owners(snapshot)
-    pods = [cluster.pods[i].pod for i in moving.replacement]
+    pods = [cluster.pods[i].pod for i in moving.replacement_by_pod]
     if not drain:
         unmovable = (cluster.pods[i].key for i in moving.movable.blocking())
-        yield from about("unmovable pods are not forced out", unmovable)
+        yield from assumption_about("unmovable pods are not forced out", unmovable)
     blocking_predecessors = _blocking_predecessors(snapshot, moving)
     # Unready pods whose PDB requires a healthy pod: later evictions may depend on their replacements.
     expected_to_recover = [
         cluster.pods[i].key
         for i in sorted(allowances.unhealthy)
         if cluster.pods[i].key not in blocking_predecessors
-        and any(budget.source.status.desired_healthy for budget in covering(cluster, i))
+        and any(budget.source.status.desired_healthy for budget in budgets_covering(cluster, i))
     ]
     unready_replicas = {cluster.pods[i].key for i in allowances.replicas.unready}
     staying_unready = (blocking_predecessors | unready_replicas).difference(expected_to_recover)
-    yield from about("these pods, and any replacements of them, stay unready", sorted(staying_unready))
+    yield from assumption_about(
+        "these pods, and any replacements of them, stay unready", sorted(staying_unready)
+    )
     if not pods:
         return
     yield "replacements go to the planned nodes, which kube-scheduler may not choose, and preempt no pod"
@@ -62,7 +64,7 @@ def of_moves(
     ignored_pending = [] if admit else [pod.key for pod in pending if not pod.status.nominated_node_name]
     names_by_assumption = {
         "the replacements of ready pods become ready, and other pods keep their health": (
-            f"PDB {budget.key}" for i in moving.replacement for budget in covering(cluster, i)
+            f"PDB {budget.key}" for i in moving.replacement_by_pod for budget in budgets_covering(cluster, i)
         ),
         "the replacements of these unready pods become ready, as their PDB may wait for that": (
             expected_to_recover
@@ -81,14 +83,14 @@ def of_moves(
         ),
     }
     for text, names in names_by_assumption.items():
-        yield from about(text, names)
+        yield from assumption_about(text, names)
 
 
-def _blocking_predecessors(snapshot: Snapshot, moving: Moving) -> set[str]:
+def _blocking_predecessors(snapshot: Snapshot, moving: MoveCluster) -> set[str]:
     """Return the unready StatefulSet pods that prevent other pods of their set from moving."""
     blocked = [
         moving.cluster.pods[i].key
-        for i, why in moving.movable.reasons.items()
+        for i, why in moving.movable.unmovable_reasons.items()
         if why == "unready-predecessor"
     ]
     predecessors = unready_predecessors(snapshot, Owners(snapshot)) if blocked else {}
@@ -99,10 +101,12 @@ def of_drain(snapshot: Snapshot, task: DrainTask, *, possible: bool) -> Iterator
     """Yield the assumptions of a drain's verdict; `possible` is whether an order of moves was found."""
     if not possible:
         yield "no node is added, no eviction is forced, and pods on other nodes stay where they are"
-    yield from of_moves(snapshot, task.moving, drain=True)
+    yield from move_assumptions(snapshot, task.moving, drain=True)
     names, pods = list(map(task.name, task.nodes)), task.moving.cluster.pods
     protected = protected_nodes(snapshot, task.options.moves)
-    yield from about("these nodes may be drained, though not removed", filter(protected.__contains__, names))
+    yield from assumption_about(
+        "these nodes may be drained, though not removed", filter(protected.__contains__, names)
+    )
     restarted = task.moving.rules.allowances.restarts
     elsewhere = [i for i in task.pods if pods[i].initial_node not in task.nodes]
     names_by_assumption = {
@@ -112,11 +116,11 @@ def of_drain(snapshot: Snapshot, task: DrainTask, *, possible: bool) -> Iterator
         ),
     }
     for text, subjects in names_by_assumption.items():
-        yield from about(text, subjects)
+        yield from assumption_about(text, subjects)
     if possible:
         kinds, drained = KindTable(snapshot.custom_resources), set(names)
         on_drained_nodes = (pod for pod in snapshot.pods if pod.spec.node_name in drained)
-        yield from about(
+        yield from assumption_about(
             "operators open their PDBs, as they do if the data or the virtual machine can move",
-            workloads_of(pod for pod in on_drained_nodes if kind_that_opens_budget(kinds, pod)),
+            workloads_of(pod for pod in on_drained_nodes if budget_opening_controller(kinds, pod)),
         )

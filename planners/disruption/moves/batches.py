@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ....framework.definitions.arrays import Bools
     from ....framework.state.moves import Change
     from ....framework.state.state import State
-    from .moving import Moving
+    from .moving import MoveCluster
 
 
 class Batches:
@@ -36,7 +36,9 @@ class Batches:
         The steps so far.
     """
 
-    def __init__(self, moving: Moving, state: State, choose: Choose, uncordoned: Bools | None = None) -> None:
+    def __init__(
+        self, moving: MoveCluster, state: State, choose: Choose, uncordoned: Bools | None = None
+    ) -> None:
         self._uncordoned = uncordoned
         self._allowances = moving.rules.allowances
         self.state = state
@@ -59,7 +61,7 @@ class Batches:
         """
         waiting = list(pods)
         while waiting:
-            allowed = self._allowances.batch(self.state, waiting)
+            allowed = self._allowances.evictable_together(self.state, waiting)
             moved = self._move_batch(allowed)
             if stop_if_stuck and len(moved) < len(allowed):
                 # Try again, now that the others have moved.
@@ -79,7 +81,7 @@ class Batches:
         """Move running pods in order; return False as soon as one finds no node."""
         waiting = list(pods)
         while waiting:
-            batch = self._allowances.batch(self.state, waiting)
+            batch = self._allowances.evictable_together(self.state, waiting)
             if not batch or len(self._try_batch(batch)) < len(batch):
                 return False
             moved_set = frozenset(batch)
@@ -112,7 +114,7 @@ class Batches:
 
     def _move_first_possible(self, waiting: Sequence[int]) -> Sequence[int]:
         """Move the first pod that can move alone, or with the pods that it takes along; return them."""
-        batches = (self._allowances.batch(self.state, [pod]) for pod in waiting)
+        batches = (self._allowances.evictable_together(self.state, [pod]) for pod in waiting)
         return next((batch for batch in batches if batch and len(self._try_batch(batch)) == len(batch)), [])
 
     def _try_batch(self, batch: Sequence[int]) -> dict[int, int]:
@@ -125,7 +127,7 @@ class Batches:
         sources = {pod: int(state.node_of[pod]) for pod in batch}
         steps: list[Change] = []
         for pod in batch:
-            steps += leave(state, pod)
+            steps += remove_pod(state, pod)
         bound: dict[int, int] = {}
         original_of = {moving.replacement_of(pod): pod for pod in batch}
         # A replacement avoids the node that its pod left, unless its whole group restarts (-1).
@@ -149,8 +151,8 @@ class Batches:
         return bound
 
 
-def leave(state: State, pod: int) -> list[Change]:
+def remove_pod(state: State, pod: int) -> list[Change]:
     """Mark a pod as terminating and remove it; return the steps."""
-    state.mark(pod)
+    state.mark_terminating(pod)
     state.remove(pod)
     return [Mark(pod), Leave(pod)]

@@ -17,7 +17,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from ....framework.rules.movable import DESCRIPTIONS, WITH_NODE
+from ....framework.rules.movable import DELETED_WITH_NODE, DESCRIPTIONS
 from ....models.errors import is_interrupt
 from ....models.progress import ignore_progress
 from ....models.results.drain import (
@@ -36,7 +36,7 @@ from .assumptions import of_drain
 from .drain_steps import check_drained, drain_errors, stages_of
 from .emptying import NodeEmptier
 from .proofs import certain_obstacles, search_all_orders, searched_obstacles
-from .replay import follow
+from .replay import replay_changes
 from .steps import steps_of
 from .task import DrainOptions, task_of
 
@@ -226,7 +226,7 @@ class _DrainSearch:
     def decide(self, baseline_run: in_name_order.NameOrderResult) -> None:
         """Find an order or a proof."""
         self._find_order_or_proof(baseline_run)
-        if self.changes is None and not self.task.rolling:
+        if self.changes is None and not self.task.nodes_at_a_time:
             self._move_whole_gangs()
         if self.changes is not None:
             # A workload has an outage while none of its replicas is ready.
@@ -243,10 +243,10 @@ class _DrainSearch:
         changes = None if emptied.remaining else emptied.changes
         if changes is None and len(task.pods) <= _MAX_EXHAUSTIVE_PODS:
             changes, _ = search_all_orders(task)
-        needs_replay = task.rolling and task.moving.rules.allowances.jobs
+        needs_replay = task.nodes_at_a_time and task.moving.rules.allowances.jobs
         if changes is None or (needs_replay and not self._is_valid(changes)):
             return None
-        return (*task.first_steps, *changes)
+        return (*task.terminating_pod_steps, *changes)
 
     def _move_whole_gangs(self) -> None:
         """Retry with the gang members on other nodes moving too: first one gang at a time, then all."""
@@ -266,7 +266,7 @@ class _DrainSearch:
                 ).run()
                 if not emptied.remaining:
                     self.task, self.obstacles = wider, ()
-                    self.changes = (*wider.first_steps, *emptied.changes)
+                    self.changes = (*wider.terminating_pod_steps, *emptied.changes)
                     return
 
     def _find_order_or_proof(self, baseline_run: in_name_order.NameOrderResult) -> None:
@@ -277,26 +277,26 @@ class _DrainSearch:
             return
         emptied = NodeEmptier(task, partial(self._solve_for_targets, task), self._deadline, self._watch).run()
         # A rolling drain can evict a Job's pod twice, which only the replay counts.
-        needs_replay = task.rolling and task.moving.rules.allowances.jobs
+        needs_replay = task.nodes_at_a_time and task.moving.rules.allowances.jobs
         if not emptied.remaining and (not needs_replay or self._is_valid(emptied.changes)):
-            self.changes = (*task.first_steps, *emptied.changes)
+            self.changes = (*task.terminating_pod_steps, *emptied.changes)
         elif not self.accept_baseline(baseline_run):
             self.obstacles = searched_obstacles(task, self._max_placeable)
             if not self.obstacles and len(task.pods) <= _MAX_EXHAUSTIVE_PODS:
                 order, self.obstacles = search_all_orders(task)
                 if order is not None and (not needs_replay or self._is_valid(order)):
-                    self.changes = (*task.first_steps, *order)
+                    self.changes = (*task.terminating_pod_steps, *order)
 
     def accept_baseline(self, baseline_run: in_name_order.NameOrderResult) -> bool:
         """Take the drain in name order as the answer if it is valid; return whether it is."""
         if baseline_run.finished and self._is_valid(baseline_run.changes):
-            self.changes = (*self.task.first_steps, *baseline_run.changes)
+            self.changes = (*self.task.terminating_pod_steps, *baseline_run.changes)
         return self.changes is not None
 
     def _is_valid(self, changes: Sequence[Change]) -> bool:
         """Whether some steps are a drain in the sense of docs/model.md."""
         task = self.task
-        error = follow(task.moving, (*task.first_steps, *changes), task.cordoned).fault
+        error = replay_changes(task.moving, (*task.terminating_pod_steps, *changes), task.cordoned).fault
         return not error and not any(drain_errors(task, changes))
 
     def _remaining_options(self) -> SolveOptions | None:
@@ -329,14 +329,14 @@ class _DrainSearch:
             closed,
             search,
             self._progress,
-            others_stay=(self.task.rolling or 1) == 1,
+            others_stay=(self.task.nodes_at_a_time or 1) == 1,
         )
 
 
 def _staying(task: DrainTask) -> Iterator[UnmovedPod]:
     """Yield the pods on the drained nodes that do not move, with the reasons."""
     cluster, nodes = task.moving.cluster, frozenset(task.nodes)
-    for i, reason in task.moving.movable.reasons.items():
+    for i, reason in task.moving.movable.unmovable_reasons.items():
         info = cluster.pods[i]
         if info.initial_node in nodes:
             yield UnmovedPod(
@@ -344,7 +344,7 @@ def _staying(task: DrainTask) -> Iterator[UnmovedPod]:
                 node=task.name(info.initial_node),
                 reason=reason,
                 words=DESCRIPTIONS[reason],
-                blocks=reason not in WITH_NODE and not task.options.leave_unmovable,
+                blocks=reason not in DELETED_WITH_NODE and not task.options.leave_unmovable,
             )
 
 

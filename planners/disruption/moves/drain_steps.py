@@ -13,7 +13,7 @@ from ....framework.state.moves import Bind, Cordon, Leave, Uncordon
 from ....models.moves import Batch, Move
 from ....models.results.drain import Stage
 from ....solver.plans.replay import ReplayFailure
-from .replay import follow
+from .replay import replay_changes
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -31,7 +31,7 @@ def check_drained(task: DrainTask, changes: Sequence[Change], watch: ProgressLis
     ReplayFailure
         Naming the first invalid step or node.
     """
-    run = follow(task.moving, changes, task.cordoned, watch)
+    run = replay_changes(task.moving, changes, task.cordoned, watch)
     error = run.fault or next(drain_errors(task, changes), "")
     if error:
         raise ReplayFailure(f"the drain fails its replay: {error}")
@@ -40,10 +40,10 @@ def check_drained(task: DrainTask, changes: Sequence[Change], watch: ProgressLis
 def drain_errors(task: DrainTask, changes: Sequence[Change]) -> Iterator[str]:
     """Yield the reasons why individually valid steps do not drain the task's nodes."""
     moving = task.moving
-    node_of = {i: moving.cluster.pods[i].initial_node for i in moving.replacement}
+    node_of = {i: moving.cluster.pods[i].initial_node for i in moving.replacement_by_pod}
     pod_counts = Counter(node_of.values())
     cordoned = set(task.cordoned)
-    gang_members_elsewhere = {i for pods in task.gangs_elsewhere() for i in pods if not task.rolling}
+    gang_members_elsewhere = {i for pods in task.gangs_elsewhere() for i in pods if not task.nodes_at_a_time}
     # A node is being drained from its cordon or its first eviction until it is uncordoned.
     started: set[int] = set()
     finished: set[int] = set()
@@ -71,10 +71,10 @@ def drain_errors(task: DrainTask, changes: Sequence[Change]) -> Iterator[str]:
                     yield f"step {number} uncordons {task.name(node)} before it is empty"
                 cordoned.discard(node)
                 finished.add(node)
-        if task.rolling and len(started - finished) > task.rolling:
-            yield f"step {number} has more than {task.rolling} nodes drained at a time"
+        if task.nodes_at_a_time and len(started - finished) > task.nodes_at_a_time:
+            yield f"step {number} has more than {task.nodes_at_a_time} nodes drained at a time"
     for node in task.nodes:
-        is_emptied = node in finished if task.rolling else not pod_counts[node]
+        is_emptied = node in finished if task.nodes_at_a_time else not pod_counts[node]
         if not is_emptied:
             yield f"{task.name(node)} is not emptied"
 
@@ -96,7 +96,7 @@ class _StageBuilder:
 
     def __init__(self, task: DrainTask) -> None:
         self._task = task
-        self._node_of = {i: task.moving.cluster.pods[i].initial_node for i in task.moving.replacement}
+        self._node_of = {i: task.moving.cluster.pods[i].initial_node for i in task.moving.replacement_by_pod}
         # Moves are numbered by their position in this list of (pod, source node, replacement).
         self._moves: list[tuple[int, int, int]] = []
         self._target: dict[int, int] = {}  # move -> the node of its replacement

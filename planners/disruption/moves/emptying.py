@@ -22,9 +22,9 @@ import numpy as np
 
 from ....framework.planning.moves.placement import place_replacements
 from ....framework.state.moves import Cordon, Uncordon
-from .batches import Batches, leave
+from .batches import Batches, remove_pod
 from .obstacles import capacity_shortage, slot_shortage
-from .placing import by_best_fit, by_scores, largest_first, relocating
+from .placing import by_best_fit, by_scores, largest_first, preferring_nodes
 from .sequence import sequence
 
 if TYPE_CHECKING:
@@ -83,13 +83,13 @@ class NodeEmptier:
         self._state = task.start()
         self._nodes = task.nodes
         self._cordoned = task.cordoned
-        self._rolling = task.rolling
+        self._rolling = task.nodes_at_a_time
         self._solve_for_targets = placing
         self._deadline = deadline
         self._watch = watch
         # How many nodes are tried, and how many together: fewer after a failure, more after a success.
         self._n_candidates = _MAX_CANDIDATES
-        self._group_size = task.rolling or 1
+        self._group_size = task.nodes_at_a_time or 1
         # How often each node has failed on its own; nodes with fewer failures come first.
         self._failures: Counter[int] = Counter()
         n = moving.cluster.n_nodes
@@ -98,7 +98,7 @@ class NodeEmptier:
         self._needs_no_drain = np.ones(n, dtype=np.bool_)
         self._needs_no_drain[list(task.nodes)] = False
         self._node_choosers = [
-            relocating(choice, self._needs_no_drain) for choice in (by_scores, by_best_fit)
+            preferring_nodes(choice, self._needs_no_drain) for choice in (by_scores, by_best_fit)
         ]
 
     def run(self) -> EmptyingResult:
@@ -256,9 +256,12 @@ class NodeEmptier:
         unplaced = batches.run(sorted(order, key=lambda i: i not in rules.migrating))
         state = batches.state
         steps = [*self._cordons((node,)), *batches.changes]
-        if rules.migrating.isdisjoint(unplaced) and rules.allowances.batch(state, unplaced) == unplaced:
+        if (
+            rules.migrating.isdisjoint(unplaced)
+            and rules.allowances.evictable_together(state, unplaced) == unplaced
+        ):
             for pod in unplaced:
-                steps += leave(state, pod)
+                steps += remove_pod(state, pod)
             self._uncordoned[node] = True
             steps.append(Uncordon(node))
             pending = dict.fromkeys(map(self._moving.replacement_of, unplaced), -1)  # -1: no node to avoid

@@ -53,7 +53,7 @@ class EveryOrder:
     def run(self) -> DfsResult[Change]:
         """Search from the input state."""
         nodes = frozenset(self._task.nodes)
-        cordoned = frozenset[int]() if self._task.rolling else nodes
+        cordoned = frozenset[int]() if self._task.nodes_at_a_time else nodes
         result = depth_first(
             self, _Position(self._task.start(), nodes - cordoned, cordoned, {}), self._effort
         )
@@ -67,7 +67,7 @@ class EveryOrder:
             position.pending
             or position.below_quorum
             or position.todo
-            or (self._task.rolling and position.cordoned)
+            or (self._task.nodes_at_a_time and position.cordoned)
         ):
             return False
         return not any(self._task.movable_on(position.state, n) for n in position.cordoned)
@@ -102,13 +102,13 @@ class EveryOrder:
         if position.below_quorum:
             return
         node_of = {pod: n for n in sorted(position.cordoned) for pod in task.movable_on(position.state, n)}
-        if task.rolling and moving.rules.migrating.isdisjoint(position.pending):
+        if task.nodes_at_a_time and moving.rules.migrating.isdisjoint(position.pending):
             for node in sorted(position.cordoned.difference(node_of.values())):
                 yield [Uncordon(node)], position._replace(cordoned=position.cordoned - {node})
         for pod, steps, after in evictions(moving, position.state, node_of):
             pending = {**position.pending, moving.replacement_of(pod): (pod, node_of[pod])}
             yield steps, position._replace(state=after, pending=pending)
-        if task.rolling and len(position.cordoned) < task.rolling:
+        if task.nodes_at_a_time and len(position.cordoned) < task.nodes_at_a_time:
             for node in sorted(position.todo):
                 cordon = [] if node in self._cordoned else [Cordon(node)]
                 yield (

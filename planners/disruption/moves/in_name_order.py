@@ -19,8 +19,8 @@ from ....framework.cycle.cycle import find_node
 from ....framework.cycle.runtime import framework_for
 from ....framework.planning.moves.placement import place_replacements
 from ....framework.state.moves import Cordon, Uncordon
-from .batches import leave
-from .placing import by_scores, relocating
+from .batches import remove_pod
+from .placing import by_scores, preferring_nodes
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -65,7 +65,7 @@ class InNameOrder:
         self._uncordoned = np.ones(task.moving.cluster.n_nodes, dtype=np.bool_)
         self._uncordoned[list(task.cordoned)] = False
         # The baseline has no preferred nodes.
-        self._choose = relocating(by_scores, self._uncordoned)
+        self._choose = preferring_nodes(by_scores, self._uncordoned)
         # For each replacement that is not bound yet: the evicted pod, and the node that it left.
         self._in_transit: dict[int, tuple[int, int]] = {}
         self._rules = task.moving.rules
@@ -73,7 +73,7 @@ class InNameOrder:
 
     def run(self) -> NameOrderResult:
         """Drain, and return the result."""
-        run, nodes, rolling = self._result, self._task.nodes, self._task.rolling
+        run, nodes, rolling = self._result, self._task.nodes, self._task.nodes_at_a_time
         if not rolling:
             self._cordon(nodes)
         size = rolling or 1
@@ -102,12 +102,12 @@ class InNameOrder:
     def message(self, old: int) -> str:
         """Return kube-scheduler's message for a stranded pod's replacement at the end."""
         cluster, new = self._moving.cluster, self._moving.replacement_of(old)
-        with self._rules.reserving(self._state):
+        with self._rules.reserving_nominees(self._state):
             cycle = find_node(framework_for(cluster, new), self._state, new, self._uncordoned)
         if cycle.outcome != "bound":
             return cycle.message(cluster.n_nodes)
         return (
-            self._rules.refusal(self._state, new, cycle.node, self._uncordoned)
+            self._rules.why_binding_refused(self._state, new, cycle.node, self._uncordoned)
             or "its gang does not fit whole"
         )
 
@@ -126,7 +126,7 @@ class InNameOrder:
             for pod in self._pods_on(node):
                 if self._rules.allowances.refusing_budget(self._state, pod) is None:
                     self._in_transit[self._moving.replacement_of(pod)] = pod, node
-                    self._result.changes += leave(self._state, pod)
+                    self._result.changes += remove_pod(self._state, pod)
                     any_evicted = True
         return any_evicted
 

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, eq=False)
-class Moving:
+class MoveCluster:
     """A cluster with its movable pods, their replacements, and the rules for moving them.
 
     Attributes
@@ -46,18 +46,18 @@ class Moving:
 
     cluster: Cluster
     movable: Movable
-    replacement: Mapping[int, int]
-    original: Mapping[int, int]
+    replacement_by_pod: Mapping[int, int]
+    original_by_replacement: Mapping[int, int]
     rules: MoveRules
 
     @classmethod
-    def of(cls, rules: MoveRules, movable_pods: Movable | None = None) -> Moving:
-        """Build a `Moving` from the rules; `movable_pods` adds the reasons why other pods cannot move."""
-        original = {new: old for old, new in rules.replacement.items()}
+    def of(cls, rules: MoveRules, movable_pods: Movable | None = None) -> MoveCluster:
+        """Build one from the rules; `movable_pods` adds the reasons why other pods cannot move."""
+        original = {new: old for old, new in rules.replacement_by_pod.items()}
         return cls(
             rules.cluster,
-            movable_pods or Movable(tuple(rules.replacement), {}),
-            rules.replacement,
+            movable_pods or Movable(tuple(rules.replacement_by_pod), {}),
+            rules.replacement_by_pod,
             original,
             rules,
         )
@@ -70,15 +70,15 @@ class Moving:
 
     def replacement_of(self, i: int) -> int:
         """Return the replacement of pod i. A replacement that moves again keeps its own index."""
-        return i if i in self.original else self.replacement[i]
+        return i if i in self.original_by_replacement else self.replacement_by_pod[i]
 
 
-def moving(
+def build_move_cluster(
     snapshot: Snapshot,
     options: MoveOptions,
     among: Callable[[str, str], bool] = lambda pod, node: True,
     watch: ProgressListener = ignore_progress,
-) -> Moving:
+) -> MoveCluster:
     """Index a cluster and the replacements of its movable pods.
 
     Parameters
@@ -86,11 +86,11 @@ def moving(
     among : callable
         Given the key of a movable pod and the name of its node, returns whether the pod may have to move.
     """
-    return moving_in(build_cluster(snapshot, watch), options, among, watch)
+    return move_cluster_from(build_cluster(snapshot, watch), options, among, watch)
 
 
 @bulk_allocation()
-def moving_in(
+def move_cluster_from(
     before: Cluster,
     options: MoveOptions,
     among: Callable[[str, str], bool] = lambda pod, node: True,
@@ -98,8 +98,8 @@ def moving_in(
     *,
     drain: bool = False,
     rolling: bool = False,
-) -> Moving:
-    """Like `moving`, for an indexed cluster. In a `drain`, every selected pod has to move."""
+) -> MoveCluster:
+    """Like `build_move_cluster`, for an indexed cluster. In a `drain`, every selected pod has to move."""
     pods, names = before.pods, before.node_names
     selected = {i for i in before.bound if among(pods[i].key, names[pods[i].initial_node])}
     on_selected_nodes = frozenset(selected)
@@ -117,10 +117,10 @@ def moving_in(
     index = cluster.pod_index
     replacement = {index[old]: index[new] for old, new in with_new.replacement.items()}
     spread = DrainSpread(cluster, replacement.values() if drain else (), rolling=rolling)
-    if spread.strict:  # the move rules check these pods' spread constraints in place of the filters
+    if spread.original_pods:  # the move rules check these pods' spread constraints in place of the filters
         cluster = build_cluster(spread.softened(cluster.snapshot), watch, like=cluster)
     restarting = restart_sets(before, replacement)
     migrating = [index[key] for key in migrating_pods(before.snapshot) if key in with_new.replacement]
     quotas = quota_limits(before, replacement)
     rules = MoveRules(cluster, replacement, atomic_units(before), spread, quotas, restarting, migrating)
-    return Moving.of(rules, movable_pods)
+    return MoveCluster.of(rules, movable_pods)

@@ -21,7 +21,7 @@ from ....models.kubernetes.budgets import Scales, fill_status
 from ....models.kubernetes.label_index import LabelIndex
 from ....models.kubernetes.policy import PodDisruptionBudgetStatus
 from ....models.kubernetes.workload_kinds import KindTable
-from ....models.lifecycle.operator_budgets import kind_that_opens_budget, managing_kind
+from ....models.lifecycle.operator_budgets import budget_opening_controller, operator_kind_for_budget
 from ....models.lifecycle.owners import Owners, owner_key
 from ....models.results.drain import Obstacle, Remedy, Shortage
 
@@ -34,12 +34,12 @@ if TYPE_CHECKING:
     from ....models.kubernetes.pod import Pod
     from ....models.kubernetes.policy import PodDisruptionBudget
     from ....models.snapshot import Snapshot
-    from .moving import Moving
+    from .moving import MoveCluster
 
 _POD_SLOTS: Final = "pods"
 
 
-def unmovable(moving: Moving, nodes: Collection[int]) -> Iterator[Obstacle]:
+def unmovable(moving: MoveCluster, nodes: Collection[int]) -> Iterator[Obstacle]:
     """Yield the pods that keep nodes from being emptied, an obstacle for each node."""
     cluster = moving.cluster
     on_nodes: dict[int, list[int]] = defaultdict(list)
@@ -51,7 +51,7 @@ def unmovable(moving: Moving, nodes: Collection[int]) -> Iterator[Obstacle]:
             yield Obstacle(kind="unmovable", pods=pods, nodes=(cluster.node_names[node],))
 
 
-def closed_budgets(moving: Moving, pods: Iterable[int]) -> Iterator[Obstacle]:
+def closed_budgets(moving: MoveCluster, pods: Iterable[int]) -> Iterator[Obstacle]:
     """Yield the budgets that allow no disruption and cover pods that must move, with their remedies."""
     cluster = moving.cluster
     pods_by_budget: dict[str, list[int]] = defaultdict(list)
@@ -68,8 +68,10 @@ def closed_budgets(moving: Moving, pods: Iterable[int]) -> Iterator[Obstacle]:
     for key, covered in pods_by_budget.items():
         nodes = dict.fromkeys(cluster.node_names[cluster.pods[i].initial_node] for i in covered)
         members = [cluster.pods[i].pod for i in covered]
-        operator = managing_kind(kinds, owners, sources[key], members, siblings[owner_key(members[0])])
-        opening_kind = kind_that_opens_budget(kinds, members[0])
+        operator = operator_kind_for_budget(
+            kinds, owners, sources[key], members, siblings[owner_key(members[0])]
+        )
+        opening_kind = budget_opening_controller(kinds, members[0])
         fixes: tuple[Remedy, ...] = () if operator else remedies.of(sources[key])
         if opening_kind and opening_kind.switches_over:
             fixes = (
@@ -93,12 +95,12 @@ def pods_by_owner(pods: Iterable[Pod]) -> defaultdict[tuple[str, str], list[Pod]
     return groups
 
 
-def _is_replacement(moving: Moving, key: str) -> bool:
-    return moving.cluster.pod_index.get(key) in moving.original
+def _is_replacement(moving: MoveCluster, key: str) -> bool:
+    return moving.cluster.pod_index.get(key) in moving.original_by_replacement
 
 
 def slot_shortage(
-    moving: Moving, state: State, pods: Sequence[int], number: int, uncordoned: Bools
+    moving: MoveCluster, state: State, pods: Sequence[int], number: int, uncordoned: Bools
 ) -> Shortage | None:
     """Return a shortage if fewer than `number` of the pods fit, counting each class on its own; else None.
 
@@ -124,7 +126,7 @@ def slot_shortage(
 
 
 def capacity_shortage(
-    moving: Moving, state: State, pods: Sequence[int], uncordoned: Bools
+    moving: MoveCluster, state: State, pods: Sequence[int], uncordoned: Bools
 ) -> tuple[list[int], Shortage] | None:
     """Find pods whose replacements together request more than their feasible nodes have free.
 
@@ -149,7 +151,7 @@ def capacity_shortage(
     return None
 
 
-def _by_class(moving: Moving, pods: Sequence[int]) -> Iterator[tuple[int, list[int]]]:
+def _by_class(moving: MoveCluster, pods: Sequence[int]) -> Iterator[tuple[int, list[int]]]:
     """Yield a replacement of each class, with the running pods that this class replaces."""
     by_class: dict[int, list[int]] = defaultdict(list)
     for old in pods:

@@ -41,7 +41,7 @@ def by_best_fit(state: State, pod: int, nodes: Ints) -> int:
     return first_by_name(state, pod, nodes[free == free.min()])
 
 
-def relocating(choice: NodeChoice, preferred: Bools) -> Choose:
+def preferring_nodes(choice: NodeChoice, preferred: Bools) -> Choose:
     """Return a function that applies `choice` to the feasible `preferred` nodes, if there are any.
 
     Otherwise it chooses among all feasible nodes. The mask is read at each call, so the caller may update it.

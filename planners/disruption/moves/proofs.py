@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from ....framework.rules.eviction_budgets import charged, possible_gains
+from ....framework.rules.eviction_budgets import budgets_charged_for, possible_gains
 from ....framework.rules.groups import group_of
 from ....framework.rules.spread import hard_constraints
 from ....models.lifecycle.eviction import disruptions_allowed
@@ -118,13 +118,15 @@ def _terminating_pods_may_help(task: DrainTask) -> bool:
     """
     cluster = task.moving.cluster
     terms = [
-        term for new in task.moving.replacement.values() for term in cluster.pods[new].terms.required_affinity
+        term
+        for new in task.moving.replacement_by_pod.values()
+        for term in cluster.pods[new].terms.required_affinity
     ]
     return any(
         info.pod.spec.resource_claims
         or group_of(cluster, info.index) is not None
-        or any(term.matches(info.namespace, info.labels) for term in terms)
-        for info in (cluster.pods[step.pod] for step in task.first_steps)
+        or any(term.matches_existing_pod(info.namespace, info.labels) for term in terms)
+        for info in (cluster.pods[step.pod] for step in task.terminating_pod_steps)
     )
 
 
@@ -134,11 +136,15 @@ def _slow_evictions_may_help(task: DrainTask) -> bool:
     The exhaustive search removes each evicted pod at once. A terminating pod can help more than a running or
     an absent one only if it satisfies an affinity while a spread constraint no longer counts it.
     """
-    cluster, replacements = task.moving.cluster, task.moving.original
+    cluster, replacements = task.moving.cluster, task.moving.original_by_replacement
     terms = [term for new in replacements for term in cluster.pods[new].terms.required_affinity]
     evictable = (cluster.pods[i] for i in (*task.pods, *replacements))
-    has_spread = task.moving.rules.spread.strict or any(hard_constraints(cluster, i) for i in replacements)
-    return bool(has_spread) and any(term.matches(i.namespace, i.labels) for i in evictable for term in terms)
+    has_spread = task.moving.rules.spread.original_pods or any(
+        hard_constraints(cluster, i) for i in replacements
+    )
+    return bool(has_spread) and any(
+        term.matches_existing_pod(i.namespace, i.labels) for i in evictable for term in terms
+    )
 
 
 def _for_every_first_node(task: DrainTask, prove: Proof) -> Iterator[Obstacle]:
@@ -147,7 +153,7 @@ def _for_every_first_node(task: DrainTask, prove: Proof) -> Iterator[Obstacle]:
     # By PDB, the disruptions that it may gain when unhealthy pods are replaced.
     gains = possible_gains(task.moving.cluster, task.pods)
     obstacles: list[Obstacle] = []
-    for nodes in [(n,) for n in task.nodes] if task.rolling else [task.nodes]:
+    for nodes in [(n,) for n in task.nodes] if task.nodes_at_a_time else [task.nodes]:
         pods = [i for n in nodes for i in task.movable_on(state, n)]
         proofs = (prove(state, nodes, need) for need in _needs(task, pods, gains))
         proof = next((each for each in proofs if each is not None), None)
@@ -163,7 +169,7 @@ def _needs(task: DrainTask, pods: list[int], gains: Counter[int]) -> Iterator[Pl
     Without rolling, all pods must be placed. In a rolling drain, before the first node is uncordoned, its
     migrating pods must have moved, and no PDB may have more unavailable pods than it allows.
     """
-    if not task.rolling:
+    if not task.nodes_at_a_time:
         if pods:
             yield PlacementNeed(pods, len(pods))
         return
@@ -172,7 +178,7 @@ def _needs(task: DrainTask, pods: list[int], gains: Counter[int]) -> Iterator[Pl
     covered: dict[str, list[int]] = defaultdict(list)
     allowed: dict[str, int] = {}
     for i in pods:
-        for budget in charged(task.moving.cluster, i):
+        for budget in budgets_charged_for(task.moving.cluster, i):
             if budget.is_healthy(task.moving.cluster, i):
                 covered[budget.key].append(i)
                 allowed[budget.key] = disruptions_allowed(budget.source, gains[budget.index])

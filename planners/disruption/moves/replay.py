@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ....framework.cycle.runtime import framework_for
 from ....framework.dra.index import claim_keys
-from ....framework.planning.measures.group_rules import faults_of_groups
+from ....framework.planning.measures.group_rules import group_violation_messages
 from ....framework.rules.movable import DESCRIPTIONS
 from ....framework.state.moves import Bind, Cordon, Deallocate, Leave, Mark, Uncordon
 from ....framework.state.state import State
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
     from ....framework.state.moves import Change
     from ....models.moves import MoveStep
-    from .moving import Moving
+    from .moving import MoveCluster
 
 
 class MoveReplay(NamedTuple):
@@ -35,7 +35,7 @@ class MoveReplay(NamedTuple):
 
 
 def replay(
-    moving: Moving,
+    moving: MoveCluster,
     steps: Sequence[MoveStep],
     closed: Iterable[str] = (),
     watch: ProgressListener = ignore_progress,
@@ -57,13 +57,13 @@ def replay(
         Naming the first invalid step.
     """
     nodes = [moving.cluster.node_index[name] for name in closed]
-    run = follow(moving, changes_of(moving, steps), nodes, watch, admit=admit)
+    run = replay_changes(moving, changes_of(moving, steps), nodes, watch, admit=admit)
     if run.fault:
         raise ReplayFailure(f"the moves fail their replay: {run.fault}")
     return run.end
 
 
-def changes_of(moving: Moving, steps: Sequence[MoveStep]) -> list[Change | Deallocate]:
+def changes_of(moving: MoveCluster, steps: Sequence[MoveStep]) -> list[Change | Deallocate]:
     """Convert a document's steps to changes with indices.
 
     Raises
@@ -101,8 +101,8 @@ def changes_of(moving: Moving, steps: Sequence[MoveStep]) -> list[Change | Deall
     return changes
 
 
-def follow(
-    moving: Moving,
+def replay_changes(
+    moving: MoveCluster,
     changes: Sequence[Change | Deallocate],
     closed: Collection[int] = (),
     watch: ProgressListener = ignore_progress,
@@ -118,7 +118,9 @@ def follow(
     admit : bool
         Whether pods that are pending in the input may be bound as well.
     """
-    waiting = {i for i in moving.cluster.pending if i not in moving.original} if admit else set()
+    waiting = (
+        {i for i in moving.cluster.pending if i not in moving.original_by_replacement} if admit else set()
+    )
     run = _ReplayState(moving, State.initial(moving.cluster), set(closed), waiting)
     for number, change in enumerate(changes):
         watch("replaying: steps", number, len(changes))
@@ -135,7 +137,7 @@ class _ReplayState:
     that terminates in the input may leave at any time, and is not replaced.
     """
 
-    def __init__(self, moving: Moving, state: State, closed: set[int], waiting: set[int]) -> None:
+    def __init__(self, moving: MoveCluster, state: State, closed: set[int], waiting: set[int]) -> None:
         self.state = state
         self._moving = moving
         self._cluster = moving.cluster
@@ -183,7 +185,7 @@ class _ReplayState:
     def _deallocate(self, claim: str) -> str:
         """Deallocate a claim that is unreserved, or reserved only for a pending pod."""
         claims = self.state.claims
-        if claims is None or claim not in claims.allocations or not claims.idle(claim):
+        if claims is None or claim not in claims.allocations or not claims.is_idle(claim):
             return f"deallocates {claim}, which is not allocated, or reserved for other pods"
         self.state.deallocate(claim)
         return ""
@@ -195,10 +197,10 @@ class _ReplayState:
             return f"marks {key}, which is not running"
         if self.state.terminating[pod]:
             return f"marks {key}, which is already terminating"
-        reason = self._moving.movable.reasons.get(pod)
+        reason = self._moving.movable.unmovable_reasons.get(pod)
         if reason is not None:
             return f"marks {key}, which may not move: {DESCRIPTIONS[reason]}"
-        if pod not in self._moving.replacement and pod not in self._moving.original:
+        if pod not in self._moving.replacement_by_pod and pod not in self._moving.original_by_replacement:
             return f"marks {key}, which nothing replaces"
         for member in self._rules.below_quorum(self.state, self._below_quorum):
             return f"marks {key} while the gang of {self._cluster.pods[member].key} is only partly bound"
@@ -212,7 +214,7 @@ class _ReplayState:
             if self._failures[limit.job] > limit.retries:
                 return f"marks {key}, which fails Job {limit.job}"
         self._restarted = {*self._rules.allowances.evicted_with(self.state, pod)} - {pod}
-        self.state.mark(pod)
+        self.state.mark_terminating(pod)
         self._marked.add(pod)
         return ""
 
@@ -243,7 +245,9 @@ class _ReplayState:
         status = framework_for(cluster, pod).filter_node(state, pod, node)
         if not status.ok:
             return f"{action}: {status.plugin}: {', '.join(status.reasons)}"
-        if rejection := self._rules.refusal(state, pod, node, self._moving.nodes_except(self._closed)):
+        if rejection := self._rules.why_binding_refused(
+            state, pod, node, self._moving.nodes_except(self._closed)
+        ):
             return f"{action}, where {rejection}"
         apply_moves(cluster, state, [Bind(pod, node)])
         del self._in_transit[pod]
@@ -269,7 +273,9 @@ class _ReplayState:
             return f"{pods[pod].key} is marked for eviction but never removed"
         for old, _ in self._in_transit.values():
             return f"{pods[old].key} is evicted but never rescheduled"
-        replacements = {i: int(n) for i in self._moving.original if (n := self.state.node_of[i]) >= 0}
-        replaced = {self._moving.original[i] for i in replacements}
+        replacements = {
+            i: int(n) for i in self._moving.original_by_replacement if (n := self.state.node_of[i]) >= 0
+        }
+        replaced = {self._moving.original_by_replacement[i] for i in replacements}
         placed = replacements | {i: int(self.state.node_of[i]) for i in self._admitted}
-        return next(faults_of_groups(self._cluster, placed, replaced), "")
+        return next(group_violation_messages(self._cluster, placed, replaced), "")

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ....models.plan import Plan
     from ....models.snapshot import Snapshot
     from ....solver.options import ProgressCallback, SolveOptions
-    from .moving import Moving
+    from .moving import MoveCluster
 
 _NO_EVICTIONS: Final = EvictionLimits(evictions=0)
 
@@ -39,7 +39,7 @@ _LEVEL: Final = 0
 
 
 def find_targets(
-    moving: Moving,
+    moving: MoveCluster,
     state: State,
     pods: Collection[int],
     closed: Collection[int],
@@ -67,7 +67,7 @@ def find_targets(
 
 
 def max_placeable(
-    moving: Moving,
+    moving: MoveCluster,
     state: State,
     pods: Collection[int],
     closed: Collection[int],
@@ -99,7 +99,7 @@ def max_placeable(
 
 
 def _solved(
-    moving: Moving, snapshot: Snapshot, options: SolveOptions, progress: ProgressCallback | None
+    moving: MoveCluster, snapshot: Snapshot, options: SolveOptions, progress: ProgressCallback | None
 ) -> Plan:
     """Solve a round; Ctrl-C aborts it, since a partial drain is of no use."""
     plan = solve_round(snapshot, options, progress, like=moving.cluster).plan
@@ -120,7 +120,11 @@ def _has_hard_defaults(cluster: Cluster) -> bool:
 
 
 def round_of(
-    moving: Moving, state: State, pods: Iterable[int], closed: Collection[int], reserved: Collection[int] = ()
+    moving: MoveCluster,
+    state: State,
+    pods: Iterable[int],
+    closed: Collection[int],
+    reserved: Collection[int] = (),
 ) -> Snapshot:
     """Return the round of a state's placed pods, with the departing ones swapped for replacements.
 
@@ -138,7 +142,7 @@ def round_of(
             continue
         node = int(state.node_of[i])
         if i in replacements:
-            round_pods.append(moving.rules.spread.strict.get(i, pod))
+            round_pods.append(moving.rules.spread.original_pods.get(i, pod))
         elif i in reserved:
             round_pods.append(with_spec(pod, node_name=node_names[moving.rules.nominees[i]]))
         elif i in departing or node < 0:

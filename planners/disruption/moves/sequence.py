@@ -14,7 +14,7 @@ from ....framework.rules.eviction_budgets import never_evictable
 from ....framework.state.moves import Bind, Leave, Mark
 from ....solver.ordering.depth_first import Verdict, depth_first
 from ....solver.plans.apply import apply_moves
-from .batches import Batches, leave
+from .batches import Batches, remove_pod
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ....framework.definitions.arrays import Bools
     from ....framework.state.moves import Change, Move
     from ....framework.state.state import State
-    from .moving import Moving
+    from .moving import MoveCluster
 
 # The number of states after which the depth-first search gives up.
 _EFFORT: Final = 2_000
@@ -51,7 +51,7 @@ class MoveOrder:
 
 
 def sequence(
-    moving: Moving,
+    moving: MoveCluster,
     state: State,
     targets: Mapping[int, int],
     *,
@@ -72,7 +72,7 @@ def sequence(
     closed : collection of int
         Cordoned nodes.
     """
-    if never_evictable(moving.cluster, moving.replacement).keys() & targets.keys():
+    if never_evictable(moving.cluster, moving.replacement_by_pod).keys() & targets.keys():
         return MoveOrder(None, state, proven=True)
     uncordoned = moving.nodes_except(closed)
     target_of = {moving.replacement_of(pod): node for pod, node in targets.items()}
@@ -97,10 +97,10 @@ def sequence(
     )
 
 
-def fits(moving: Moving, state: State, pod: int, node: int, uncordoned: Bools | None = None) -> bool:
+def fits(moving: MoveCluster, state: State, pod: int, node: int, uncordoned: Bools | None = None) -> bool:
     """Whether a pod may be bound to a node now, by every filter and by the move rules."""
     status = framework_for(moving.cluster, pod).filter_node(state, pod, node)
-    return status.ok and not moving.rules.refusal(state, pod, node, uncordoned)
+    return status.ok and not moving.rules.why_binding_refused(state, pod, node, uncordoned)
 
 
 def applied(state: State, moves: Iterable[Move]) -> State:
@@ -111,13 +111,13 @@ def applied(state: State, moves: Iterable[Move]) -> State:
 
 
 def evictions(
-    moving: Moving, state: State, pods: Iterable[int]
+    moving: MoveCluster, state: State, pods: Iterable[int]
 ) -> Iterator[tuple[int, Sequence[Change], State]]:
     """Yield each eviction that budgets and Jobs allow now."""
     for pod in pods:
-        if moving.rules.allowances.permit(state, pod):
+        if moving.rules.allowances.may_evict(state, pod):
             after = state.copy()
-            yield pod, leave(after, pod), after
+            yield pod, remove_pod(after, pod), after
 
 
 class _Position(NamedTuple):
@@ -137,7 +137,7 @@ class _Position(NamedTuple):
 class _FixedTargets:
     """The search space of moves to given nodes; bindings are tried before evictions."""
 
-    moving: Moving
+    moving: MoveCluster
     targets: Mapping[int, int]
     uncordoned: Bools
 

@@ -12,7 +12,7 @@ from ....framework.state.moves import Leave
 from ....framework.state.state import State
 from ....models.lifecycle.node_factory import CORDON_TAINT, cordoned
 from ....models.moves import MoveOptions
-from .moving import moving_in
+from .moving import move_cluster_from
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ....models.kubernetes.node import Node
     from ....models.progress import ProgressListener
     from ....models.snapshot import Snapshot
-    from .moving import Moving
+    from .moving import MoveCluster
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -57,20 +57,20 @@ class DrainTask:
     options : DrainOptions
     """
 
-    moving: Moving
+    moving: MoveCluster
     nodes: tuple[int, ...]
     cordoned: frozenset[int]
     options: DrainOptions
 
     @property
-    def rolling(self) -> int | None:
+    def nodes_at_a_time(self) -> int | None:
         """How many nodes are drained at a time; None for all at once."""
         return self.options.rolling
 
     @property
     def pods(self) -> tuple[int, ...]:
         """The running pods that have to move."""
-        return tuple(self.moving.replacement)
+        return tuple(self.moving.replacement_by_pod)
 
     @property
     def restarts_groups(self) -> bool:
@@ -78,7 +78,7 @@ class DrainTask:
         return bool(self.moving.rules.allowances.restarts)
 
     @property
-    def first_steps(self) -> tuple[Leave, ...]:
+    def terminating_pod_steps(self) -> tuple[Leave, ...]:
         """The initial steps, which remove the pods that are already terminating in the input."""
         cluster = self.moving.cluster
         return tuple(Leave(i) for i in cluster.bound if cluster.pods[i].terminating)
@@ -101,14 +101,18 @@ class DrainTask:
     def start(self) -> State:
         """Return the state of the input, after the first steps."""
         state = State.initial(self.moving.cluster)
-        for step in self.first_steps:
+        for step in self.terminating_pod_steps:
             state.remove(step.pod)
         return state
 
     def movable_on(self, state: State, node: int) -> list[int]:
         """Return the pods on a node that have to leave it, including replacements that were bound there."""
         moving = self.moving
-        return [i for i in state.pods_on(node) if i in moving.replacement or i in moving.original]
+        return [
+            i
+            for i in state.pods_on(node)
+            if i in moving.replacement_by_pod or i in moving.original_by_replacement
+        ]
 
     def name(self, node: int) -> str:
         """Return the name of a node."""
@@ -140,7 +144,7 @@ def task_of(
         cordoned(node, on=not options.rolling) if node.name in names else node for node in snapshot.nodes
     )
     before = build_cluster(replace(snapshot, nodes=tuple(changed)), watch)
-    moving = moving_in(
+    moving = move_cluster_from(
         before,
         options.moves,
         lambda pod, node: node in names or pod in companions,

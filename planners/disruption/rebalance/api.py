@@ -20,15 +20,15 @@ from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
 from ....solver.plans.greedy_baseline import greedy_outcome
 from ....solver.plans.outcome import Outcome
-from ..moves.assumptions import of_moves
+from ..moves.assumptions import move_assumptions
 from .decoding import in_batches, outcome_of
-from .document import rebalancing, tiers_of
-from .front import front
+from .document import replay_to_document, tiers_of
+from .front import search_frontier
 from .operator_conditions import operator_conditions
 from .round import MoveRequest, MoveRound, move_round
 from .search import MoveSearch
 from .soft_constraints import with_soft_constraints
-from .starts import one_at_a_time
+from .starts import empty_nodes_greedily
 from .value import value_of
 
 if TYPE_CHECKING:
@@ -113,7 +113,7 @@ def rebalance(
     if frontier and interrupted:
         points = ()
     elif frontier:
-        points = front(problem, search, [baseline], options, Deadline(start + limit), watch)
+        points = search_frontier(problem, search, [baseline], options, Deadline(start + limit), watch)
         interrupted = state.interrupted
 
     def build_answer() -> Rebalance:
@@ -123,18 +123,20 @@ def rebalance(
         return Rebalance(
             instance=snapshot.name,
             goal=request.goal,
-            max_moves=request.most,
+            max_moves=request.max_moves,
             price_unit=round_.price_unit,
-            movable=len(round_.mobility.successors),
+            movable=len(round_.mobility.replacement_by_pod),
             unmovable=tuple(_unmovable(round_)),
-            optimal=rebalancing(round_, plan, tiers_of(value, bounds), watch),
+            optimal=replay_to_document(round_, plan, tiers_of(value, bounds), watch),
             protected=tuple(Protected(node=node, reason=reason) for node, reason in round_.protected.items()),
             rule=BASELINES[request.goal],
-            heuristic=rebalancing(
+            heuristic=replay_to_document(
                 round_, baseline, tiers_of(_objective_value(problem, baseline, options)), watch
             ),
             front=points,
-            assumptions=tuple(of_moves(snapshot, round_.moving, admit=round_.mobility.admits)),
+            assumptions=tuple(
+                move_assumptions(snapshot, round_.moving, admit=round_.mobility.schedules_pending)
+            ),
             stats=Stats(
                 variables=n_variables,
                 constraints=n_constraints,
@@ -181,7 +183,7 @@ def _baseline(round_: MoveRound, problem: Problem, listener: ProgressListener) -
         greedy, _ = greedy_outcome(round_.input_cluster, listener=listener)
         return outcome_of(problem, greedy.moves)[0] if greedy.admissible else Outcome()
     if goal in ("free-nodes", "cheapest", "pack"):
-        plan, _ = outcome_of(problem, one_at_a_time(problem))
+        plan, _ = outcome_of(problem, empty_nodes_greedily(problem))
         options = SolveOptions()
         costs = _objective_value(problem, plan, options).costs
         costs_without_moves = _objective_value(problem, Outcome(), options).costs

@@ -57,7 +57,7 @@ def relocations(problem: Problem, solution: Solution, *, cancel: bool = True) ->
     return Relocations(tuple(evicted), {key: number for key, number in sorted(counts.items()) if number})
 
 
-def balanced(
+def match_evictions_to_bindings(
     problem: Problem, candidates: Collection[int], counts: Mapping[tuple[int, int], int]
 ) -> Relocations | None:
     """Make a heuristic's evictions and bindings consistent; None if a replacement has no node.
@@ -90,7 +90,7 @@ def balanced(
     return Relocations(tuple(sorted(evicted)), {place: n for place, n in sorted(bindings.items()) if n})
 
 
-def overlaps(problem: Problem, solution: Solution) -> bool:
+def has_redundant_move(problem: Problem, solution: Solution) -> bool:
     """Whether a pod leaves a node that receives a pod of its class."""
     return any(
         solution.evictions.get(v.index, 0) and solution.counts.get((index, v.node), 0)

@@ -23,9 +23,9 @@ from ....solver.ordering.decoding import count_by_class
 from ....solver.ordering.depth_first import Verdict
 from ....solver.plans.apply import apply_moves, new_allocations
 from ....solver.plans.outcome import Outcome
-from ..moves.moving import Moving
-from ..moves.replay import follow
-from .assignment import Relocations, overlaps, relocations
+from ..moves.moving import MoveCluster
+from ..moves.replay import replay_changes
+from .assignment import Relocations, has_redundant_move, relocations
 from .exhaustive_order import ExhaustiveOrder
 from .order import greedy_order
 
@@ -85,7 +85,11 @@ def decode(problem: Problem, solution: Solution, deadline: Deadline) -> DecodedM
     """Find an order for a solution's moves."""
     target = relocations(problem, solution)
     moves, partial, is_infeasible = _find_order(problem, target, deadline)
-    if moves is None and (is_infeasible or problem.devices is not None) and overlaps(problem, solution):
+    if (
+        moves is None
+        and (is_infeasible or problem.devices is not None)
+        and has_redundant_move(problem, solution)
+    ):
         # Replacing a pod by an equal one on the same node can unblock other moves, so try that too.
         target = relocations(problem, solution, cancel=False)
         moves, partial, is_infeasible = _find_order(problem, target, deadline)
@@ -105,20 +109,22 @@ def in_batches(problem: Problem, outcome: Outcome) -> Outcome:
     target = Relocations(tuple(sorted(outcome.victims)), dict(sorted(counts.items())))
     order = greedy_order(problem, target)
     has_fewer_batches = (
-        order.is_complete and batches(order.moves) < batches(outcome.moves) and replays(problem, order.moves)
+        order.is_complete
+        and batches(order.moves) < batches(outcome.moves)
+        and passes_replay(problem, order.moves)
     )
 
     def reorder() -> Sequence[Move] | None:
         deadline = NEVER if len(target.victims) <= _MAX_SEARCHED_MOVES else Deadline.after(0)
         moves = _find_order(problem, target, deadline).moves
-        return moves if moves is not None and replays(problem, moves) else None
+        return moves if moves is not None and passes_replay(problem, moves) else None
 
     first: Sequence[Move] = order.moves if has_fewer_batches else outcome.moves
     moves = problem.mobility.rules.allowances.replicas.with_fewest_outages(first, reorder)
     return outcome if moves is outcome.moves else outcome_of(problem, moves)[0]
 
 
-def replays(problem: Problem, moves: Sequence[Move]) -> bool:
+def passes_replay(problem: Problem, moves: Sequence[Move]) -> bool:
     """Whether a plan passes the replay."""
     return not replay_error(problem, moves)
 
@@ -127,7 +133,7 @@ def replay_error(problem: Problem, moves: Sequence[Move]) -> str:
     """Return why a plan fails the replay; empty if it passes."""
     mobility = problem.mobility
     assert mobility is not None
-    return follow(Moving.of(mobility.rules), moves, admit=mobility.admits).fault
+    return replay_changes(MoveCluster.of(mobility.rules), moves, admit=mobility.schedules_pending).fault
 
 
 def batches(moves: Sequence[Move]) -> int:

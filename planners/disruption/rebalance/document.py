@@ -10,7 +10,7 @@ from ....models.results.rebalance import Rebalancing
 from ..moves.replay import replay
 from ..moves.steps import steps_of
 from .decoding import batches
-from .value import free_nodes
+from .value import freed_nodes
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from .round import MoveRound
 
 
-def rebalancing(
+def replay_to_document(
     round_: MoveRound, outcome: Outcome, tiers: tuple[Tier, ...], listener: ProgressListener
 ) -> Rebalancing:
     """Replay a plan and build its document.
@@ -34,9 +34,9 @@ def rebalancing(
     cluster, mobility = round_.cluster, round_.mobility
     keys, names = [info.key for info in cluster.pods], cluster.node_names
     steps = steps_of(cluster, outcome.moves)
-    end = replay(round_.moving, steps, watch=listener, admit=mobility.admits)
-    before, after = free_nodes(cluster, mobility, round_.state), free_nodes(cluster, mobility, end)
-    origin = round_.moving.original  # replacement -> the running pod that it replaces
+    end = replay(round_.moving, steps, watch=listener, admit=mobility.schedules_pending)
+    before, after = freed_nodes(cluster, mobility, round_.state), freed_nodes(cluster, mobility, end)
+    origin = round_.moving.original_by_replacement  # replacement -> the running pod that it replaces
     return Rebalancing(
         tiers=tiers,
         moves=tuple(

@@ -48,7 +48,7 @@ class ExhaustiveOrder:
         self._target = target
         self._deadline = deadline
         self._rules = problem.mobility.rules
-        self._replacement_of = problem.mobility.successors
+        self._replacement_of = problem.mobility.replacement_by_pod
         self._original_of = {self._replacement_of[v]: v for v in target.victims}  # replacement -> evicted pod
         # By victim class: the pods that still run, those that are terminating, and their replacements' class.
         victim_class = {pod: v for v in problem.victims for pod in v.pods}
@@ -113,7 +113,7 @@ class ExhaustiveOrder:
     def _passes(self, state: State, pod: int, node: int) -> bool:
         """Whether a pod passes every filter, and a replacement the move rules."""
         return fits(self._cluster, state, pod, node) and (
-            pod not in self._original_of or not self._rules.refusal(state, pod, node)
+            pod not in self._original_of or not self._rules.why_binding_refused(state, pod, node)
         )
 
     def _next_pod(self, index: int, node: int) -> int | None:
@@ -167,7 +167,7 @@ class ExhaustiveOrder:
         """Yield each removal of a terminating pod, and then each whole eviction of a running one."""
         for source, marked in ((self._marked, True), (self._to_evict, False)):
             for v, pods in source.items():
-                if not pods or not (marked or self._rules.allowances.permit(state, pods[-1])):
+                if not pods or not (marked or self._rules.allowances.may_evict(state, pods[-1])):
                     continue
                 after = state.copy()
                 pod = pods.pop()
@@ -185,10 +185,10 @@ class ExhaustiveOrder:
         That can help: the pod still satisfies affinity, but spread constraints no longer count it.
         """
         for v, pods in self._to_evict.items():
-            if pods and v in self._counted_victims and self._rules.allowances.permit(state, pods[-1]):
+            if pods and v in self._counted_victims and self._rules.allowances.may_evict(state, pods[-1]):
                 pod = pods.pop()
                 self._marked[v].append(pod)
-                state.mark(pod)
+                state.mark_terminating(pod)
                 yield [Mark(pod)], state
-                state.unmark(pod)
+                state.unmark_terminating(pod)
                 pods.append(self._marked[v].pop())

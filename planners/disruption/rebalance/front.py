@@ -10,7 +10,7 @@ from dataclasses import replace
 from itertools import takewhile
 from typing import TYPE_CHECKING, Final
 
-from ....framework.planning.packing import tightest
+from ....framework.planning.packing import tightest_node
 from ....framework.state.moves import Bind, Mark
 from ....models import tiers
 from ....models.errors import is_interrupt
@@ -20,7 +20,7 @@ from ....solver.deadline import Deadline
 from .decoding import outcome_of
 from .document import tiers_of
 from .search import MoveSearch
-from .starts import one_at_a_time
+from .starts import empty_nodes_greedily
 from .value import value_of
 
 if TYPE_CHECKING:
@@ -49,7 +49,7 @@ def move_limits(moves: int) -> list[int]:
     return sorted({round(k * moves / (MAX_POINTS - 1)) for k in range(MAX_POINTS)})
 
 
-def front(
+def search_frontier(
     problem: Problem,
     best: MoveSearch,
     plans: list[Outcome],
@@ -77,8 +77,11 @@ def front(
     try:
         for position, max_moves in enumerate(limits[:-1]):
             time_share = deadline.remaining / (len(limits) - position)
-            capped = replace(problem, mobility=replace(mobility, most=max_moves, memory=False))
-            if best.state.large and last.valuation.tiers[0].name in best.state.relaxation.goals:
+            capped = replace(
+                problem,
+                mobility=replace(mobility, requested_max_moves=max_moves, minimises_moved_memory=False),
+            )
+            if best.state.is_large and last.valuation.tiers[0].name in best.state.relaxation.goals:
                 seconds = max(time_share, _MIN_SECONDS)
                 point, plan = _aggregate_point(best, capped, starts, max_moves, seconds)
                 points.append(point)
@@ -112,7 +115,7 @@ def _aggregate_point(
     if relaxation.variables.used:
         deadline = Deadline.after(seconds)
         nodes = relaxation.nodes_to_free(deadline, move_limit)
-        plans.append(one_at_a_time(capped, tightest, deadline, only=nodes))
+        plans.append(empty_nodes_greedily(capped, tightest_node, deadline, only=nodes))
     candidates = []
     for moves in plans:
         outcome, end = outcome_of(capped, moves)
@@ -133,7 +136,7 @@ def _aggregate_point(
 def longest_prefix(problem: Problem, outcome: Outcome, max_moves: int) -> Sequence[Move]:
     """Return a plan's longest prefix within the move limit in which every evicted pod is replaced."""
     assert problem.mobility is not None
-    replacements = frozenset(problem.mobility.successors.values())
+    replacements = frozenset(problem.mobility.replacement_by_pod.values())
     unbound = moved = prefix_length = 0
     for length, step in enumerate(outcome.moves, start=1):
         if isinstance(step, Mark):

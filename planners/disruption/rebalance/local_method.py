@@ -70,7 +70,7 @@ class LocalMoves(Method):
 
     def is_urgent(self, tier: int) -> bool:
         """Whether it has yet to start, and the round is not tiny."""
-        return self._search is None and (self.state.large or self._n_pods > _FEW_PODS)
+        return self._search is None and (self.state.is_large or self._n_pods > _FEW_PODS)
 
     def first_budget(self, tier: int) -> float:
         """Return a time that grows with the round."""
@@ -141,10 +141,10 @@ class LocalMoves(Method):
             return
         options = replace(state.options, seed=int(search.random.integers(2**30)))
         optimum = state.relaxation.solve(
-            state.names[tier], state.above(tier), options, deadline.fraction(0.5)
+            state.names[tier], state.values_above(tier), options, deadline.fraction(0.5)
         )
-        if optimum.used is not None:
-            search.switch_nodes(optimum.used, deadline)
+        if optimum.copies_in_use is not None:
+            search.switch_nodes(optimum.copies_in_use, deadline)
 
     @staticmethod
     def _lower_moves(search: MoveLocalSearch, lower_bound: int, deadline: Deadline) -> None:
@@ -185,7 +185,7 @@ class LocalMoves(Method):
     def _offer_with_waiting_pods(self, placement: Placement) -> None:
         """Offer a plan in which evicted pods may wait until others have left, as a swap requires."""
         assert self.state.problem.mobility is not None
-        successors, moved = self.state.problem.mobility.successors, placement.moved
+        successors, moved = self.state.problem.mobility.replacement_by_pod, placement.moved
         victims = [old for old, new in successors.items() if moved[placement.position[new]]]
         changed = placement.node != placement.origin
         places = zip(placement.pod_class[changed].tolist(), placement.node[changed].tolist(), strict=True)

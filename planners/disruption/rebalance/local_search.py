@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from ....framework.planning.packing import tightest
+from ....framework.planning.packing import tightest_node
 from ....models import tiers
 from ....solver.arrays.capacities import capacities_of
 from ....solver.arrays.model import OUT
@@ -92,7 +92,7 @@ class MoveLocalSearch(NodeExchange):
         self._mobility = problem.mobility
         self._relaxation = relaxation
         self.names = relaxation.choice.names
-        self._never_freed = relaxation.choice.kept  # the nodes that cannot be freed
+        self._never_freed = relaxation.choice.always_in_use  # the nodes that cannot be freed
         prices = relaxation.choice.prices
         if tiers.PRICE not in self.names:
             prices = np.ones_like(prices)
@@ -100,7 +100,9 @@ class MoveLocalSearch(NodeExchange):
         placement = Placement(problem, kernel, seed)
         self.placement = placement
         # The position of each running pod in the placement's arrays.
-        self._position = {old: placement.position[new] for old, new in self._mobility.successors.items()}
+        self._position = {
+            old: placement.position[new] for old, new in self._mobility.replacement_by_pod.items()
+        }
         self._cohorts = self._find_cohorts()
         placement.movable[[self._position[pod] for cohort in self._cohorts for pod in cohort]] = False
         # The limits of Jobs and quotas. Each charge is a limit, a pod, and the amount that its move uses.
@@ -115,7 +117,7 @@ class MoveLocalSearch(NodeExchange):
         placement, cohort_of = self.placement, self._mobility.rules.cohort
         uncounted = capacities_of(self._problem).uncounted  # classes that the kernel's capacities omit
         cohorts: dict[int, list[int]] = defaultdict(list)
-        for old, new in self._mobility.successors.items():
+        for old, new in self._mobility.replacement_by_pod.items():
             if new in cohort_of or placement.pod_class[self._position[old]] in uncounted:
                 cohorts[cohort_of.get(new, new)].append(old)
         return sorted(
@@ -126,10 +128,10 @@ class MoveLocalSearch(NodeExchange):
     def costs(self) -> tuple[int, ...]:
         """The value of each tier, negated if it is maximised."""
         placement = self.placement
-        n_in_use = int(placement.open.sum())
+        n_in_use = int(placement.may_receive_pods.sum())
         costs = {
-            tiers.PRICE: int(self.prices @ placement.open),
-            tiers.FREE_NODES: n_in_use - len(placement.open),
+            tiers.PRICE: int(self.prices @ placement.may_receive_pods),
+            tiers.FREE_NODES: n_in_use - len(placement.may_receive_pods),
             "pack": n_in_use,
             tiers.MOVES: placement.n_moves,
         }
@@ -147,8 +149,8 @@ class MoveLocalSearch(NodeExchange):
 
     def load(self, nodes: Ints, in_use: Bools) -> None:
         """Continue from a plan, given the node of each pod and the nodes in use."""
-        self.placement.assign_accepted(nodes)
-        self.placement.open[:] = in_use
+        self.placement.assign_despite_overload(nodes)
+        self.placement.may_receive_pods[:] = in_use
 
     def _move_cohorts(self, deadline: Deadline) -> list[int]:
         """Move the cohorts off a suggested set of nodes; return the nodes that none of them stays on."""
@@ -165,7 +167,7 @@ class MoveLocalSearch(NodeExchange):
                 break
         # Take the cheapest start, and of those the one with the fewest moves.
         in_use, targets = min(starts, key=lambda start: (self.prices @ start.in_use, start.n_moves))
-        placement.assign_accepted(np.where(targets == OUT, placement.node, targets))
+        placement.assign_despite_overload(np.where(targets == OUT, placement.node, targets))
         return [*np.flatnonzero(~in_use).tolist()]
 
     def _cohort_targets(self, in_use: Bools, deadline: Deadline) -> Ints:
@@ -183,7 +185,7 @@ class MoveLocalSearch(NodeExchange):
             steps = None
             for pods in attempts:
                 if steps is None and not deadline.expired:
-                    state, steps = try_moving(problem, state, pods, in_use, tightest)
+                    state, steps = try_moving(problem, state, pods, in_use, tightest_node)
             in_use[origins[leaving]] = steps is None
         return np.asarray(state.node_of[self.placement.pods], dtype=np.int64)
 
@@ -213,18 +215,18 @@ class MoveLocalSearch(NodeExchange):
                 absent = self._absent_pods(rank)
                 failed: set[int] = set()  # classes of equivalent pods, which are not tried again
                 # Random factors on the sizes vary the order from one call to the next.
-                noise = self.random.uniform(1, 1.5, len(self.model.size))[placement.pod_class[absent]]
+                noise = self.random.uniform(1, 1.5, len(self.model.class_size))[placement.pod_class[absent]]
                 for p in absent[np.argsort(placement.size[absent] * noise, kind="stable")].tolist():
                     if deadline.expired:
                         return True
                     if placement.node[p] != OUT or placement.pod_class[p] in failed:
                         continue
                     before = self._checkpoint()
-                    placement.open[:] = True
-                    spare_moves = self._mobility.limit - placement.n_moves
+                    placement.may_receive_pods[:] = True
+                    spare_moves = self._mobility.max_moves - placement.n_moves
                     placement.insert(np.array([p]), 0, patience, min(extra_moves, spare_moves), deadline)
-                    placement.open[:] = before.in_use
-                    placement.open[placement.node[placement.node != OUT]] = True
+                    placement.may_receive_pods[:] = before.in_use
+                    placement.may_receive_pods[placement.node[placement.node != OUT]] = True
                     if not self._keep_or_restore(before) or placement.absent[rank] == before.absent[rank]:
                         failed.add(placement.pod_class[p])
         return bool(((placement.node == OUT) & placement.movable).any())
@@ -234,7 +236,7 @@ class MoveLocalSearch(NodeExchange):
     @property
     def node_costs(self) -> tuple[int, int]:
         """The price of the nodes in use, and the number of moves. Without prices, each node costs 1."""
-        return int(self.prices @ self.placement.open), self.placement.n_moves
+        return int(self.prices @ self.placement.may_receive_pods), self.placement.n_moves
 
     def layout(self) -> Layout:
         """Describe the placement to `NodeExchange`.
@@ -243,13 +245,13 @@ class MoveLocalSearch(NodeExchange):
         a node saves.
         """
         placement = self.placement
-        nodes = np.flatnonzero(placement.open)
+        nodes = np.flatnonzero(placement.may_receive_pods)
         is_placed = placement.node != OUT
         closable = ~self._never_freed
         closable[placement.node[is_placed & ~placement.movable]] = False
         is_running = (placement.origin != OUT) & placement.movable
         # Using a node saves the moves of the pods that are still on it, or could return once it opens.
-        saved = is_running & (~placement.moved | ~placement.open[placement.origin])
+        saved = is_running & (~placement.moved | ~placement.may_receive_pods[placement.origin])
         tie_costs = -np.bincount(placement.origin[saved], minlength=len(self._never_freed))
         if {tiers.PRICE, tiers.FREE_NODES} <= set(self.names):  # free nodes rank between price and moves
             tie_costs += len(saved) + 1
@@ -258,14 +260,14 @@ class MoveLocalSearch(NodeExchange):
             closable=closable[nodes],
             pod_class=placement.pod_class[is_placed],
             pod_position=np.searchsorted(nodes, placement.node[is_placed]),
-            stock=(~placement.open).astype(np.int64),
+            stock=(~placement.may_receive_pods).astype(np.int64),
             tie_costs=tie_costs,
         )
 
     def permits(self, layout: Layout, exchange: Exchange) -> bool:
         """Whether the limits allow the nodes after an exchange, and the moves off all closed nodes."""
         placement = self.placement
-        in_use = placement.open.copy()
+        in_use = placement.may_receive_pods.copy()
         in_use[layout.nodes[exchange.closing]] = False
         in_use[exchange.opening] = True
         must_move = (placement.origin != OUT) & ~in_use[placement.origin]
@@ -278,7 +280,7 @@ class MoveLocalSearch(NodeExchange):
 
     def switch_nodes(self, used: Mapping[int, float], deadline: Deadline) -> bool:
         """Try to open and close the optional nodes as in `used`; return whether that is no worse."""
-        is_open = self.placement.open
+        is_open = self.placement.may_receive_pods
         closing = [node for node, count in used.items() if is_open[node] and not count]
         opening = [node for node, count in used.items() if count and not is_open[node]]
         return self._exchange(closing, opening, max(_FIRST_EFFORT, self._next_effort()), deadline)
@@ -287,8 +289,8 @@ class MoveLocalSearch(NodeExchange):
         """Empty the `closing` nodes and return pods to the `opening` ones; keep that if it is no worse."""
         placement = self.placement
         before = self._checkpoint()
-        placement.open[closing] = False
-        placement.open[opening] = True
+        placement.may_receive_pods[closing] = False
+        placement.may_receive_pods[opening] = True
         nodes = np.where(np.isin(before.nodes, closing), OUT, before.nodes)
         returning = np.isin(placement.origin, opening) & placement.movable
         placement.assign(np.where(returning, placement.origin, nodes))
@@ -304,14 +306,16 @@ class MoveLocalSearch(NodeExchange):
         """
         placement = self.placement
         effort = self._next_effort()
-        moved = np.flatnonzero(placement.moved & placement.open[placement.origin] & placement.movable)
+        moved = np.flatnonzero(
+            placement.moved & placement.may_receive_pods[placement.origin] & placement.movable
+        )
         pod_sets = [[p] for p in self.random.permutation(moved).tolist()]
         pod_sets += ([self._position[pod] for pod in cohort] for cohort in self._cohorts)
         for pods in pod_sets:
             if deadline.expired:
                 break
             origins = placement.origin[pods]
-            if (placement.node[pods] == origins).all() or not placement.open[origins].all():
+            if (placement.node[pods] == origins).all() or not placement.may_receive_pods[origins].all():
                 continue
             before = self._checkpoint()
             nodes = before.nodes.copy()
@@ -346,8 +350,8 @@ class MoveLocalSearch(NodeExchange):
     def _reinsert(self, before: _Checkpoint, effort: int, deadline: Deadline) -> None:
         """Insert absent pods, the large ones first, until as many of each rank are placed as before."""
         placement = self.placement
-        is_cheaper = self.prices @ placement.open < self.prices @ before.in_use
-        max_moves = self._mobility.limit if is_cheaper else before.costs[-1]
+        is_cheaper = self.prices @ placement.may_receive_pods < self.prices @ before.in_use
+        max_moves = self._mobility.max_moves if is_cheaper else before.costs[-1]
         settings = list(_escalation(effort))
         for rank, goal in enumerate(before.absent):
             level = 0  # the position in `settings`; it rises after each failure
@@ -365,7 +369,7 @@ class MoveLocalSearch(NodeExchange):
 
     def _checkpoint(self) -> _Checkpoint:
         placement = self.placement
-        nodes, in_use = placement.node.copy(), placement.open.copy()
+        nodes, in_use = placement.node.copy(), placement.may_receive_pods.copy()
         return _Checkpoint(nodes, in_use, self.costs, placement.absent, placement.breaches)
 
     def _keep_or_restore(self, before: _Checkpoint) -> bool:
@@ -373,9 +377,13 @@ class MoveLocalSearch(NodeExchange):
         placement = self.placement
         # Rank 0 has the running pods, which must all have a node.
         is_valid = not placement.absent[0] and placement.breaches <= before.breaches
-        if is_valid and self.costs <= before.costs and self._within_limits(placement.open, placement.moved):
+        if (
+            is_valid
+            and self.costs <= before.costs
+            and self._within_limits(placement.may_receive_pods, placement.moved)
+        ):
             return True
-        placement.open[:] = before.in_use
+        placement.may_receive_pods[:] = before.in_use
         placement.assign(before.nodes)
         return False
 
@@ -385,8 +393,11 @@ class MoveLocalSearch(NodeExchange):
         used = np.zeros(len(self._allowances), dtype=np.int64)
         np.add.at(used, limits, moved[pods] * amounts)
         return (
-            int(moved.sum()) <= self._mobility.limit
-            and all((~in_use[list(nodes)]).sum() <= max_freed for nodes, max_freed in self._mobility.floors)
+            int(moved.sum()) <= self._mobility.max_moves
+            and all(
+                (~in_use[list(nodes)]).sum() <= max_freed
+                for nodes, max_freed in self._mobility.max_emptied_by_group
+            )
             and bool((used <= self._allowances).all())
         )
 

@@ -1,4 +1,4 @@
-"""Describe a rebalancing problem as a `NodeChoice`: the nodes that may be freed, their prices and limits.
+"""Describe a rebalancing problem as a `OptionalNodes`: the nodes that may be freed, their prices and limits.
 
 The aggregate relaxation (`relaxation`) and the node relaxation (`priced_moves`) both take it as input.
 """
@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ....models import tiers
-from ...packing.priced_model import NodeChoice
+from ...packing.priced_model import OptionalNodes
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -28,18 +28,21 @@ def is_modelled(name: str) -> bool:
     return name.startswith("scheduled") or name in (tiers.PRICE, tiers.FREE_NODES, "pack", tiers.MOVES)
 
 
-def move_choice(problem: Problem, names: Sequence[str]) -> NodeChoice:
-    """Return a problem's `NodeChoice`, with those of the tiers `names` that are modelled, up to `moves`."""
+def move_choice(problem: Problem, names: Sequence[str]) -> OptionalNodes:
+    """Return a problem's `OptionalNodes`, with the modelled tiers among `names`, down to `moves`."""
     mobility, count = problem.mobility, problem.cluster.n_nodes
     assert mobility is not None
     modelled = [name for name in names if is_modelled(name)]
-    return NodeChoice(
+    return OptionalNodes(
         names=modelled[: modelled.index(tiers.MOVES) + 1],
         nodes=np.arange(count),
-        kept=_kept_nodes(problem),
+        always_in_use=_kept_nodes(problem),
         prices=np.zeros(count, dtype=np.int64) if mobility.prices is None else mobility.prices,
         # A node group must keep `len(nodes) - max_freed` nodes. Limits are upper limits, so that is negated.
-        limits=[(dict.fromkeys(nodes, -1), max_freed - len(nodes)) for nodes, max_freed in mobility.floors],
+        limits=[
+            (dict.fromkeys(nodes, -1), max_freed - len(nodes))
+            for nodes, max_freed in mobility.max_emptied_by_group
+        ],
     )
 
 
@@ -57,4 +60,8 @@ def _kept_nodes(problem: Problem) -> Bools:
     assert mobility is not None
     if mobility.goal == "pack":
         return np.bincount(problem.state.node_of[list(problem.fixed_pods)], minlength=count) > 0
-    return mobility.kept if mobility.goal in ("free-nodes", "cheapest") else np.ones(count, dtype=np.bool_)
+    return (
+        mobility.has_unmovable_pod
+        if mobility.goal in ("free-nodes", "cheapest")
+        else np.ones(count, dtype=np.bool_)
+    )

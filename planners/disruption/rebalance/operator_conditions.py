@@ -10,10 +10,10 @@ from collections import defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from ....framework.rules.eviction_budgets import covering, eviction_budgets
+from ....framework.rules.eviction_budgets import budgets_covering, eviction_budgets
 from ....models.errors import is_interrupt
 from ....models.kubernetes.workload_kinds import KindTable
-from ....models.lifecycle.operator_budgets import managing_kind
+from ....models.lifecycle.operator_budgets import operator_kind_for_budget
 from ....models.lifecycle.owners import Owners, owner_key
 from ....models.plan_model import VerdictCondition
 from ....solver.deadline import monotonic
@@ -74,8 +74,8 @@ def _by_budget(round_: MoveRound) -> dict[str, VerdictCondition]:
     cluster = round_.input_cluster
     blocked_pods = defaultdict(list)
     for i in round_.unmovable:
-        if i not in round_.moving.movable.reasons:
-            blocked_pods[covering(cluster, i)[0].index].append(cluster.pods[i].pod)
+        if i not in round_.moving.movable.unmovable_reasons:
+            blocked_pods[budgets_covering(cluster, i)[0].index].append(cluster.pods[i].pod)
     if not blocked_pods:
         return {}
     snapshot, budgets = cluster.snapshot, eviction_budgets(cluster)
@@ -84,7 +84,9 @@ def _by_budget(round_: MoveRound) -> dict[str, VerdictCondition]:
     conditions = {}
     for index, pods in blocked_pods.items():
         budget = budgets[index]
-        if operator := managing_kind(kinds, owners, budget.source, pods, siblings[owner_key(pods[0])]):
+        if operator := operator_kind_for_budget(
+            kinds, owners, budget.source, pods, siblings[owner_key(pods[0])]
+        ):
             conditions[budget.key] = VerdictCondition(
                 cause=f"PDB {budget.key} is closed, but the operator of {operator} may open it",
                 pods=tuple(pod.key for pod in pods),

@@ -50,7 +50,7 @@ class MoveOrder:
         self.problem = problem
         self.cluster = problem.cluster
         self.target = target
-        self.successors = problem.mobility.successors
+        self.successors = problem.mobility.replacement_by_pod
         self.class_of = {i: c.index for c in problem.classes for i in c.pods}
         self.victim_class = {p: v for v in problem.victims for p in v.pods}
         self.state = problem.state.copy()
@@ -81,11 +81,11 @@ class MoveOrder:
 
     def may_evict(self, pod: int) -> bool:
         """Whether a pod may be evicted now."""
-        return not self.below_quorum and self.rules.allowances.permit(self.state, pod)
+        return not self.below_quorum and self.rules.allowances.may_evict(self.state, pod)
 
     def evict(self, pod: int) -> None:
         """Mark and evict a pod, which its controller recreates."""
-        self.state.mark(pod)
+        self.state.mark_terminating(pod)
         self.state.remove(pod)
         self.moves += [Mark(pod), Leave(pod)]
         del self.to_evict[pod]
@@ -110,7 +110,7 @@ class MoveOrder:
     def passes(self, pod: int, node: int) -> bool:
         """Whether a pod passes every filter on a node now, and a replacement the move rules."""
         return fits(self.cluster, self.state, pod, node) and (
-            pod not in self._origin or not self.rules.refusal(self.state, pod, node)
+            pod not in self._origin or not self.rules.why_binding_refused(self.state, pod, node)
         )
 
     def bind(self, pod: int, node: int) -> None:
@@ -234,7 +234,7 @@ class _GreedyOrder:
 
     def _depends_on_other_pods(self, index: int) -> bool:
         """Whether a class's own filters depend on other pods, as affinity and spread do."""
-        return self._relations.is_carrier(self._order.problem.classes[index])
+        return self._relations.depends_on_other_pods(self._order.problem.classes[index])
 
     def _count_feasible_bindings(self, index: int) -> int:
         """Count the remaining bindings of a class whose nodes pass the filters now."""

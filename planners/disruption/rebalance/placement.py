@@ -3,8 +3,8 @@
 The kernel enforces capacities, topology spread, pod affinity and host ports. The other constraints are left
 to the filters that turn a placement into a plan (`placement_moves`).
 
-The kernel's `cost` array is indexed by tier. Entry 0 (`FORBIDDEN`) counts broken constraints, entry r + 1 the
-absent pods of rank r, and the last entry the pods that are on another node than in the input.
+The kernel's `cost` array is indexed by tier. Entry 0 (`FORBIDDEN_TIER`) counts broken constraints, entry r +
+1 the absent pods of rank r, and the last entry the pods that are on another node than in the input.
 
 `OUT` as a node means that a pod is *absent*: it has no node. The array model lists *items*: first the pending
 pods and replacements, and then the running pods, whose classes are *victim classes*. A *counter* represents
@@ -21,7 +21,7 @@ import numpy as np
 from ....framework.rules.affinity import required_affinity
 from ....framework.rules.affinity_groups import term_matcher
 from ....models import tiers
-from ....solver.arrays.costs import FORBIDDEN
+from ....solver.arrays.costs import FORBIDDEN_TIER
 from ....solver.arrays.counters import Rule
 from ....solver.arrays.model import OUT
 from ....solver.kernel import search
@@ -64,7 +64,7 @@ class Placement:
         Its node now, or `OUT`. Only the methods change it.
     movable : bool[P]
         Pods that insertions and repairs may move.
-    open : bool[N]
+    may_receive_pods : bool[N]
         Nodes that may receive pods.
     allowed : list of bool[N]
         The nodes of each class.
@@ -79,16 +79,18 @@ class Placement:
         self.problem = problem
         self.kernel = kernel
         model = base_model(problem)
-        count = int(model.first_item[model.n_pending])  # the model lists the running pods after these
+        count = int(model.first_item[model.n_pod_classes])  # the model lists the running pods after these
         self.pods = model.pods[:count]
         self.pod_class = model.item_class[:count]
         self.position = {pod: p for p, pod in enumerate(self.pods.tolist())}
         # A running pod and its replacement share one position.
-        running = [self.position[problem.mobility.successors[pod]] for pod in model.pods[count:].tolist()]
+        running = [
+            self.position[problem.mobility.replacement_by_pod[pod]] for pod in model.pods[count:].tolist()
+        ]
         # On its original node a pod has its victim class, so it counts for others but is not checked.
         home_class = self.pod_class.copy()
         home_class[running] = model.item_class[count:]
-        self.origin = model.home[home_class]
+        self.origin = model.victim_node[home_class]
         priorities = sorted(pending_by_priority(problem.cluster, problem.mobility), reverse=True)
         self.levels = [tiers.scheduled(priority) for priority in priorities]
         rank_of = {priority: rank for rank, priority in enumerate(priorities, start=1)}
@@ -104,7 +106,7 @@ class Placement:
         # These are the kernel's own arrays, not copies.
         self.node = self._state.node
         self.movable = self._state.movable
-        self.open = self._state.open
+        self.may_receive_pods = self._state.open
         self.size = self._state.size[home_class]
         self.assign(self.origin)
 
@@ -126,7 +128,7 @@ class Placement:
     @property
     def breaches(self) -> int:
         """By how much the placement breaks constraints between pods."""
-        return int(self._state.cost[FORBIDDEN])
+        return int(self._state.cost[FORBIDDEN_TIER])
 
     def assign(self, nodes: Ints) -> None:
         """Give every pod a node, or `OUT`, without any check."""
@@ -134,7 +136,7 @@ class Placement:
         self._state.target[changed, 0] = nodes[changed]
         self._run(search.ASSIGN, changed)
 
-    def assign_accepted(self, nodes: Ints) -> None:
+    def assign_despite_overload(self, nodes: Ints) -> None:
         """Assign nodes that the filters have accepted, and forgive any overload that the model sees there."""
         self.assign(nodes)
         set_free_capacity(self._state, np.maximum(self._state.free, 0))
@@ -148,7 +150,7 @@ class Placement:
         """
         state = self._state
         tier = int(self.rank[pods[0]]) + 1
-        state.floor[tier] = goal
+        state.lower_bound[tier] = goal
         # The kernel counts an inserted running pod as a move too.
         state.scalars[EXTRA_MOVES] = extra_moves + 1 if tier == _RUNNING_TIER else extra_moves
         patience = self._capped(patience)
@@ -180,9 +182,12 @@ def _with_costs(model: ArrayModel, ranks: Sequence[int], levels: Sequence[str]) 
     """Return a model whose tiers count the absent pods of each rank, and then the moves."""
     names = ["running", *levels, tiers.MOVES]
     absence: list[Cost] = [((rank + 1, 1),) for rank in ranks]
-    costs = replace(model.costs, names=names, ideal=[0] * len(names), absence=absence)
+    costs = replace(model.costs, names=names, ideal=[0] * len(names), absence_cost=absence)
     # A move needs no preemptor.
-    victims = tuple(replace(v, min_preemptor_priority=NO_PRIORITY, guard=None) for v in model.problem.victims)
+    victims = tuple(
+        replace(v, min_preemptor_priority=NO_PRIORITY, min_priority_to_violate_pdb=None)
+        for v in model.problem.victims
+    )
     return replace(model, problem=replace(model.problem, victims=victims), costs=costs)
 
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ....framework.planning.moves.placement import place_replacements
-from ....framework.planning.packing import choose_node, tightest
+from ....framework.planning.packing import choose_node, tightest_node
 from ....solver.arrays.model import OUT
 from .starts import try_moving
 
@@ -48,7 +48,7 @@ class _PlanBuilder:
         self._problem = problem
         self._rules = problem.mobility.rules
         self._state = problem.state.copy()
-        self._in_use = placement.open.copy()
+        self._in_use = placement.may_receive_pods.copy()
         self.moves: list[Move] = []
         self.follows_plan = True
         self._planned: dict[int, Counter[int]] = defaultdict(Counter)  # the bindings left, by class and node
@@ -56,8 +56,10 @@ class _PlanBuilder:
             self._planned[placement.pod_class[p]][int(placement.node[p])] += 1
         # Pods that the kernel cannot move go first, then those that free capacity on nodes in use.
         moved = np.flatnonzero(placement.moved)
-        moved = moved[np.lexsort((origin[moved], ~placement.open[origin[moved]], placement.movable[moved]))]
-        original = {new: old for old, new in problem.mobility.successors.items()}
+        moved = moved[
+            np.lexsort((origin[moved], ~placement.may_receive_pods[origin[moved]], placement.movable[moved]))
+        ]
+        original = {new: old for old, new in problem.mobility.replacement_by_pod.items()}
         self._cohorts: dict[int, list[int]] = defaultdict(list)
         for pod in placement.pods[moved].tolist():
             self._cohorts[self._rules.cohort.get(pod, pod)].append(original[pod])
@@ -93,7 +95,7 @@ class _PlanBuilder:
             if planned[node] and node in feasible:
                 planned[node] -= 1
                 return node
-        return OUT if self.follows_plan else tightest(state, pod, nodes)
+        return OUT if self.follows_plan else tightest_node(state, pod, nodes)
 
     def _place_pending(self, state: State, pod: int, allowed: Bools) -> int:
         """Choose a node in use for a pending pod. In the last pass, fall back on the closed nodes."""

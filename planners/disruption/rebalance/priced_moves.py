@@ -41,10 +41,10 @@ class PricedMoves(PricedSearch):
     def _model(self) -> PricedModel:
         return PricedModel(self.state.problem, move_choice(self.state.problem, self.state.names))
 
-    def describes(self, tier: int) -> bool:
+    def has_model_for(self, tier: int) -> bool:
         """Whether the relaxation should work on a tier.
 
-        It must model the tier, and the round must be too large for CP-SAT to go first (`state.large`), but
+        It must model the tier, and the round must be too large for CP-SAT to go first (`state.is_large`), but
         have at most `_LARGEST_MODEL` placement and eviction variables (`state.decisions`).
         """
         state, mobility = self.state, self.state.problem.mobility
@@ -54,7 +54,7 @@ class PricedMoves(PricedSearch):
             mobility.goal in PACKING_GOALS
             and is_modelled(name)
             and tier <= state.names.index(tiers.MOVES)
-            and state.large
+            and state.is_large
             and state.decisions <= _LARGEST_MODEL
             and has_array_model(state.problem)
         )

@@ -53,12 +53,12 @@ class MoveRelaxation(AggregateRelaxation):
         super().__init__(problem, replace(choice, limits=limits), offers)
         if self._mobility.goal == "admit":
             self._add_admission_moves()
-        if self._mobility.most is not None:
-            self.variables.add_at_most(self.goals[tiers.MOVES].terms, self._mobility.most)
+        if self._mobility.requested_max_moves is not None:
+            self.variables.add_at_most(self.goals[tiers.MOVES].terms, self._mobility.requested_max_moves)
 
     def solve(self, name: str, above: TierValues, options: SolveOptions, deadline: Deadline) -> Optimum:
         """Bound a tier, given the values `above` it. The goal `spread` is bounded by `evenness` instead."""
-        if self._mobility.goal != "spread" or self._mobility.waiting:
+        if self._mobility.goal != "spread" or self._mobility.places_pending_first:
             return super().solve(name, above, options, deadline)
         squares = self._min_squares
         if name == tiers.MOVES:
@@ -68,7 +68,7 @@ class MoveRelaxation(AggregateRelaxation):
 
     @cached_property
     def _min_squares(self) -> list[int]:
-        return min_squared_loads(self.problem, self._mobility.limit)
+        return min_squared_loads(self.problem, self._mobility.max_moves)
 
     def nodes_to_free(
         self, deadline: Deadline, above: TierValues = (), keep: Iterable[int] = ()
@@ -84,9 +84,9 @@ class MoveRelaxation(AggregateRelaxation):
         The nodes in `keep` stay in use. The result is empty if the linear program has no solution in time.
         """
         rows = rows_of(self.restricted(self._model_within_domains, above))
-        rows.low[[self.variables.used[node].index for node in keep]] = 1
+        rows.variable_lower[[self.variables.used[node].index for node in keep]] = 1
         goal = self.goals.get(tiers.PRICE) or self.goals.get("pack") or self.goals[tiers.FREE_NODES]
-        weights = np.abs(self.cost_vector(goal.terms, len(rows.low)))
+        weights = np.abs(self.cost_vector(goal.terms, len(rows.variable_lower)))
         cost = (_NODE_WEIGHT * (weights / weights.max(initial=1))).astype(np.int64)
         cost += self.cost_vector(self.goals[tiers.MOVES].terms, len(cost))
         values = approximate_solution(rows, cost, max(deadline.remaining, _LP_SECONDS))
@@ -109,15 +109,15 @@ class MoveRelaxation(AggregateRelaxation):
         """
         problem, variables = self.problem, self.variables
         classes = [problem.classes[c] for c in variables.placed]
-        if not classes or not all(cls.bounded for cls in classes):
+        if not classes or not all(cls.checks_resources for cls in classes):
             return
         requests = []
         for cls in classes:
-            amounts = [0 if r in cls.served else amount for r, amount in enumerate(cls.request)]
+            amounts = [0 if r in cls.served_by_devices else amount for r, amount in enumerate(cls.request)]
             requests.append([*amounts, 1])  # the pod slot counts as a last resource
         smallest = np.min(requests, axis=0)
         resources = np.flatnonzero(smallest > 0)
-        free = np.maximum(np.vstack((problem.free_now, problem.slots_now)), 0)
+        free = np.maximum(np.vstack((problem.initial_free, problem.initial_slots)), 0)
         fitting = (free[resources] // smallest[resources, None]).astype(np.int64)
         fitting_now = 0
         pods_by_gain: Counter[int] = Counter()  # running pods, by how many pending pods each makes way for
@@ -144,7 +144,7 @@ def _group_minima(problem: Problem, offers: Mapping[int, int]) -> Iterator[Limit
     `offers` has the most copies of each node that can be bought. Any other node is one copy.
     """
     assert problem.mobility is not None
-    for nodes, max_freed in problem.mobility.floors:
+    for nodes, max_freed in problem.mobility.max_emptied_by_group:
         yield dict.fromkeys(nodes, -1), -min(len(nodes) - max_freed, sum(offers.get(n, 1) for n in nodes))
 
 

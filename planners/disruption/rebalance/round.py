@@ -16,7 +16,7 @@ import numpy as np
 
 from ....encoders.mobility import Mobility
 from ....framework.build import build_cluster
-from ....framework.rules.eviction_budgets import covering, never_evictable
+from ....framework.rules.eviction_budgets import budgets_covering, never_evictable
 from ....framework.rules.movable import DESCRIPTIONS, why_not
 from ....framework.rules.protection import protected_nodes
 from ....framework.rules.supported import require_supported
@@ -26,7 +26,7 @@ from ....models.eviction_limits import EvictionLimits
 from ....models.lifecycle.owners import with_spec
 from ....models.moves import MoveOptions
 from ....models.progress import ProgressListener, ignore_progress
-from ..moves.moving import Moving, moving_in
+from ..moves.moving import MoveCluster, move_cluster_from
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
@@ -51,7 +51,7 @@ class MoveRequest:
     Attributes
     ----------
     goal : MoveGoal
-    most : int or None
+    max_moves : int or None
         The maximum number of moves.
     memory : bool
         Whether to prefer, among plans with equally many moves, the one that moves the least memory.
@@ -64,7 +64,7 @@ class MoveRequest:
     """
 
     goal: MoveGoal
-    most: int | None = None
+    max_moves: int | None = None
     memory: bool = False
     price: str = ""
     options: MoveOptions = field(default_factory=MoveOptions)
@@ -92,7 +92,7 @@ class MoveRound:
     """
 
     input_cluster: Cluster
-    moving: Moving
+    moving: MoveCluster
     mobility: Mobility
     unmovable: Mapping[int, str]
     price_unit: str | None = None
@@ -136,7 +136,7 @@ def move_round(
     input_cluster = build_cluster(snapshot, listener)
     require_supported(input_cluster)
     blocked = _blocked_by_pdbs(input_cluster, request.options)
-    moving = moving_in(
+    moving = move_cluster_from(
         input_cluster,
         request.options,
         lambda pod, node: input_cluster.pod_index[pod] not in blocked,
@@ -144,24 +144,26 @@ def move_round(
     )
     blocking = moving.movable.blocking()
     unmovable = {i: DESCRIPTIONS[reason] for i, reason in blocking.items()}
-    unmovable |= {i: message for i, message in blocked.items() if i not in moving.movable.reasons}
+    unmovable |= {i: message for i, message in blocked.items() if i not in moving.movable.unmovable_reasons}
     for name, reason in _nodes_held_by_rules(input_cluster, moving, admits=admits):
         protected.setdefault(name, reason)
     mobility = Mobility(
         goal=request.goal,
-        successors=moving.replacement,
-        charges={i: tuple(b.index for b in covering(input_cluster, i)) for i in moving.replacement},
+        replacement_by_pod=moving.replacement_by_pod,
+        charges={
+            i: tuple(b.index for b in budgets_covering(input_cluster, i)) for i in moving.replacement_by_pod
+        },
         rules=moving.rules,
-        kept=_kept_nodes(input_cluster, unmovable, protected),
+        has_unmovable_pod=_kept_nodes(input_cluster, unmovable, protected),
         prices=prices,
-        most=request.most,
-        memory=request.memory,
-        waiting=request.waiting,
+        requested_max_moves=request.max_moves,
+        minimises_moved_memory=request.memory,
+        places_pending_first=request.waiting,
     )
     return MoveRound(input_cluster, moving, mobility, unmovable, unit, protected)
 
 
-def _nodes_held_by_rules(cluster: Cluster, moving: Moving, *, admits: bool) -> Iterator[tuple[str, str]]:
+def _nodes_held_by_rules(cluster: Cluster, moving: MoveCluster, *, admits: bool) -> Iterator[tuple[str, str]]:
     """Yield the name of each node that a nomination or a Job's retry limit keeps in use, and the reason."""
     if not admits:
         for i, node in moving.rules.nominees.items():
@@ -182,7 +184,7 @@ def _kept_nodes(cluster: Cluster, unmovable_pods: Iterable[int], protected_names
 
 def _blocked_by_pdbs(cluster: Cluster, options: MoveOptions) -> dict[int, str]:
     """Return the running pods whose budget allows no eviction, each with the reason."""
-    closed = (i for i in cluster.bound if any(not budget.allowed for budget in covering(cluster, i)))
+    closed = (i for i in cluster.bound if any(not budget.allowed for budget in budgets_covering(cluster, i)))
     pods = [i for i in closed if why_not(cluster, i, options) is None]
     return {
         i: f"budget {budget.key} allows no disruption" for i, budget in never_evictable(cluster, pods).items()

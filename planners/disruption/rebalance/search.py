@@ -52,7 +52,7 @@ class AggregateBounds(Method):
 
     def is_urgent(self, tier: int) -> bool:
         """Whether the round is large. In a small one, CP-SAT goes first."""
-        return self.state.large
+        return self.state.is_large
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Bound all tiers; return False, since more time would gain nothing."""
@@ -62,16 +62,16 @@ class AggregateBounds(Method):
     def bound_tiers(self) -> None:
         """Bound each tier, given the incumbent's values of the tiers above."""
         state = self.state
-        costs = state.update()
+        costs = state.refresh_costs()
         for tier, name in enumerate(state.names):
             if costs[:tier] not in self._bounded:
                 self._bounded.add(costs[:tier])
                 seconds = min(max(_RELAXATION_SHARE * state.deadline.remaining, 1.0), _RELAXATION_SECONDS)
                 optimum = state.relaxation.solve(
-                    name, state.above(tier), state.options, Deadline.after(seconds)
+                    name, state.values_above(tier), state.options, Deadline.after(seconds)
                 )
                 if (bound := optimum.bound) is not None:
-                    state.add_bound(name, bound, state.above(tier))
+                    state.add_bound(name, bound, state.values_above(tier))
                     state.report_best(name)
 
 
@@ -98,7 +98,7 @@ class MoveSearch:
 
         def has_aggregate_bound(tier: int) -> bool:
             return (
-                state.large
+                state.is_large
                 and state.names[tier] in state.relaxation.goals
                 and state.names[tier] not in PREFERENCES
             )

@@ -20,12 +20,12 @@ import numpy as np
 
 from ....encoders.moves import movable_by_class
 from ....encoders.skew_repair import skews_of
-from ....framework.planning.packing import tightest
+from ....framework.planning.packing import tightest_node
 from ....framework.rules.affinity import matches_all, required_affinity
 from ....framework.state.moves import Bind
 from ....models import tiers
 from ....solver.search.scheduler import Method
-from .decoding import outcome_of, replays
+from .decoding import outcome_of, passes_replay
 from .starts import try_moving
 
 if TYPE_CHECKING:
@@ -73,11 +73,11 @@ class SkewRepair(Method):
         if not self._bounded:
             state.add_bound(tiers.SKEW, self._bounds.min_skew, ())
             moves = Descent(problem).run(state.deadline.fraction(0.7))
-            if replays(problem, moves):
+            if passes_replay(problem, moves):
                 state.offer(*outcome_of(problem, moves))
-        skew = state.update()[0]
+        skew = state.refresh_costs()[0]
         self._bounded.add(skew)
-        state.add_bound(tiers.MOVES, self._bounds.min_moves(skew), state.above(1))
+        state.add_bound(tiers.MOVES, self._bounds.min_moves(skew), state.values_above(1))
         return True
 
 
@@ -105,7 +105,7 @@ class Descent:
         self._supporters_by_class: dict[int, list[int]] = {}
         # Pods that cannot move alone, because they share a volume or their group moves whole, are skipped.
         rules = problem.mobility.rules
-        self._coupled = {pod for pods in (*rules.sharers, *rules.wholes) for pod in pods}
+        self._coupled = {pod for pods in (*rules.volume_sharers, *rules.evicted_together) for pod in pods}
         # The constraints that count each running pod or replacement.
         self._constraints_counting: dict[int, list[int]] = defaultdict(list)
         for k, skew in enumerate(self._skews):
@@ -125,7 +125,7 @@ class Descent:
         while before < len(self._moved):
             before = len(self._moved)
             for k, skew in enumerate(self._skews):
-                while _excess(skew, self._counts[k]) and len(self._moved) < self._mobility.limit:
+                while _excess(skew, self._counts[k]) and len(self._moved) < self._mobility.max_moves:
                     candidates = takewhile(lambda _: not deadline.expired, self._candidates(k))
                     if not any(step(pod, changes) for pod, changes in candidates):
                         break
@@ -142,7 +142,7 @@ class Descent:
 
     def _excess_changes(self, pod: int) -> Ints:
         """Return how the total excess changes if a pod moves to each node."""
-        home, successor = self._problem.state.node_of[pod], self._mobility.successors[pod]
+        home, successor = self._problem.state.node_of[pod], self._mobility.replacement_by_pod[pod]
         changes = np.zeros(self._problem.cluster.n_nodes, dtype=np.int64)
         for k in {*self._constraints_counting[pod], *self._constraints_counting[successor]}:
             skew, counts = self._skews[k], self._counts[k].copy()
@@ -169,7 +169,7 @@ class Descent:
             crowding = np.zeros(len(best), dtype=np.int64)
             for k in self._constraints_counting[successor]:
                 crowding += np.append(self._counts[k], 0)[self._skews[k].domain_of[best]]
-            return tightest(state, successor, best[crowding == crowding.min()])
+            return tightest_node(state, successor, best[crowding == crowding.min()])
 
         if changes.min() >= 0 or not self._has_retries(pod):
             return False
@@ -184,7 +184,7 @@ class Descent:
 
     def _count_move(self, pod: int, target: int, sign: int) -> None:
         """Add a pod's move to the counts, or with `sign` -1, take it out again."""
-        home, successor = self._problem.state.node_of[pod], self._mobility.successors[pod]
+        home, successor = self._problem.state.node_of[pod], self._mobility.replacement_by_pod[pod]
         for counted, node, change in ((pod, home, -sign), (successor, target, sign)):
             for k in self._constraints_counting[counted]:
                 if (domain := self._skews[k].domain_of[node]) >= 0:
@@ -194,7 +194,7 @@ class Descent:
         """Move a pod, if necessary after one of its supporters; return whether the excess fell."""
         if self._move(pod, changes):
             return True
-        if changes.min() >= 0 or len(self._moved) + 2 > self._mobility.limit:
+        if changes.min() >= 0 or len(self._moved) + 2 > self._mobility.max_moves:
             return False
         supporters = (other for other in self._supporters(pod) if other != pod and other not in self._moved)
         return any(
@@ -203,7 +203,7 @@ class Descent:
 
     def _supporters(self, pod: int) -> list[int]:
         """Return the pods that can move alone and satisfy a pod's required affinity, if it has one."""
-        cluster, successors = self._problem.cluster, self._mobility.successors
+        cluster, successors = self._problem.cluster, self._mobility.replacement_by_pod
         cls = cluster.pods[successors[pod]].cls
         if cls not in self._supporters_by_class:
             terms = required_affinity(cluster, successors[pod])
@@ -216,7 +216,7 @@ class Descent:
 
     def _move_pair(self, supporter: int, pod: int, changes: Ints) -> bool:
         """Move a supporter to a node with room for both, and then the pod; undo it unless the excess fell."""
-        cluster, successors = self._problem.cluster, self._mobility.successors
+        cluster, successors = self._problem.cluster, self._mobility.replacement_by_pod
         usage = cluster.usage[successors[supporter]] + cluster.usage[successors[pod]]
         has_room = (usage[:, None] <= np.maximum(cluster.allocatable - self._state.requested, 0)).all(axis=0)
         supporter_changes = self._excess_changes(supporter)

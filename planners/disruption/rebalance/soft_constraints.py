@@ -16,8 +16,8 @@ from ....solver.deadline import NEVER
 from ....solver.plans.apply import apply_moves
 from ....solver.polish.candidate import apply_by_bisection
 from ....solver.polish.relocation import SOFT_PLUGINS
-from .decoding import outcome_of, replays
-from .value import free_nodes, value_of
+from .decoding import outcome_of, passes_replay
+from .value import freed_nodes, value_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -45,7 +45,9 @@ def with_soft_constraints(problem: Problem, outcome: Outcome, prefer: str, deadl
         nonlocal outcome
         changed = {bind.pod: bind for bind in binds}
         moves = [changed.get(move.pod, move) if isinstance(move, Bind) else move for move in outcome.moves]
-        if not replays(problem, moves):  # a target that is valid in the end may not be valid at its step
+        if not passes_replay(
+            problem, moves
+        ):  # a target that is valid in the end may not be valid at its step
             return False
         candidate, end = outcome_of(problem, moves)
         if value_of(problem.cluster, mobility, candidate, end, prefer).costs != costs:
@@ -64,8 +66,8 @@ def _better_targets(mobility: Mobility, outcome: Outcome, end: State, deadline: 
     if mobility.goal in ("admit", "spread", "skew"):
         usable = np.ones(cluster.n_nodes, dtype=np.bool_)
     else:  # freed nodes must stay free
-        usable = ~free_nodes(cluster, mobility, end)
-    homes = {new: cluster.pods[old].initial_node for old, new in mobility.successors.items()}
+        usable = ~freed_nodes(cluster, mobility, end)
+    homes = {new: cluster.pods[old].initial_node for old, new in mobility.replacement_by_pod.items()}
     for pod, current in outcome.placed.items():
         if deadline.expired:
             return

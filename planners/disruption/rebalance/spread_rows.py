@@ -33,7 +33,11 @@ if TYPE_CHECKING:
 def add_final_spread_rows(context: Context) -> None:
     """Add the rows of each constraint whose matching pods all carry it."""
     for group in spread_groups(context.problem, hard_constraints):
-        if group.n_existing and not group.counts_from_zero and _is_self_contained(context.problem, group):
+        if (
+            group.n_existing_domains
+            and not group.minimum_is_zero
+            and _is_self_contained(context.problem, group)
+        ):
             _add_rows(context, group)
 
 
@@ -41,11 +45,11 @@ def _is_self_contained(problem: Problem, group: SpreadGroup) -> bool:
     """Whether each new matching pod is checked and counted, and each evicted one is then replaced by one."""
     assert problem.mobility is not None
     movable, migrating = movable_by_class(problem), problem.mobility.rules.migrating
-    replaced = {victim.index for index in group.counting for victim in movable.get(index, ())}
+    replaced = {victim.index for index in group.self_matching_indices for victim in movable.get(index, ())}
     uncounted_nodes = ~group.eligible & (group.domain_of >= 0)
     return (
-        group.counting == {cls.index for cls in group.matching.classes}
-        and not any((cls.mask & uncounted_nodes).any() for cls in group.counted_carriers)
+        group.self_matching_indices == {cls.index for cls in group.matching.classes}
+        and not any((cls.mask & uncounted_nodes).any() for cls in group.self_matching_carriers)
         and all(v.index in replaced and migrating.isdisjoint(v.pods) for v in group.matching.victims)
     )
 
@@ -53,7 +57,7 @@ def _is_self_contained(problem: Problem, group: SpreadGroup) -> bool:
 def _add_rows(context: Context, group: SpreadGroup) -> None:
     model, max_skew = context.model, group.constraint.max_skew
     n_pods = int(group.matching.fixed.sum()) + sum(cls.size for cls in group.matching.classes)
-    max_level = max(n_pods - max_skew, 0) // group.n_existing
+    max_level = max(n_pods - max_skew, 0) // group.n_existing_domains
     level = Terms().add(model.new_int_var(0, max_level, "level"), max_level) if max_level else Terms()
     net_deficit = Terms()  # the second row of the module docstring: all deficits minus all growth
     for domain in group.domains:
@@ -61,8 +65,8 @@ def _add_rows(context: Context, group: SpreadGroup) -> None:
         above_level = group.running_in(context, domain, after_evictions=True)  # becomes count(d) − level
         arrivals = group.matches_in(context, domain)
         above_level.extend(arrivals).extend(level, -1)
-        for cls in group.counted_carriers:
-            if (receives := context.lands(cls, nodes)) is not None:
+        for cls in group.self_matching_carriers:
+            if (receives := context.placement_literal(cls, nodes)) is not None:
                 context.at_most(above_level, max_skew, when=receives)
         if not max_level:
             continue
@@ -72,7 +76,7 @@ def _add_rows(context: Context, group: SpreadGroup) -> None:
             variable = model.new_int_var(0, max_level, "deficit")
             deficit.add(variable, max_level, -1)
             net_deficit.add(variable, max_level).extend(_growth(context, above_level, arrivals, max_skew), -1)
-        context.at_most(deficit, 0, when=context.any_bought(nodes))
+        context.at_most(deficit, 0, when=context.any_node_exists(nodes))
     context.at_most(net_deficit, 0)
 
 

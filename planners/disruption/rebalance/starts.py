@@ -1,8 +1,8 @@
 """Greedy moves through the scheduler's filters.
 
-`one_at_a_time` is the baseline of rebalancing. `try_moving` is the step from which it and the other searches
-build their plans. In these functions, `within` marks the nodes that may receive pods, and `choose` picks one
-of a pod's feasible nodes.
+`empty_nodes_greedily` is the baseline of rebalancing. `try_moving` is the step from which it and the other
+searches build their plans. In these functions, `within` marks the nodes that may receive pods, and `choose`
+picks one of a pod's feasible nodes.
 """
 
 from __future__ import annotations
@@ -13,10 +13,10 @@ import numpy as np
 
 from ....framework.dra.index import device_index
 from ....framework.planning.moves.placement import place_replacements
-from ....framework.planning.packing import choose_node, first
+from ....framework.planning.packing import choose_node, first_node
 from ....framework.state.moves import Bind, Leave, Mark
 from ....solver.deadline import NEVER
-from .value import free_nodes
+from .value import freed_nodes
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -29,9 +29,9 @@ if TYPE_CHECKING:
     from ....solver.deadline import Deadline
 
 
-def one_at_a_time(
+def empty_nodes_greedily(
     problem: Problem,
-    choose: NodeChoice = first,
+    choose: NodeChoice = first_node,
     deadline: Deadline = NEVER,
     only: Sequence[int] | None = None,
 ) -> tuple[Move, ...]:
@@ -48,19 +48,19 @@ def one_at_a_time(
     assert mobility is not None
     state = problem.state.copy()
     moves: list[Move] = []
-    open_nodes = ~free_nodes(problem.cluster, mobility, state)
+    open_nodes = ~freed_nodes(problem.cluster, mobility, state)
     receiving: set[int] = set()
     if only is not None:
         open_nodes = ~np.isin(np.arange(len(open_nodes)), only)
         receiving.update(np.flatnonzero(open_nodes).tolist())
-    moves_left = mobility.limit
+    moves_left = mobility.max_moves
     for node, pods in candidates(problem):
         if deadline.expired:
             break
         if (
             node in receiving
             or len(pods) > moves_left
-            or (only is None and mobility.at_floor(node, open_nodes))
+            or (only is None and mobility.is_group_at_min_size(node, open_nodes))
         ):
             continue
         open_nodes[node] = False
@@ -91,7 +91,7 @@ def try_moving(
     steps = move_in_batches(problem, state, pods, within, choose)
     if steps is None:  # undo the partial result; a pod without a node has -1
         for pod in reversed(pods):
-            successor = problem.mobility.successors[pod]
+            successor = problem.mobility.replacement_by_pod[pod]
             if state.node_of[successor] >= 0:
                 state.take_back(successor)
             if state.node_of[pod] < 0:
@@ -111,13 +111,13 @@ def move_in_batches(
     moves: list[Move] = []
     remaining = list(pods)
     while remaining:
-        batch = mobility.rules.allowances.batch(state, remaining)
+        batch = mobility.rules.allowances.evictable_together(state, remaining)
         if not batch:
             return None
         evicted = set(batch)
         remaining = [i for i in remaining if i not in evicted]
         for i in batch:
-            state.mark(i)
+            state.mark_terminating(i)
             state.remove(i)
             moves += [Mark(i), Leave(i)]
         binds = bind_replacements(problem, state, batch, within, choose)
@@ -137,7 +137,7 @@ def bind_replacements(
     def pick(state: State, pod: int, allowed: Bools) -> int:
         return choose_node(state, pod, choose, allowed & within, groups=False)
 
-    homes = {mobility.successors[i]: int(problem.state.node_of[i]) for i in evicted}
+    homes = {mobility.replacement_by_pod[i]: int(problem.state.node_of[i]) for i in evicted}
     return place_replacements(mobility.rules, state, homes, pick)
 
 
@@ -149,7 +149,7 @@ def candidates(problem: Problem) -> Iterator[tuple[int, list[int]]]:
     mobility, cluster = problem.mobility, problem.cluster
     assert mobility is not None
     on_node: dict[int, list[int]] = {}
-    for i in mobility.successors:
+    for i in mobility.replacement_by_pod:
         on_node.setdefault(int(problem.state.node_of[i]), []).append(i)
     size = np.maximum(cluster.allocatable, 1).astype(float)
 
@@ -158,7 +158,7 @@ def candidates(problem: Problem) -> Iterator[tuple[int, list[int]]]:
         share = float((used / size[:, node])[:2].max())  # of CPU or memory
         return share if mobility.prices is None else share / max(float(mobility.prices[node]), 1e-9)
 
-    for node in sorted((n for n in on_node if not mobility.kept[n]), key=lambda n: (load(n), n)):
+    for node in sorted((n for n in on_node if not mobility.has_unmovable_pod[n]), key=lambda n: (load(n), n)):
         yield (
             node,
             sorted(on_node[node], key=lambda i: (-cluster.pods[i].priority, -int(cluster.usage[i][0]), i)),

@@ -19,15 +19,15 @@ import numpy as np
 from ....framework.planning.measures.preferences import max_points
 from ....models import tiers
 from ....solver.deadline import Deadline
-from ....solver.failures import contained
+from ....solver.failures import containing_errors
 from ....solver.plans.objective import end_state
 from ....solver.search.state import Decoded, SearchState
-from .assignment import balanced
+from .assignment import match_evictions_to_bindings
 from .decoding import decode, outcome_of, replay_error
 from .order import greedy_order
 from .relaxation import MoveRelaxation
 from .spread_rows import add_final_spread_rows
-from .value import free_nodes, pending_by_priority, value_of
+from .value import freed_nodes, pending_by_priority, value_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -77,7 +77,7 @@ class MoveState(SearchState):
         cluster, mobility = self.problem.cluster, self.problem.mobility
         assert mobility is not None
         if name == tiers.FREE_NODES:
-            return int((~mobility.kept).sum())
+            return int((~mobility.has_unmovable_pod).sum())
         levels = pending_by_priority(cluster, mobility).items()
         max_placed = {tiers.scheduled(level): number for level, number in levels}
         return max_placed.get(name, max_points(cluster) if name == tiers.SCORES else 0)
@@ -87,11 +87,11 @@ class MoveState(SearchState):
         value = self.evaluate(outcome, end)
         if value.within_limits and value.costs < self.incumbent.valuation.costs:
             if error := replay_error(self.problem, outcome.moves):
-                with contained():  # reports an internal error, and lets the search continue
+                with containing_errors():  # reports an internal error, and lets the search continue
                     raise RuntimeError(f"a candidate plan failed its replay: {error}")
             value = replace(value, within_limits=not error)
             self.incumbent.offer(outcome, value)
-            self.credit_plan(value.within_limits)
+            self.record_improvement(value.within_limits)
         return value
 
     def decode(self, solution: Solution, names: Sequence[str]) -> Decoded:
@@ -119,7 +119,7 @@ class MoveState(SearchState):
         if mobility.goal == "admit":
             return np.ones(cluster.n_nodes, dtype=np.bool_)
         _, end = outcome_of(self.problem, self.incumbent.best.moves)
-        return end.pod_count > 0 if mobility.goal == "pack" else ~free_nodes(cluster, mobility, end)
+        return end.pod_count > 0 if mobility.goal == "pack" else ~freed_nodes(cluster, mobility, end)
 
     def offer_placement(
         self, victims: Collection[int], counts: Mapping[tuple[int, int], int], deadline: Deadline
@@ -131,8 +131,8 @@ class MoveState(SearchState):
         """
         problem, mobility = self.problem, self.problem.mobility
         assert mobility is not None
-        target = balanced(problem, victims, counts)
-        if target is not None and len(target.victims) <= mobility.limit and not deadline.expired:
+        target = match_evictions_to_bindings(problem, victims, counts)
+        if target is not None and len(target.victims) <= mobility.max_moves and not deadline.expired:
             order = greedy_order(problem, target)
             moves = order.moves if order.is_complete else order.moves[: order.prefix_length]
             outcome, end = outcome_of(problem, moves)

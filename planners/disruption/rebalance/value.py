@@ -2,7 +2,7 @@
 
 The values come from the plan's final state, independently of the model. A *tier* is one term of the
 lexicographic objective. `Mobility` holds the goal, and maps each movable pod to its replacement
-(`successors`).
+(`replacement_by_pod`).
 """
 
 from __future__ import annotations
@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ....framework.dra.ranks import first_available_ranks
+from ....framework.dra.ranks import total_alternative_rank
 from ....framework.planning.measures.group_preferences import desired_count_shortfall
-from ....framework.planning.measures.group_rules import faults_of_groups
+from ....framework.planning.measures.group_rules import group_violation_messages
 from ....framework.planning.measures.preferences import PREFERENCE_VALUES
 from ....framework.planning.measures.skew import excess, total_excess
 from ....framework.rules.spread import fallen_back_constraints
@@ -43,7 +43,7 @@ def value_of(
     end : State
         The final state of its steps.
     """
-    violations = faults_of_groups(cluster, outcome.placed, outcome.victims)
+    violations = group_violation_messages(cluster, outcome.placed, outcome.victims)
     return ObjectiveVector(
         tiers=tuple(_tiers(cluster, mobility, outcome, end, prefer)),
         violates={},
@@ -51,20 +51,23 @@ def value_of(
     )
 
 
-def free_nodes(cluster: Cluster, mobility: Mobility, end: State) -> Bools:
+def freed_nodes(cluster: Cluster, mobility: Mobility, end: State) -> Bools:
     """Return the nodes that count as freed in a state; bool[N].
 
     A freed node holds no movable pod, replacement or newly placed pod, and is not one that must be kept. A
     node group with a minimum size has only its most expensive empty nodes freed.
     """
-    movers = {*mobility.successors, *mobility.successors.values()}
-    if mobility.admits:
+    movers = {*mobility.replacement_by_pod, *mobility.replacement_by_pod.values()}
+    if mobility.schedules_pending:
         movers.update(cluster.pending)
     occupied = {int(end.node_of[i]) for i in movers} - {-1}
-    free = ~mobility.kept
+    free = ~mobility.has_unmovable_pod
     free[list(occupied)] = False
     prices = np.zeros(len(free)) if mobility.prices is None else mobility.prices
-    for nodes, max_freed in mobility.floors:  # the cheapest empty nodes make up a group's minimum
+    for (
+        nodes,
+        max_freed,
+    ) in mobility.max_emptied_by_group:  # the cheapest empty nodes make up a group's minimum
         expensive_first = sorted((n for n in nodes if free[n]), key=lambda n: (-prices[n], -n))
         free[expensive_first[max_freed:]] = False
     return np.asarray(free)
@@ -72,7 +75,7 @@ def free_nodes(cluster: Cluster, mobility: Mobility, end: State) -> Bools:
 
 def pending_by_priority(cluster: Cluster, mobility: Mobility) -> Counter[int]:
     """Count the input's pending pods, without replacements, by priority."""
-    replacements = frozenset(mobility.successors.values())
+    replacements = frozenset(mobility.replacement_by_pod.values())
     return Counter(cluster.pods[i].priority for i in cluster.pending if i not in replacements)
 
 
@@ -81,15 +84,15 @@ def _tiers(
 ) -> Iterator[TierValue]:
     """Yield the tiers in order of importance: placed pods, the goal, the moves, and the tie-breakers."""
     placed = outcome.placed
-    if mobility.admits:
-        replacements = frozenset(mobility.successors.values())
+    if mobility.schedules_pending:
+        replacements = frozenset(mobility.replacement_by_pod.values())
         admitted = Counter(cluster.pods[i].priority for i in placed if i not in replacements)
         for level in sorted(pending_by_priority(cluster, mobility), reverse=True):
             yield TierValue(tiers.scheduled(level), "max", admitted[level])
     if mobility.goal == "admit":
         broken = excess(cluster, end, placed, fallen_back_constraints)
         yield TierValue(tiers.FALLBACK, "min", broken)
-        yield TierValue(tiers.FIRST_AVAILABLE, "min", first_available_ranks(cluster, outcome.allocations))
+        yield TierValue(tiers.FIRST_AVAILABLE, "min", total_alternative_rank(cluster, outcome.allocations))
         yield TierValue(tiers.DESIRED_COUNT, "min", desired_count_shortfall(cluster, end, placed))
     elif mobility.goal == tiers.SKEW:
         yield TierValue(tiers.SKEW, "min", total_excess(cluster, end))
@@ -97,13 +100,13 @@ def _tiers(
         sense, measure = PREFERENCE_VALUES[mobility.goal]
         yield TierValue(mobility.goal, sense, measure(cluster, end, placed))
     else:
-        free = free_nodes(cluster, mobility, end)
+        free = freed_nodes(cluster, mobility, end)
         if mobility.prices is not None:
             yield TierValue(tiers.PRICE, "min", int(mobility.prices[~free].sum()))
         if mobility.goal == "free-nodes":
             yield TierValue(tiers.FREE_NODES, "max", int(free.sum()))
     yield TierValue(tiers.MOVES, "min", len(outcome.victims))
-    if mobility.memory:
+    if mobility.minimises_moved_memory:
         memory = cluster.resources.index("memory")
         moved = sum(int(cluster.usage[v][memory]) for v in outcome.victims)
         yield TierValue(tiers.MOVED_MEMORY, "min", moved)

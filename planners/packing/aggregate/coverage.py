@@ -20,7 +20,7 @@ import numpy as np
 
 from ....encoders.moves import movable_by_class
 from ....framework.rules.spread import hard_constraints
-from ....models.checkpoints import checked
+from ....models.checkpoints import with_checkpoints
 from ....models.kubernetes.node import HOSTNAME
 from ....solver.arrays.model import Regions
 from .spread import spread_floors
@@ -72,7 +72,7 @@ class Coverage:
         masks = [problem.classes[c].mask for c in self._pending.tolist()]
         masks += [group.region for group in running]
         # The region number of each group, and the nodes of each region as a mask and as packed bits.
-        self._region = np.array([regions.number(mask) for mask in checked(masks)], dtype=np.int64)
+        self._region = np.array([regions.number(mask) for mask in with_checkpoints(masks)], dtype=np.int64)
         self._masks = np.array(regions.masks, dtype=np.bool_).reshape(-1, problem.cluster.n_nodes)
         self._masks &= variables.copies > 0
         self._bits = np.packbits(self._masks, axis=1)
@@ -88,7 +88,7 @@ class Coverage:
         usage = np.minimum.reduceat(dimension.usage[self._victims], self._first_victim)
         amounts = np.append(dimension.demand[self._pending], usage)
         groups = np.flatnonzero(amounts)
-        for nodes in checked(self._node_sets(groups)):
+        for nodes in with_checkpoints(self._node_sets(groups)):
             nodes_outside = self._bits[self._region[groups]] & ~np.packbits(nodes)
             confined = groups[~nodes_outside.any(axis=1)]
             is_pending = confined < len(self._pending)
@@ -98,7 +98,7 @@ class Coverage:
                 running = int(demand[~is_pending] @ self._pods[confined[~is_pending]])
                 load = variables.placed_terms(self._pending[confined[is_pending]], demand[is_pending])
                 load.constant = running
-                variables.require(load, supply // unit)
+                variables.add_covering_row(load, supply // unit)
 
     def _node_sets(self, groups: Ints) -> list[Bools]:
         """Return the union of some groups' regions, and the regions with the most pods."""

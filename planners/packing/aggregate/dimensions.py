@@ -66,10 +66,12 @@ def capacity_dimensions(problem: Problem) -> list[Dimension]:
 
 def _unbounded_capacities(problem: Problem) -> Capacities:
     """Return only the resources, as Python integers, for amounts that do not fit in 64 bits."""
-    shape = -1, len(problem.free_now)
-    demand = [[0 if r in cls.served else n for r, n in enumerate(cls.request)] for cls in problem.classes]
+    shape = -1, len(problem.initial_free)
+    demand = [
+        [0 if r in cls.served_by_devices else n for r, n in enumerate(cls.request)] for cls in problem.classes
+    ]
     return Capacities(
-        free=problem.free_now,
+        free=problem.initial_free,
         demand=np.array(demand, dtype=object).reshape(shape),
         release=np.array([victim.usage for victim in problem.victims], dtype=object).reshape(shape),
         uncounted=frozenset(),
@@ -102,7 +104,7 @@ def counting_dimensions(problem: Problem, existing: Bools) -> Iterator[Dimension
         # On a node without the topology key, the pods do not exclude each other.
         if in_domain.all() or not any((cls.mask & ~in_domain).any() for cls in classes):
             victims = (victim for cls in classes for victim in movable.get(cls.index, ()))
-            counted = [v.index for v in victims if members[cluster.unit_of[v.pod]]]
+            counted = [v.index for v in victims if members[cluster.count_class_of[v.pod]]]
             one_if_vacant = np.where(occupied_nodes(problem, members), 0, 1)
             yield dimension(one_if_vacant, [cls.index for cls in classes], counted)
     for cls, limits, counted in host_ceilings(problem, existing):

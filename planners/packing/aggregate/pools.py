@@ -23,7 +23,7 @@ import numpy as np
 from ....encoders.terms import Terms
 from ....encoders.topology_spread import spread_groups
 from ....framework.rules.spread import hard_constraints
-from ....models.checkpoints import checked
+from ....models.checkpoints import with_checkpoints
 from ..exclusion import pod_limits
 from .dimensions import capacity_tables
 
@@ -58,7 +58,7 @@ def add_pool_rows(problem: Problem, variables: Variables) -> None:
     # For each group of classes: its placed pods, minus those that the loop below assigns to pools.
     unassigned = [variables.placed_terms(classes, np.ones_like(classes)) for classes in groups]
     sizes = np.array([terms.high for terms in unassigned], dtype=np.int64)
-    for nodes, pool_limits in checked(zip(pools, group_limits.T, strict=False)):
+    for nodes, pool_limits in with_checkpoints(zip(pools, group_limits.T, strict=False)):
         accepted = np.flatnonzero(pool_limits)
         copies_in_use = variables.used.get(int(nodes[0]))  # None if the pool is in use in every plan
         copies = int(variables.copies[nodes[0]])
@@ -164,6 +164,6 @@ def _has_stranded_capacity(problem: Problem) -> Bools:
     """
     usage = problem.cluster.usage[list(problem.cluster.pending), :2].sum(axis=0, dtype=float)
     # Multiplying each resource by the total demand for the other makes the two comparable.
-    cpu, memory = np.maximum(problem.free_now[:2], 0) * usage[::-1, None]
+    cpu, memory = np.maximum(problem.initial_free[:2], 0) * usage[::-1, None]
     scarce, other = (cpu, memory) if cpu.sum() < memory.sum() else (memory, cpu)
     return np.asarray(3 * other < scarce)

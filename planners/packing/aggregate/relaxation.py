@@ -3,7 +3,7 @@
 Its rows are sums of the rows of single nodes, so its optimum bounds every plan. It ignores pod affinity,
 groups and the order of steps.
 
-A `NodeChoice` states the decision: which *optional* nodes to use, and the tiers that judge the result.
+A `OptionalNodes` states the decision: which *optional* nodes to use, and the tiers that judge the result.
 An existing node is used or not. An *offer* is a node that can be bought several times, each time one *copy*.
 """
 
@@ -21,7 +21,7 @@ from ....solver.backends.lp import solve_rows
 from ....solver.backends.sparse_rows import rows_of
 from ....solver.bounds.lp_relaxation import linearise
 from ....solver.bounds.safe_bounds import safe_bound
-from ..priced_model import NODES
+from ..priced_model import NEW_NODES_TIER
 from .coverage import Coverage
 from .dimensions import capacity_dimensions, counting_dimensions
 from .pools import add_pool_rows
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from ....solver.bounds.safe_bounds import Floats
     from ....solver.deadline import Deadline
     from ....solver.options import SolveOptions
-    from ..priced_model import NodeChoice
+    from ..priced_model import OptionalNodes
 
     TierValues = Iterable[tuple[str, int]]
 
@@ -55,19 +55,19 @@ class Optimum(NamedTuple):
     ----------
     bound : int or None
         The tier's bound, if one was proven.
-    used : dict or None
+    copies_in_use : dict or None
         The copies in use of each optional node in the best solution, if one was found.
     is_exact : bool
         Whether the integer program was solved to optimality. With `bound` None, it was proven infeasible.
     """
 
     bound: int | None = None
-    used: dict[int, int] | None = None
+    copies_in_use: dict[int, int] | None = None
     is_exact: bool = False
 
 
 class AggregateRelaxation:
-    """Bounds the tiers of a `NodeChoice`, and proposes the nodes to use.
+    """Bounds the tiers of a `OptionalNodes`, and proposes the nodes to use.
 
     Parameters
     ----------
@@ -85,7 +85,7 @@ class AggregateRelaxation:
     def __init__(
         self,
         problem: Problem,
-        choice: NodeChoice,
+        choice: OptionalNodes,
         offers: Mapping[int, int] | None = None,
         max_placed: Ints | None = None,
     ) -> None:
@@ -109,7 +109,7 @@ class AggregateRelaxation:
         variables, problem = self.variables, self.problem
         if name == tiers.PRICE:
             terms = variables.node_terms(self.choice.prices)
-        elif name == NODES:  # only the new nodes
+        elif name == NEW_NODES_TIER:  # only the new nodes
             terms = variables.node_terms((~variables.existing).astype(np.int64))
         elif name == _NODES_IN_USE:
             terms = variables.node_terms(np.ones(len(variables.copies), dtype=np.int64))
@@ -121,7 +121,7 @@ class AggregateRelaxation:
         else:
             classes = [c for c in variables.placed if tiers.scheduled(problem.classes[c].priority) == name]
             terms = variables.placed_terms(np.array(classes, dtype=np.int64), np.ones(len(classes), np.int64))
-        is_cost = name in (tiers.PRICE, NODES, _NODES_IN_USE, tiers.MOVES)
+        is_cost = name in (tiers.PRICE, NEW_NODES_TIER, _NODES_IN_USE, tiers.MOVES)
         return Goal(name, "min" if is_cost else "max", terms, terms.low, terms.high)
 
     def _unused_terms(self, weights: Ints) -> Terms:
@@ -139,7 +139,7 @@ class AggregateRelaxation:
         model = self.restricted(self.variables.model, above)
         rows = linearise(rows_of(model))
         sign = 1 if goal.sense == "min" else -1  # `cost` and `bounds` are in terms of minimisation
-        cost = self.cost_vector(goal.terms, len(rows.low)) * sign
+        cost = self.cost_vector(goal.terms, len(rows.variable_lower)) * sign
         min_seconds = _LP_SECONDS + _LP_SECONDS_PER_VARIABLE * len(cost)
         duals, values = solve_rows(rows, cost, max(deadline.remaining, min_seconds))
         bounds = [] if duals is None else [safe_bound(rows, cost, duals) + sign * goal.terms.constant]

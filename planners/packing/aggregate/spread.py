@@ -86,7 +86,7 @@ def _ceilings(problem: Problem, existing: Bools) -> Iterator[_Ceiling]:
         total = int(matching.fixed.sum()) + sum(cls.size for cls in matching.classes)
         total += sum(problem.victims[v].size for v in counted - replaced)
         ceiling = (total - 1) // domains + group.constraint.max_skew
-        for cls in problem.asking(names.POD_TOPOLOGY_SPREAD, group.counted_carriers):
+        for cls in problem.classes_filtered_by(names.POD_TOPOLOGY_SPREAD, group.self_matching_carriers):
             victims = [v for v in movable.get(cls.index, ()) if v.index in counted and domain_of[v.node] >= 0]
             uncounted_nodes = cls.mask & (domain_of < 0) & (group.domain_of >= 0)
             if not uncounted_nodes.any():

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ....framework.definitions.arrays import Ints
-    from ..priced_model import NodeChoice
+    from ..priced_model import OptionalNodes
 
 
 class Variables:
@@ -39,11 +39,11 @@ class Variables:
         Class -> the variable for the number of its pending pods that are placed.
     """
 
-    def __init__(self, choice: NodeChoice, offers: Mapping[int, int], max_placed: Ints) -> None:
+    def __init__(self, choice: OptionalNodes, offers: Mapping[int, int], max_placed: Ints) -> None:
         self.model = cp_model.CpModel()
         self.max_placed = max_placed
         self.kept = np.zeros(len(choice.prices), dtype=np.bool_)
-        self.kept[choice.nodes] = choice.kept
+        self.kept[choice.nodes] = choice.always_in_use
         self.copies = np.zeros_like(choice.prices)
         self.copies[choice.nodes] = 1
         self.copies[list(offers)] = list(offers.values())
@@ -76,7 +76,7 @@ class Variables:
         variables = [self.placed[c] for c in classes.tolist()]
         return Terms(variables, weights.tolist(), self.max_placed[classes].tolist())
 
-    def require(self, load: Terms, supply: Ints) -> None:
+    def add_covering_row(self, load: Terms, supply: Ints) -> None:
         """Require the nodes in use to supply `load`, unless the nodes that are always in use suffice."""
         if load.high > int(supply[self.kept].sum()):
             self.add_at_most(self.node_terms(-supply).extend(load), 0)

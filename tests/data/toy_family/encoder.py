@@ -33,7 +33,9 @@ def followers(problem):
     """Return each class of followers with the value of its `follows` label."""
     pods = problem.cluster.pods
     return [
-        (c, follows(pods[c.pod])) for c in problem.asking(FOLLOWERS, problem.classes) if follows(pods[c.pod])
+        (c, follows(pods[c.pod]))
+        for c in problem.classes_filtered_by(FOLLOWERS, problem.classes)
+        if follows(pods[c.pod])
     ]
 
 
@@ -42,7 +44,7 @@ def encode(ctx):
     problem = ctx.problem
     for cls, value in followers(problem):
         pods = matching(problem, leads, value)
-        is_placed = ctx.lands(cls, range(problem.cluster.n_nodes))
+        is_placed = ctx.placement_literal(cls, range(problem.cluster.n_nodes))
         if is_placed is not None and not pods.fixed.any() and not pods.victims:
             ctx.at_most(Terms().extend(ctx.placed(pods.classes), -1), -1, when=is_placed)
     pods = matching(problem, follows)

@@ -13,11 +13,11 @@ from support.builders.devices import (
     first_of,
     gpu,
     model,
+    pod_with_claims,
     request,
     slice_,
     slice_on,
     taint_rule,
-    user,
     zone,
 )
 from support.oracle.feasibility import Case, admits, both_engines
@@ -26,14 +26,17 @@ from kubestow.framework.build import build_cluster
 
 GPU = device_class()
 A, B, C = node("a", zone="z1"), node("b", zone="z1"), node("c", zone="z2")
-p, q = user("p", "x"), user("q", "y")
+p, q = pod_with_claims("p", "x"), pod_with_claims("q", "y")
 X, Y = claim("x"), claim("y")
 TWO_PODS = ("p", "q")
 CARD = {"card": {"memory": "4"}}
 FULL = gpu("full", takes=CARD, model="full")
 HALVES = [gpu(f"half-{k}", takes={"card": {"memory": "2"}}, model="half") for k in range(2)]
 SHARED = gpu("g0", shared=True, capacity={"memory": "4"})
-EXCLUSIVE_HOLDER = [claim("held", has=[("r", "a", "g0")], at="a", users=["v"]), user("v", "held").on("a")]
+EXCLUSIVE_HOLDER = [
+    claim("held", has=[("r", "a", "g0")], at="a", users=["v"]),
+    pod_with_claims("v", "held").on("a"),
+]
 SHARE_HOLDER = [
     claim("held", has=[("r", "a", "g0", {"shareID": "s"})], at="a", users=["v"]),
     EXCLUSIVE_HOLDER[1],
@@ -122,7 +125,7 @@ CASES = [
             slice_on("b", gpu("g0"), gpu("g1")),
             X,
             Y,
-            user("p", "x", "y"),
+            pod_with_claims("p", "x", "y"),
         ),
         {"b"},
     ),
@@ -174,7 +177,7 @@ CASES = [
             slice_on("a", gpu("g0")),
             slice_on("b", gpu("g0")),
             claim("held", has=[("r", "a", "g0")], at="a", users=["v"]),
-            user("v", "held").on("a"),
+            pod_with_claims("v", "held").on("a"),
             X,
             p,
         ),
@@ -343,7 +346,7 @@ CASES = [
             GPU,
             slice_on("a", FULL, *HALVES, counters=CARD),
             claim("held", has=[("r", "a", "half-0")], at="a", users=["v"]),
-            user("v", "held").on("a"),
+            pod_with_claims("v", "held").on("a"),
             claim("x", request("r", model("full"))),
             p,
         ),
@@ -421,7 +424,7 @@ CASES = [
                 at="a",
                 users=["v"],
             ),
-            user("v", "held").on("a"),
+            pod_with_claims("v", "held").on("a"),
             capacity_claim("2"),
             p,
         ),
@@ -525,7 +528,7 @@ CASES = [
             slice_on("a", gpu("g0"), gpu("g1")),
             slice_on("b", gpu("g0")),
             claim("held", has=[("r", "a", "g0")], at="a", users=["v"]),
-            user("v", "held").on("a"),
+            pod_with_claims("v", "held").on("a"),
             claim("x", request("r", mode="All")),
             p,
         ),
@@ -706,13 +709,17 @@ CASES = [
     # -- claims of several pods --
     Case(
         "users of a claim go where its device is",
-        cluster(A, B, GPU, slice_on("a", gpu("g0")), slice_on("b", gpu("g0")), X, p, user("q", "x")),
+        cluster(
+            A, B, GPU, slice_on("a", gpu("g0")), slice_on("b", gpu("g0")), X, p, pod_with_claims("q", "x")
+        ),
         {"aa", "bb"},
         TWO_PODS,
     ),
     Case(
         "users of a claim go where its device is accessible",
-        cluster(A, B, C, GPU, slice_("net", gpu("n0"), nodeSelector=zone("z1")), X, p, user("q", "x")),
+        cluster(
+            A, B, C, GPU, slice_("net", gpu("n0"), nodeSelector=zone("z1")), X, p, pod_with_claims("q", "x")
+        ),
         {"aa", "ab", "ba", "bb"},
         TWO_PODS,
     ),
@@ -725,7 +732,7 @@ CASES = [
             slice_on("a", gpu("g0")),
             slice_on("b", gpu("g0")),
             claim("x", has=[("r", "a", "g0")], at="a", users=["v"]),
-            user("v", "x").on("a"),
+            pod_with_claims("v", "x").on("a"),
             p,
         ),
         {"a"},
@@ -740,7 +747,7 @@ CASES = [
             slice_on("b", gpu("g0")),
             X,
             group("g", resourceClaims=[{"name": "e0", "resourceClaimName": "x"}]),
-            [user(n, "x").member("g") for n in TWO_PODS],
+            [pod_with_claims(n, "x").member("g") for n in TWO_PODS],
         ),
         {"aa", "bb"},
         TWO_PODS,
@@ -849,26 +856,33 @@ def allocated_claim(*users):
 
 # name -> (objects, victims, whether p can then use the device)
 RELEASE_CASES = {
-    "only user is evicted": ([allocated_claim("v"), user("v", "held").priority(0).on("a")], ["v"], True),
-    "only user stays": ([allocated_claim("v"), user("v", "held").priority(0).on("a")], [], False),
+    "only user is evicted": (
+        [allocated_claim("v"), pod_with_claims("v", "held").priority(0).on("a")],
+        ["v"],
+        True,
+    ),
+    "only user stays": ([allocated_claim("v"), pod_with_claims("v", "held").priority(0).on("a")], [], False),
     "one of two users is evicted": (
-        [allocated_claim("v", "w"), [user(n, "held").priority(0).on("a") for n in "vw"]],
+        [allocated_claim("v", "w"), [pod_with_claims(n, "held").priority(0).on("a") for n in "vw"]],
         ["v"],
         False,
     ),
     "both users are evicted": (
-        [allocated_claim("v", "w"), [user(n, "held").priority(0).on("a") for n in "vw"]],
+        [allocated_claim("v", "w"), [pod_with_claims(n, "held").priority(0).on("a") for n in "vw"]],
         ["v", "w"],
         True,
     ),
     "claim has no user": ([allocated_claim()], [], True),
     "one pending user": (
-        [allocated_claim("late"), user("late", "held").select(zone="no")],
+        [allocated_claim("late"), pod_with_claims("late", "held").select(zone="no")],
         [],
         True,
     ),
     "two pending users": (
-        [allocated_claim("late", "later"), [user(n, "held").select(zone="no") for n in ("late", "later")]],
+        [
+            allocated_claim("late", "later"),
+            [pod_with_claims(n, "held").select(zone="no") for n in ("late", "later")],
+        ],
         [],
         False,
     ),

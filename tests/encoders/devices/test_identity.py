@@ -9,9 +9,9 @@ from support.builders.devices import (
     first_of,
     gpu,
     model,
+    pod_with_claims,
     request,
     slice_on,
-    user,
 )
 
 from kubestow.encoders import device_problem
@@ -22,7 +22,7 @@ from kubestow.solver.ordering.assignment import Assignment
 from kubestow.solver.ordering.sequencer import Sequencer
 
 A, GPU = node("a"), device_class()
-p, q = user("p", "x"), user("q", "y")
+p, q = pod_with_claims("p", "x"), pod_with_claims("q", "y")
 LINKED = [gpu("g0", link=0), gpu("g1", link=1), gpu("g2", link=0)]
 ALL_OR_ONE = first_of("r", alternative("all", mode="All"), alternative("one"))
 

@@ -12,7 +12,7 @@ from support.paths import DATA
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle import load_cache
 from kubestow.framework.cycle.class_view import ClassViews
-from kubestow.framework.cycle.cycle import apply, complete, find_node, schedule_one
+from kubestow.framework.cycle.cycle import apply, fill_in_details, find_node, schedule_one
 from kubestow.framework.cycle.load_cache import LoadCache
 from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.cycle.runtime import Framework, framework_for
@@ -54,8 +54,8 @@ def cached_result(cluster_index, state, i, within=None):
     passing = None
     if cycle.brief:
         assert not len(cycle.feasible)
-        passing = framework.passing(framework.view(state, i), state, i, within).tolist()
-    complete(framework, state, cycle)
+        passing = framework.feasible_nodes(framework.class_view(state, i), state, i, within).tolist()
+    fill_in_details(framework, state, cycle)
     assert not cycle.brief
     feasible = cycle.feasible.tolist()
     assert passing in (None, feasible)
@@ -92,10 +92,10 @@ def test_cached_cycles_match_uncached_after_random_changes(seed):
             case "move" if state.node_of[j] >= 0:
                 state.remove(j)
             case "move":
-                state.withdraw(j)
+                state.withdraw_nomination(j)
                 state.place(j, rng.randrange(cluster_index.n_nodes))
             case "mark" if state.node_of[j] >= 0:
-                state.mark(j)
+                state.mark_terminating(j)
             case "nominate":
                 k = rng.choice(pending_pods)
                 if state.node_of[k] < 0:
@@ -157,10 +157,10 @@ def test_class_views_respect_memory_limit():
 def test_dirty_nodes_lists_changes_since_moment():
     log = DirtyNodes()
     start = log.moment
-    log.note(3)
-    log.note(5)
+    log.record(3)
+    log.record(5)
     between = log.moment
-    log.note(3)
+    log.record(3)
     assert log.since(start) == [3, 5, 3]
     assert log.since(between) == [3]
     assert log.since(log.moment) == []
@@ -170,7 +170,7 @@ def test_dirty_nodes_returns_none_for_discarded_moment():
     log = DirtyNodes()
     start = log.moment
     for n in range(10_000):
-        log.note(n)
+        log.record(n)
     assert log.since(start) is None
     assert DirtyNodes().since(start) is None
     assert log.since(NEVER) is None
@@ -185,7 +185,7 @@ def test_completing_brief_cycle_fills_in_filter_codes():
     framework = framework_for(cluster_index, i)
     cycle = find_node(framework, state, i)
     assert (cycle.brief, cycle.result, cycle.scores) == (True, None, {})
-    complete(framework, state, cycle)
+    fill_in_details(framework, state, cycle)
     assert cycle.result.codes.tolist() == [0, 2, 2]
 
 
@@ -243,6 +243,6 @@ def test_fit_is_not_cached_by_load_for_device_backed_resource():
     serving_class = device_class("gpu", serves="example.com/gpu")
     cluster_index = build_cluster(cluster(node("a"), slice_on("a", gpu("gpu-0")), serving_class, gpu_pod))
     [i] = cluster_index.pending
-    entries = framework_for(cluster_index, i).pre_filter(State.initial(cluster_index), i).entries
+    entries = framework_for(cluster_index, i).pre_filter(State.initial(cluster_index), i).active_filters
     [(plugin, data)] = [(plugin, data) for plugin, data in entries if plugin.name == "NodeResourcesFit"]
-    assert not plugin.by_load(data)
+    assert not plugin.depends_only_on_load(data)

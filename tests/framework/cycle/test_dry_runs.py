@@ -64,7 +64,7 @@ class Attempt:
             return 0
         runs = self.batched_runs()
         for position, n in enumerate(self.potential.tolist()):
-            if runs.decided[position]:
+            if runs.decided_in_batch[position]:
                 single_result = self.dry_run_on(n)
                 assert runs.helps[position] == isinstance(single_result, Candidate)
                 if runs.helps[position]:
@@ -102,7 +102,7 @@ def test_batched_dry_runs_match_on_random_rounds():
                 state.nominate(i, rng.randrange(cluster_index.n_nodes))
         for j in np.flatnonzero(state.node_of >= 0).tolist():
             if rng.random() < 0.1:
-                state.mark(j)
+                state.mark_terminating(j)
         pdb_tracker.charge(rng.sample(range(len(cluster_index.pods)), 2))
         for i in cluster_index.pending:
             if state.node_of[i] < 0:
@@ -122,13 +122,13 @@ def test_cached_dry_runs_follow_state_changes(seed):
         apply(state, schedule_one(attempt.framework, state, i, pdb_tracker), pdb_tracker)
         match rng.choice(("mark", "charge", "nominate", "withdraw", "none", "none")):
             case "mark":
-                state.mark(int(rng.choice(np.flatnonzero(state.node_of >= 0))))
+                state.mark_terminating(int(rng.choice(np.flatnonzero(state.node_of >= 0))))
             case "charge":
                 pdb_tracker.charge([rng.randrange(len(cluster_index.pods))])
             case "nominate" if state.node_of[i] < 0:
                 state.nominate(i, rng.randrange(cluster_index.n_nodes))
             case "withdraw" if state.nominated:
-                state.withdraw(rng.choice(list(state.nominated)))
+                state.withdraw_nomination(rng.choice(list(state.nominated)))
         for j in cluster_index.pending:
             if state.node_of[j] < 0 and cluster_index.pods[j].cls == cluster_index.pods[i].cls:
                 Attempt(cluster_index, state, j, pdb_tracker).check_agreement()
@@ -307,7 +307,7 @@ ANTI_AFFINE_VICTIM = pod("w").req(cpu="1").on("n").label(app="x").anti("hostname
 )
 def test_batched_dry_run_decides_capacity_only_cases(objects, decided):
     attempt = attempt_for(*objects)
-    assert attempt.batched_runs().decided.tolist() == [decided]
+    assert attempt.batched_runs().decided_in_batch.tolist() == [decided]
     attempt.check_agreement()
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 from support.builders.core import cluster, node
-from support.builders.devices import claim, device_class, gpu, request, slice_on, user
+from support.builders.devices import claim, device_class, gpu, pod_with_claims, request, slice_on
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.equivalent_pods import kind_of
@@ -10,7 +10,7 @@ from kubestow.framework.runs.diagnosis import diagnose
 from kubestow.framework.runs.greedy import run_to_quiescence
 from kubestow.framework.state.state import State
 
-P, Q = user("p", "c"), user("q", "d")
+P, Q = pod_with_claims("p", "c"), pod_with_claims("q", "d")
 TWO_DEVICES = request("r", count=2)
 ROWS = [
     ([P, Q, claim("c"), claim("d")], True, "claims have equal requests"),
@@ -18,8 +18,8 @@ ROWS = [
     ([P, Q.priority(1), claim("c"), claim("d")], False, "pods differ in more than claims"),
     ([P, Q, claim("c"), claim("d", users=["q"])], False, "a claim is reserved"),
     ([P, Q, claim("c"), claim("d", has=[("r", "a", "g0")], at="a")], False, "a claim has devices"),
-    ([user("p", "c"), user("q", "c"), claim("c")], True, "pods share a claim"),
-    ([user("p", "c", "d"), Q, claim("c"), claim("d")], False, "a pod has one claim more"),
+    ([pod_with_claims("p", "c"), pod_with_claims("q", "c"), claim("c")], True, "pods share a claim"),
+    ([pod_with_claims("p", "c", "d"), Q, claim("c"), claim("d")], False, "a pod has one claim more"),
     ([P, Q.req(cpu="1"), claim("c"), claim("d")], False, "only one pod requests CPU"),
 ]
 

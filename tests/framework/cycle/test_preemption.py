@@ -402,7 +402,11 @@ def test_pdb_tracker_charges_victim_once_and_stops_at_zero():
     pdb_tracker = PdbTracker(probe.cluster)
     v, w = (probe.cluster.pod_index[f"default/{name}"] for name in "vw")
     pdb_tracker.charge([v, v])
-    assert (pdb_tracker.allowed, pdb_tracker.charges(v), pdb_tracker.charges(w)) == ([0], [], [0])
+    assert (pdb_tracker.allowed, pdb_tracker.budgets_to_charge(v), pdb_tracker.budgets_to_charge(w)) == (
+        [0],
+        [],
+        [0],
+    )
     pdb_tracker.charge([w])
     assert pdb_tracker.allowed == [0]
 

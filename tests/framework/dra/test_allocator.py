@@ -10,10 +10,10 @@ from support.builders.devices import (
     first_of,
     gpu,
     model,
+    pod_with_claims,
     request,
     slice_,
     slice_on,
-    user,
     zone,
 )
 
@@ -27,7 +27,7 @@ def on_a(*devices, **more):
 
 
 def pod_with(*claims):
-    return user("p", *(item.name for item in claims)), *claims
+    return pod_with_claims("p", *(item.name for item in claims)), *claims
 
 
 def reverse_constraints(item):

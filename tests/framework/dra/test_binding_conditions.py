@@ -3,7 +3,7 @@
 import pytest
 from support.assertions.plans import check_optimal
 from support.builders.core import ago, cluster, node
-from support.builders.devices import allocated, claim, device_class, gpu, request, slice_on, user
+from support.builders.devices import allocated, claim, device_class, gpu, pod_with_claims, request, slice_on
 from support.runners.filters import run_pass
 
 from kubestow.models.kubernetes.resource_api import ResourceClaim
@@ -54,20 +54,27 @@ BASE_OBJECTS = [node("a"), device_class(), slice_on("a", BINDING, gpu("g1"))]
     ],
 )
 def test_failed_or_timed_out_binding_rejects_node(item, fails):
-    assert allocated(*BASE_OBJECTS, user("p", "c"), item) == (NOT_AVAILABLE if fails else {})
-    without_gate = allocated(*BASE_OBJECTS, user("p", "c"), item, gates="DRADeviceBindingConditions=false")
+    assert allocated(*BASE_OBJECTS, pod_with_claims("p", "c"), item) == (NOT_AVAILABLE if fails else {})
+    without_gate = allocated(
+        *BASE_OBJECTS, pod_with_claims("p", "c"), item, gates="DRADeviceBindingConditions=false"
+    )
     assert without_gate == {}
 
 
 def test_failed_claim_is_deallocated():
-    cycle = run_pass(*BASE_OBJECTS, user("p", "c"), allocated_claim(BROKEN, users=["p"]))["p"]
+    cycle = run_pass(*BASE_OBJECTS, pod_with_claims("p", "c"), allocated_claim(BROKEN, users=["p"]))["p"]
     assert cycle["deallocated"] == ["default/c"]
     assert "deallocation of ResourceClaim completed" in cycle["message"]
-    check_optimal(cluster(*BASE_OBJECTS, user("p", "c"), allocated_claim(BROKEN, users=["p"])))
+    check_optimal(cluster(*BASE_OBJECTS, pod_with_claims("p", "c"), allocated_claim(BROKEN, users=["p"])))
 
 
 def test_failed_claim_of_running_pod_stays_allocated():
-    objects = [*BASE_OBJECTS, user("v", "c").on("a"), user("p", "c"), allocated_claim(BROKEN, users=["v"])]
+    objects = [
+        *BASE_OBJECTS,
+        pod_with_claims("v", "c").on("a"),
+        pod_with_claims("p", "c"),
+        allocated_claim(BROKEN, users=["v"]),
+    ]
     assert run_pass(*objects)["p"]["result"] == "unschedulable"
     check_optimal(cluster(*objects))
 
@@ -80,6 +87,6 @@ def test_failed_claim_of_running_pod_stays_allocated():
     ],
 )
 def test_devices_with_conditions_are_ignored_without_gate(request_options, with_gate, without_gate):
-    objects = [*BASE_OBJECTS, user("p", "c"), claim("c", request("r", **request_options))]
+    objects = [*BASE_OBJECTS, pod_with_claims("p", "c"), claim("c", request("r", **request_options))]
     assert allocated(*objects) == {"c": with_gate}
     assert allocated(*objects, gates="DRADeviceBindingConditions=false") == {"c": without_gate}

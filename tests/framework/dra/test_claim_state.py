@@ -2,7 +2,7 @@
 
 import pytest
 from support.builders.core import cluster, group, node
-from support.builders.devices import DRIVER, claim, device_class, gpu, request, slice_on, user
+from support.builders.devices import DRIVER, claim, device_class, gpu, pod_with_claims, request, slice_on
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.runtime import framework_for
@@ -49,7 +49,7 @@ class Round:
         return self.state.claims.in_use(identity)
 
 
-SHARED = [user("p", "c"), user("q", "c"), claim("c")]
+SHARED = [pod_with_claims("p", "c"), pod_with_claims("q", "c"), claim("c")]
 
 
 def test_first_pod_allocates_claim_and_all_pods_reserve_it():
@@ -73,7 +73,7 @@ def test_the_last_pod_to_leave_frees_the_devices():
 
 
 def test_input_reservation_keeps_claim_allocated():
-    r = Round(user("p", "c"), claim("c", has=[("r", "a", "g1")], at="a", users=["gone"]))
+    r = Round(pod_with_claims("p", "c"), claim("c", has=[("r", "a", "g1")], at="a", users=["gone"]))
     r.place("p")
     r.state.remove(r.pod("p"))
     assert r.allocated == {"c": ["g1"]}
@@ -82,7 +82,9 @@ def test_input_reservation_keeps_claim_allocated():
 
 def test_running_pod_keeps_input_allocation():
     allocated_claim = claim("c", has=[("r", "a", "g1")], at="a", users=["p"])
-    r = Round(user("p", "c").on("a"), user("q", "d").on("a"), allocated_claim, claim("d"))
+    r = Round(
+        pod_with_claims("p", "c").on("a"), pod_with_claims("q", "d").on("a"), allocated_claim, claim("d")
+    )
     assert r.allocated == {"c": ["g1"]}
     assert r.reserved == {"c": {"p"}}
     r.state.remove(r.pod("q"))
@@ -91,7 +93,7 @@ def test_running_pod_keeps_input_allocation():
 
 
 def test_taking_back_undoes_placing():
-    r = Round(*SHARED, user("s", "d"), claim("d"))
+    r = Round(*SHARED, pod_with_claims("s", "d"), claim("d"))
     before = r.state.bindings()
     r.place("p")
     between = r.state.bindings()
@@ -106,7 +108,7 @@ def test_taking_back_undoes_placing():
 
 
 def test_take_back_keeps_existing_allocation():
-    r = Round(user("p", "c"), claim("c", has=[("r", "a", "g1")], at="a"))
+    r = Round(pod_with_claims("p", "c"), claim("c", has=[("r", "a", "g1")], at="a"))
     r.place("p")
     r.state.take_back(r.pod("p"))
     assert r.allocated == {"c": ["g1"]}
@@ -114,7 +116,7 @@ def test_take_back_keeps_existing_allocation():
 
 
 def test_deallocating_frees_devices_and_reservations():
-    r = Round(user("p", "c"), claim("c", has=[("r", "a", "g1")], at="a", users=["p"]))
+    r = Round(pod_with_claims("p", "c"), claim("c", has=[("r", "a", "g1")], at="a", users=["p"]))
     version = r.state.version
     r.state.deallocate("default/c")
     assert r.allocated == r.reserved == {}
@@ -143,15 +145,15 @@ def test_equal_uids_are_one_consumer():
     stale = allocated_claim.model_copy(
         update={"status": allocated_claim.status.model_copy(update={"reserved_for": (other,)})}
     )
-    assert Round(with_uid(user("p", "c"), "2"), stale).reserved == {"c": {"p"}}
-    assert Round(with_uid(user("p", "c"), "1"), stale).reserved == {"c": {"pods default/p 2"}}
+    assert Round(with_uid(pod_with_claims("p", "c"), "2"), stale).reserved == {"c": {"p"}}
+    assert Round(with_uid(pod_with_claims("p", "c"), "1"), stale).reserved == {"c": {"pods default/p 2"}}
 
 
 @pytest.mark.parametrize(
     "objects",
     [
         pytest.param([], id="empty cluster"),
-        pytest.param([user("p").on("a")], id="pods without claims"),
+        pytest.param([pod_with_claims("p").on("a")], id="pods without claims"),
     ],
 )
 def test_a_cluster_without_devices_has_no_claims(objects):
@@ -172,7 +174,7 @@ def test_allocation_is_cached_until_its_pools_change(monkeypatch):
     monkeypatch.setattr(allocation_cache, "allocate", recording_allocate)
     nodes = [node(f"n{k}") for k in range(10)]
     slices = [slice_on(f"n{k}", gpu("g0"), gpu("g1")) for k in range(10)]
-    pods = [user(f"p{k}", f"c{k}") for k in range(20)]
+    pods = [pod_with_claims(f"p{k}", f"c{k}") for k in range(20)]
     claims = [claim(f"c{k}", request("r")) for k in range(20)]
     cluster_index = build_cluster(cluster(*nodes, device_class(), *slices, *pods, *claims))
     state = State.initial(cluster_index)
@@ -187,9 +189,9 @@ def test_allocation_is_cached_until_its_pools_change(monkeypatch):
 def test_allocation_cache_distinguishes_states():
     """Two diverged states are queried alternately."""
     r = Round(
-        user("p", "c"),
-        user("q", "d"),
-        user("s", "e"),
+        pod_with_claims("p", "c"),
+        pod_with_claims("q", "d"),
+        pod_with_claims("s", "e"),
         claim("c"),
         claim("d", request("r", count=2)),
         claim("e"),
@@ -224,7 +226,7 @@ def claim_reserved_for(*references):
 
 
 GROUP = group("g", resourceClaims=[{"name": "e0", "resourceClaimName": "c"}])
-PENDING_MEMBER = user("p", "c").member("g")
+PENDING_MEMBER = pod_with_claims("p", "c").member("g")
 
 
 @pytest.mark.parametrize(
@@ -232,13 +234,13 @@ PENDING_MEMBER = user("p", "c").member("g")
     [
         pytest.param([claim_reserved_for(("podgroups", "g"))], "", True, id="no member runs"),
         pytest.param(
-            [claim_reserved_for(("podgroups", "g")), user("q").member("g").on("b")],
+            [claim_reserved_for(("podgroups", "g")), pod_with_claims("q").member("g").on("b")],
             "",
             False,
             id="a member runs",
         ),
         pytest.param(
-            [claim_reserved_for(("podgroups", "g")), user("q").member("g").on("b").terminating()],
+            [claim_reserved_for(("podgroups", "g")), pod_with_claims("q").member("g").on("b").terminating()],
             "",
             False,
             id="a member is terminating",
@@ -256,7 +258,7 @@ PENDING_MEMBER = user("p", "c").member("g")
 )
 def test_group_claim_is_idle_without_running_members(objects, gates, idle):
     r = Round(GROUP, PENDING_MEMBER, *objects, gates=gates)
-    assert r.state.claims.idle("default/c") == idle
+    assert r.state.claims.is_idle("default/c") == idle
     assert r.allocated == {"c": ["g1"]}
 
 
@@ -264,4 +266,4 @@ def test_a_placed_member_reserves_the_claim_for_its_group():
     r = Round(GROUP, PENDING_MEMBER, claim_reserved_for(("podgroups", "g")))
     r.place("p")
     assert r.reserved == {"c": {"podgroups default/g"}}
-    assert not r.state.claims.idle("default/c")
+    assert not r.state.claims.is_idle("default/c")

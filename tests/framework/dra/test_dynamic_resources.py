@@ -9,10 +9,10 @@ from support.builders.devices import (
     device_class,
     first_of,
     gpu,
+    pod_with_claims,
     request,
     slice_,
     slice_on,
-    user,
     zone,
 )
 from support.runners.filters import PodProbe, run_pass
@@ -43,7 +43,9 @@ def cycles(*objects, **more):
 
 
 def test_second_pod_is_rejected_when_only_device_is_allocated():
-    results = cycles(slice_on("a", gpu("g0")), user("p", "c"), user("q", "d"), claim("c"), claim("d"))
+    results = cycles(
+        slice_on("a", gpu("g0")), pod_with_claims("p", "c"), pod_with_claims("q", "d"), claim("c"), claim("d")
+    )
     assert results == {
         "p": ("a", {"c": ["g0"]}),
         "q": "0/2 nodes are available: 2 cannot allocate all claims. still not schedulable, preemption: "
@@ -53,7 +55,13 @@ def test_second_pod_is_rejected_when_only_device_is_allocated():
 
 def test_shared_claim_is_allocated_once_and_restricts_nodes():
     net = slice_("net", gpu("g0"), nodeSelector=zone("z2"))
-    results = cycles(net, user("p", "c"), user("q", "c"), user("r", "c").select(zone="z1"), claim("c"))
+    results = cycles(
+        net,
+        pod_with_claims("p", "c"),
+        pod_with_claims("q", "c"),
+        pod_with_claims("r", "c").select(zone="z1"),
+        claim("c"),
+    )
     assert results == {
         "p": ("b", {"c": ["g0"]}),
         "q": ("b", {}),
@@ -65,7 +73,9 @@ def test_shared_claim_is_allocated_once_and_restricts_nodes():
 
 def test_allocation_failure_is_reported_before_inaccessible_claim():
     claim_on_b = claim("c", has=[("r", "b", "g1")], at="b")
-    probe = PodProbe(*CLUSTER, slice_on("b", gpu("g1")), user("p", "c", "d"), claim_on_b, claim("d"))
+    probe = PodProbe(
+        *CLUSTER, slice_on("b", gpu("g1")), pod_with_claims("p", "c", "d"), claim_on_b, claim("d")
+    )
     assert set(probe.rejected.values()) == {"UAU DynamicResources: cannot allocate all claims"}
 
 
@@ -93,7 +103,11 @@ CLAIM_ON_B = claim("c", has=[("r", "b", "g1")], at="b")
 def test_blocking_claim_is_deallocated_unless_others_reserve_it(allocated_claim, message, freed):
     full = pod("filler").req(cpu="4").on("b")
     cycle = run_pass(
-        *CLUSTER, slice_on("b", gpu("g1")), full, user("p", "c").req(cpu="1").priority(-1), allocated_claim
+        *CLUSTER,
+        slice_on("b", gpu("g1")),
+        full,
+        pod_with_claims("p", "c").req(cpu="1").priority(-1),
+        allocated_claim,
     )["p"]
     assert f". {message}, preemption: " in cycle["message"]
     assert cycle.get("deallocated") == freed
@@ -102,7 +116,7 @@ def test_blocking_claim_is_deallocated_unless_others_reserve_it(allocated_claim,
 def test_deallocated_claim_is_reallocated_in_next_cycle():
     slices = [slice_on("a", gpu("g0")), slice_on("b", gpu("g1"))]
     full = pod("filler").req(cpu="4").on("b").priority(10)
-    pods = [user("p", "c").req(cpu="1").priority(5), user("q", "c").req(cpu="1")]
+    pods = [pod_with_claims("p", "c").req(cpu="1").priority(5), pod_with_claims("q", "c").req(cpu="1")]
     results = cycles(*slices, full, *pods, CLAIM_ON_B)
     assert "deallocation of ResourceClaim completed" in results["p"]
     assert results["q"] == ("a", {"c": ["g0"]})
@@ -111,13 +125,15 @@ def test_deallocated_claim_is_reallocated_in_next_cycle():
 def test_first_of_two_blocking_claims_is_deallocated():
     allocated_claim = [claim(name, has=[("r", "b", f"g{name}")], at="b") for name in ("d", "c")]
     slices = slice_on("b", gpu("gc"), gpu("gd"))
-    cycle = run_pass(*CLUSTER, slices, user("p", "d", "c").select(zone="z1"), *allocated_claim)["p"]
+    cycle = run_pass(*CLUSTER, slices, pod_with_claims("p", "d", "c").select(zone="z1"), *allocated_claim)[
+        "p"
+    ]
     assert cycle["deallocated"] == ["default/d"]
 
 
 def test_claim_that_blocked_no_node_stays_allocated():
     """An earlier filter rejects the node before its devices are checked."""
-    results = cycles(slice_on("b", gpu("g1")), user("p", "c").select(zone="z3"), CLAIM_ON_B)
+    results = cycles(slice_on("b", gpu("g1")), pod_with_claims("p", "c").select(zone="z3"), CLAIM_ON_B)
     assert ". still not schedulable, preemption" in results["p"]
 
 
@@ -126,7 +142,7 @@ def test_pod_without_claims_deallocates_nothing():
 
 
 def test_pod_with_missing_device_class_deallocates_nothing():
-    results = cycles(user("p", "c"), claim("c", request("r", of="none")))["p"]
+    results = cycles(pod_with_claims("p", "c"), claim("c", request("r", of="none")))["p"]
     assert results == (
         "0/2 nodes are available: request r: device class none does not exist. no new claims to deallocate, "
         f"preemption: 0/2 nodes are available: 2 {NOT_HELPFUL}"
@@ -139,14 +155,16 @@ def test_earlier_pre_filter_rejection_leaves_no_cycle_state():
         affinity = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [both]}}
         doc["spec"]["affinity"] = {"nodeAffinity": affinity}
 
-    results = cycles(user("p", "c").changed(require_both_nodes), claim("c"))["p"]
+    results = cycles(pod_with_claims("p", "c").changed(require_both_nodes), claim("c"))["p"]
     assert results == "0/2 nodes are available: pod affinity terms conflict. not found"
 
 
 def test_allocation_error_ends_attempt():
     resource_claim = claim("c", request("r", mode="All"))
     low = pod("low").req(cpu="4").on("a").priority(-5)
-    cycle = run_pass(*CLUSTER, slice_on("a", gpu("g0"), of=2), low, user("p", "c"), resource_claim)["p"]
+    cycle = run_pass(
+        *CLUSTER, slice_on("a", gpu("g0"), of=2), low, pod_with_claims("p", "c"), resource_claim
+    )["p"]
     assert cycle == {
         "pod": "default/p",
         "filter": {},
@@ -164,13 +182,16 @@ def test_allocation_error_ends_attempt():
 def test_allocation_error_on_filtered_node_is_ignored():
     resource_claim = claim("c", request("r", mode="All"))
     slices = [slice_on("a", gpu("g0"), of=2), slice_on("b", gpu("g1"))]
-    assert cycles(*slices, user("p", "c").select(zone="z2"), resource_claim)["p"] == ("b", {"c": ["g1"]})
+    assert cycles(*slices, pod_with_claims("p", "c").select(zone="z2"), resource_claim)["p"] == (
+        "b",
+        {"c": ["g1"]},
+    )
 
 
 def test_an_error_clears_a_nomination():
     resource_claim = claim("c", request("r", mode="All"))
     slices = slice_on("a", gpu("g0"), of=2)
-    stale = user("p", "c").priority(5).nominated("b")
+    stale = pod_with_claims("p", "c").priority(5).nominated("b")
     results = run_pass(*CLUSTER, slices, stale, resource_claim, pod("q").req(cpu="4").select(zone="z2"))
     assert results["p"]["error"]
     assert results["q"]["result"] == "bound"
@@ -178,7 +199,9 @@ def test_an_error_clears_a_nomination():
 
 def test_a_claim_has_at_most_256_users():
     allocated_claim = claim("c", has=[("r", "a", "g0")], at="a", users=[f"u{k}" for k in range(256)])
-    results = cycles(slice_on("a", gpu("g0")), user("p", "c"), user("u7", "c"), allocated_claim)
+    results = cycles(
+        slice_on("a", gpu("g0")), pod_with_claims("p", "c"), pod_with_claims("u7", "c"), allocated_claim
+    )
     assert results["p"].startswith("0/2 nodes are available: resourceclaim in use. ")
     assert results["u7"] == ("a", {})
 
@@ -187,7 +210,7 @@ def test_search_over_step_limit_times_out(monkeypatch):
     monkeypatch.setattr("kubestow.framework.dra.search.MAX_STEPS", 3)
     resource_claim = claim("c", request("r", count=2), match="n")
     devices = [gpu(f"g{k}", n=k) for k in range(5)]
-    assert allocated(*CLUSTER, slice_on("a", *devices), user("p", "c"), resource_claim) == (
+    assert allocated(*CLUSTER, slice_on("a", *devices), pod_with_claims("p", "c"), resource_claim) == (
         "UAU DynamicResources: timed out trying to allocate devices"
     )
 
@@ -196,7 +219,7 @@ def test_equivalent_devices_are_not_permuted():
     """The last of 10 requests matches none of 20 devices. Upstream would try every permutation first."""
     devices = [gpu(f"g{k:02}", kind=k % 2) for k in range(20)]
     resource_claim = claim("c", *(request(f"r{k}", count=1) for k in range(9)), request("last", "false"))
-    assert allocated(*CLUSTER, slice_on("a", *devices), user("p", "c"), resource_claim) == (
+    assert allocated(*CLUSTER, slice_on("a", *devices), pod_with_claims("p", "c"), resource_claim) == (
         "UAU DynamicResources: cannot allocate all claims"
     )
 
@@ -212,7 +235,10 @@ def test_first_alternative_scores_higher_since_1_36(release, node, device):
     slices = [slice_on("a", gpu("g0", kind=2)), slice_on("b", gpu("g1", kind=1))]
     kinds = [f'device.attributes["gpu.example.com"].kind == {k}' for k in (1, 2)]
     resource_claim = claim("c", first_of("r", alternative("best", kinds[0]), alternative("good", kinds[1])))
-    assert cycles(*slices, user("p", "c"), resource_claim, release=release)["p"] == (node, {"c": [device]})
+    assert cycles(*slices, pod_with_claims("p", "c"), resource_claim, release=release)["p"] == (
+        node,
+        {"c": [device]},
+    )
 
 
 @pytest.mark.parametrize(
@@ -237,7 +263,7 @@ def test_first_alternative_scores_higher_since_1_36(release, node, device):
     ],
 )
 def test_a_selector_that_does_not_compile_is_an_input_error(broken, text):
-    snapshot = cluster(*CLUSTER, user("p", "c"), claim("c"), broken, name="dump.yaml")
+    snapshot = cluster(*CLUSTER, pod_with_claims("p", "c"), claim("c"), broken, name="dump.yaml")
     with pytest.raises(InputError) as raised:
         trace(snapshot)
     assert str(raised.value).startswith(f"dump.yaml: {text.split('.*')[0]}")
@@ -245,7 +271,7 @@ def test_a_selector_that_does_not_compile_is_an_input_error(broken, text):
 
 
 def test_pods_with_own_claims_are_in_different_classes():
-    pods = [user(f"p{k}", made=[("e", f"p{k}-e")]) for k in range(2)]
+    pods = [pod_with_claims(f"p{k}", made=[("e", f"p{k}-e")]) for k in range(2)]
     claims = [claim(f"p{k}-e", owner=f"p{k}") for k in range(2)]
     infos = build_cluster(cluster(*CLUSTER, *pods, *claims)).pods
     assert infos[0].cls != infos[1].cls
@@ -255,7 +281,7 @@ def test_pods_with_own_claims_are_in_different_classes():
 
 def test_pod_with_claim_is_unschedulable_without_nodes():
     cards = slice_("s", gpu("g"), allNodes=True)
-    snapshot = cluster(device_class(), cards, claim("c", request("r")), user("p", "c"))
+    snapshot = cluster(device_class(), cards, claim("c", request("r")), pod_with_claims("p", "c"))
     [cycle] = trace(snapshot)["cycles"]
     assert cycle["result"] == "unschedulable"
     [unscheduled] = solve(snapshot, SolveOptions(workers=1)).unschedulable

@@ -2,7 +2,7 @@
 
 import pytest
 from support.builders.core import cluster, group, node, pod
-from support.builders.devices import allocated, claim, device_class, gpu, request, slice_on, user
+from support.builders.devices import allocated, claim, device_class, gpu, pod_with_claims, request, slice_on
 from support.runners.filters import PodProbe, run_pass
 
 from kubestow.framework.build import build_cluster
@@ -60,7 +60,7 @@ def pod_requesting(*containers, name="p"):
                 GPU_CLASS,
                 TWO_GPUS,
                 claim("c", request("r")),
-                user("p", "c").req({GPU: "1"}),
+                pod_with_claims("p", "c").req({GPU: "1"}),
             ],
             {"c": ["r=g0"], "p-extended-resources": ["container-0-request-0=g1"]},
             id="together with a claim",

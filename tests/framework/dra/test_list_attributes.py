@@ -2,7 +2,16 @@
 
 import pytest
 from support.builders.core import cluster, node
-from support.builders.devices import DRIVER, allocated, claim, device_class, gpu, request, slice_on, user
+from support.builders.devices import (
+    DRIVER,
+    allocated,
+    claim,
+    device_class,
+    gpu,
+    pod_with_claims,
+    request,
+    slice_on,
+)
 from support.oracle.feasibility import Case, both_engines
 
 from kubestow.framework.dra.checker_view import PublishedDevices
@@ -14,7 +23,7 @@ ATTRIBUTES = f'device.attributes["{DRIVER}"]'
 def allocate_request(*devices, match=None, distinct=None, count=2, selectors=(), **more):
     resource_claim = claim("c", request("r", *selectors, count=count), match=match, distinct=distinct)
     return allocated(
-        node("a"), device_class(), slice_on("a", *devices), user("p", "c"), resource_claim, **more
+        node("a"), device_class(), slice_on("a", *devices), pod_with_claims("p", "c"), resource_claim, **more
     )
 
 
@@ -78,7 +87,9 @@ def test_selectors_read_list_attributes(expression, expected):
 def test_checker_parses_list_attributes():
     snapshot = cluster(node("a"), slice_on("a", gpu("g0", numa=[0, 1], v=["v1.0.0"])))
     [device] = snapshot.resource_slices[0].spec.devices
-    values = {name: PublishedDevices(snapshot).compared(item) for name, item in device.attributes.items()}
+    values = {
+        name: PublishedDevices(snapshot).compared_values(item) for name, item in device.attributes.items()
+    }
     assert values == {"numa": {("int", 0), ("int", 1)}, "v": {("version", "1.0.0")}}
 
 
@@ -88,7 +99,7 @@ def pair(name, constraint="match"):
 
 
 A, B, GPU = node("a"), node("b"), device_class()
-P, Q = user("p", "x"), user("q", "y")
+P, Q = pod_with_claims("p", "x"), pod_with_claims("q", "y")
 CASES = [
     Case(
         "two claims on one node, each with a value of its own",

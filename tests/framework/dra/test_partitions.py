@@ -9,11 +9,11 @@ from support.builders.devices import (
     device_class,
     gpu,
     model,
+    pod_with_claims,
     request,
     slice_,
     slice_on,
     taint_rule,
-    user,
 )
 from support.runners.filters import run_pass
 
@@ -47,7 +47,7 @@ def claim_holding(device):
 
 
 def pod_with(*claims):
-    return user("p", *(item.name for item in claims)), *claims
+    return pod_with_claims("p", *(item.name for item in claims)), *claims
 
 
 @pytest.mark.parametrize(
@@ -274,7 +274,9 @@ def shared(policy=None, total="40"):
 )
 def test_request_policy_determines_consumed_capacity(policy, requested, consumed):
     demand = claim("c", request("r", capacity=None if requested is None else {"mem": requested}))
-    cycle = run_pass(node("a"), device_class(), slice_on("a", shared(policy)), user("p", "c"), demand)["p"]
+    cycle = run_pass(
+        node("a"), device_class(), slice_on("a", shared(policy)), pod_with_claims("p", "c"), demand
+    )["p"]
     if consumed is None:
         assert cycle["result"] == "unschedulable"
     else:
@@ -284,7 +286,7 @@ def test_request_policy_determines_consumed_capacity(policy, requested, consumed
 
 def test_claims_share_a_device_until_it_is_full():
     requested = [claim(f"c{k}", request("r", capacity={f"{DRIVER}/mem": "15"})) for k in range(3)]
-    pods = [user(f"p{k}", f"c{k}") for k in range(3)]
+    pods = [pod_with_claims(f"p{k}", f"c{k}") for k in range(3)]
     cycles = run_pass(node("a"), device_class(), slice_on("a", shared()), *pods, *requested)
     assert [cycles[f"p{k}"]["result"] for k in range(3)] == ["bound", "bound", "unschedulable"]
     shares = [cycles[f"p{k}"]["allocations"][0]["devices"][0]["shareID"] for k in range(2)]
@@ -334,7 +336,7 @@ def test_capacity_request_filters_devices(device, demand, expected):
 
 
 def test_a_shared_device_belongs_to_one_claim_without_the_gate():
-    pods = [user("p0", "c0"), user("p1", "c1")]
+    pods = [pod_with_claims("p0", "c0"), pod_with_claims("p1", "c1")]
     cycles = run_pass(
         node("a"),
         device_class(),

@@ -15,9 +15,9 @@ from support.builders.devices import (
     first_of,
     gpu,
     model,
+    pod_with_claims,
     request,
     slice_on,
-    user,
 )
 
 from kubestow.framework.build import build_cluster
@@ -73,7 +73,7 @@ def devices_and_claim(draw):
 
 def inventory_and_specs(devices, resource_claim):
     cluster_index = build_cluster(
-        cluster(node("a"), device_class(), slice_on("a", *devices), resource_claim, user("p", "c"))
+        cluster(node("a"), device_class(), slice_on("a", *devices), resource_claim, pod_with_claims("p", "c"))
     )
     index = device_index(cluster_index)
     spec = index.spec("default/c")

@@ -2,7 +2,7 @@
 
 import pytest
 from support.builders.core import cluster, group, node, pod
-from support.builders.devices import claim, device_class, gpu, request, slice_on, user
+from support.builders.devices import claim, device_class, gpu, pod_with_claims, request, slice_on
 from support.runners.filters import PodProbe, status_text
 
 from kubestow.framework.build import build_cluster
@@ -21,34 +21,38 @@ def pre_filter_message(*objects):
     "objects, text",
     [
         pytest.param([pod("p")], "", id="a pod without claims"),
-        pytest.param([user("p", "c"), claim("c")], "", id="existing claim"),
-        pytest.param([user("p", "c")], 'could not find ResourceClaim "default/c"', id="missing claim"),
+        pytest.param([pod_with_claims("p", "c"), claim("c")], "", id="existing claim"),
         pytest.param(
-            [user("p", "c"), claim("c", deletionTimestamp="2026-03-01T11:00:00Z")],
+            [pod_with_claims("p", "c")], 'could not find ResourceClaim "default/c"', id="missing claim"
+        ),
+        pytest.param(
+            [pod_with_claims("p", "c"), claim("c", deletionTimestamp="2026-03-01T11:00:00Z")],
             'resourceclaim "c" is being deleted',
             id="a claim that is being deleted",
         ),
         pytest.param(
-            [user("p", made=[("e",)])],
+            [pod_with_claims("p", made=[("e",)])],
             'pod "default/p": ResourceClaim not created yet',
             id="claim not yet generated from template",
         ),
-        pytest.param([user("p", made=[("e", None)])], "", id="template needs no claim"),
+        pytest.param([pod_with_claims("p", made=[("e", None)])], "", id="template needs no claim"),
         pytest.param(
-            [user("p", made=[("e", "p-e-x")]), claim("p-e-x", owner="p")], "", id="the pod's own claim"
+            [pod_with_claims("p", made=[("e", "p-e-x")]), claim("p-e-x", owner="p")],
+            "",
+            id="the pod's own claim",
         ),
         pytest.param(
-            [user("p", made=[("e", "p-e-x")]), claim("p-e-x", owner="q")],
+            [pod_with_claims("p", made=[("e", "p-e-x")]), claim("p-e-x", owner="q")],
             "ResourceClaim default/p-e-x was not created for pod default/p (pod is not owner)",
             id="another pod's claim",
         ),
         pytest.param(
-            [user("p", made=[("e", "p-e-x")]), claim("p-e-x")],
+            [pod_with_claims("p", made=[("e", "p-e-x")]), claim("p-e-x")],
             "ResourceClaim default/p-e-x was not created for pod default/p (pod is not owner)",
             id="claim without owner",
         ),
         pytest.param(
-            [user("p").changed(lambda d: d["spec"].update(resourceClaims=[{"name": "e"}]))],
+            [pod_with_claims("p").changed(lambda d: d["spec"].update(resourceClaims=[{"name": "e"}]))],
             "pod default/p, spec.resourceClaim e: none of the supported fields are set",
             id="entry without claim or template",
         ),
@@ -67,7 +71,7 @@ def test_claim_owner_is_matched_by_uid():
     other = reference.model_copy(update={"uid": "2"})
     meta = owned.metadata.model_copy(update={"owner_references": (other,)})
     stale = owned.model_copy(update={"metadata": meta})
-    p = with_uid(user("p", made=[("e", "p-e-x")]))
+    p = with_uid(pod_with_claims("p", made=[("e", "p-e-x")]))
     assert "pod is not owner" in pre_filter_message(p, stale)
 
 
@@ -115,11 +119,11 @@ def test_member_resolves_claim_of_its_group(gates, entry, claim_key):
 
 
 def test_claim_listed_twice_counts_once():
-    snapshot = cluster(node("a"), user("p", "d", "c", "d"), claim("c"), claim("d"))
+    snapshot = cluster(node("a"), pod_with_claims("p", "d", "c", "d"), claim("c"), claim("d"))
     index = device_index(build_cluster(snapshot))
     assert [item.key for item in index.claims_of(0)] == ["default/d", "default/c"]
 
 
 def test_selectors_are_compiled_only_for_pending_pods():
     broken = claim("c", request("r", "1 +"), at="a", has=[("r", "a", "g0")], users=["q"])
-    assert pre_filter_message(pod("p"), user("q", "c").on("a"), broken) == ""
+    assert pre_filter_message(pod("p"), pod_with_claims("q", "c").on("a"), broken) == ""

@@ -4,7 +4,16 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from support.builders.core import cluster, node
-from support.builders.devices import allocated, claim, device_class, gpu, request, slice_, slice_on, user
+from support.builders.devices import (
+    allocated,
+    claim,
+    device_class,
+    gpu,
+    pod_with_claims,
+    request,
+    slice_,
+    slice_on,
+)
 from support.runners.filters import PodProbe, run_pass, status_text
 
 from kubestow.framework.build import build_cluster
@@ -115,7 +124,7 @@ COUNTERS = pool_slice("counters", counters=CARD, of=3)
 )
 @pytest.mark.parametrize("release", ["1.34", "1.36"])
 def test_pool_completeness_and_validity_depend_on_release(release, slices, in_1_34, in_1_36):
-    objects = [node("a"), node("b"), device_class(), *slices, user("p", "c"), claim("c")]
+    objects = [node("a"), node("b"), device_class(), *slices, pod_with_claims("p", "c"), claim("c")]
     assert allocated(*objects, release=release) == (in_1_34 if release == "1.34" else in_1_36)
 
 
@@ -123,7 +132,12 @@ def test_all_mode_fails_on_incomplete_pool_with_only_counters():
     incomplete_slice = pool_slice("counters", counters=CARD, of=2)
     resource_claim = claim("c", request("r", mode="All"))
     result = allocated(
-        node("a"), device_class(), incomplete_slice, slice_on("a", G0), user("p", "c"), resource_claim
+        node("a"),
+        device_class(),
+        incomplete_slice,
+        slice_on("a", G0),
+        pod_with_claims("p", "c"),
+        resource_claim,
     )
     assert result == (
         "error: claim default/c, request r: asks for all devices, but resource pool gpu.example.com/p is "
@@ -188,7 +202,9 @@ def test_1_36_search_leaks_counters_of_tainted_device(release, count, expected):
         slice_("n", pool="a", of=2, counters=CARD),
     ]
     resource_claim = claim("c", request("r", count=count))
-    probe = PodProbe(node("a"), device_class(), *slices, user("p", "c"), resource_claim, release=release)
+    probe = PodProbe(
+        node("a"), device_class(), *slices, pod_with_claims("p", "c"), resource_claim, release=release
+    )
     result = probe.framework.filter_all(probe.state, probe.pod)
     assert status_text(result.status(0)) == expected
     assert probe.framework.filter_node(probe.state, probe.pod, 0).ok, "the rules permit it"
@@ -200,7 +216,13 @@ def test_optimal_plan_is_not_limited_by_leaked_counters():
         slice_on("a", TAINTED_PARTITION, partition("g1"), partition("g2"), of=2),
         slice_("n", pool="a", of=2, counters=CARD),
     ]
-    objects = [node("a"), device_class(), *slices, user("p", "c"), claim("c", request("r", count=2))]
+    objects = [
+        node("a"),
+        device_class(),
+        *slices,
+        pod_with_claims("p", "c"),
+        claim("c", request("r", count=2)),
+    ]
     assert run_pass(*objects)["p"]["result"] == "unschedulable"
     optimal, greedy = solve_both(cluster(*objects), SolveOptions(workers=1))
     assert optimal.placed() == {"default/p": "a"}
@@ -218,6 +240,6 @@ def test_search_leaks_counters_of_device_failing_constraint():
     ]
     slices = [slice_on("a", *devices, of=2), slice_("n", pool="a", of=2, counters=CARD)]
     resource_claim = claim("c", request("r", count=2), match="numa")
-    probe = PodProbe(node("a"), device_class(), *slices, user("p", "c"), resource_claim)
+    probe = PodProbe(node("a"), device_class(), *slices, pod_with_claims("p", "c"), resource_claim)
     assert status_text(probe.framework.filter_all(probe.state, probe.pod).status(0)) == CANNOT_ALLOCATE
     assert probe.framework.filter_node(probe.state, probe.pod, 0).ok

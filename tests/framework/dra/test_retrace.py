@@ -1,4 +1,4 @@
-"""`retrace` accepts the allocator's results, and any other allocation that it accepts is valid."""
+"""Retracing accepts the allocator's results, and any other allocation that it accepts is valid."""
 
 from dataclasses import replace
 
@@ -11,7 +11,7 @@ from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.dra.allocation import Allocation, node_selector_for
 from kubestow.framework.dra.checker import NewAllocation, faults
 from kubestow.framework.dra.index import device_index
-from kubestow.framework.dra.retrace import retrace
+from kubestow.framework.dra.retrace import why_not_allocatable
 from kubestow.framework.state.state import State
 
 ROUNDS = [(make, seed) for make in (tiny_devices, tiny_mixed) for seed in range(150)]
@@ -39,7 +39,7 @@ def allocations(snapshot):
 
 def verdict(cluster, state, n, answer):
     index = device_index(cluster)
-    return retrace(
+    return why_not_allocatable(
         index, state.claims, n, [(index.spec(key), allocation) for key, allocation in answer.items()]
     )
 

@@ -19,10 +19,10 @@ from support.builders.devices import (
     first_of,
     gpu,
     model,
+    pod_with_claims,
     request,
     slice_on,
     taint_rule,
-    user,
 )
 
 from kubestow.framework.build import build_cluster
@@ -30,7 +30,7 @@ from kubestow.framework.cycle.cycle import apply, schedule_one
 from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.definitions.status import Code
-from kubestow.framework.dra.allocation import Allocation, DeviceResult, write
+from kubestow.framework.dra.allocation import Allocation, DeviceResult, allocation_from_picks
 from kubestow.framework.dra.checker import NewAllocation, faults
 from kubestow.framework.dra.devices import DeviceId
 from kubestow.framework.dra.index import device_index
@@ -104,7 +104,7 @@ def random_round(draw):
         objects.append(claim("held", has=[("r", "a", "g0")], at="a", users=["q"]))
     if draw(st.integers(0, 4)) == 0:
         objects.append(taint_rule("rule", "bad", "NoSchedule", SAFE_MODEL_SELECTOR))
-    owner = user("p", *(item.name for item in claims))
+    owner = pod_with_claims("p", *(item.name for item in claims))
     return cluster(node("a"), device_class(), owner, *objects, release=draw(RELEASES))
 
 
@@ -206,10 +206,12 @@ def test_allocator_returns_first_valid_allocation(snapshot):
         return
     index = device_index(cluster_index)
     keys = [item.key for item in index.claims_of(i)]
-    allocator_options = AllocatorOptions(cluster_index.release.repeated_shares, lost_counters=False)
+    allocator_options = AllocatorOptions(cluster_index.release.repeated_shares, leaks_counters=False)
     specs, inventory = [index.spec(key) for key in keys], index.inventory
     picks_by_claim = allocate(inventory.view(0), specs, state.claims, inventory.counters, allocator_options)
-    without_leak = {key: write(key, picks, "a") for key, picks in zip(keys, picks_by_claim, strict=True)}
+    without_leak = {
+        key: allocation_from_picks(key, picks, "a") for key, picks in zip(keys, picks_by_claim, strict=True)
+    }
     assert {
         key.partition("/")[2]: devices(allocation) for key, allocation in without_leak.items()
     } == expected
@@ -234,7 +236,7 @@ def random_cluster(draw):
     claims = [draw(random_claim(f"c{k}", allow_mode_all=False)) for k in range(4)]
     names = [item.name for item in claims]
     pods = [
-        user(f"p{k}", *draw(st.lists(st.sampled_from(names), min_size=1, max_size=2, unique=True)))
+        pod_with_claims(f"p{k}", *draw(st.lists(st.sampled_from(names), min_size=1, max_size=2, unique=True)))
         .priority(draw(st.integers(0, 1)))
         .req(cpu=draw(st.sampled_from(["1", "3"])))
         for k in range(draw(st.integers(2, 5)))

@@ -53,7 +53,7 @@ def test_dropped_counters_are_rebuilt_with_current_counts(monkeypatch):
     monkeypatch.setattr(counters, "_MAX_CELLS", 1)
     pods = [pod(f"{app}{k}").label(app=app).anti("hostname", {"app": app}) for app in "xy" for k in range(2)]
     index = build_cluster(cluster(node("a"), node("b"), pods))
-    x, y = (index.units.pods(None, compile_requirements((requirement("app", "In", (v,)),))) for v in "xy")
+    x, y = (index.matchers.pods(None, compile_requirements((requirement("app", "In", (v,)),))) for v in "xy")
     state, expected = State.initial(index), {x: [0, 0], y: [0, 0]}
     for name, matcher, n in (("x0", x, 0), ("y0", y, 1), ("x1", x, 1), ("y1", y, 1)):
         state.place(index.pod_index[f"default/{name}"], n)

@@ -2,8 +2,8 @@
 
 import pytest
 from support.builders.core import cluster, node, pod
-from support.builders.devices import claim, device_class, gpu, request, slice_on, user
-from support.builders.storage import DRIVER, MAKE, NOW, WAIT, bound, csi_node, volume
+from support.builders.devices import claim, device_class, gpu, pod_with_claims, request, slice_on
+from support.builders.storage import DRIVER, NOW, PROVISIONING_CLASS, WAIT, bound, csi_node, volume
 from support.builders.storage import claim as volume_claim
 from support.runners.filters import PodProbe, profile, run_pass
 
@@ -42,7 +42,7 @@ REJECTED = [
         "VolumeRestrictions",
         [
             node("a"),
-            MAKE,
+            PROVISIONING_CLASS,
             *bound("x", modes=("ReadWriteOncePod",)),
             pod("v").claim("x").on("a"),
             pod("p").claim("x"),
@@ -54,7 +54,7 @@ REJECTED = [
         [
             node("a"),
             csi_node("a", **{DRIVER: 0}),
-            MAKE,
+            PROVISIONING_CLASS,
             volume_claim("x", storage="make"),
             pod("p").claim("x"),
         ],
@@ -67,7 +67,7 @@ REJECTED = [
     ),
     pytest.param(
         "VolumeZone",
-        [node("a", zone="z1"), MAKE, *bound("x", labels=Z2), pod("p").claim("x")],
+        [node("a", zone="z1"), PROVISIONING_CLASS, *bound("x", labels=Z2), pod("p").claim("x")],
         id="VolumeZone",
     ),
     pytest.param(
@@ -155,7 +155,7 @@ ONLY_A = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"n
                 node("a"),
                 node("b"),
                 csi_node("a", **{DRIVER: 0}),
-                MAKE,
+                PROVISIONING_CLASS,
                 volume_claim("x", storage="make"),
                 pod("p").claim("x"),
             ],
@@ -167,7 +167,7 @@ ONLY_A = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"n
             [
                 node("a", zone="z1"),
                 node("b", zone="z2"),
-                MAKE,
+                PROVISIONING_CLASS,
                 *bound("x", labels=Z2),
                 pod("p").claim("x"),
             ],
@@ -200,7 +200,7 @@ def test_stateless_filter_works_without_pre_filter(plugin, objects, rejected):
         ),
         pytest.param(
             "DynamicResources",
-            [device_class(), user("p", "c")],
+            [device_class(), pod_with_claims("p", "c")],
             'could not find ResourceClaim "default/c"',
             id="DynamicResources",
         ),
@@ -275,7 +275,7 @@ VOLUME_OBJECTS = [node("a"), node("b"), WAIT, volume_claim("x"), volume("v")]
         ),
         pytest.param(
             disable(reserve=("VolumeBinding",)),
-            [MAKE, *bound("y"), pod("p").claim("y")],
+            [PROVISIONING_CLASS, *bound("y"), pod("p").claim("y")],
             "",
             id="a pod whose claims are all bound passes",
         ),
@@ -287,13 +287,13 @@ VOLUME_OBJECTS = [node("a"), node("b"), WAIT, volume_claim("x"), volume("v")]
         ),
         pytest.param(
             disable(filter=("DynamicResources",)),
-            [device_class(), claim("c", request("r")), user("p", "c")],
+            [device_class(), claim("c", request("r")), pod_with_claims("p", "c")],
             'running Reserve plugin "DynamicResources": claim allocation not found for node',
             id="Reserve of DynamicResources fails without its filter",
         ),
         pytest.param(
             disable(filter=("DynamicResources",), reserve=("DynamicResources",)),
-            [device_class(), claim("c", request("r")), user("p", "c")],
+            [device_class(), claim("c", request("r")), pod_with_claims("p", "c")],
             'running PreBind plugin "DynamicResources": status.reservedFor: Forbidden: may not be specified '
             "when `allocated` is not set",
             id="DynamicResources PreBind fails without its filter",
@@ -302,13 +302,13 @@ VOLUME_OBJECTS = [node("a"), node("b"), WAIT, volume_claim("x"), volume("v")]
             disable(
                 filter=("DynamicResources",), reserve=("DynamicResources",), preBind=("DynamicResources",)
             ),
-            [device_class(), claim("c", request("r")), user("p", "c")],
+            [device_class(), claim("c", request("r")), pod_with_claims("p", "c")],
             "",
             id="pod is bound with only DynamicResources PreFilter",
         ),
         pytest.param(
             disable("DynamicResources"),
-            [user("p", "c")],
+            [pod_with_claims("p", "c")],
             "",
             id="missing claim is ignored without DynamicResources",
         ),
@@ -358,7 +358,7 @@ DEVICES = [node("a"), device_class(), slice_on("a", gpu("d0")), claim("c", reque
     ],
 )
 def test_claim_is_allocated_only_with_filter_and_reserve(configuration, allocates):
-    probe = PodProbe(*DEVICES, user("p", "c"), configuration=configuration)
+    probe = PodProbe(*DEVICES, pod_with_claims("p", "c"), configuration=configuration)
     probe.state.place(probe.pod, 0, probe.framework.reserve(probe.state, probe.pod, 0))
     assert ("default/c" in probe.state.claims.allocations) == allocates
     assert ("default/c" in probe.state.claims.reserved) == allocates
@@ -410,7 +410,9 @@ def test_preemption_needs_working_post_filter(configuration, helps):
     ],
 )
 def test_unrecorded_device_allocation_is_unsupported(points, refused):
-    needs = unsupported(PodProbe(*DEVICES, user("p", "c"), configuration=disable(**points)).cluster)
+    needs = unsupported(
+        PodProbe(*DEVICES, pod_with_claims("p", "c"), configuration=disable(**points)).cluster
+    )
     assert [refused in need for need in needs] == ([True] if refused else [])
     assert all("profile default-scheduler" in need and "Pod default/p" in need for need in needs)
     assert unsupported(PodProbe(*DEVICES, pod("p"), configuration=disable(**points)).cluster) == []

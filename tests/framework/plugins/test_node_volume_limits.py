@@ -2,7 +2,15 @@
 
 import pytest
 from support.builders.core import node, pod
-from support.builders.storage import MAKE, attachment, bound, claim, csi_driver, csi_node, volume
+from support.builders.storage import (
+    PROVISIONING_CLASS,
+    attachment,
+    bound,
+    claim,
+    csi_driver,
+    csi_node,
+    volume,
+)
 from support.runners.filters import PodProbe, run_pass
 
 FULL = "U NodeVolumeLimits: node(s) exceed max volume count"
@@ -76,14 +84,14 @@ def ebs_volume(name, volume_id):
             id="a terminating pod's volume is attached",
         ),
         pytest.param(
-            [csi_node("a", volumes=0), MAKE, claim("x", storage="make"), pod("p").claim("x")],
+            [csi_node("a", volumes=0), PROVISIONING_CLASS, claim("x", storage="make"), pod("p").claim("x")],
             {"a": FULL},
             id="an unbound claim counts for its class's provisioner",
         ),
         pytest.param(
             [
                 csi_node("a", volumes=1),
-                MAKE,
+                PROVISIONING_CLASS,
                 claim("x", storage="make"),
                 pod("p").claim("x"),
                 pod("v").claim("x").on("a"),
@@ -127,7 +135,7 @@ def ebs_volume(name, volume_id):
         pytest.param(
             [
                 csi_node("a", volumes=0),
-                MAKE,
+                PROVISIONING_CLASS,
                 claim("p-data", storage="make", owner=""),
                 pod("p").ephemeral("data"),
             ],
@@ -226,7 +234,7 @@ REQUIRED = csi_driver(required=True)
         ),
         pytest.param([csi_driver(), bound("x")], {}, id="driver does not require installation"),
         pytest.param(
-            [REQUIRED, MAKE, claim("x", storage="make")],
+            [REQUIRED, PROVISIONING_CLASS, claim("x", storage="make")],
             {"a": ABSENT},
             id="volume that is not provisioned yet",
         ),

@@ -519,7 +519,7 @@ def test_scalar_and_array_filters_agree(threshold, monkeypatch):
         state, i = probe.state, probe.pod
         [(plugin, data)] = [
             entry
-            for entry in probe.framework.pre_filter(state, i).entries
+            for entry in probe.framework.pre_filter(state, i).active_filters
             if entry[0].name == "PodTopologySpread"
         ]
         per_node = [plugin.check(plugin.fork(data, state, i, n)) == 0 for n in range(6)]

@@ -3,8 +3,8 @@
 import pytest
 from support.builders.core import node, pod
 from support.builders.storage import (
-    MAKE,
     NOW,
+    PROVISIONING_CLASS,
     WAIT,
     bound,
     claim,
@@ -31,7 +31,7 @@ def everywhere(text):
 
 
 def rejected(*objects):
-    return PodProbe(NODES, WAIT, MAKE, NOW, objects).rejected
+    return PodProbe(NODES, WAIT, PROVISIONING_CLASS, NOW, objects).rejected
 
 
 @pytest.mark.parametrize(
@@ -326,7 +326,7 @@ def test_pod_sharing_claim_follows_bound_volume():
 def test_pod_sharing_claim_follows_provisioned_volume():
     cycles = run_pass(
         NODES,
-        MAKE,
+        PROVISIONING_CLASS,
         claim("x", storage="make"),
         pod("p").claim("x").select(hostname="b").created(2),
         pod("q").claim("x").created(1),

@@ -2,7 +2,7 @@
 
 import pytest
 from support.builders.core import KEYS, node, pod
-from support.builders.storage import MAKE, NOW, WAIT, bound, claim
+from support.builders.storage import NOW, PROVISIONING_CLASS, WAIT, bound, claim
 from support.runners.filters import PodProbe
 
 OLD_ZONE = "failure-domain.beta.kubernetes.io/zone"
@@ -71,5 +71,7 @@ ONLY_ZONES = {
     ],
 )
 def test_pre_filter_rejects_unresolvable_claim(claimed, reason):
-    probe = PodProbe(node("a"), WAIT, MAKE, NOW, claimed, pod("p").claim("x"), configuration=ONLY_ZONES)
+    probe = PodProbe(
+        node("a"), WAIT, PROVISIONING_CLASS, NOW, claimed, pod("p").claim("x"), configuration=ONLY_ZONES
+    )
     assert probe.rejected == ({"a": f"UAU VolumeZone: {reason}"} if reason else {})

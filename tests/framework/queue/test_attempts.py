@@ -22,13 +22,13 @@ class TestOrder:
     def test_requeued_pod_is_ordered_by_requeue_time(self):
         queue = Queue(pod("a"))
         queue.rejected("NodeName")
-        queue.at(1)
+        queue.advance_to(1)
         queue.add(pod("b"))
-        queue.at(5)
+        queue.advance_to(5)
         assert queue.add(LARGE_NODE).active == ["a", "b"]
         assert pop_names(queue, 1) == ["a"]
         queue.fail("a", "NodeName")
-        queue.at(20)
+        queue.advance_to(20)
         assert queue.add(node("m")).active == ["b", "a"]
 
 
@@ -55,10 +55,10 @@ class TestBackoff:
     )
     def test_backoff_follows_configuration(self, configuration, backoff_end):
         queue = Queue(pod("a"), configuration=configuration)
-        queue.at(1.5)
+        queue.advance_to(1.5)
         queue.rejected("NodeName")
         queue.add(BUSY, LARGE_NODE)
-        assert queue.at(30) == [(backoff_end, "tick")]
+        assert queue.advance_to(30) == [(backoff_end, "tick")]
 
     def test_zero_max_backoff_disables_backoff(self):
         queue = Queue(pod("a"), BUSY, configuration={"podMaxBackoffSeconds": 0})
@@ -75,19 +75,19 @@ class TestBackoff:
     )
     def test_backoff_ends_at_first_second_after_window(self, failed_at, backoff_end):
         queue = Queue(pod("a"), BUSY)
-        queue.at(failed_at)
+        queue.advance_to(failed_at)
         queue.rejected("NodeName")
         queue.add(LARGE_NODE)
-        assert queue.at(15) == [(backoff_end, "tick")]
+        assert queue.advance_to(15) == [(backoff_end, "tick")]
 
     def test_pod_that_outwaited_backoff_becomes_active(self):
         queue = Queue(pod("a"), BUSY)
         queue.rejected("NodeName")
-        queue.at(1.99)
+        queue.advance_to(1.99)
         assert queue.add(LARGE_NODE).where("a") == "backoff"
         queue = Queue(pod("a"), BUSY)
         queue.rejected("NodeName")
-        queue.at(2)
+        queue.advance_to(2)
         assert queue.add(LARGE_NODE).where("a") == "active"
 
     def test_untried_pod_has_no_backoff(self):
@@ -99,9 +99,9 @@ class TestIdleScheduler:
     def test_idle_pop_orders_backoff_by_window_then_priority(self):
         queue = Queue(pod("low"), pod("high").priority(9), pod("later").priority(99))
         assert pop_names(queue, 3) == ["later", "high", "low"]
-        queue.at(0.1)
+        queue.advance_to(0.1)
         queue.fail("low", "NodeName").fail("high", "NodeName")
-        queue.at(1.2)
+        queue.advance_to(1.2)
         queue.fail("later", "NodeName")
         queue.add(LARGE_NODE)
         assert queue.backoff == ["high", "low", "later"]
@@ -112,23 +112,25 @@ class TestIdleScheduler:
         queue.rejected()
         assert queue.where("a") == "backoff"
         assert queue.pop() is None
-        assert queue.at(5) == [(2.0, "tick")]
+        assert queue.advance_to(5) == [(2.0, "tick")]
         assert queue.pop() == "a"
 
     def test_idle_pop_ignores_backoff_without_gate(self):
         queue = Queue(pod("a"), gates="SchedulerPopFromBackoffQ=false")
-        queue.at(0.5)
+        queue.advance_to(0.5)
         queue.rejected("NodeName")
         queue.add(LARGE_NODE)
         assert queue.where("a") == "backoff"
         assert queue.pop() is None
-        assert queue.at(5) == [(2.0, "tick")], "the backoff expires at 1.5 s and the next tick is at 2 s"
+        assert queue.advance_to(5) == [(2.0, "tick")], (
+            "the backoff expires at 1.5 s and the next tick is at 2 s"
+        )
 
     def test_backoff_is_not_rounded_without_gate(self):
         queue = Queue(pod("a"), BUSY, gates="SchedulerPopFromBackoffQ=false")
-        queue.at(0.5)
+        queue.advance_to(0.5)
         queue.rejected("NodeName")
-        queue.at(1.6)
+        queue.advance_to(1.6)
         assert queue.add(LARGE_NODE).where("a") == "active"
 
 
@@ -136,11 +138,11 @@ class TestErrors:
     def test_errors_are_counted_separately_until_rejection(self):
         queue = Queue(pod("a"))
         queue.rejected()
-        queue.at(9)
+        queue.advance_to(9)
         queue.rejected()
         [item] = queue.queue.backoff
         assert (item.attempts, item.unschedulable_count, item.consecutive_errors) == (2, 0, 2)
-        queue.at(20)
+        queue.advance_to(20)
         queue.rejected("NodeName")
         [item] = queue.queue.unschedulable
         assert (item.attempts, item.unschedulable_count, item.consecutive_errors) == (3, 1, 0)
@@ -174,22 +176,22 @@ class TestPending:
 class TestFlush:
     def test_a_pod_that_waited_five_minutes_is_tried_again(self):
         queue = Queue(pod("a"))
-        queue.at(0.5)
+        queue.advance_to(0.5)
         queue.rejected("NodeName")
-        assert queue.at(400) == [(330.0, "flush")]
+        assert queue.advance_to(400) == [(330.0, "flush")]
         assert queue.where("a") == "active"
 
     def test_gated_pod_is_not_flushed(self):
         queue = Queue(pod("a").gated())
-        assert queue.at(4000) == []
+        assert queue.advance_to(4000) == []
 
     def test_flush_time_counts_from_last_attempt(self):
         queue = Queue(pod("a"))
         queue.rejected("NodeName")
-        queue.at(200)
+        queue.advance_to(200)
         queue.add(LARGE_NODE)
         queue.rejected("NodeName")
-        assert queue.at(600) == [(510.0, "flush")]
+        assert queue.advance_to(600) == [(510.0, "flush")]
 
 
 class TestActivation:

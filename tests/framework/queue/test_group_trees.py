@@ -108,11 +108,11 @@ def test_updated_store_has_same_trees_as_fresh_store(changes):
     fresh = GroupTrees(ObjectStore(remaining.values()), FeatureGates())
     for name in NAMES:
         group_name = GroupName("default", "", name, "")
-        assert trees.unit_of(group_name) == fresh.unit_of(group_name)
+        assert trees.unit_of_group(group_name) == fresh.unit_of_group(group_name)
         assert trees.is_part(group_name) == fresh.is_part(group_name)
         if trees.is_part(group_name):
-            assert trees.waits(group_name) == fresh.waits(group_name)
-            assert isinstance(trees.unit_of(group_name), TreeName) or trees.waits(group_name)
-        assert sorted(trees.groups(trees.unit_of(group_name))) == sorted(
-            fresh.groups(fresh.unit_of(group_name))
+            assert trees.waiting_reason(group_name) == fresh.waiting_reason(group_name)
+            assert isinstance(trees.unit_of_group(group_name), TreeName) or trees.waiting_reason(group_name)
+        assert sorted(trees.groups(trees.unit_of_group(group_name))) == sorted(
+            fresh.groups(fresh.unit_of_group(group_name))
         )

@@ -138,7 +138,7 @@ def with_uid_if_pod(version):
 
 def per_pod_strategy(hints, counts, item, occurrence: Occurrence):
     """Return the requeue strategy of one pod, evaluated without grouping; None if it gets no event."""
-    if occurrence.audience.name == "LOWER_OR_EQUAL" and not occurrence.offered(item.pod):
+    if occurrence.audience.name == "LOWER_OR_EQUAL" and not occurrence.is_evaluated_for(item.pod):
         return None
     if item.gated and not hints[item.scheduler].is_registered(item.gating_plugin, occurrence.event):
         return None

@@ -135,7 +135,7 @@ class RandomCluster:
 
     def pass_time(self, seconds):
         now = self.queue.queue.clock.now / SECOND
-        assert all(name == "tick" for _, name in self.queue.at(now + seconds)), (
+        assert all(name == "tick" for _, name in self.queue.advance_to(now + seconds)), (
             "a pod was requeued only by the flush"
         )
 

@@ -61,7 +61,7 @@ class TestDeletion:
         queue = Queue(pod("a"))
         queue.rejected(*rejectors)
         assert queue.remove(pod("a")).where("a") == "nowhere"
-        assert queue.at(1000) == []
+        assert queue.advance_to(1000) == []
 
     def test_pod_deleted_in_flight_is_not_requeued(self):
         queue = Queue(pod("a"))

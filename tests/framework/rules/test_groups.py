@@ -6,7 +6,7 @@ from support.runners.groups import GroupRound
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.eviction_units import preemptor_nodes
-from kubestow.framework.rules.groups import OFF_KEY, group_of, pinned_domains
+from kubestow.framework.rules.groups import NO_DOMAIN, group_of, pinned_domains
 from kubestow.models.kubernetes.scheduling import PodGroup, Workload
 
 NODES = [node("a").label(rack="r1"), node("b").label(rack="r2"), node("c")]
@@ -86,7 +86,7 @@ def test_pod_group_is_parsed_in_every_api_version(objects, min_count, desired, k
     (parsed,) = GroupRound(NODES, *objects, pod("p").member("g").times(2)).groups
     assert (parsed.key, parsed.name, parsed.namespace) == ("default/g", "g", "default")
     assert (parsed.min_count, parsed.desired_count, parsed.topology_keys) == (min_count, desired, keys)
-    assert parsed.waits is None
+    assert parsed.waiting_reason is None
     assert parsed.enqueued
 
 
@@ -103,7 +103,7 @@ def test_a_group_of_a_workload_has_replicas_by_key():
     parsed = GroupRound(NODES, workload("w", {**GANG, "schedulingConstraints": constraints}), pods).groups
     assert [g.key for g in parsed] == ["default/w/half/x", "default/w/half/y", "default/w/half"]
     assert [g.members for g in parsed] == [(0, 1), (2, 3), (4, 5)]
-    assert {(g.min_count, g.topology_keys, g.waits) for g in parsed} == {(2, ("rack",), None)}
+    assert {(g.min_count, g.topology_keys, g.waiting_reason) for g in parsed} == {(2, ("rack",), None)}
 
 
 def test_group_names_are_namespaced():
@@ -114,7 +114,7 @@ def test_group_names_are_namespaced():
         pod("p").member("g"),
         pod("p", namespace="other").member("g"),
     ).groups
-    assert [(g.key, g.min_count, g.waits) for g in parsed] == [
+    assert [(g.key, g.min_count, g.waiting_reason) for g in parsed] == [
         ("default/g", 1, None),
         ("other/g", 3, TOO_FEW),
     ]
@@ -201,7 +201,7 @@ def test_incomplete_group_reports_waiting_reason(objects, reason):
     parsed_groups = GroupRound(NODES, *objects).groups
     assert parsed_groups
     for parsed in parsed_groups:
-        assert parsed.waits == reason
+        assert parsed.waiting_reason == reason
         assert parsed.enqueued == (reason is None)
 
 
@@ -261,14 +261,14 @@ def test_inconsistent_members_block_group(version, spec, pods, reason):
     (parsed,) = GroupRound(
         NODES, group("g", version=version, **spec), pods, configuration=TWO_PROFILES
     ).groups
-    assert parsed.waits == reason
+    assert parsed.waiting_reason == reason
     assert parsed.enqueued
 
 
 def test_replicas_of_a_workload_may_have_two_schedulers():
     pods = [pod("p").replica("w", "half").scheduler("one"), pod("q").replica("w", "half").scheduler("two")]
     (parsed,) = GroupRound(NODES, workload("w", GANG), pods, configuration=TWO_PROFILES).groups
-    assert parsed.waits is None
+    assert parsed.waiting_reason is None
 
 
 @pytest.mark.parametrize(
@@ -295,8 +295,8 @@ def test_without_its_gate_desired_count_is_ignored():
 
 def test_missing_group_does_not_block_without_gang_gate():
     (parsed,) = GroupRound(NODES, pod("p").member("g"), gates="GangScheduling=false").groups
-    assert parsed.waits is None
-    assert not parsed.constrained
+    assert parsed.waiting_reason is None
+    assert not parsed.is_constrained
 
 
 def test_classes_do_not_mix_groups():
@@ -329,7 +329,7 @@ def test_running_members_pin_domains(nodes, pinned):
     round_ = GroupRound(NODES, group("g", "rack", gang=1), running, pod("p").member("g"))
     domains = pinned_domains(round_.cluster, round_.state, round_.groups[0], "rack")
     values = round_.cluster.domains("rack").values
-    assert {None if d == OFF_KEY else values[d] for d in domains} == pinned
+    assert {None if d == NO_DOMAIN else values[d] for d in domains} == pinned
 
 
 def test_later_workload_version_resolves_template():

@@ -7,7 +7,7 @@ from support.builders.core import cluster, composite, group, node
 from support.builders.group_trees import ONE_READY_OF_TWO, ROOT_NEEDING_TWO, TREES, invalid, pods, quorum
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.rules.composites import above, composites, gang_of, tree_of
+from kubestow.framework.rules.composites import ancestors_of, composites, gang_of, tree_of
 from kubestow.framework.rules.groups import groups
 from kubestow.framework.rules.hierarchy import overlooked_parents
 from kubestow.framework.runs.diagnosis import diagnose
@@ -20,7 +20,7 @@ def index_with(*objects, release="1.37", **options):
 
 def waiting_reasons(cluster_index):
     """Return the reason for which each PodGroup waits, by name."""
-    return {group.name: group.waits for group in groups(cluster_index)}
+    return {group.name: group.waiting_reason for group in groups(cluster_index)}
 
 
 PROFILES = {"profiles": [{"schedulerName": "default-scheduler"}, {"schedulerName": "other"}]}
@@ -31,7 +31,7 @@ def test_all_groups_of_tree_share_waiting_reason(name):
     objects, text = TREES[name]
     cluster_index = index_with(*objects, configuration=PROFILES)
     assert set(waiting_reasons(cluster_index).values()) == {text}
-    assert all(root.waits == text for root in composites(cluster_index))
+    assert all(root.waiting_reason == text for root in composites(cluster_index))
 
 
 def test_diagnosis_names_incomplete_tree():
@@ -73,7 +73,7 @@ def test_children_come_in_the_order_of_their_creation_then_by_name():
     )
     (root,) = composites(cluster_index)
     assert [child.name for child in root.children] == ["late", "old", "young"]
-    assert [item.name for item in root.inner()] == ["old", "young", "root"]
+    assert [item.name for item in root.composites_in_subtree()] == ["old", "young", "root"]
     assert [leaf.name for leaf in root.leaves()] == ["late", "x", "y"]
 
 
@@ -92,7 +92,7 @@ def test_gang_of_pod_is_topmost_gang():
         info.pod.name.removesuffix("-pod-0"): gang_of(cluster_index, info.index)
         for info in cluster_index.pods
     }
-    (top_gang,) = (item for item in above(cluster_index, by_name["x"]) if item.gang)
+    (top_gang,) = (item for item in ancestors_of(cluster_index, by_name["x"]) if item.gang)
     assert gang_by_group == {
         "x": top_gang.index,
         "y": by_name["y"].index,
@@ -101,7 +101,9 @@ def test_gang_of_pod_is_topmost_gang():
     }
     assert tree_of(cluster_index, by_name["alone"]) is None
     assert tree_of(cluster_index, by_name["z"]) is tree_of(cluster_index, by_name["x"])
-    indices = [item.index for item in (*groups(cluster_index), *composites(cluster_index)[0].inner())]
+    indices = [
+        item.index for item in (*groups(cluster_index), *composites(cluster_index)[0].composites_in_subtree())
+    ]
     assert indices == list(range(len(indices)))
 
 

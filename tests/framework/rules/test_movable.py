@@ -4,7 +4,7 @@ import pytest
 from support.builders.core import budget, cluster, group, node, pod
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.rules.movable import DESCRIPTIONS, WITH_NODE, movable
+from kubestow.framework.rules.movable import DELETED_WITH_NODE, DESCRIPTIONS, movable
 from kubestow.models.eviction_limits import PodSelector
 from kubestow.models.moves import MoveOptions
 
@@ -36,8 +36,8 @@ def immovable_reason(*objects, **options):
     cluster_index = build_cluster(cluster(node("a"), *objects))
     movability = movable(cluster_index, MoveOptions(**options))
     i = cluster_index.pod_index["default/p"]
-    assert (i in movability.pods) != (i in movability.reasons)
-    return movability.reasons.get(i)
+    assert (i in movability.pods) != (i in movability.unmovable_reasons)
+    return movability.unmovable_reasons.get(i)
 
 
 @pytest.mark.parametrize("builder, reason", CASES.values(), ids=CASES)
@@ -130,4 +130,4 @@ def test_only_pods_not_tied_to_node_block_emptying():
 
 
 def test_every_reason_has_description():
-    assert set(DESCRIPTIONS) >= {reason for _, reason in CASES.values() if reason} | WITH_NODE
+    assert set(DESCRIPTIONS) >= {reason for _, reason in CASES.values() if reason} | DELETED_WITH_NODE

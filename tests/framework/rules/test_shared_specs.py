@@ -5,8 +5,8 @@ from support.builders.core import budget, key, namespace, node, pod
 from support.runners.filters import PodProbe, profile
 
 from kubestow.framework.rules.affinity import (
-    matches_existing,
-    matches_incoming,
+    existing_term_matches,
+    incoming_term_matches,
     required_affinity,
     required_anti_affinity,
 )
@@ -140,10 +140,10 @@ def test_namespace_selector_differs_for_incoming_and_existing_pod():
     (anti_term,) = required_anti_affinity(probe.cluster, probe.pod)
     (affinity_term,) = required_affinity(probe.cluster, probe.pod)
     w = probe.cluster.pod_index["default/w"]
-    assert matches_incoming(probe.cluster, anti_term, w)
-    assert not matches_existing(probe.cluster, anti_term, w)
-    assert matches_incoming(probe.cluster, affinity_term, w)
-    assert matches_existing(probe.cluster, affinity_term, w)
+    assert incoming_term_matches(probe.cluster, anti_term, w)
+    assert not existing_term_matches(probe.cluster, anti_term, w)
+    assert incoming_term_matches(probe.cluster, affinity_term, w)
+    assert existing_term_matches(probe.cluster, affinity_term, w)
     assert (anti_term.topology_key, affinity_term.topology_key) == (key("hostname"), key("zone"))
 
 

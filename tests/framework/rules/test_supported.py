@@ -2,7 +2,7 @@
 
 import pytest
 from support.builders.core import cluster, node, pod
-from support.builders.devices import claim, device_class, request, user
+from support.builders.devices import claim, device_class, pod_with_claims, request
 from support.runners.filters import profile
 
 from kubestow.framework.build import build_cluster
@@ -39,7 +39,7 @@ NEVER_RESERVED = profile(reserve={"disabled": [{"name": "DynamicResources"}]})
 
 
 def test_profile_without_device_reserve_is_unsupported():
-    objects = (node("a"), device_class(), claim("c", request("r")), user("p", "c"))
+    objects = (node("a"), device_class(), claim("c", request("r")), pod_with_claims("p", "c"))
     snapshot = cluster(*objects, name="dump", configuration=NEVER_RESERVED)
     message_start = (
         "KubeSchedulerConfiguration: profile default-scheduler: plugins.reserve: DynamicResources is off here"

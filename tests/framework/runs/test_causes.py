@@ -2,7 +2,7 @@
 
 import pytest
 from support.builders.core import budget, cluster, node, pod
-from support.builders.devices import claim, device_class, gpu, request, slice_on, user
+from support.builders.devices import claim, device_class, gpu, pod_with_claims, request, slice_on
 
 from kubestow.framework.runs.explain import explain
 
@@ -31,7 +31,10 @@ def node_with_card(*claims):
     ]
 
 
-HALF_IN_USE = [claim("held", has=[("r", "n", "half")], at="n", users=["w"]), user("w", "held").on("n")]
+HALF_IN_USE = [
+    claim("held", has=[("r", "n", "half")], at="n", users=["w"]),
+    pod_with_claims("w", "held").on("n"),
+]
 WHOLE_CARD_SELECTOR = 'device.attributes["gpu.example.com"].model == "whole"'
 
 
@@ -72,7 +75,10 @@ WHOLE_CARD_SELECTOR = 'device.attributes["gpu.example.com"].model == "whole"'
             id="pod that fits has no cause",
         ),
         pytest.param(
-            [*node_with_card(claim("c", request("r", WHOLE_CARD_SELECTOR)), *HALF_IN_USE), user("p", "c")],
+            [
+                *node_with_card(claim("c", request("r", WHOLE_CARD_SELECTOR)), *HALF_IN_USE),
+                pod_with_claims("p", "c"),
+            ],
             ["counter memory of cards has 20 of 40 left: too little"],
             id="exhausted device counter is named",
         ),

@@ -2,7 +2,7 @@
 
 import pytest
 from support.builders.core import budget, cluster, node, pod
-from support.builders.devices import claim, device_class, gpu, request, slice_on, user
+from support.builders.devices import claim, device_class, gpu, pod_with_claims, request, slice_on
 from support.runners.filters import PodProbe
 
 from kubestow.framework.build import build_cluster
@@ -100,7 +100,7 @@ def test_an_error_on_one_node_ends_the_attempt():
         slice_on("a", gpu("a0")),
         slice_on("b", gpu("b0", healthy=True)),
         claim("c", request("r")),
-        user("p", "c"),
+        pod_with_claims("p", "c"),
     )
     result = diagnose(probe.cluster, probe.state, probe.pod)
     assert result.message.startswith('running "DynamicResources" filter plugin: class gpu: ')
@@ -111,7 +111,7 @@ def test_an_error_on_one_node_ends_the_attempt():
 def test_evicted_pod_consumes_pdb():
     def evict(probe, state):
         victim = probe.cluster.pod_index["default/gone"]
-        state.mark(victim)
+        state.mark_terminating(victim)
         state.remove(victim)
 
     objects = (

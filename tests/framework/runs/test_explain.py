@@ -5,7 +5,7 @@ import re
 import pytest
 from support.builders import devices
 from support.builders.core import budget, cluster, group, node, pod
-from support.builders.storage import MAKE, WAIT, bound, claim, csi_node, volume
+from support.builders.storage import PROVISIONING_CLASS, WAIT, bound, claim, csi_node, volume
 from support.paths import DATA
 
 from kubestow.framework.runs.explain import explain
@@ -264,7 +264,7 @@ CLAIM_USER = P.req(cpu="1").claim("c")
     ],
 )
 def test_explanation_lists_volume_shortfalls(objects, expected):
-    assert shortfalls(ZONED, WAIT, MAKE, *objects, CLAIM_USER)["n"] == expected
+    assert shortfalls(ZONED, WAIT, PROVISIONING_CLASS, *objects, CLAIM_USER)["n"] == expected
 
 
 @pytest.mark.parametrize(
@@ -283,7 +283,7 @@ def test_explanation_lists_volume_shortfalls(objects, expected):
     ],
 )
 def test_explanation_lists_device_shortfalls(objects, expected):
-    user = devices.user("p", "c")
+    user = devices.pod_with_claims("p", "c")
     assert (
         shortfalls(
             node("n"), devices.device_class(), devices.slice_on("m", devices.gpu("g")), *objects, user

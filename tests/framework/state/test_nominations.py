@@ -41,7 +41,7 @@ def uncached_status(state, i, n):
     cycle = framework.pre_filter(state, i)
     if cycle.rejected is not None:
         return cycle.rejected
-    if cycle.outside is not None and cycle.outside[n]:
+    if cycle.excluded_nodes is not None and cycle.excluded_nodes[n]:
         return STATUS_OUTSIDE
     return NodeFilter(state.cluster, state, cycle, n).run(nominated_to(state, i, n))
 
@@ -53,13 +53,13 @@ def check_batch_filter(state, i, *, withdrawn_later=()):
     """
     cluster_index, framework = state.cluster, framework_for(state.cluster, i)
     expected = [uncached_status(state, i, n) for n in range(cluster_index.n_nodes)]
-    view = framework.view(state, i)
+    view = framework.class_view(state, i)
     if view is not None:
         feasible = [n for n, status in enumerate(expected) if status.ok]
-        assert framework.passing(view, state, i, None).tolist() == feasible
+        assert framework.feasible_nodes(view, state, i, None).tolist() == feasible
     result = framework.filter_all(state, i, nominated=True)
     for j in withdrawn_later:
-        state.withdraw(j)
+        state.withdraw_nomination(j)
     assert result.codes.tolist() == [status.code for status in expected]
     assert [result.status(n) for n in range(cluster_index.n_nodes)] == expected
     rejectors = {status.plugin for status in expected} - {""}
@@ -79,19 +79,19 @@ def random_state(cluster_index, rng):
             continue
         match rng.choice(("place", "nominate", "nominate", "nominate", "withdraw", "query")):
             case "place" if state.volumes is None and state.claims is None:
-                state.withdraw(i)
+                state.withdraw_nomination(i)
                 state.place(i, rng.randrange(cluster_index.n_nodes))
             case "nominate":
                 state.nominate(i, rng.randrange(cluster_index.n_nodes))
             case "withdraw":
-                state.withdraw(i)
+                state.withdraw_nomination(i)
             case "query":
-                state.nominations.expected(i)
+                state.nominations.competing_usage(i)
     for j in np.flatnonzero(state.node_of >= 0).tolist():
         if rng.random() < 0.1:
-            state.mark(j)
+            state.mark_terminating(j)
     if rng.random() < 0.5:
-        state.fly(j for j in cluster_index.pending if rng.random() < 0.4)
+        state.set_in_flight(j for j in cluster_index.pending if rng.random() < 0.4)
     return state
 
 
@@ -155,8 +155,8 @@ def test_nomination_cache_follows_every_change(seed):
     assert unplaced(state)
     for current in (state, state.copy()):
         for i in unplaced(state):
-            expected = current.nominations.expected(i)
-            by_node = current.nominations.all_beside(i)
+            expected = current.nominations.competing_usage(i)
+            by_node = current.nominations.competitors_by_node(i)
             assert list(by_node) == sorted(by_node)
             for n in range(cluster_index.n_nodes):
                 others, empty = nominated_to(current, i, n)
@@ -166,7 +166,7 @@ def test_nomination_cache_follows_every_change(seed):
             chosen = np.array(
                 [j for j in range(len(cluster_index.pods)) if rng.random() < 0.3], dtype=np.int64
             )
-            named, nodes = current.nominations.among(i, chosen)
+            named, nodes = current.nominations.competitors_among(i, chosen)
             expected_there = {(j, n) for n in by_node for j in by_node[n] if j in chosen}
             assert set(zip(named.tolist(), nodes.tolist(), strict=True)) == expected_there
 
@@ -180,7 +180,7 @@ def test_nomination_counts_survive_cache_overflow():
         state.nominate(i, 0)
     for i in (*cluster_index.pending, *cluster_index.pending):
         assert (
-            state.nominations.expected(i).count[0]
+            state.nominations.competing_usage(i).count[0]
             == cluster_index.pods[-1].priority - cluster_index.pods[i].priority
         )
 
@@ -191,7 +191,7 @@ def test_renominated_pod_comes_last_on_new_node():
     for i, n in ((0, 0), (1, 1), (2, 1), (0, 1), (1, 0)):
         state.nominate(i, n)
     assert (state.nominations.on(0), state.nominations.on(1)) == ((1,), (2, 0))
-    state.withdraw(1)
+    state.withdraw_nomination(1)
     assert (state.nominations.on(0), state.nominated) == ((), {2: 1, 0: 1})
 
 
@@ -208,7 +208,7 @@ def test_in_flight_pod_takes_only_a_slot(priority, fits):
     for slots, expected in ((1, fits), (2, True)):
         cluster_index = build_cluster(cluster(node("n", cpu="2", pods=slots), pending_pod, in_flight))
         state = State.initial(cluster_index, nominations=True)
-        state.fly([cluster_index.pod_index["default/q"]])
+        state.set_in_flight([cluster_index.pod_index["default/q"]])
         i = cluster_index.pod_index["default/p"]
         check_batch_filter(state, i)
         assert framework_for(cluster_index, i).filter_all(state, i, nominated=True).status(0).ok == expected

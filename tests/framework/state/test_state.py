@@ -33,9 +33,9 @@ def random_state(seed):
             case "move":
                 state.place(i, rng.randrange(cluster_index.n_nodes))
             case "mark" if state.node_of[i] >= 0:
-                state.mark(i)
+                state.mark_terminating(i)
             case "unmark" if state.node_of[i] >= 0:
-                state.unmark(i)
+                state.unmark_terminating(i)
     return state, rng
 
 
@@ -45,7 +45,7 @@ def rebuilt(state):
     for i in np.flatnonzero(state.node_of >= 0).tolist():
         fresh.place(i, int(state.node_of[i]))
         if state.terminating[i]:
-            fresh.mark(i)
+            fresh.mark_terminating(i)
     return fresh
 
 
@@ -87,7 +87,7 @@ def test_dry_run_verdict_matches_real_removal(seed):
     state, rng = random_state(seed)
     cluster_index = state.cluster
     for i in np.flatnonzero(state.terminating).tolist():
-        state.unmark(i)
+        state.unmark_terminating(i)
     compared = 0
     for i in cluster_index.pending:
         n = rng.randrange(cluster_index.n_nodes)
@@ -118,7 +118,7 @@ def test_a_copy_is_independent():
     state = State.initial(cluster_index)
     v = cluster_index.pod_index["default/v"]
     other = state.copy()
-    other.mark(v)
+    other.mark_terminating(v)
     other.remove(v)
     other.nominate(cluster_index.pending[0], 1)
     assert (state.node_of[v], state.pods_on(0), state.pod_count.tolist()) == (0, [v], [1, 0])
@@ -136,7 +136,7 @@ def test_every_change_gives_new_version():
     cluster_index = build_cluster(cluster(node("a"), pod("v").on("a"), pod("p")))
     state = State.initial(cluster_index)
     seen = {state.version}
-    for change in (state.mark, state.unmark, state.remove):
+    for change in (state.mark_terminating, state.unmark_terminating, state.remove):
         change(0)
         assert state.version not in seen
         seen.add(state.version)

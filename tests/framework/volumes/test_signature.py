@@ -2,7 +2,7 @@
 
 import pytest
 from support.builders.core import cluster, node, pod
-from support.builders.storage import MAKE, NOW, WAIT, attachment, bound, claim, csi_node, volume
+from support.builders.storage import NOW, PROVISIONING_CLASS, WAIT, attachment, bound, claim, csi_node, volume
 
 from kubestow.framework.build import build_cluster
 
@@ -92,6 +92,6 @@ TWO_PODS = (pod("p").claim("x"), pod("q").claim("y"))
     ],
 )
 def test_pods_with_equivalent_volumes_share_class(objects, equivalent):
-    cluster_index = build_cluster(cluster(node("a"), node("b"), WAIT, MAKE, NOW, objects))
+    cluster_index = build_cluster(cluster(node("a"), node("b"), WAIT, PROVISIONING_CLASS, NOW, objects))
     p, q = (cluster_index.pods[cluster_index.pod_index[f"default/{name}"]].cls for name in "pq")
     assert (p == q) == equivalent

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 from support.builders.core import cluster, node, pod
-from support.builders.storage import MAKE, WAIT, attachment, bound, claim, csi_node, volume
+from support.builders.storage import PROVISIONING_CLASS, WAIT, attachment, bound, claim, csi_node, volume
 from support.generators.volumes import tiny_volume_rounds
 
 from kubestow.framework.build import build_cluster
@@ -33,7 +33,7 @@ def round_():
             node("a"),
             node("b"),
             WAIT,
-            MAKE,
+            PROVISIONING_CLASS,
             volume("small", 1),
             volume("large", 5),
             claim("x"),

@@ -7,7 +7,7 @@ from support.builders.core import cluster, composite, group, node, pod
 from kubestow.framework.build import build_cluster
 from kubestow.framework.planning.measures.group_rules import (
     broken_groups,
-    faults_of_groups,
+    group_violation_messages,
     nodes_for_member,
     placements_of,
 )
@@ -117,7 +117,7 @@ def test_composite_rule_violations_are_reported(name):
         assignment(cluster_index, placed),
         [cluster_index.pod_index[f"default/{victim}"] for victim in evicted],
     )
-    assert list(faults_of_groups(cluster_index, *result)) == errors
+    assert list(group_violation_messages(cluster_index, *result)) == errors
     assert bool(broken_groups(cluster_index, *result)) == bool(errors)
 
 

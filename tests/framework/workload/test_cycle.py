@@ -4,11 +4,11 @@ from collections import Counter
 
 import pytest
 from support.builders.core import budget, group, node, pod, workload
-from support.runners.groups import CURRENT, GroupRound, profile, rack
+from support.runners.groups import RULES_OF_1_37, GroupRound, profile, rack
 
 from kubestow.framework.definitions import names
 
-both_variants = pytest.mark.parametrize("configuration", [None, CURRENT], ids=["proposal", "current"])
+both_variants = pytest.mark.parametrize("configuration", [None, RULES_OF_1_37], ids=["proposal", "current"])
 
 
 def workers(count, cpu="2", **more):
@@ -202,7 +202,7 @@ def test_proposal_places_all_or_no_members_of_basic_group():
 
 def test_current_variant_places_the_members_of_basic_group_that_fit():
     nodes = [*rack("r1", ("a", 4)), *rack("r2", ("b", 2))]
-    actual = GroupRound(nodes, group("g", "rack"), workers(3), configuration=CURRENT).placed
+    actual = GroupRound(nodes, group("g", "rack"), workers(3), configuration=RULES_OF_1_37).placed
     assert actual == {"p-0": "a", "p-1": "a"}
 
 
@@ -276,7 +276,8 @@ def test_current_scorers_choose_placement():
     members = workers(3).req(memory="1Gi")
     racks = [*rack("r1", ("a", 4), ("b", 4), memory="3Gi"), *rack("r2", ("c", 6), memory="64Gi")]
     assert (
-        "a" in GroupRound(racks, group("g", "rack", gang=2), members, configuration=CURRENT).placed.values()
+        "a"
+        in GroupRound(racks, group("g", "rack", gang=2), members, configuration=RULES_OF_1_37).placed.values()
     )
 
 
@@ -305,7 +306,7 @@ def test_a_tie_goes_to_the_smallest_domain():
     assert GroupRound(racks, group("g", "rack", gang=1), workers(1)).placed == {"p-0": "c"}
 
 
-@pytest.mark.parametrize("configuration", [None, CURRENT], ids=["proposal", "current"])
+@pytest.mark.parametrize("configuration", [None, RULES_OF_1_37], ids=["proposal", "current"])
 def test_the_placement_of_a_nominated_member_wins_a_tie(configuration):
     racks = [*rack("r1", ("a", 4)), *rack("r2", ("b", 4))]
     members = [pod("p").member("g").nominated("b"), pod("q").member("g")]

@@ -9,10 +9,10 @@ from support.builders.devices import (
     devices,
     first_of,
     gpu,
+    pod_with_claims,
     request,
     slice_,
     slice_on,
-    user,
 )
 from support.runners.groups import GroupRound, profile, rack
 
@@ -41,7 +41,7 @@ GANG = group("g", gang=2)
 
 
 def members(*claims, count=2, cpu="2"):
-    return [user(f"p{k}", *claims).member("g").req(cpu=cpu) for k in range(count)]
+    return [pod_with_claims(f"p{k}", *claims).member("g").req(cpu=cpu) for k in range(count)]
 
 
 def placement_name(fabric_, *cards):
@@ -70,7 +70,7 @@ ALL_OF_F2 = placement_name("f2", "g0", "g1", "g2", "g3")
             id="within each rack",
         ),
         pytest.param(
-            [GANG, TWO_CARDS, user("p0", "c").member("g"), pod("p1").member("g")],
+            [GANG, TWO_CARDS, pod_with_claims("p0", "c").member("g"), pod("p1").member("g")],
             {"": list("abcd")},
             id="a claim of one member is not shared",
         ),

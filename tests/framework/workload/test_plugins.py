@@ -8,12 +8,12 @@ from support.builders.devices import (
     device_class,
     first_of,
     gpu,
+    pod_with_claims,
     request,
     slice_,
     slice_on,
-    user,
 )
-from support.runners.groups import CURRENT, GroupRound, rack
+from support.runners.groups import RULES_OF_1_37, GroupRound, rack
 
 from kubestow.framework.workload.bin_packing import PlacementBinPacking
 from kubestow.framework.workload.pod_count import PlacementPodCountScorer
@@ -72,7 +72,7 @@ TWO_CPU = pod("p").member("g").req(cpu="2")
         ),
     ],
 )
-@pytest.mark.parametrize("configuration", [None, CURRENT], ids=["proposal", "current"])
+@pytest.mark.parametrize("configuration", [None, RULES_OF_1_37], ids=["proposal", "current"])
 def test_topology_keys_generate_placements(objects, placements, configuration):
     assert GroupRound(NODES, *objects, TWO_CPU, configuration=configuration).placements() == placements
 
@@ -234,7 +234,7 @@ DEVICES = [
 
 
 def users(*claims):
-    return [user(f"p{k}", *names).member("g") for k, names in enumerate(claims)]
+    return [pod_with_claims(f"p{k}", *names).member("g") for k, names in enumerate(claims)]
 
 
 @pytest.mark.parametrize(

@@ -2,8 +2,8 @@
 
 import pytest
 from support.builders.core import budget, group, node, pod
-from support.builders.devices import claim, device_class, gpu, slice_on, user
-from support.runners.groups import CURRENT, GroupRound
+from support.builders.devices import claim, device_class, gpu, pod_with_claims, slice_on
+from support.runners.groups import RULES_OF_1_37, GroupRound
 
 from kubestow.framework.workload.preemption import NO_PLUGIN
 
@@ -54,9 +54,9 @@ PAIR = member().times(2)
                 GANG,
                 *DEVICES,
                 claim("held", has=[("r", "a", "g0")], at="a", users=["v"]),
-                user("p-0", "c0").member("g").priority(10),
-                user("p-1", "c1").member("g").priority(10),
-                user("v", "held").on("a"),
+                pod_with_claims("p-0", "c0").member("g").priority(10),
+                pod_with_claims("p-1", "c1").member("g").priority(10),
+                pod_with_claims("v", "held").on("a"),
             ],
             [],
             id="no victim frees a device",
@@ -193,7 +193,7 @@ PAIR = member().times(2)
     ],
 )
 def test_group_preemption_produces_expected_steps(objects, steps):
-    assert GroupRound(*objects, configuration=CURRENT).steps == steps
+    assert GroupRound(*objects, configuration=RULES_OF_1_37).steps == steps
 
 
 def test_proposal_does_not_preempt_for_groups():
@@ -201,7 +201,7 @@ def test_proposal_does_not_preempt_for_groups():
 
 
 def test_victims_are_attributed_to_member_on_their_node():
-    round_ = GroupRound(TWO_NODES, GANG, PAIR, *LOW_PODS, configuration=CURRENT)
+    round_ = GroupRound(TWO_NODES, GANG, PAIR, *LOW_PODS, configuration=RULES_OF_1_37)
     nominations = {
         round_.name(i): [round_.name(j) for j in victims]
         for i, (_, victims) in round_.outcome.nominations.items()
@@ -219,7 +219,7 @@ def test_trace_of_preempting_group_shows_nominations():
         running_pod("w", "b"),
         budget("keep", app="v", allowed=0),
     ]
-    cycles = GroupRound(*objects, configuration=CURRENT).trace
+    cycles = GroupRound(*objects, configuration=RULES_OF_1_37).trace
     assert [(c["result"], c["node"], c["victims"], c["pdbViolations"]) for c in cycles.values()] == [
         ("nominated", "a", ["default/v"], 1),
         ("nominated", "b", ["default/w"], 0),
@@ -230,14 +230,18 @@ def test_trace_of_preempting_group_shows_nominations():
 def test_a_nominated_group_holds_its_nodes():
     """A later pod of the same priority finds no capacity on them."""
     objects = [TWO_NODES, GANG, PAIR.created(9), *LOW_PODS]
-    round_ = GroupRound(*objects, pod("late").req(cpu="1").priority(10).created(1), configuration=CURRENT)
+    round_ = GroupRound(
+        *objects, pod("late").req(cpu="1").priority(10).created(1), configuration=RULES_OF_1_37
+    )
     assert round_.placed == {"p-0": "a", "p-1": "b"}
     assert round_.trace["late"]["result"] == "unschedulable"
 
 
 def without_preemption():
     return {
-        "profiles": [{**CURRENT["profiles"][0], "plugins": {"postFilter": {"disabled": [{"name": "*"}]}}}]
+        "profiles": [
+            {**RULES_OF_1_37["profiles"][0], "plugins": {"postFilter": {"disabled": [{"name": "*"}]}}}
+        ]
     }
 
 
@@ -250,19 +254,19 @@ NOT_HELPFUL = "pod group preemption: Preemption is not helpful for scheduling"
         pytest.param([TWO_NODES, GANG, PAIR, *LOW_PODS], without_preemption(), NO_PLUGIN, id="no plugin"),
         pytest.param(
             [TWO_NODES, GANG, PAIR.never(), *LOW_PODS],
-            CURRENT,
+            RULES_OF_1_37,
             "pod group preemption: not eligible due to preemptionPolicy=Never.",
             id="members that do not preempt",
         ),
         pytest.param(
             [TWO_NODES, GANG, PAIR, running_pod("v", "a", priority=10), running_pod("w", "b", priority=10)],
-            CURRENT,
+            RULES_OF_1_37,
             "pod group preemption: No preemption victims found for incoming pod",
             id="no pod has lower priority",
         ),
         pytest.param(
             [TWO_NODES, GANG, PAIR, running_pod("v", "a"), running_pod("w", "b", priority=10)],
-            CURRENT,
+            RULES_OF_1_37,
             NOT_HELPFUL,
             id="too few lower-priority pods",
         ),

@@ -2,8 +2,8 @@
 
 import pytest
 from support.builders.core import group, node, pod, workload
-from support.builders.devices import claim, device_class, gpu, slice_on, user
-from support.runners.groups import CURRENT, GroupRound, profile, rack
+from support.builders.devices import claim, device_class, gpu, pod_with_claims, slice_on
+from support.runners.groups import RULES_OF_1_37, GroupRound, profile, rack
 
 from kubestow.framework.definitions import names
 from kubestow.framework.workload.proposal import Proposal
@@ -40,12 +40,12 @@ def member(name="p", *, cpu="2", of="g"):
     "release, configuration, variant",
     [
         pytest.param("1.34", None, Proposal, id="1.34 defaults to Proposal"),
-        pytest.param("1.34", CURRENT, V1_37, id="1.34 with Current uses 1.37"),
+        pytest.param("1.34", RULES_OF_1_37, V1_37, id="1.34 with Current uses 1.37"),
         pytest.param("1.36", None, V1_36, id="1.36"),
-        pytest.param("1.36", CURRENT, V1_36, id="1.36 with Current uses 1.36"),
+        pytest.param("1.36", RULES_OF_1_37, V1_36, id="1.36 with Current uses 1.36"),
         pytest.param("1.36", profile(workloadCycle="Proposal"), Proposal, id="1.36 with Proposal"),
         pytest.param("1.37", None, V1_37, id="1.37"),
-        pytest.param("1.37", CURRENT, V1_37, id="1.37 with Current uses 1.37"),
+        pytest.param("1.37", RULES_OF_1_37, V1_37, id="1.37 with Current uses 1.37"),
         pytest.param("1.37", profile(workloadCycle="Proposal"), Proposal, id="1.37 with Proposal"),
     ],
 )
@@ -384,7 +384,7 @@ GROUP_WITH_CLAIM = group("g", gang=2, resourceClaims=[{"name": "e0", "resourceCl
 def test_members_share_a_claim_that_the_first_one_allocates():
     devices = device_class(), slice_on("a", gpu("g0")), slice_on("b", gpu("g1")), claim("c")
     nodes = [node(name, cpu="2") for name in "ab"]
-    members = [user(name, "c").member("g").req(cpu="1") for name in "pq"]
+    members = [pod_with_claims(name, "c").member("g").req(cpu="1") for name in "pq"]
     round_ = Round(nodes, devices, GROUP_WITH_CLAIM, members)
     assert round_.placed == {"p": "a", "q": "a"}
     assert ["allocations" in cycle for cycle in round_.trace.values()] == [True, False]
@@ -395,7 +395,7 @@ def test_idle_group_claim_is_deallocated_once():
     reserved = [{"resource": "podgroups", "name": "g"}]
     status = {**stuck.status.model_dump(by_alias=True), "reservedFor": reserved}
     stuck = stuck.model_copy(update={"status": type(stuck.status).model_validate(status)})
-    members = [user(name, "c").member("g") for name in "pq"]
+    members = [pod_with_claims(name, "c").member("g") for name in "pq"]
     round_ = Round(node("a"), device_class(), slice_on("a", gpu("g0")), stuck, GROUP_WITH_CLAIM, members)
     assert round_.steps == ["deallocate default/c", "bind p a", "bind q a"]
 

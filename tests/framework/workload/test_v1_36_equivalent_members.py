@@ -12,10 +12,10 @@ from support.builders.devices import (
     first_of,
     gpu,
     model,
+    pod_with_claims,
     request,
     slice_,
     slice_on,
-    user,
 )
 
 from kubestow.framework.build import build_cluster
@@ -24,9 +24,9 @@ from kubestow.framework.rules.groups import groups
 from kubestow.framework.runs.greedy import run_to_quiescence
 from kubestow.framework.runs.trace import trace_cluster
 from kubestow.framework.workload.cycle import schedule_group
-from kubestow.framework.workload.placement import Placement, info_of
+from kubestow.framework.workload.placement import Placement, current_group_info
 from kubestow.framework.workload.units import initial_state
-from kubestow.framework.workload.v1_36.attempt import attempt, with_members_in_flight
+from kubestow.framework.workload.v1_36.attempt import try_placement, with_members_in_flight
 from kubestow.framework.workload.v1_36.equivalent_members import EquivalentMembers
 from kubestow.framework.workload.variant_selection import variant_for
 from kubestow.instances.generators.racks import racks
@@ -64,7 +64,7 @@ def random_nodes(rng):
         ]
         if size and rng.random() < 0.5:
             allocated_claim = claim(f"held{k}", has=[("r", name, "g0")], at=name, users=[f"v{k}"])
-            objects += [allocated_claim, user(f"v{k}", f"held{k}").req(cpu="1").on(name)]
+            objects += [allocated_claim, pod_with_claims(f"v{k}", f"held{k}").req(cpu="1").on(name)]
         if rng.random() < 0.2:
             anti_affine = pod(f"w{k}").req(cpu="1").on(name)
             objects.append(anti_affine.anti("zone", {"app": "p"}))
@@ -87,7 +87,7 @@ def random_round(seed):
             name = f"{g}{k}"
             shared = variation < 0.1
             claim_name = f"{g}-all" if shared else name
-            member = user(name, claim_name) if requests is not None else pod(name)
+            member = pod_with_claims(name, claim_name) if requests is not None else pod(name)
             member = member.member(g).req(cpu="1" if 0.1 <= variation < 0.2 and not k else cpu).priority(10)
             member = member.label(app="p" if rng.random() < 0.95 else "q", number=str(k))
             if rng.random() < 0.01:
@@ -113,7 +113,7 @@ def test_counted_members_match_placed_members():
         state, pdb_tracker = initial_state(cluster_index), PdbTracker(cluster_index)
         everywhere = Placement("", np.ones(cluster_index.n_nodes, dtype=np.bool_))
         for pod_group in (*groups(cluster_index), *groups(cluster_index)):
-            info = info_of(cluster_index, state, pod_group)
+            info = current_group_info(cluster_index, state, pod_group)
             if not info.pods or not pod_group.enqueued:
                 continue
             variant = variant_for(cluster_index, info.pods[0])
@@ -122,7 +122,7 @@ def test_counted_members_match_placed_members():
             placements = variant.generators[0].generate_placements(state, info, [everywhere])
             for placement in placements if isinstance(placements, list) else ():
                 count = None if equivalent is None else equivalent.count(trial, placement.nodes)
-                full_attempt = attempt(variant, trial, info, placement, pdb_tracker, post_filter=True)
+                full_attempt = try_placement(variant, trial, info, placement, pdb_tracker, post_filter=True)
                 outcomes["counted" if count is not None else "tried", full_attempt.feasible] += 1
                 if count is not None:
                     assert list(full_attempt.assignment) == list(info.pods[:count])
@@ -158,9 +158,9 @@ def test_generated_rack_instance_uses_counting(monkeypatch):
 
     def counting_attempt(variant, trial, info, placement, pdb_tracker, *, post_filter):
         attempts[info.group.key] += 1
-        return attempt(variant, trial, info, placement, pdb_tracker, post_filter=post_filter)
+        return try_placement(variant, trial, info, placement, pdb_tracker, post_filter=post_filter)
 
-    monkeypatch.setattr("kubestow.framework.workload.v1_36.cycle.attempt", counting_attempt)
+    monkeypatch.setattr("kubestow.framework.workload.v1_36.cycle.try_placement", counting_attempt)
     assert counted == outcome_of(fresh_cluster())
     assert max(attempts.values()) <= 2  # once in each pass, whatever the number of racks
     monkeypatch.setattr(EquivalentMembers, "of", lambda *_: None)
@@ -172,7 +172,7 @@ SEPARATE_CLAIMS = [claim("c0"), claim("c1")]
 
 
 def pair(change=lambda member, k: member):
-    return [change(user(f"p{k}", f"c{k}").member("g").req(cpu="1"), k) for k in range(2)]
+    return [change(pod_with_claims(f"p{k}", f"c{k}").member("g").req(cpu="1"), k) for k in range(2)]
 
 
 @pytest.mark.parametrize(
@@ -184,7 +184,9 @@ def pair(change=lambda member, k: member):
             False,
             id="separate claims with different requests",
         ),
-        pytest.param([claim("c"), user("p", "c").member("g").times(2)], False, id="one claim for all"),
+        pytest.param(
+            [claim("c"), pod_with_claims("p", "c").member("g").times(2)], False, id="one claim for all"
+        ),
         pytest.param(
             [claim("c0"), claim("c1", has=[("r", "a", "g0")], at="a"), pair()],
             False,
@@ -219,7 +221,7 @@ def test_only_equivalent_members_are_counted(objects, equivalent):
     )
     state = initial_state(cluster_index)
     (pod_group,) = groups(cluster_index)
-    info = info_of(cluster_index, state, pod_group)
+    info = current_group_info(cluster_index, state, pod_group)
     counter = EquivalentMembers.of(
         variant_for(cluster_index, info.pods[0]), with_members_in_flight(state, info), info
     )
@@ -236,11 +238,11 @@ def test_only_equivalent_members_are_counted(objects, equivalent):
 )
 def test_count_is_unknown_with_shared_devices_or_nominations(more, count):
     objects = [node("a").label(rack="r"), node("b"), CARDS, claim("c2"), *SEPARATE_CLAIMS, more]
-    members = [user(f"p{k}", f"c{k}").member("g").req(cpu="1") for k in range(3)]
+    members = [pod_with_claims(f"p{k}", f"c{k}").member("g").req(cpu="1") for k in range(3)]
     cluster_index = build_cluster(cluster(objects, group("g", gang=2), members, release=RELEASE))
     state = initial_state(cluster_index)
     (pod_group,) = groups(cluster_index)
-    info = info_of(cluster_index, state, pod_group)
+    info = current_group_info(cluster_index, state, pod_group)
     trial = with_members_in_flight(state, info)
     within = np.array([True, False])
     assert (

@@ -11,12 +11,12 @@ from support.runners.groups import GroupRound
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.rules.groups import groups
-from kubestow.framework.workload.placement import Placement, info_of
+from kubestow.framework.workload.placement import Placement, current_group_info
 from kubestow.framework.workload.units import initial_state
 from kubestow.framework.workload.v1_36.attempt import (
-    attempt,
     group_fits,
     is_error_free,
+    try_placement,
     with_members_in_flight,
 )
 from kubestow.framework.workload.v1_36.equivalent_members import EquivalentMembers
@@ -475,7 +475,10 @@ def test_early_exit_fit_check_matches_full_attempt(seed):
     state, pdb_tracker = initial_state(cluster_index), PdbTracker(cluster_index)
     pod_group = next(g for g in groups(cluster_index) if g.name == "g")
     require(pod_group.enqueued)
-    info, variant = info_of(cluster_index, state, pod_group), variant_for(cluster_index, pod_group.pending[0])
+    info, variant = (
+        current_group_info(cluster_index, state, pod_group),
+        variant_for(cluster_index, pod_group.pending[0]),
+    )
     everywhere = Placement("", np.ones(cluster_index.n_nodes, dtype=bool))
     trial = with_members_in_flight(state, info)
     before = trial.node_of.copy()
@@ -484,7 +487,7 @@ def test_early_exit_fit_check_matches_full_attempt(seed):
         for j in np.flatnonzero(trial.node_of >= 0).tolist():
             if rng.random() < 0.5:
                 trial.remove(j, devices=False)
-            full_attempt = attempt(variant, trial, info, everywhere, pdb_tracker, post_filter=False)
+            full_attempt = try_placement(variant, trial, info, everywhere, pdb_tracker, post_filter=False)
             placement_before = trial.node_of.copy()
             assert (
                 group_fits(variant, trial, info, everywhere, pdb_tracker, error_free=error_free)
@@ -527,7 +530,7 @@ def test_equivalent_member_count_matches_full_attempt():
         state, pdb_tracker = initial_state(cluster_index), PdbTracker(cluster_index)
         (pod_group,) = groups(cluster_index)
         info, variant = (
-            info_of(cluster_index, state, pod_group),
+            current_group_info(cluster_index, state, pod_group),
             variant_for(cluster_index, pod_group.pending[0]),
         )
         everywhere = Placement("", np.ones(cluster_index.n_nodes, dtype=bool))
@@ -536,7 +539,9 @@ def test_equivalent_member_count_matches_full_attempt():
         for j in np.flatnonzero(trial.node_of >= 0).tolist():
             if rng.random() < 0.2:
                 trial.remove(j, devices=False)
-            full_attempt = attempt(variant, trial, info, everywhere, pdb_tracker, post_filter=False).feasible
+            full_attempt = try_placement(
+                variant, trial, info, everywhere, pdb_tracker, post_filter=False
+            ).feasible
             fits.append(full_attempt)
             assert equivalent.fit(trial) == full_attempt
     assert 0.2 < sum(fits) / len(fits) < 0.8  # otherwise one result was hardly tested
@@ -557,7 +562,7 @@ def test_only_equivalent_members_are_counted(members, equivalent):
     cluster_index = build_cluster(cluster(TWO_NODES, GANG, members))
     state = initial_state(cluster_index)
     (pod_group,) = groups(cluster_index)
-    info = info_of(cluster_index, state, pod_group)
+    info = current_group_info(cluster_index, state, pod_group)
     counter = EquivalentMembers.of(
         variant_for(cluster_index, pod_group.pending[0]), with_members_in_flight(state, info), info
     )

@@ -7,15 +7,15 @@ import pytest
 from support.applicable import require, retry_until_applicable
 from support.builders.core import cluster, group, node, pod
 from support.paths import ROOT
-from support.runners.groups import CURRENT, GroupRound, profile, rack
+from support.runners.groups import RULES_OF_1_37, GroupRound, profile, rack
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.definitions import names
 from kubestow.framework.definitions.status import SUCCESS, Code, Status
-from kubestow.framework.planning.measures.group_rules import faults_of_groups
+from kubestow.framework.planning.measures.group_rules import group_violation_messages
 from kubestow.framework.runs.greedy import run_to_quiescence
-from kubestow.framework.workload.attempt import attempt
+from kubestow.framework.workload.attempt import try_placement
 from kubestow.framework.workload.cycle import schedule_group
 from kubestow.framework.workload.interfaces import PlacementGenerator, PlacementScorer, PlacementState
 from kubestow.framework.workload.placement import Placement
@@ -40,7 +40,7 @@ def test_the_proposal_is_the_default():
 
 
 def test_profile_selects_current_variant():
-    round_ = GroupRound(node("a"), group("g", gang=1), pod("p").member("g"), configuration=CURRENT)
+    round_ = GroupRound(node("a"), group("g", gang=1), pod("p").member("g"), configuration=RULES_OF_1_37)
     assert isinstance(round_.variant, V1_37)
     assert [p.name for p in (*round_.variant.generators, *round_.variant.scorers)] == [
         names.TOPOLOGY_PLACEMENT_GENERATOR,
@@ -51,7 +51,7 @@ def test_profile_selects_current_variant():
 
 def test_each_scheduler_uses_variant_of_its_profile():
     two_profiles = {
-        "profiles": [{"schedulerName": "old"}, {"schedulerName": "new", **CURRENT["profiles"][0]}]
+        "profiles": [{"schedulerName": "old"}, {"schedulerName": "new", **RULES_OF_1_37["profiles"][0]}]
     }
     pods = [pod("p").member("g").scheduler("old"), pod("q").member("h").scheduler("new")]
     round_ = GroupRound(node("a"), group("g"), group("h"), pods, configuration=two_profiles)
@@ -95,7 +95,7 @@ def test_invalid_variant_configuration_raises(fields, field_pattern):
 def test_percentage_limits_scored_placements(global_percentage, profile_percentage, racks, nodes, expected):
     configuration = {
         "percentageOfPlacementsToScore": global_percentage,
-        "profiles": [{**CURRENT["profiles"][0], "percentageOfPlacementsToScore": profile_percentage}],
+        "profiles": [{**RULES_OF_1_37["profiles"][0], "percentageOfPlacementsToScore": profile_percentage}],
     }
     round_ = GroupRound(node("a"), group("g", gang=1), pod("p").member("g"), configuration=configuration)
     placements = [Placement(str(k), np.ones(nodes, dtype=bool)) for k in range(racks)]
@@ -106,9 +106,9 @@ def test_the_search_ends_with_enough_feasible_placements():
     """Placements are tried by name: r1 does not fit, r2 ends the search, and r3 would score higher."""
     racks = [*rack("r1", ("a", 1)), *rack("r2", ("b", 8)), *rack("r3", ("c", 2))]
     objects = [racks, group("g", "rack", gang=1), pod("p").member("g").req(cpu="2")]
-    one_placement = {**CURRENT, "percentageOfPlacementsToScore": 34}
+    one_placement = {**RULES_OF_1_37, "percentageOfPlacementsToScore": 34}
     assert GroupRound(*objects, configuration=one_placement).placed == {"p": "b"}
-    assert GroupRound(*objects, configuration=CURRENT).placed == {"p": "c"}
+    assert GroupRound(*objects, configuration=RULES_OF_1_37).placed == {"p": "c"}
 
 
 # -- custom plugins --
@@ -230,7 +230,7 @@ def random_round(seed):
     return objects
 
 
-@pytest.mark.parametrize("configuration", [None, CURRENT], ids=["proposal", "current"])
+@pytest.mark.parametrize("configuration", [None, RULES_OF_1_37], ids=["proposal", "current"])
 @pytest.mark.parametrize("seed", range(60))
 @retry_until_applicable
 def test_greedy_respects_group_rules(seed, configuration):
@@ -238,7 +238,7 @@ def test_greedy_respects_group_rules(seed, configuration):
     outcome = run_to_quiescence(cluster_index)
     evicted = [victim for victim, _, _ in outcome.victims]
     require(set(evicted) <= set(cluster_index.bound))
-    assert list(faults_of_groups(cluster_index, outcome.node_of_new, evicted)) == []
+    assert list(group_violation_messages(cluster_index, outcome.node_of_new, evicted)) == []
 
 
 @pytest.mark.parametrize("seed", range(60))
@@ -250,7 +250,7 @@ def test_pruning_keeps_best_placement(seed):
     constrained = [
         pod_group
         for pod_group in round_.groups
-        if pod_group.waits is None and pod_group.pending and pod_group.constrained
+        if pod_group.waiting_reason is None and pod_group.pending and pod_group.is_constrained
     ]
     compared = 0
     for pod_group in constrained:
@@ -261,7 +261,7 @@ def test_pruning_keeps_best_placement(seed):
         if isinstance(placements, Status):
             assert not cycle.placed
             continue
-        attempts = [attempt(cycle.variant, state, cycle.info, p, pdb_tracker) for p in placements]
+        attempts = [try_placement(cycle.variant, state, cycle.info, p, pdb_tracker) for p in placements]
         feasible = [Candidate(t.placement, t.assignment) for t in attempts if not t.rejection_reason]
         assert cycle.placed == bool(feasible)
         if feasible:

@@ -2,7 +2,7 @@
 
 from support.builders.core import NOW, cluster, pod
 from support.builders.devices import claim as device_claim
-from support.builders.devices import template, user
+from support.builders.devices import pod_with_claims, template
 from support.builders.storage import claim as volume_claim
 
 from kubestow.models.lifecycle.replacements import with_replacements
@@ -43,7 +43,7 @@ def test_replacements_are_appended_with_unused_names():
 
 
 def test_generated_resource_claim_is_recreated():
-    old = user("p", "ours", made=[("e", "p-gpu"), ("n",)]).on("a")
+    old = pod_with_claims("p", "ours", made=[("e", "p-gpu"), ("n",)]).on("a")
     pod_claim = device_claim("p-gpu", owner="p", has=[("r", "pool", "d")], at="a", users=["p"])
     before = cluster(old, pod_claim, device_claim("ours"))
     after = with_replacements(before, {"default/p"}).snapshot
@@ -60,7 +60,7 @@ def test_generated_resource_claim_is_recreated():
 
 
 def test_unneeded_claim_stays_unneeded():
-    old = user("p", made=[("e", None)]).on("a")
+    old = pod_with_claims("p", made=[("e", None)]).on("a")
     [_, new] = with_replacements(cluster(old, template("t")), {"default/p"}).snapshot.pods
     assert new.status.resource_claim_statuses == old.build().status.resource_claim_statuses
 

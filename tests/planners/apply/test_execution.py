@@ -7,8 +7,8 @@ import pytest
 from support.assertions.expected_optima import high
 from support.builders.core import budget, cluster, manifest, node, pod
 from support.builders.devices import claim as device_claim
-from support.builders.devices import device_class, gpu, request, slice_on, user
-from support.builders.storage import MAKE, WAIT, claim, volume
+from support.builders.devices import device_class, gpu, pod_with_claims, request, slice_on
+from support.builders.storage import PROVISIONING_CLASS, WAIT, claim, volume
 from support.fakes.api_server import ApiServer, serving
 from support.fakes.lossy_kubectl import lossy_kubectl
 from support.generators.devices import tiny_devices
@@ -31,7 +31,7 @@ ROUNDS = {
     "an existing volume and a provisioned volume": cluster(
         node("a"),
         node("b"),
-        [WAIT, MAKE, claim("c"), claim("d", storage="make"), volume("existing", on=["b"])],
+        [WAIT, PROVISIONING_CLASS, claim("c"), claim("d", storage="make"), volume("existing", on=["b"])],
         pod("p").claim("c", "d"),
     ),
     "a volume that is reserved already": cluster(
@@ -45,8 +45,8 @@ ROUNDS = {
         device_class(),
         slice_on("a", gpu("g0"), gpu("g1")),
         [device_claim("c"), device_claim("own", request("r", tolerate=["x"]))],
-        user("p", "c"),
-        user("q", "c", "own"),
+        pod_with_claims("p", "c"),
+        pod_with_claims("q", "c", "own"),
     ),
     "a victim's devices are freed before reallocation": cluster(
         node("a"),
@@ -54,8 +54,8 @@ ROUNDS = {
         slice_on("a", gpu("g0")),
         device_claim("old", has=[("r", "a", "g0")], at="a", users=["v"]),
         device_claim("new"),
-        user("v", "old").priority(0).on("a"),
-        user("p", "new").priority(100),
+        pod_with_claims("v", "old").priority(0).on("a"),
+        pod_with_claims("p", "new").priority(100),
     ),
     "an idle claim is deallocated": cluster(
         node("a"),
@@ -64,7 +64,7 @@ ROUNDS = {
         slice_on("a", gpu("g0")),
         slice_on("b", gpu("g0")),
         device_claim("c", has=[("r", "a", "g0")], at="a", users=["p"]),
-        user("p", "c").nodes("hostname", "In", "b"),
+        pod_with_claims("p", "c").nodes("hostname", "In", "b"),
     ),
     "an extended resource that devices serve": cluster(
         node("a"),

@@ -6,14 +6,16 @@ import pytest
 from click.testing import CliRunner
 from support.builders.core import cluster, manifest, node, pod
 from support.builders.devices import claim as device_claim
-from support.builders.devices import device_class, gpu, slice_on, user
+from support.builders.devices import device_class, gpu, pod_with_claims, slice_on
 from support.runners.apply import cluster_of
 
 from kubestow.cli import main
 from kubestow.solver.api import solve_both
 
 DRIVER_FIRST = gpu("g0", extra={"bindingConditions": ["ready"], "bindingFailureConditions": ["broken"]})
-DEVICES = cluster(node("a"), device_class(), slice_on("a", DRIVER_FIRST), device_claim("c"), user("p", "c"))
+DEVICES = cluster(
+    node("a"), device_class(), slice_on("a", DRIVER_FIRST), device_claim("c"), pod_with_claims("p", "c")
+)
 
 
 @pytest.fixture(scope="module")

@@ -10,7 +10,7 @@ from support.sweeps import few_or_all
 
 from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import apply_changes
-from kubestow.models.inputs.purchases import MILLION
+from kubestow.models.inputs.purchases import PRICE_SCALE
 from kubestow.models.moves import MoveOptions
 from kubestow.planners.capacity import joint_search
 from kubestow.planners.capacity.consolidate import search as search_module
@@ -289,7 +289,7 @@ def test_karpenter_catalogue_matches_instance_and_capacity_type():
 def test_emptydir_pod_moves_only_with_option():
     local = ONE.changed(lambda doc: doc["spec"].update(volumes=[{"name": "v", "emptyDir": {}}])).on("a")
     objects = [existing_node("a", "large"), local]
-    assert run_consolidate(objects, [SMALL, LARGE]).optimal.price * MILLION == 3 * MILLION
+    assert run_consolidate(objects, [SMALL, LARGE]).optimal.price * PRICE_SCALE == 3 * PRICE_SCALE
     assert (
         run_consolidate(objects, [SMALL, LARGE], moves=MoveOptions(delete_emptydir_data=True)).optimal.price
         == 1
@@ -315,7 +315,7 @@ def test_an_infeasible_master_problem_proves_only_a_solved_purchase(is_solved, s
     )
 
     def methods(state, _):
-        state.solved = [state.best_purchase] if is_solved else []
+        state.solved_purchases = [state.best_purchase] if is_solved else []
         return [joint_search.JointModel(state)]
 
     monkeypatch.setattr(search_module, "methods", methods)

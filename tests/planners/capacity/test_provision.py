@@ -12,7 +12,7 @@ from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models import tiers
 from kubestow.models.errors import KubestowError
-from kubestow.models.inputs.purchases import MILLION
+from kubestow.models.inputs.purchases import PRICE_SCALE
 from kubestow.planners.capacity import joint_search
 from kubestow.planners.capacity.provision import estimate as estimate_module
 from kubestow.planners.capacity.provision import search as provision_search
@@ -20,7 +20,7 @@ from kubestow.planners.capacity.provision import search as search_module
 from kubestow.planners.capacity.provision.answer import provision
 from kubestow.planners.capacity.provision.order import PurchaseLimits
 from kubestow.planners.capacity.provision.relaxation import PurchaseRelaxation
-from kubestow.planners.capacity.provision.sample import sample
+from kubestow.planners.capacity.provision.sample import sample_offers
 from kubestow.planners.capacity.provision.search import search
 from kubestow.planners.capacity.provision.supply import Supply
 from kubestow.planners.capacity.provision.trial import ProvisioningProblem
@@ -133,7 +133,7 @@ def test_equal_price_prefers_fewer_nodes():
 
 def test_price_limit_favours_higher_priority_pods():
     snapshot = cluster(ONE.priority(10).named("first"), ONE.named("second").times(3))
-    answer = run_provision(snapshot, groups(node_group("one", "1", 1)), 2 * MILLION)
+    answer = run_provision(snapshot, groups(node_group("one", "1", 1)), 2 * PRICE_SCALE)
     assert answer.purchase.scheduled == 2
     assert "default/first" not in answer.waiting
     assert answer.status == "OPTIMAL"
@@ -155,7 +155,7 @@ def test_answer_reports_estimator_baselines_and_saving():
 
 def test_group_minimum_above_price_limit_raises():
     with pytest.raises(KubestowError, match=r"alone cost 2, but the price limit is 1"):
-        run_provision(cluster(ONE), groups({**SMALL, "min": 2}), MILLION)
+        run_provision(cluster(ONE), groups({**SMALL, "min": 2}), PRICE_SCALE)
 
 
 def test_group_minimum_above_stock_raises():
@@ -259,11 +259,11 @@ def bounds_admit(bounds, problem, best):
 
 def estimator_purchases(problem, budget, expander, monkeypatch):
     """Return the estimator's purchase computed with counters and with the filters."""
-    samples, limits = sample(problem), PurchaseLimits(problem.catalogue, budget)
+    samples, limits = sample_offers(problem), PurchaseLimits(problem.catalogue, budget)
     estimator = estimate_module.Estimator(problem, samples, limits)
-    counted = estimator.order(expander)[0]
+    counted = estimator.choose_purchase(expander)[0]
     monkeypatch.setattr(estimate_module, "FirstFitPacker", lambda *_: Filters(problem, limits))
-    return counted, estimator.order(expander)[0]
+    return counted, estimator.choose_purchase(expander)[0]
 
 
 @pytest.mark.parametrize("expander", estimate_module.EXPANDERS)
@@ -428,12 +428,12 @@ def test_the_node_relaxation_counts_conflicts_between_workloads(monkeypatch):
 def relaxation(snapshot, catalogue):
     """Return the aggregate relaxation's bounds, each given those above, and its purchase."""
     problem = ProvisioningProblem(snapshot, catalogue, OPTIONS, apply_changes)
-    supply = Supply(problem, sample(problem), PurchaseLimits(catalogue, None))
+    supply = Supply(problem, sample_offers(problem), PurchaseLimits(catalogue, None))
     model, bounds = PurchaseRelaxation(supply, (100,) * len(catalogue.offers)), {}
     for name in model.goals:
         optimum = model.solve(name, bounds.items(), OPTIONS, NEVER)
         bounds[name] = optimum.bound
-    return bounds, model.purchase(optimum.used)
+    return bounds, model.purchase(optimum.copies_in_use)
 
 
 def test_the_linear_relaxation_starts_the_purchase_if_cp_sat_times_out(monkeypatch):
@@ -443,14 +443,14 @@ def test_the_linear_relaxation_starts_the_purchase_if_cp_sat_times_out(monkeypat
 
     monkeypatch.setattr(relaxation_module, "solve_lexicographic", stalled)
     bounds, purchase = relaxation(cluster(ONE.times(9)), groups(SMALL))
-    assert (list(bounds.values()), purchase) == ([9, 4.5 * MILLION, 5], (5,))
+    assert (list(bounds.values()), purchase) == ([9, 4.5 * PRICE_SCALE, 5], (5,))
 
 
 def test_the_linear_relaxation_bounds_each_level_if_not_all_pods_fit(monkeypatch):
     monkeypatch.setattr(relaxation_module, "solve_lexicographic", lambda *_: LexicographicResult())
     pods = ONE.named("high").priority(5).times(150), ONE.times(150)
     bounds, purchase = relaxation(cluster(*pods), groups(SMALL))
-    assert (list(bounds.values()), purchase) == ([150, 50, 100 * MILLION, 100], (100,))
+    assert (list(bounds.values()), purchase) == ([150, 50, 100 * PRICE_SCALE, 100], (100,))
 
 
 def test_the_bound_counts_whole_pods_on_each_existing_node():
@@ -458,12 +458,12 @@ def test_the_bound_counts_whole_pods_on_each_existing_node():
     nodes = [node(f"n{k}", cpu="3") for k in range(4)]
     pods = [ONE.named(name).label(app=name).req(cpu="2").times(3) for name in "ab"]
     other = ONE.named("small").req(cpu="100m")
-    assert relaxation(cluster(*nodes, *pods, other), groups(SMALL))[0]["price"] == 2 * MILLION
+    assert relaxation(cluster(*nodes, *pods, other), groups(SMALL))[0]["price"] == 2 * PRICE_SCALE
 
 
 def test_the_nodes_are_bounded_by_the_price(monkeypatch):
     monkeypatch.setattr(
-        search_module, "_improve", lambda state, _: state.add_bound("price", 3 * MILLION + 1, ())
+        search_module, "_improve", lambda state, _: state.add_bound("price", 3 * PRICE_SCALE + 1, ())
     )
     assert run_provision(cluster(ONE.times(9)), groups(SMALL)).tiers[-1].bound == 4
 

@@ -22,14 +22,14 @@ from support.sweeps import few_or_all
 import kubestow as ks
 from kubestow.framework.build import build_cluster
 from kubestow.framework.planning.measures.weights import weights_of
-from kubestow.framework.rules.eviction_units import units
+from kubestow.framework.rules.eviction_units import eviction_units
 from kubestow.framework.rules.groups import group_of
 from kubestow.framework.rules.supported import require_supported
 from kubestow.models.certificate import NODE_RELAXATION, Case, Certificate
 from kubestow.planners.certificates.by_node import verifier as node_verifier
 from kubestow.planners.certificates.by_node.prover import Prover
 from kubestow.planners.certificates.by_node.verifier import NodeVerifier
-from kubestow.planners.certificates.verifier import InvalidCertificate, certifiable, cost_of
+from kubestow.planners.certificates.verifier import InvalidCertificate, certifiable, signed_cost
 from kubestow.solver.api import solve_greedy
 from kubestow.solver.deadline import Deadline
 from kubestow.solver.work import metering
@@ -56,7 +56,11 @@ def row_names(verifier, above):
     names = [*model.limits, *(tier.name for tier in above if certifiable(cluster, tier))]
     names += [f"pod[{cluster.pods[pods[0]].key}]" for pods in model.classes]
     names += [f"gang[{cluster.pods[gang.members[0]].key}]" for gang in weights_of(cluster).gangs]
-    names += [f"unit[{cluster.pods[pod].key}]" for group in units(cluster) for pod in group.unit]
+    names += [
+        f"unit[{cluster.pods[pod].key}]"
+        for group in eviction_units(cluster)
+        for pod in group.evicted_together
+    ]
     members = [cluster.pods[pods[0]].key for pods in model.classes if group_of(cluster, pods[0])]
     for kind in ("quorum", "members", "membersOnNode"):
         names += [f"{kind}[{pod},node={node}]" for pod in members for node in cluster.node_names]
@@ -113,9 +117,9 @@ def test_no_multipliers_prove_a_bound_that_exhaustive_search_beats(family, seed)
         if not certifiable(cluster, tier):
             continue
         with metering():
-            certificate = prover.from_new_prices(tier, Deadline.after(1))
+            certificate = prover.certify_with_fresh_duals(tier, Deadline.after(1))
         best = {} if certificate is None else certificate.cases[0].multipliers
-        above, beaten = tiers[:position], tier.model_copy(update={"bound": tier.value + cost_of(tier, 1)})
+        above, beaten = tiers[:position], tier.model_copy(update={"bound": tier.value + signed_cost(tier, 1)})
         names = row_names(verifier, above)
         for multipliers in (best, *(random_multipliers(names, base, rng) for base in [best, {}] * 8)):
             assert not proves(verifier, beaten, multipliers, above), (tier.name, multipliers)

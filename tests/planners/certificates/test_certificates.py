@@ -25,7 +25,7 @@ from kubestow.framework.rules.supported import require_supported
 from kubestow.planners.certificates import relaxation
 from kubestow.planners.certificates.by_node.prover import Prover
 from kubestow.planners.certificates.search import certificates_of
-from kubestow.planners.certificates.verifier import certifiable, cost_of
+from kubestow.planners.certificates.verifier import certifiable, signed_cost
 from kubestow.solver.api import SolveOptions, solve_round
 from kubestow.solver.deadline import Deadline
 
@@ -66,7 +66,7 @@ def test_no_certificate_excludes_a_replayed_plan(make, seed, monkeypatch):
     except ks.KubestowError:
         pytest.skip("the generated profile is not supported")
     solved = solve_round(snapshot, SolveOptions(workers=1, work_limit=1))
-    false_tiers = [t.model_copy(update={"bound": t.value + cost_of(t, 1)}) for t in solved.plan.tiers]
+    false_tiers = [t.model_copy(update={"bound": t.value + signed_cost(t, 1)}) for t in solved.plan.tiers]
     certifiable_tiers = [tier for tier in false_tiers if certifiable(solved.cluster, tier)]
     certificates = certificates_of(
         solved.cluster,

@@ -7,7 +7,7 @@ import pytest
 from support.sweeps import few_or_all
 
 from kubestow.planners.certificates.by_node import knapsack as module
-from kubestow.planners.certificates.by_node.knapsack import Items, Knapsack, Rules
+from kubestow.planners.certificates.by_node.knapsack import ConditionalLimits, Items, Knapsack
 
 
 def random_knapsack(seed, max_profit):
@@ -18,7 +18,7 @@ def random_knapsack(seed, max_profit):
     capacity = rng.integers(unit, 5 * unit, size=n_dimensions)
     profit = 1 + (demand.mean(axis=1) / unit * rng.uniform(0.8, 1, n_items) * max_profit).astype(np.int64)
     items = Items(profit, demand, rng.choice([1, 1, 2, 5], size=n_items))
-    rules = Rules(*rng.integers(2, size=(2, n_items, n_rules)), rng.integers(4, size=n_rules))
+    rules = ConditionalLimits(*rng.integers(2, size=(2, n_items, n_rules)), rng.integers(4, size=n_rules))
     selections = np.array(list(product(*map(range, items.copies + 1))))
     allowed = ((selections @ rules.carries == 0) | (selections @ rules.counts <= rules.spare)).all(axis=1)
     optimum = (selections @ profit)[allowed & (selections @ demand <= capacity).all(axis=1)].max()

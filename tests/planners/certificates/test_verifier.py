@@ -4,7 +4,7 @@ import pytest
 from support.builders.core import cluster, node, pod
 
 from kubestow.framework.build import build_cluster
-from kubestow.models.certificate import RELAXATION, Case, Certificate
+from kubestow.models.certificate import POOL_RELAXATION_VERSION, Case, Certificate
 from kubestow.planners.certificates.verifier import InvalidCertificate, Verifier
 from kubestow.solver.api import solve_greedy
 
@@ -17,7 +17,7 @@ MANY = Case(given=[ABOVE_2], multipliers={})
 
 def verify(bound, *cases):
     tier = solve_greedy(ROUND).tiers[0].model_copy(update={"bound": bound})
-    certificate = Certificate(tier=tier.name, relaxation=RELAXATION, cases=cases)
+    certificate = Certificate(tier=tier.name, relaxation=POOL_RELAXATION_VERSION, cases=cases)
     Verifier(build_cluster(ROUND)).verify(tier, certificate)
 
 

@@ -13,9 +13,9 @@ from support.builders.devices import (
     first_of,
     gpu,
     model,
+    pod_with_claims,
     request,
     slice_on,
-    user,
 )
 from support.generators.devices import tiny_devices, tiny_mixed
 from support.generators.group_trees import tiny_trees
@@ -29,7 +29,7 @@ from support.sweeps import few_or_all
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.kubernetes.resource_api import ResourceClaim
-from kubestow.planners.check.booleans.resolve import solved_again
+from kubestow.planners.check.booleans.resolve import is_queried_pod_placeable
 from kubestow.planners.check.documents import check_document
 from kubestow.planners.check.exhaustive import MAX_NODES
 from kubestow.planners.diagnosis.why.question import why
@@ -44,7 +44,7 @@ def checked_verdicts(snapshot):
     for i in build_cluster(snapshot).pending:
         key = build_cluster(snapshot).pods[i].key
         queried = build_cluster(replace(snapshot, asked=(key,)))
-        if (verdict := solved_again(queried)) is not None:
+        if (verdict := is_queried_pod_placeable(queried)) is not None:
             assert verdict == places_any(queried), words(snapshot, f"{key} has a place: {verdict}")
         answers.append(verdict)
     return answers
@@ -67,10 +67,13 @@ def is_placeable(*objects, queried="default/p"):
     """Return the model's verdict for a pod on a node with two GPUs of different models."""
     cards = gpu("x", model="one"), gpu("y", model="two")
     snapshot = cluster(node("n"), device_class(), slice_on("n", *cards), *objects)
-    return solved_again(build_cluster(replace(snapshot, asked=(queried,))))
+    return is_queried_pod_placeable(build_cluster(replace(snapshot, asked=(queried,))))
 
 
-HELD = [claim("held", has=[("r", "n", "x")], at="n", users=("v",)), user("v", "held").on("n").priority(9)]
+HELD = [
+    claim("held", has=[("r", "n", "x")], at="n", users=("v",)),
+    pod_with_claims("v", "held").on("n").priority(9),
+]
 
 
 @pytest.mark.parametrize(
@@ -115,16 +118,16 @@ HELD = [claim("held", has=[("r", "n", "x")], at="n", users=("v",)), user("v", "h
     ],
 )
 def test_boolean_model_decides_every_claim_kind(objects, expected):
-    assert is_placeable(*objects, user("p", "c")) is expected
+    assert is_placeable(*objects, pod_with_claims("p", "c")) is expected
 
 
 def test_pod_needs_access_to_its_allocated_devices():
     """A running pod holds the devices, which the second node cannot access."""
     shared = claim("c", has=[("r", "n", "x")], at="n", users=("q",))
-    running = user("q", "c").on("n").priority(9)
-    away = user("p", "c").select({"kubernetes.io/hostname": "m"})
+    running = pod_with_claims("q", "c").on("n").priority(9)
+    away = pod_with_claims("p", "c").select({"kubernetes.io/hostname": "m"})
     assert is_placeable(node("m"), shared, running, away) is False
-    assert is_placeable(node("m"), shared, running, user("p", "c")) is True
+    assert is_placeable(node("m"), shared, running, pod_with_claims("p", "c")) is True
 
 
 # -- rounds that are too large for a search --
@@ -147,7 +150,7 @@ def large(*, members=3, cards=3):
         for k in range(members)
         for part in (
             claim(f"c{k}", request("r", count=cards), match="model"),
-            user(f"p{k}", f"c{k}").req(cpu="1").member("g").priority(5),
+            pod_with_claims(f"p{k}", f"c{k}").req(cpu="1").member("g").priority(5),
         )
     ]
     return [*nodes, device_class(), *slices, *victims, group("g", gang=members), *gang]
@@ -194,7 +197,7 @@ def test_wrong_device_core_on_thirty_nodes_is_refused():
     assert finding.holds is False
     gang = ("default/p0", "default/p1", "default/p2")
     loose = [unconstrained(item) for item in objects]
-    assert solved_again(build_cluster(replace(cluster(*loose), asked=gang))) is True
+    assert is_queried_pod_placeable(build_cluster(replace(cluster(*loose), asked=gang))) is True
 
 
 @pytest.mark.slow

@@ -9,7 +9,7 @@ import pytest
 from click.testing import CliRunner
 from support.assertions.plans import failure_report as words
 from support.builders.core import budget, cluster, group, node, pod
-from support.builders.devices import claim, device_class, gpu, request, slice_on, user
+from support.builders.devices import claim, device_class, gpu, pod_with_claims, request, slice_on
 from support.generators.devices import tiny_devices
 from support.generators.why import OPTIONS
 from support.oracle import placing as all_plans
@@ -230,7 +230,7 @@ def test_a_plan_is_replayed_and_its_bounds_are_counted():
     plan = solve(cluster(*GUARDED), OPTIONS)
     *findings, unread = check_document(cluster(*GUARDED), plan.model_dump(by_alias=True))
     assert all(item.holds for item in findings)
-    assert (unread.holds, unread.how) == (None, "not examined")
+    assert (unread.holds, unread.explanation) == (None, "not examined")
     assert unread.claim.startswith("stats: ")
     assert "scheduled[priority=10] is at most 0" in [item.claim for item in findings]
 
@@ -320,7 +320,7 @@ PAIRED = [
     device_class(),
     slice_on("n", gpu("x", model="one"), gpu("y", model="two")),
     claim("pair", request("r", count=2), match="model"),
-    user("p", "pair"),
+    pod_with_claims("p", "pair"),
 ]
 """The claim requests two GPUs of one model, but the two GPUs differ."""
 
@@ -330,7 +330,10 @@ def test_device_core_is_verified_by_exhaustive_search():
     assert answer["proof"]["kind"] == "search"
     assert {row["kind"] for row in answer["core"]} == {"deviceRequest", "deviceConstraint"}
     findings = {item.claim: item for item in check_document(cluster(*PAIRED), answer)}
-    assert findings["no plan places it while all of them apply"].how == "exhaustive search over step orders"
+    assert (
+        findings["no plan places it while all of them apply"].explanation
+        == "exhaustive search over step orders"
+    )
     assert all(item.holds for item in findings.values() if not item.claim.startswith("fields other than"))
 
 
@@ -367,10 +370,14 @@ def test_device_search_matches_oracle(seed):
 @pytest.mark.parametrize(
     "objects",
     [
-        pytest.param([claim("c", request("r", mode="All")), user("p", "c")], id="all devices"),
-        pytest.param([claim("c", request("r", admin=True)), user("p", "c")], id="admin access"),
-        pytest.param([claim("c"), user("p", "c"), user("q", "c")], id="a claim of two pods"),
-        pytest.param([claim("c", has=[("r", "n", "x")], at="n"), user("p", "c")], id="allocated claim"),
+        pytest.param([claim("c", request("r", mode="All")), pod_with_claims("p", "c")], id="all devices"),
+        pytest.param([claim("c", request("r", admin=True)), pod_with_claims("p", "c")], id="admin access"),
+        pytest.param(
+            [claim("c"), pod_with_claims("p", "c"), pod_with_claims("q", "c")], id="a claim of two pods"
+        ),
+        pytest.param(
+            [claim("c", has=[("r", "n", "x")], at="n"), pod_with_claims("p", "c")], id="allocated claim"
+        ),
     ],
 )
 def test_unsupported_claims_are_not_searched(objects):

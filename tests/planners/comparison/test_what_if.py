@@ -9,7 +9,7 @@ from support.builders.what_if import budget, changed, cluster, node, pod, worklo
 
 from kubestow.models.eviction_limits import EvictionLimits
 from kubestow.planners.assumptions import of_changes
-from kubestow.planners.comparison.what_if import settled, what_if
+from kubestow.planners.comparison.what_if import what_if, with_daemons_and_budgets
 from kubestow.solver.api import SolveOptions, solve, solve_both
 
 ONE = SolveOptions(workers=1, time_limit=30)
@@ -154,7 +154,7 @@ def test_daemons_fill_new_nodes_in_priority_order():
         agent("elsewhere", nodeSelector={"zone": "z"}),
     ]
     before = cluster(*objects)
-    after, daemons = settled(before, changed(before, {"addNodes": "like:n1"}))
+    after, daemons = with_daemons_and_budgets(before, changed(before, {"addNodes": "like:n1"}))
     assert daemons == ("shop/large-n1-new-1", "shop/small-n1-new-1")
     assert [item.spec.node_name for item in after.pods] == ["n1-new-1", None]
 
@@ -180,14 +180,14 @@ def test_pdb_status_is_recomputed_after_change(change, allowed):
     before = cluster(
         node("n1"), node("n2"), workload("Deployment", "web", replicas=2), *pods, budget(minAvailable=1)
     )
-    after, _ = settled(before, changed(before, change))
+    after, _ = with_daemons_and_budgets(before, changed(before, change))
     assert after.pod_disruption_budgets[0].status.disruptions_allowed == allowed
 
 
 def test_unaffected_pdb_keeps_its_status():
     item = {**budget(minAvailable=1), "status": {"disruptionsAllowed": 5, "currentHealthy": 6}}
     before = cluster(node("n1"), pod("a", "n1", WEB), item)
-    after, _ = settled(before, changed(before, {"cordon": "n1"}))
+    after, _ = with_daemons_and_budgets(before, changed(before, {"cordon": "n1"}))
     assert after.pod_disruption_budgets == before.pod_disruption_budgets
 
 
@@ -228,7 +228,7 @@ def test_interrupt_keeps_solved_scenarios(monkeypatch, solve_number, within, num
     assert (len(outcome.scenarios), outcome.interrupted) == (number, True)
 
 
-@pytest.mark.parametrize("function", ["begin", "settled", "of_changes"])
+@pytest.mark.parametrize("function", ["begin", "with_daemons_and_budgets", "of_changes"])
 def test_interrupt_between_solves_keeps_finished_scenarios(monkeypatch, function):
     before = cluster(node("n1"), node("n2"), TAKES_ALL)
     scenarios = [changed(before, {"cordon": name}) for name in ("n1", "n2")]
@@ -248,7 +248,7 @@ def test_interrupt_between_solves_keeps_finished_scenarios(monkeypatch, function
             raise KeyboardInterrupt
 
     if function != "begin":
-        original = {"settled": settled, "of_changes": of_changes}[function]
+        original = {"with_daemons_and_budgets": with_daemons_and_budgets, "of_changes": of_changes}[function]
         monkeypatch.setattr(f"kubestow.planners.comparison.what_if.{function}", interrupting(original))
     try:
         outcome = what_if(before, scenarios, ONE, begin=begin)
@@ -315,7 +315,7 @@ def test_scenario_optimum_matches_solve(pod_specs, change):
     scenario = changed(before, change)
     outcome = what_if(before, [scenario], ONE)
     assert outcome.before.optimal.vector() == solve(before, ONE).vector()
-    after, _ = settled(before, scenario)
+    after, _ = with_daemons_and_budgets(before, scenario)
     assert outcome.scenarios[0].after.optimal.vector() == solve(after, ONE).vector()
 
 

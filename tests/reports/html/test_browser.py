@@ -5,7 +5,7 @@ from contextlib import contextmanager
 
 import pytest
 from support.builders.core import budget, cluster, group, node, pod
-from support.builders.devices import claim, device_class, gpu, slice_on, user
+from support.builders.devices import claim, device_class, gpu, pod_with_claims, slice_on
 
 import kubestow as ks
 from kubestow.api.reopen import reopen
@@ -338,7 +338,7 @@ def test_page_works_without_instance(browser, tmp_path):
 
 def test_node_detail_lists_devices(browser, tmp_path):
     snapshot = cluster(
-        node("a"), device_class(), slice_on("a", gpu("g0"), gpu("g1")), claim("c"), user("p", "c")
+        node("a"), device_class(), slice_on("a", gpu("g0"), gpu("g1")), claim("c"), pod_with_claims("p", "c")
     )
     plan = solve_greedy(snapshot)
     file = tmp_path / "devices.html"

@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from support.builders.core import budget, cluster, group, node, pod
-from support.builders.devices import claim, device_class, gpu, slice_on, user
+from support.builders.devices import claim, device_class, gpu, pod_with_claims, slice_on
 
 from kubestow.api.reopen import reopen
 from kubestow.framework.build import build_cluster
@@ -220,7 +220,7 @@ def test_groups_and_devices_reflect_each_plan():
         slice_on("a", gpu("g0"), gpu("g1")),
         claim("c"),
         group("g", "rack", gang=1),
-        user("m", "c").req(cpu="1").member("g"),
+        pod_with_claims("m", "c").req(cpu="1").member("g"),
     )
     data = groups_and_devices(solved, "rack")
     [row] = data["groups"]

@@ -7,7 +7,7 @@ from support.generators.eviction_limits import tiny_limits
 from support.generators.families import TINY
 from support.generators.guards import tiny_guards
 from support.generators.packing import tiny_packing
-from support.runners.kernels import compiled, model_of
+from support.runners.kernels import ensure_compiled, model_of
 from support.sweeps import few_or_all
 
 from kubestow.instances.generators.generated import deployments
@@ -31,9 +31,9 @@ def spread_deployments(seed):
 def random_solutions(model, seed):
     """Return solutions built or repaired from random hints, each with its pinned classes."""
     random, solutions = np.random.default_rng(seed), []
-    initial_nodes = model.home[model.item_class]
+    initial_nodes = model.victim_node[model.item_class]
     for attempt in range(4):
-        local = LocalSearch(model, compiled(search), seed + attempt)
+        local = LocalSearch(model, ensure_compiled(search), seed + attempt)
         nodes = np.where(
             initial_nodes == OUT, random.integers(OUT, len(model.capacity), len(initial_nodes)), initial_nodes
         )

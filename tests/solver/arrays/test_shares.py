@@ -6,7 +6,7 @@ import pytest
 from support.assertions.plans import OPTIONS
 from support.generators.device_shares import gpu_node, pod_with_share, random_shares, round_of, running_share
 from support.runners.kernels import model_of
-from support.runners.search_params import only_methods, search_with
+from support.runners.search_params import only_methods, set_search_parameters
 
 from kubestow.solver.api import solve, solve_greedy
 from kubestow.solver.search.array_methods import LocalSearchMethod
@@ -15,7 +15,7 @@ from kubestow.solver.search.relaxation_methods import RelaxedMethod
 
 @pytest.fixture(autouse=True)
 def _array_methods_only(monkeypatch):
-    search_with(monkeypatch, small_model=0)
+    set_search_parameters(monkeypatch, small_model=0)
     only_methods(monkeypatch, LocalSearchMethod, RelaxedMethod)
 
 

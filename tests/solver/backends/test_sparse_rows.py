@@ -58,12 +58,12 @@ def test_submodel_keeps_fixed_variables(make, seed):
 def test_rows_include_constraints_added_later():
     snapshot = cluster(node("a"), pod("p").times(3))
     model = RoundModel(build_problem(build_cluster(snapshot)), SolveOptions(workers=1))
-    before = len(model.rows.floor)
+    before = len(model.rows.row_lower)
     name = next(iter(model.goals))
     model.fix(name, 2)
-    assert len(model.rows.floor) == before + 1
-    assert model.rows.floor[-1] == 2
-    assert model.rows.ceiling[-1] == HIGHEST
+    assert len(model.rows.row_lower) == before + 1
+    assert model.rows.row_lower[-1] == 2
+    assert model.rows.row_upper[-1] == HIGHEST
 
 
 @pytest.mark.parametrize(
@@ -94,4 +94,4 @@ def test_every_kind_of_constraint_becomes_rows(add, good, bad):
     rows = rows_of(model)
     assert holds(rows, np.array(good))
     assert not holds(rows, np.array(bad))
-    assert (rows.floor > LOWEST).any() or (rows.ceiling < HIGHEST).any()
+    assert (rows.row_lower > LOWEST).any() or (rows.row_upper < HIGHEST).any()

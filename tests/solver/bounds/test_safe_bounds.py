@@ -49,9 +49,9 @@ def row_sets(draw, enforced=False):
 
 def solutions(rows):
     """Every assignment that satisfies the rows."""
-    for values in np.ndindex(*(rows.high + 1).tolist()):
+    for values in np.ndindex(*(rows.variable_upper + 1).tolist()):
         x = np.array(values)
-        if all(_holds(rows, r, x) for r in range(len(rows.floor))):
+        if all(_holds(rows, r, x) for r in range(len(rows.row_lower))):
             yield x
 
 
@@ -60,7 +60,7 @@ def _holds(rows, r, x):
     if (x[literals] != literal_values).any():
         return True
     columns, values = rows.terms.of(r)
-    return rows.floor[r] <= int(values @ x[columns]) <= rows.ceiling[r]
+    return rows.row_lower[r] <= int(values @ x[columns]) <= rows.row_upper[r]
 
 
 duals_of = st.one_of(st.floats(-2, 2), st.floats(-1e-8, 1e-8), st.integers(-3, 3).map(float))
@@ -68,9 +68,9 @@ duals_of = st.one_of(st.floats(-2, 2), st.floats(-1e-8, 1e-8), st.integers(-3, 3
 
 @given(rows=row_sets(), data=st.data())
 def test_safe_bound_is_valid_for_any_duals(rows, data):
-    size = len(rows.low)
+    size = len(rows.variable_lower)
     cost = np.array(data.draw(st.lists(st.integers(-5, 5), min_size=size, max_size=size)))
-    count = len(rows.floor)
+    count = len(rows.row_lower)
     duals = np.array(data.draw(st.lists(duals_of, min_size=count, max_size=count)))
     bound = safe_bound(rows, cost, duals)
     assert all(int(cost @ x) >= bound for x in solutions(rows))
@@ -81,14 +81,15 @@ def exact(rows, cost, duals):
     """The Lagrangian in exact arithmetic."""
     total, reduced = Fraction(0), [Fraction(int(c)) for c in cost]
     for r, y in enumerate(map(Fraction, duals.tolist())):
-        side = int(rows.floor[r]) if y > 0 else int(rows.ceiling[r])
+        side = int(rows.row_lower[r]) if y > 0 else int(rows.row_upper[r])
         if y == 0 or side in (LOWEST, HIGHEST):
             continue
         total += y * side
         for column, value in zip(*rows.terms.of(r), strict=True):
             reduced[column] -= y * int(value)
     return total + sum(
-        min(d * int(lo), d * int(hi)) for d, lo, hi in zip(reduced, rows.low, rows.high, strict=True)
+        min(d * int(lo), d * int(hi))
+        for d, lo, hi in zip(reduced, rows.variable_lower, rows.variable_upper, strict=True)
     )
 
 
@@ -97,12 +98,12 @@ def test_linearised_rows_keep_every_solution(rows, data):
     plain = linearise(rows)
     for x in solutions(rows):
         sums = plain.terms.times(x)
-        assert ((sums >= plain.floor) & (sums <= plain.ceiling)).all()
+        assert ((sums >= plain.row_lower) & (sums <= plain.row_upper)).all()
 
 
 @given(rows=row_sets(enforced=True), data=st.data())
 def test_relaxation_bound_is_at_most_optimum(rows, data):
-    size = len(rows.low)
+    size = len(rows.variable_lower)
     cost = np.array(data.draw(st.lists(st.integers(-5, 5), min_size=size, max_size=size)))
     bound = lp_bound(rows, cost, 10.0)
     best = min((int(cost @ x) for x in solutions(rows)), default=None)

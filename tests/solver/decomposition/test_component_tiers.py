@@ -6,7 +6,7 @@ import pytest
 from support.assertions.plans import OPTIONS, check_same
 from support.builders.core import budget, cluster, group, node, pod
 from support.builders.devices import alternative as other
-from support.builders.devices import claim, device_class, first_of, gpu, slice_on, user
+from support.builders.devices import claim, device_class, first_of, gpu, pod_with_claims, slice_on
 from support.runners.decomposition import ALWAYS_SPLIT, NEVER_SPLIT, components_of, solve_in_components
 
 from kubestow.models import tiers
@@ -50,7 +50,7 @@ CASES = [
             device_class(),
             slice_on("a1", gpu("only")),
             claim("c", first_of("r", other("two", count=2), other("one"))),
-            user("a", "c").req(cpu="1").priority(10).select(pool="a"),
+            pod_with_claims("a", "c").req(cpu="1").priority(10).select(pool="a"),
         ],
         FIRST_AVAILABLE,
         1,

@@ -11,8 +11,8 @@ from support.assertions.plans import OPTIONS
 from support.builders.core import cluster, node, pod
 from support.container_build import FILE, stages
 from support.docs.import_graph import graph
-from support.runners.kernels import compiled
-from support.runners.search_params import only_methods, search_with
+from support.runners.kernels import ensure_compiled
+from support.runners.search_params import only_methods, set_search_parameters
 
 from kubestow.solver.api import solve
 from kubestow.solver.deadline import NEVER
@@ -47,7 +47,7 @@ def loads(variables, *, compiling=False, script=LOAD):
 
 @pytest.fixture
 def _array_methods_only(monkeypatch):
-    search_with(monkeypatch, small_model=0)
+    set_search_parameters(monkeypatch, small_model=0)
     only_methods(monkeypatch, LocalSearchMethod, RelaxedMethod)
 
 
@@ -89,7 +89,7 @@ def test_a_damaged_cache_is_rebuilt(tmp_path):
 @pytest.mark.slow
 @pytest.mark.skipif("NUMBA_CACHE_DIR" in os.environ, reason="the cache is not in the package")
 def test_the_locator_of_the_image_reads_a_cache_that_is_not_writable():
-    compiled(relaxation)
+    ensure_compiled(relaxation)
     name = "NUMBA_CACHE_LOCATOR_CLASSES"
     assert loads({name: stages(FILE.read_text())[-1].environment[name]}, script=READ_ONLY + LOAD)
     assert not loads({}, script=READ_ONLY + LOAD)
@@ -133,7 +133,7 @@ def test_a_run_without_the_compiled_search_says_so(monkeypatch):
 @pytest.mark.usefixtures("_array_methods_only")
 @pytest.mark.parametrize("cause", ["no array model", "no time to load it"])
 def test_compile_note_is_absent_if_kernel_is_skipped_otherwise(cause, monkeypatch):
-    compiled(search)
+    ensure_compiled(search)
     if cause == "no array model":
         monkeypatch.setattr(array_search, "_MAX_AMOUNT", 0)
     plan = solve(CROWDED, replace(OPTIONS, work_limit=0.2 if cause == "no time to load it" else 5))

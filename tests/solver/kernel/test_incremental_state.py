@@ -6,19 +6,29 @@ import numpy as np
 import pytest
 from support.builders.core import cluster, node, pod
 from support.generators.families import TINY
-from support.runners.kernels import compiled, model_of
+from support.runners.kernels import ensure_compiled, model_of
 from support.sweeps import few_or_all
 
 from kubestow.solver.deadline import Deadline
 from kubestow.solver.kernel import search
 from kubestow.solver.kernel import search_state as columns
-from kubestow.solver.kernel.counters import count, find_cell
+from kubestow.solver.kernel.counters import add_to_counter, find_cell
 from kubestow.solver.kernel.search_state import NONE
 from kubestow.solver.local.search import LocalSearch
 from kubestow.solver.local.state import Items, build_state, copy_state, usable_nodes
 from kubestow.solver.work import metering
 
-DERIVED = ("cost", "free", "exceeded", "evictions", "budget_left", "counters", "leaves", "gangs", "absent")
+DERIVED = (
+    "cost",
+    "free",
+    "n_exceeded",
+    "evictions",
+    "budget_left",
+    "counters",
+    "leaves",
+    "gangs",
+    "n_absent",
+)
 
 
 def few_pods_on_many_nodes(seed):
@@ -54,9 +64,9 @@ def contents(s):
         **{name: getattr(s, name).tolist() for name in DERIVED},
         "cells": cells,
         "lists": [linked_items(s, head) for head in range(len(s.node), len(s.next))],
-        "absent peers": [sorted(s.peers[k : k + n]) for k, n in zip(s.peer_start, s.absent, strict=False)],
-        "overloaded": sorted(s.overloaded[: s.scalars[columns.OVERLOADED]]),
-        "weights": s.weight.tolist(),
+        "absent peers": [sorted(s.peers[k : k + n]) for k, n in zip(s.peer_start, s.n_absent, strict=False)],
+        "overloaded": sorted(s.overloaded[: s.scalars[columns.N_OVERLOADED]]),
+        "weights": s.overload_penalty.tolist(),
         "uncommitted": s.logged.any(),
     }
 
@@ -81,13 +91,13 @@ def test_the_state_after_each_task_equals_a_rebuilt_one(make, seed):
         return result
 
     local = LocalSearch(model, checked_kernel, seed)
-    local.floor = lambda given: -1  # no tier is ever closed
+    local.lower_bound = lambda given: -1  # no tier is ever closed
     with metering():
         local.construct(None, Deadline.after(0.01))
         for tier in range(1, len(model.costs.names) + 1):
             local.improve(tier, Deadline.after(0.004))
     s, random = copy_state(empty, seed), Random(seed)
-    s.target[:, 0], s.target[:, 1], s.floor[:] = *local.best.assignment, -1
+    s.target[:, 0], s.target[:, 1], s.lower_bound[:] = *local.best.assignment, -1
     s.movable[:] = ~local.pinned[model.item_class]
     checked_kernel(s, search.ASSIGN, np.arange(len(s.node)), 0, 0, 0)
     movable = np.flatnonzero(s.movable).tolist()
@@ -106,10 +116,10 @@ def test_a_counter_with_colliding_domains_counts_as_a_dictionary_does(seed):
     nodes, collisions = [], 0
     for _ in range(200):
         if len(nodes) == 3 or (nodes and random.random() < 0.3):
-            count(s, counter, nodes.pop(random.randrange(len(nodes))), -1, -1)
+            add_to_counter(s, counter, nodes.pop(random.randrange(len(nodes))), -1, -1)
         else:
             nodes.append(random.choice(candidates))
-            count(s, counter, nodes[-1], 1, 1)
+            add_to_counter(s, counter, nodes[-1], 1, 1)
         for each in candidates:
             assert s.cells[find_cell(s, counter, domain[each]), columns.MATCHING] == nodes.count(each)
         assert s.cost[0] == len(nodes) - len(set(nodes))
@@ -120,7 +130,7 @@ def test_a_counter_with_colliding_domains_counts_as_a_dictionary_does(seed):
 @pytest.mark.parametrize("make", TINY)
 def test_the_compiled_kernel_finds_the_same_solution_as_plain_python(make):
     model, solutions = model_of(make(1)), []
-    for kernel in (search.run_task, compiled(search)):
+    for kernel in (search.run_task, ensure_compiled(search)):
         local = LocalSearch(model, kernel, 0)
         with metering():
             local.construct(None, Deadline.after(0.004))

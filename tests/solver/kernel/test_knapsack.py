@@ -6,7 +6,7 @@ from random import Random
 import numpy as np
 import pytest
 from support.builders.core import cluster, node, pod
-from support.runners.kernels import compiled, model_of
+from support.runners.kernels import ensure_compiled, model_of
 from support.sweeps import few_or_all
 
 from kubestow.solver.kernel import relaxation
@@ -42,7 +42,7 @@ def random_knapsack(seed):
     m, sizes = master._arrays, np.array(sizes)  # noqa: SLF001
     prices = np.array([variable_price(m, variable, 0) for variable in range(6)])
     costs = {}
-    for pattern in product(*(range(size + 1) for size in model.size)):
+    for pattern in product(*(range(size + 1) for size in model.class_size)):
         present = np.array([*pattern[:4], *(1 - evicted for evicted in pattern[4:])])
         has_preemptor = any(pattern[:4]) or not any(pattern[4:])
         if (present @ sizes <= (CPU, MEMORY)).all() and pattern[0] + pattern[1] <= 1 and has_preemptor:
@@ -61,7 +61,7 @@ def price(m, kernel, work):
 
 @pytest.fixture(params=["plain", "compiled"])
 def kernel(request):
-    return relaxation.run_task if request.param == "plain" else compiled(relaxation)
+    return relaxation.run_task if request.param == "plain" else ensure_compiled(relaxation)
 
 
 @pytest.mark.parametrize("seed", range(few_or_all(20, 300)))

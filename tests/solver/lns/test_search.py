@@ -22,7 +22,7 @@ from kubestow.solver.lns.search import LargeNeighbourhoodSearch
 from kubestow.solver.model.round_model import RoundModel
 from kubestow.solver.model.submodel import Submodels
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.ordering.decoding import assign_pods, complete, count_by_class
+from kubestow.solver.ordering.decoding import apply_and_fill, assign_pods, count_by_class
 
 ROUNDS = {
     "resource requests only": lambda: packing(
@@ -44,7 +44,7 @@ def search_of(documents, workers=1, params=DEFAULT):
 
 
 def begin(problem, lns, names):
-    outcome = complete(problem, ()).outcome
+    outcome = apply_and_fill(problem, ()).outcome
     assert lns.start(names, *count_by_class(problem, outcome), AMPLE_SECONDS)
     return outcome
 
@@ -165,7 +165,7 @@ def test_free_capacity_below_int64_minimum_is_handled():
         [pod(f"p{k}").req(cpu="1", memory="1Gi").priority(5) for k in range(9)],
     )
     problem = build_problem(build_cluster(crowded))
-    assert problem.free_now.min() < -(2**63)
+    assert problem.initial_free.min() < -(2**63)
     model = RoundModel(problem, SolveOptions(workers=1))
     lns = LargeNeighbourhoodSearch(model, model.options)
     begin(problem, lns, [tiers.scheduled(5)])

@@ -5,13 +5,13 @@ from dataclasses import replace
 
 import pytest
 from support.assertions.plans import AMPLE_SECONDS, OPTIONS
-from support.runners.kernels import compiled, model_of
-from support.runners.search_params import only_methods, search_with
+from support.runners.kernels import ensure_compiled, model_of
+from support.runners.search_params import only_methods, set_search_parameters
 
 from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of
 from kubestow.solver import api
-from kubestow.solver.failures import STRICT
+from kubestow.solver.failures import STRICT_ENV_VAR
 from kubestow.solver.kernel import search
 from kubestow.solver.local import background
 from kubestow.solver.local.background import BackgroundSearch
@@ -26,8 +26,8 @@ THREE_WORKERS = replace(OPTIONS, workers=3)
 @pytest.fixture(autouse=True)
 def threads(monkeypatch):
     """Start local search before greedy; return the threads that the run starts."""
-    compiled(search)
-    search_with(monkeypatch, small_model=0, huge_model=0)
+    ensure_compiled(search)
+    set_search_parameters(monkeypatch, small_model=0, huge_model=0)
     only_methods(monkeypatch, LocalSearchMethod, ColumnGeneration)
     monkeypatch.setattr(api, "_HEAD_START_PODS", 0)
     started, start = set(), threading.Thread.start
@@ -52,7 +52,7 @@ def have_ended(threads):
 
 
 def test_a_background_thread_builds_a_solution_by_itself(monkeypatch):
-    local, built = LocalSearch(model_of(SNAPSHOT), compiled(search), 0), threading.Event()
+    local, built = LocalSearch(model_of(SNAPSHOT), ensure_compiled(search), 0), threading.Event()
     construct = local.construct
     monkeypatch.setattr(local, "construct", lambda *a, **k: (construct(*a, **k), built.set()))
     head_start = BackgroundSearch(local, 1)
@@ -88,7 +88,7 @@ def test_a_fatal_error_of_a_method_ends_the_threads(threads, monkeypatch):
 
 
 def test_errors_of_all_background_threads_become_a_note(threads, monkeypatch):
-    monkeypatch.delenv(STRICT)
+    monkeypatch.delenv(STRICT_ENV_VAR)
     monkeypatch.setattr(background, "expiring_when", raising(ValueError("no domain")))
     monkeypatch.setattr(ColumnGeneration, "run", raising(KeyboardInterrupt))
     plan = api.solve(SNAPSHOT, THREE_WORKERS)

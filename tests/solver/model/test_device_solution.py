@@ -11,10 +11,10 @@ from support.builders.devices import (
     first_of,
     gpu,
     model,
+    pod_with_claims,
     request,
     slice_,
     slice_on,
-    user,
     zone,
 )
 
@@ -22,7 +22,7 @@ from kubestow.solver.api import SolveOptions, solve
 
 GPU = device_class()
 A, B = node("a", zone="z1"), node("b", zone="z1")
-p, q = user("p", "x"), user("q", "y")
+p, q = pod_with_claims("p", "x"), pod_with_claims("q", "y")
 
 
 def solved(*objects):
@@ -50,7 +50,7 @@ def test_each_device_is_allocated_once():
     nodes = [node(n) for n in "abc"]
     slices = [slice_on(n, *(gpu(f"g{k}") for k in range(8))) for n in "abc"]
     claims = [claim(f"c{k}", request("r", count=2)) for k in range(12)]
-    plan = solved(nodes, GPU, slices, claims, [user(f"p{k:02d}", f"c{k}") for k in range(12)])
+    plan = solved(nodes, GPU, slices, claims, [pod_with_claims(f"p{k:02d}", f"c{k}") for k in range(12)])
     uses = Counter(device for devices in devices_by_claim(plan).values() for device in devices)
     assert len(plan.bindings) == 12
     assert len(uses) == 24
@@ -76,7 +76,9 @@ def test_alternatives_are_divided_over_a_class():
     claims = [
         claim(c, first_of("r", alternative("s", model("m")), alternative("t", model("n")))) for c in "xyz"
     ]
-    allocated = devices_by_claim(solved(A, GPU, slice_on("a", *devices), claims, p, q, user("s", "z")))
+    allocated = devices_by_claim(
+        solved(A, GPU, slice_on("a", *devices), claims, p, q, pod_with_claims("s", "z"))
+    )
     assert sorted(device for devices in allocated.values() for device in devices) == [
         "r/s=a/g0",
         "r/t=a/g1",
@@ -123,7 +125,7 @@ def test_allocation_has_node_only_for_local_devices():
 
 
 def test_shared_claim_is_allocated_once():
-    plan = solved(A, GPU, slice_on("a", gpu("g0"), gpu("g1")), claim("x"), p, user("q", "x"))
+    plan = solved(A, GPU, slice_on("a", gpu("g0"), gpu("g1")), claim("x"), p, pod_with_claims("q", "x"))
     assert len(plan.bindings) == 2
     assert devices_by_claim(plan) == {"x": ["r=a/g0"]}
 
@@ -152,7 +154,7 @@ STEPS = {
     "a victim's claim gives it back by itself": (
         [
             claim("held", has=[("r", "a", "g0")], at="a", users=["v"]),
-            user("v", "held").priority(0).on("a"),
+            pod_with_claims("v", "held").priority(0).on("a"),
             claim("x"),
         ],
         [{"mark": "default/v"}, {"leave": "default/v"}],

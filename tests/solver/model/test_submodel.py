@@ -96,7 +96,7 @@ def test_submodel_has_same_solutions_as_rows(rows, free, start):
 )
 def test_violated_rows_are_tracked_after_move(rows, start, end):
     submodels = Submodels(rows_of(model_of(rows)), np.array(start))
-    submodels.move(np.arange(VARIABLES), np.array(end))
+    submodels.set_values(np.arange(VARIABLES), np.array(end))
     broken = [
         k
         for k, (coefficients, bound, literal) in enumerate(rows)

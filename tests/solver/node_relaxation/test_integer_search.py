@@ -5,7 +5,7 @@ from functools import partial
 import numpy as np
 import pytest
 from support.builders.core import cluster, group, node, pod
-from support.runners.kernels import compiled, model_of
+from support.runners.kernels import ensure_compiled, model_of
 
 from kubestow.solver.arrays.decoding import assignment_of
 from kubestow.solver.arrays.model import OUT
@@ -31,7 +31,10 @@ SOLVER = partial(new_solver, SolveOptions(workers=1))
 def started():
     """The model, the empty plan, and a relaxation whose master has converged."""
     model = model_of(RACKS)
-    relaxation, empty = NodeRelaxation(model, compiled(relaxation_kernel), 0), assignment_of(model, Outcome())
+    relaxation, empty = (
+        NodeRelaxation(model, ensure_compiled(relaxation_kernel), 0),
+        assignment_of(model, Outcome()),
+    )
     with metering():
         relaxation.improve((), 6, empty, Deadline.after(1))
         yield model, empty, relaxation
@@ -64,7 +67,10 @@ def test_bound_is_exact_if_capacity_limits_the_rise_of_a_spread_minimum(slots, m
         [pod(f"p{k}").req(cpu="1").label(app="web").spread("zone", max_skew=max_skew) for k in range(n_pods)],
     )
     model = model_of(snapshot)
-    relaxation, empty = NodeRelaxation(model, compiled(relaxation_kernel), 0), assignment_of(model, Outcome())
+    relaxation, empty = (
+        NodeRelaxation(model, ensure_compiled(relaxation_kernel), 0),
+        assignment_of(model, Outcome()),
+    )
     bound, _, complete = relaxation.integer.branch((), n_pods, empty, SOLVER(5))
     placeable = sum(min(cpu, min(slots) + max_skew) for cpu in slots)
     assert (bound, complete) == (max(n_pods - placeable, 0), True)

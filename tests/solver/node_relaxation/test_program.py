@@ -2,7 +2,7 @@
 
 import pytest
 from support.builders.core import cluster, group, node, pod
-from support.runners.kernels import compiled, model_of
+from support.runners.kernels import ensure_compiled, model_of
 
 from kubestow.solver.arrays.decoding import assignment_of
 from kubestow.solver.deadline import Deadline
@@ -18,7 +18,7 @@ WEB = pod("web").label(app="x").req(cpu="100m")
 def bound(*objects):
     """Return the bound on the first tier's placements."""
     model = model_of(cluster(*objects))
-    relaxation = NodeRelaxation(model, compiled(relaxation_kernel), 0)
+    relaxation = NodeRelaxation(model, ensure_compiled(relaxation_kernel), 0)
     with metering():
         relaxation.improve((), 1_000, assignment_of(model, Outcome()), Deadline.after(1))
     return model.costs.value(1, relaxation.bound(()))

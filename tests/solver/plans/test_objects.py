@@ -6,7 +6,16 @@ from dataclasses import replace
 import pytest
 from support.assertions.expected_optima import high
 from support.builders.core import budget, cluster, node, pod
-from support.builders.devices import alternative, claim, device_class, first_of, gpu, request, slice_on, user
+from support.builders.devices import (
+    alternative,
+    claim,
+    device_class,
+    first_of,
+    gpu,
+    pod_with_claims,
+    request,
+    slice_on,
+)
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.kubernetes.resource_api import DeviceClass, ResourceClaim
@@ -123,7 +132,7 @@ def test_allocation_has_api_shape():
             *(claim("c", device_request), ResourceClaim, opaque("all")),
             *(opaque("r", requests=["r"]), opaque("no", requests=["r/big"])),
         ),
-        user("p", "c"),
+        pod_with_claims("p", "c"),
     ).claims  # fmt: skip
     result = {"request": "r/any", "driver": "gpu.example.com", "pool": "a", "device": "g0"}
     by_name = {"key": "metadata.name", "operator": "In", "values": ["a"]}
@@ -146,8 +155,8 @@ def test_opaque_config_does_not_change_allocations():
         node("a"),
         device_class(),
         slice_on("a", gpu("g0"), gpu("g1"), gpu("g2")),
-        user("p", "c"),
-        user("q", "d"),
+        pod_with_claims("p", "c"),
+        pod_with_claims("q", "d"),
     ]
     plain = [claim("c", request("r", count=2)), claim("d")]
     with_config = [configured(item, ResourceClaim, opaque(item.name)) for item in plain]

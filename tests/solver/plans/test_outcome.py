@@ -2,7 +2,7 @@
 
 import pytest
 from support.builders.core import cluster, node, pod
-from support.builders.devices import claim, device_class, gpu, slice_on, user
+from support.builders.devices import claim, device_class, gpu, pod_with_claims, slice_on
 from support.generators.devices import tiny_mixed
 from support.generators.rounds import small
 
@@ -23,7 +23,7 @@ def test_dump_uses_object_names():
         slice_on("n", gpu("g0")),
         claim("x"),
         idle,
-        user("p", "x"),
+        pod_with_claims("p", "x"),
         pod("v").on("n"),
     )
     index = build_cluster(snapshot)

@@ -8,7 +8,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.framework.planning.measures.soft_constraints import unmet_soft_constraints
 from kubestow.framework.state.moves import Bind, Leave, Mark
 from kubestow.solver.deadline import NEVER
-from kubestow.solver.ordering.deferring import attempt
+from kubestow.solver.ordering.deferring import apply_with_retries
 from kubestow.solver.plans.objective import end_state, evaluate_outcome
 from kubestow.solver.polish import relocation, reprieve
 from kubestow.solver.polish.candidate import Candidate, apply_by_bisection
@@ -21,7 +21,7 @@ def plan_of(*objects, nodes):
     """Return the plan that evicts every running pod and binds the queue to these nodes."""
     index = build_cluster(cluster(*objects))
     moves = [step(i) for i in index.bound for step in (Mark, Leave)]
-    outcome = attempt(index, [*moves, *map(Bind, index.pending, nodes)]).outcome()
+    outcome = apply_with_retries(index, [*moves, *map(Bind, index.pending, nodes)]).outcome()
     return Candidate(index, outcome, evaluate_outcome(index, outcome), "none")
 
 

@@ -13,7 +13,7 @@ from kubestow.instances.generators.generated import deployments, packing
 from kubestow.instances.generators.racks import racks
 from kubestow.instances.manifests import snapshot_of
 from kubestow.solver.deadline import Deadline
-from kubestow.solver.ordering.decoding import complete
+from kubestow.solver.ordering.decoding import apply_and_fill
 from kubestow.solver.plans.apply import new_allocations
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
 from kubestow.solver.plans.objective import end_state, evaluate_outcome
@@ -46,7 +46,7 @@ def test_returned_end_state_matches_replayed_moves(make):
     problem = build_problem(build_cluster(make()))
     greedy, _ = greedy_outcome(problem.cluster)
     steps = greedy.moves if greedy.admissible else ()
-    outcome, end = complete(problem, steps, greedy.allocations)
+    outcome, end = apply_and_fill(problem, steps, greedy.allocations)
     replayed = end_state(problem.cluster, outcome)
     assert end.node_of.tolist() == replayed.node_of.tolist()
     assert end.requested.tolist() == replayed.requested.tolist()
@@ -98,7 +98,7 @@ def test_partial_eviction_of_whole_group_is_undone():
 def test_evicted_group_gets_no_new_member():
     problem, index = whole_group()
     evictions = [step(index[name]) for name in ("ma", "mb") for step in (Mark, Leave)]
-    outcome = complete(problem, [*evictions, Bind(index["u"], 0)]).outcome
+    outcome = apply_and_fill(problem, [*evictions, Bind(index["u"], 0)]).outcome
     assert outcome.placed == {index["u"]: 0}
     assert set(outcome.victims.values()) == {index["u"]}
     assert violations(problem, outcome) == []
@@ -121,7 +121,7 @@ def whole_group():
 def test_smallest_first_places_more_pods_than_queue_order():
     snapshot = cluster(node("a", cpu="4"), pod("large").req(cpu="4"), pod("small").req(cpu="1").times(4))
     problem = build_problem(build_cluster(snapshot))
-    assert len(complete(problem, ()).outcome.placed) == 1
+    assert len(apply_and_fill(problem, ()).outcome.placed) == 1
     assert len(smallest_first(problem, Deadline.after(LATER)).outcome.placed) == 4
 
 

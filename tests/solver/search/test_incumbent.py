@@ -278,4 +278,4 @@ def test_improving_higher_tier_reopens_lower_tiers():
     assert best["fallback"][0] > 0
     lower_first = LowerTiersFirst(build_problem(build_cluster(WITH_FALLBACK)), options)
     lower_first.run([])
-    assert lower_first.proven() == best
+    assert lower_first.bounds_with_status() == best

@@ -5,12 +5,12 @@ from dataclasses import replace
 import pytest
 from support.assertions.plans import OPTIONS
 from support.builders.core import cluster, node, pod
-from support.runners.search_params import only_methods, search_with
+from support.runners.search_params import only_methods, set_search_parameters
 
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.models import tiers
-from kubestow.solver.ordering.decoding import complete
+from kubestow.solver.ordering.decoding import apply_and_fill
 from kubestow.solver.search import exact
 from kubestow.solver.search.array_methods import LocalSearchMethod
 from kubestow.solver.search.construction import Construction
@@ -38,7 +38,7 @@ def value_and_bound(*, bound=6, interrupted=False):
         search = RoundSearch(problem, replace(OPTIONS, time_limit=1))
         search.state.add_bound(SCHEDULED, bound, ())
         search.state.interrupted = interrupted
-        search.run([complete(problem, ()).outcome])
+        search.run([apply_and_fill(problem, ()).outcome])
     return search.state.value(SCHEDULED), search.bounds[SCHEDULED]
 
 
@@ -54,7 +54,7 @@ def value_and_bound(*, bound=6, interrupted=False):
     ],
 )
 def test_a_method_alone_gains_its_plan_or_bound(methods, expected, small_model, monkeypatch):
-    search_with(monkeypatch, small_model=small_model)
+    set_search_parameters(monkeypatch, small_model=small_model)
     monkeypatch.setattr(exact, "_FEW_NODES", 0)
     only_methods(monkeypatch, *methods)
     assert value_and_bound() == expected
@@ -74,7 +74,7 @@ def test_local_search_moves_a_chain_of_supporters_to_a_pod(key, supporter_priori
     problem = build_problem(build_cluster(cluster(*nodes, *pods)))
     with metering():
         search = RoundSearch(problem, replace(OPTIONS, time_limit=1))
-        search.run([complete(problem, (), order=[]).outcome])
+        search.run([apply_and_fill(problem, (), order=[]).outcome])
     assert set(search.best.placed.values()) == {5}
     assert len(search.best.placed) == 3
 
@@ -85,7 +85,7 @@ def test_construction_places_the_smallest_pods_first(monkeypatch):
 
 
 def test_cp_sat_does_not_search_a_huge_model(monkeypatch):
-    search_with(monkeypatch, small_model=0, huge_model=0)
+    set_search_parameters(monkeypatch, small_model=0, huge_model=0)
     only_methods(monkeypatch, WholeModel)
     assert value_and_bound() == UNCHANGED
 

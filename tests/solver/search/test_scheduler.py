@@ -8,7 +8,7 @@ from support.builders.core import cluster, node, pod
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.solver.deadline import OutOfTime, use_clock
-from kubestow.solver.failures import STRICT, collected
+from kubestow.solver.failures import STRICT_ENV_VAR, collecting_errors
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.search.params import SearchParams
 from kubestow.solver.search.scheduler import Method, schedule
@@ -27,7 +27,7 @@ class FakeSearch(SearchState):
         super().__init__(problem, SolveOptions(time_limit=LIMIT), SearchParams(), None, 0.0)
         self.open_gaps, self.now, self.turns = list(gaps), 0.0, []
 
-    def update(self):
+    def refresh_costs(self):
         self.costs = tuple(1000 + gap for gap in self.open_gaps)
         return self.costs
 
@@ -68,7 +68,7 @@ class Gaining(Idle):
     name = "gaining"
 
     def result(self, tier):
-        self.state.credit_plan(improved=True)
+        self.state.record_improvement(improved=True)
         return True
 
 
@@ -156,9 +156,9 @@ def test_an_internal_error_ends_only_its_method(step, monkeypatch):
         calls.append(arguments)
         raise ValueError("no domain")
 
-    monkeypatch.delenv(STRICT)
+    monkeypatch.delenv(STRICT_ENV_VAR)
     monkeypatch.setattr(Gaining, step, fail)
-    with collected() as notes:
+    with collecting_errors() as notes:
         search = FakeSearch(500, 500, 0).run(Gaining, Idle)
     assert len(calls) == len(notes) == 1
     assert notes[0].startswith("internal error: ValueError: no domain")
@@ -193,7 +193,7 @@ def test_a_change_above_a_tier_forgives_its_idle_turns():
     for _ in range(3):
         account.record(1.0, gained=False)
     debt = account.debt(1.0, 1.0)
-    account.follow(())
+    account.reset_if_costs_changed(())
     assert account.debt(1.0, 1.0) == debt
-    account.follow((7,))
+    account.reset_if_costs_changed((7,))
     assert account.debt(1.0, 1.0) < debt / 2

@@ -12,7 +12,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.solver.deadline import NEVER, monotonic
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.search.params import SearchParams
-from kubestow.solver.search.scheduler import Method, schedule, unlocked
+from kubestow.solver.search.scheduler import Method, schedule, search_lock_released
 from kubestow.solver.search.state import SearchState
 
 
@@ -25,7 +25,7 @@ class FakeSearch(SearchState):
         super().__init__(problem, SolveOptions(time_limit=AMPLE_SECONDS), SearchParams(), None, monotonic())
         self.open_gaps = list(gaps)
 
-    def update(self):
+    def refresh_costs(self):
         self.costs = tuple(1000 + gap for gap in self.open_gaps)
         return self.costs
 
@@ -61,10 +61,10 @@ def test_unlocked_blocks_of_different_tiers_overlap():
     search, barrier, threads = FakeSearch(5, 5, 5), threading.Barrier(3), {}
 
     def turn(tier):
-        with unlocked():
+        with search_lock_released():
             barrier.wait(AMPLE_SECONDS)
         threads[tier] = threading.get_ident()
-        search.credit_plan(improved=True)
+        search.record_improvement(improved=True)
 
     schedule(search, [Scripted(search, turn)], threads=3)
     assert len(set(threads.values())) == 3
@@ -76,13 +76,13 @@ def test_turns_with_the_same_resource_never_overlap():
 
     def turn(tier):
         running["turns"] += 1
-        with unlocked():
+        with search_lock_released():
             threading.Event().wait(0.01)
         peaks.append(running["turns"])
         running["turns"] -= 1
 
     method = Scripted(search, turn)
-    method.resource = lambda tier: "shared"
+    method.exclusion_key = lambda tier: "shared"
     schedule(search, [method], threads=3)
     assert peaks == [1, 1, 1]
 
@@ -91,7 +91,7 @@ def test_method_that_is_not_concurrent_runs_in_the_calling_thread():
     search, threads = FakeSearch(5, 5, 5), []
 
     def wait(tier):
-        with unlocked():
+        with search_lock_released():
             threading.Event().wait(0.01)
 
     exclusive = Scripted(search, lambda tier: threads.append(threading.get_ident()), concurrent=False)
@@ -106,7 +106,7 @@ def test_closing_a_tier_cancels_the_turn_below_and_runs_it_again():
         if not search.open_gaps[0]:
             cancellations.append("repeated")
             return
-        with unlocked():
+        with search_lock_released():
             barrier.wait(AMPLE_SECONDS)
             if tier:
                 cancellations.append(wait_until_cancelled())
@@ -122,7 +122,7 @@ def test_error_in_one_thread_cancels_the_other_and_is_raised(error, failing_tier
     search, barrier, cancellations = FakeSearch(5, 5), threading.Barrier(2), []
 
     def turn(tier):
-        with unlocked():
+        with search_lock_released():
             barrier.wait(AMPLE_SECONDS)
             if tier == failing_tier:
                 raise error

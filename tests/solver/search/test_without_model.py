@@ -5,7 +5,7 @@ from dataclasses import replace
 from support.assertions.expected_optima import high, low
 from support.assertions.plans import OPTIONS
 from support.builders.core import budget, cluster, node
-from support.runners.search_params import search_with
+from support.runners.search_params import set_search_parameters
 
 from kubestow.models import tiers
 from kubestow.solver.api import solve_both
@@ -27,7 +27,7 @@ WASTEFUL = cluster(*OBJECTS)
 
 
 def test_no_model_is_built_if_local_search_attains_every_bound(monkeypatch):
-    search_with(monkeypatch, small_model=0)
+    set_search_parameters(monkeypatch, small_model=0)
     plan, greedy = solve_both(WASTEFUL, replace(OPTIONS, work_limit=20))
     values, greedy_values = ({tier.name: tier.value for tier in each.tiers} for each in (plan, greedy))
     assert greedy_values[VIOLATIONS] > values[VIOLATIONS] == 1

@@ -6,7 +6,7 @@ from hypothesis import strategies as st
 
 from kubestow.models.inputs.suite import KnownTier
 from kubestow.models.plan import Tier
-from kubestow.studies.regress.judge import judge_vector, limits_of
+from kubestow.studies.regress.judge import judge_vector, recorded_and_new_bounds
 from kubestow.studies.regress.update import best_of, first_known
 
 NAMES = (("scheduled", "max"), ("violations", "min"), ("fallback", "min"))
@@ -129,7 +129,7 @@ GREEDY = [
     ids=[row[0] for row in GREEDY],
 )
 def test_greedy_is_validated_against_optimal_bounds(before, now, optimal_before, optimal_now, messages):
-    limits = limits_of(optimal_before, optimal_now, "2.0")
+    limits = recorded_and_new_bounds(optimal_before, optimal_now, "2.0")
     judgement = judge_vector("greedy", before, now, "2.0", limits)
     assert list(judgement.contradictions) == messages
     assert (judgement.verdict == "contradiction") == bool(messages)
@@ -212,7 +212,9 @@ def test_valid_runs_never_contradict_and_better_one_is_kept(runs):
     assert verdict(after, second) != "contradiction"
     assert verdict(after, first) in ("equal", "worse")
     # Greedy's plan is also a plan of the round, so no valid bound contradicts it.
-    assert not judge_vector("greedy", before, first, "2.0", limits_of(before, second, "2.0")).contradictions
+    assert not judge_vector(
+        "greedy", before, first, "2.0", recorded_and_new_bounds(before, second, "2.0")
+    ).contradictions
     assert best_of(after, second, "2.0", accept_worse=False) == after
 
 

@@ -17,7 +17,7 @@ AMPLE_SECONDS = 600.0
 OPTIONS = SolveOptions(workers=1, seed=0, time_limit=AMPLE_SECONDS)
 """One worker and a fixed seed, so that a run is the same on every machine."""
 
-SHORT = replace(OPTIONS, work_limit=2)
+SHORT_SOLVE_OPTIONS = replace(OPTIONS, work_limit=2)
 """Caps the cost of small rounds; use it only for assertions that hold at any time limit."""
 
 VERY_SHORT = replace(OPTIONS, work_limit=0.5)

@@ -18,7 +18,7 @@ class Tampering:
         return self.name
 
 
-def steps(*new_steps):
+def with_steps(*new_steps):
     """Return a change that replaces a plan's steps."""
     return lambda plan: plan.model_copy(update={"steps": new_steps})
 

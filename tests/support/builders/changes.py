@@ -37,7 +37,8 @@ def events(old=None, new=None, pending_pod=None):
 class Queue:
     """A scheduling queue with its handlers and its clock.
 
-    Pods are referred to by name. `at` advances the clock and runs the ticks and flushes that fall due.
+    Pods are referred to by name. `advance_to` advances the clock and runs the ticks and flushes that fall
+    due.
     """
 
     def __init__(self, *pods, gates="", configuration=None, objects=()):
@@ -66,7 +67,7 @@ class Queue:
             self._handlers.change(built(item), None)
         return self
 
-    def at(self, seconds):
+    def advance_to(self, seconds):
         """Advance the clock; return the ticks and flushes that occurred."""
         return [(time / 1e9, name) for time, name in work_until(self.queue, from_seconds(seconds))]
 

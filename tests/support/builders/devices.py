@@ -221,7 +221,7 @@ def taint_rule(name, key, effect="NoSchedule", *expressions, **location):
     )
 
 
-def user(name, *claims, made=()):
+def pod_with_claims(name, *claims, made=()):
     """Build a pod with named claims; `made` lists template claims as (entry, claim) or just (entry,)."""
     entries = [{"name": f"e{k}", "resourceClaimName": key} for k, key in enumerate(claims)]
     entries += [{"name": item[0], "resourceClaimTemplateName": "t"} for item in made]

@@ -1,16 +1,16 @@
 """Clusters with movable pods, and a short notation for move steps."""
 
 from kubestow.models.moves import MoveOptions, MoveStep
-from kubestow.planners.disruption.moves.moving import moving
+from kubestow.planners.disruption.moves.moving import build_move_cluster
 from support.builders.core import cluster
 
 
-def moving_of(*objects, among=lambda pod, node: True, **options):
+def move_cluster_of(*objects, among=lambda pod, node: True, **options):
     """Index a cluster together with the replacements of its movable pods."""
-    return moving(cluster(*objects), MoveOptions(**options), among)
+    return build_move_cluster(cluster(*objects), MoveOptions(**options), among)
 
 
-def steps(text):
+def parse_steps(text):
     """Parse steps such as `mark v, leave v, bind v' n, cordon n`.
 
     Pods are in the default namespace, and `v'` is the replacement of pod `v`.

@@ -33,7 +33,7 @@ def storage_class(name, *, provisioner=DRIVER, mode="WaitForFirstConsumer", zone
 
 
 WAIT = storage_class("wait", provisioner="kubernetes.io/no-provisioner")
-MAKE = storage_class("make")
+PROVISIONING_CLASS = storage_class("make")
 NOW = storage_class("now", mode="Immediate")
 
 

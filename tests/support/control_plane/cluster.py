@@ -172,7 +172,7 @@ class Cluster:
     def _environment(self, variables):
         return {**self.plane.environment, "TMPDIR": str(self.folder), **variables}
 
-    def kubectl_then(self, pattern, command):
+    def kubectl_with_write_hook(self, pattern, command):
         """Return a KUBECTL that runs a command after each write whose arguments match a shell pattern."""
         cases = f"get*|auth*|config*|*dryRun*) ;; {pattern}) {command} ;;"
         (self.folder / "hook.sh").write_text(f'kubectl "$@" || exit\ncase "$*" in {cases} esac\n')

@@ -11,10 +11,10 @@ from random import Random
 
 from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import apply_changes
-from kubestow.models.inputs.purchases import MILLION
+from kubestow.models.inputs.purchases import PRICE_SCALE
 from kubestow.models.moves import MoveOptions
 from kubestow.planners.capacity.consolidate.answer import build_request
-from kubestow.planners.disruption.moves.moving import moving
+from kubestow.planners.disruption.moves.moving import build_move_cluster
 from kubestow.solver.options import SolveOptions
 from support.generators.moves import moves_round
 from support.oracle.exhaustive_moves import best_moves
@@ -76,10 +76,16 @@ def best_costs(snapshot, catalogue):
             for n, offer in zip(counts, catalogue.offers, strict=True)
         ):
             continue
-        move_problem = moving(provisioning.stripped(counts).snapshot, MoveOptions())
+        move_problem = build_move_cluster(
+            provisioning.expand_with_fitting_daemons(counts).snapshot, MoveOptions()
+        )
         cluster, new_price = move_problem.cluster, catalogue.price(counts)
         levels = sorted(
-            {cluster.pods[i].priority for i in cluster.pending if i not in move_problem.original},
+            {
+                cluster.pods[i].priority
+                for i in cluster.pending
+                if i not in move_problem.original_by_replacement
+            },
             reverse=True,
         )
 
@@ -89,7 +95,7 @@ def best_costs(snapshot, catalogue):
             placed = [cluster.pods[i].priority for i in admitted]
             return (*(-placed.count(level) for level in levels), new_price + price)
 
-        costs = best_moves(cluster, move_problem.replacement, costs_of_end_state).costs
+        costs = best_moves(cluster, move_problem.replacement_by_pod, costs_of_end_state).costs
         costs = (*costs, sum(counts))
         best = costs if best is None else min(best, costs)
     return best
@@ -104,7 +110,7 @@ def _max_new_nodes(offer, limits, group_by_node):
 
 def costs_of(plan):
     """Return a plan's costs in the form of `best_costs`."""
-    units = {"price": MILLION}
+    units = {"price": PRICE_SCALE}
     return tuple(
         round(units.get(tier.name, 1) * (-tier.value if tier.sense == "max" else tier.value))
         for tier in plan.tiers

@@ -3,7 +3,7 @@
 import random
 
 from support.builders.core import cluster, node
-from support.builders.devices import claim, device_class, gpu, request, slice_on, user
+from support.builders.devices import claim, device_class, gpu, pod_with_claims, request, slice_on
 
 SIZES = ("810", "470", "320", "230", "650", "160", "1000")
 CORES = ("500m", "1", "2")
@@ -18,7 +18,7 @@ def pod_with_share(name, milli, cpu="1", priority=0, count=None):
     """Return a pod that requests `milli` thousandths of each of `count` devices, and its claim."""
     capacity = {"milli": milli}
     resource_claim = claim(f"of-{name}", request("r", count=count, capacity=capacity), owner=name)
-    return [user(name, f"of-{name}").req(cpu=cpu).priority(priority), resource_claim]
+    return [pod_with_claims(name, f"of-{name}").req(cpu=cpu).priority(priority), resource_claim]
 
 
 def gpu_node(name, *millis, cpu="4", zone=None):
@@ -65,7 +65,7 @@ def running_share(name, node_name, device, milli, priority=0, cpu="1"):
         users=[name],
         owner=name,
     )
-    return [user(name, f"of-{name}").req(cpu=cpu).priority(priority).on(node_name), resource_claim]
+    return [pod_with_claims(name, f"of-{name}").req(cpu=cpu).priority(priority).on(node_name), resource_claim]
 
 
 def tiny_coupled_shares(seed):

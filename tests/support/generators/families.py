@@ -36,7 +36,7 @@ TINY = (
 )
 
 
-def supported_cluster(snapshot):
+def cluster_or_skip(snapshot):
     """Index a round; skip the test if `solve` would refuse it."""
     cluster = build_cluster(snapshot)
     if any(unsupported(cluster)):

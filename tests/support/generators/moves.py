@@ -3,7 +3,16 @@
 import random
 
 from support.builders.core import budget, cluster, group, node, pod
-from support.builders.devices import claim, device_class, gpu, model, request, slice_on, template, user
+from support.builders.devices import (
+    claim,
+    device_class,
+    gpu,
+    model,
+    pod_with_claims,
+    request,
+    slice_on,
+    template,
+)
 
 
 def moves_round(seed, *, waiting):
@@ -62,14 +71,16 @@ def moves_round_with_devices(seed):
                 f"held{k}", has=[("r", initial_node, device)], at=initial_node, users=[f"r{k}"], owner=f"r{k}"
             )
         )
-        objects.append(user(f"r{k}", made=[("e", f"held{k}")]).req(cpu="1").owned().on(initial_node))
+        objects.append(
+            pod_with_claims(f"r{k}", made=[("e", f"held{k}")]).req(cpu="1").owned().on(initial_node)
+        )
     gang = rng.random() < 0.5
     objects += [group("g", *rng.choice([(), ("zone",)]), gang=2)] if gang else []
     for k in range(2):
         waiting = pod(f"w{k}")
         if rng.random() < 0.6:
             objects.append(claim(f"wanted{k}", request("r", model(rng.choice("xy")))))
-            waiting = user(f"w{k}", f"wanted{k}")
+            waiting = pod_with_claims(f"w{k}", f"wanted{k}")
         waiting = waiting.req(cpu=rng.choice("1123"))
         objects.append(waiting.member("g") if gang else waiting)
     return cluster(*objects, name=f"device-moves-{seed}")

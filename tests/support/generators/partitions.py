@@ -3,7 +3,7 @@
 from random import Random
 
 from support.builders.core import cluster, node
-from support.builders.devices import claim, device_class, gpu, request, slice_, slice_on, user
+from support.builders.devices import claim, device_class, gpu, pod_with_claims, request, slice_, slice_on
 
 
 def _slices(rng, name):
@@ -30,7 +30,7 @@ def partitioned_objects(seed):
     for k in range(rng.choice([1, 2, 3])):
         devices = request("r", count=rng.choice([1, 2, 2]), tolerate=rng.choice([(), (), ("worn",)]))
         objects.append(claim(f"c{k}", devices, match=rng.choice([None, "numa"])))
-        objects.append(user(f"p{k}", f"c{k}").priority(rng.choice([0, 1])))
+        objects.append(pod_with_claims(f"p{k}", f"c{k}").priority(rng.choice([0, 1])))
     return objects
 
 

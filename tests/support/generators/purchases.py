@@ -16,7 +16,7 @@ from random import Random
 from kubestow.framework.build import build_cluster
 from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import apply_changes
-from kubestow.models.inputs.purchases import MILLION, Catalogue
+from kubestow.models.inputs.purchases import PRICE_SCALE, Catalogue
 from kubestow.models.kubernetes.controllers import DaemonSet
 from kubestow.models.snapshot import Snapshot
 from kubestow.planners.capacity.provision.trial import ProvisioningProblem, objective
@@ -78,7 +78,7 @@ def tiny_purchase(seed):
     return PurchaseRound(
         snapshot,
         read_catalogue("groups.yaml", {"kind": "NodeGroups", "nodeGroups": list(_groups(draw))}),
-        draw.pick(2, 3, 4) * MILLION if draw.uses("price limit") else None,
+        draw.pick(2, 3, 4) * PRICE_SCALE if draw.uses("price limit") else None,
     )
 
 
@@ -171,7 +171,9 @@ def best_objective(round_):
         price, nodes = round_.catalogue.price(counts), sum(counts)
         if best is not None and best <= objective(provisioning.max_placed, price, nodes):
             break
-        snapshot = replace(provisioning.stripped(counts).snapshot, limits=provisioning.snapshot.limits)
+        snapshot = replace(
+            provisioning.expand_with_fitting_daemons(counts).snapshot, limits=provisioning.snapshot.limits
+        )
         tiers = best_plan(build_cluster(snapshot)).tiers
         placed = tuple(tiers[f"scheduled[priority={level}]"][1] for level in provisioning.levels)
         best = min(filter(None, (best, objective(placed, price, nodes))))

@@ -8,7 +8,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models.errors import KubestowError
 from kubestow.models.inputs.step_costs import StepCosts
-from kubestow.planners.comparison.what_if import settled
+from kubestow.planners.comparison.what_if import with_daemons_and_budgets
 from kubestow.planners.diagnosis.suggest.question import question_of, subjects_of
 from kubestow.planners.diagnosis.suggest.step import Menu
 from kubestow.planners.diagnosis.suggest.suggest_options import SuggestOptions
@@ -80,7 +80,7 @@ def helps(question, steps):
         changed = apply_changes(question.snapshot, trials.change_set(steps))
     except KubestowError:
         return False  # the API server refuses it
-    after, _ = settled(question.snapshot, changed)
+    after, _ = with_daemons_and_budgets(question.snapshot, changed)
     protected = tuple(sorted(trials.protected | {step.moved_pod for step in steps if step.moved_pod}))
     return best_plan_helps(
         build_cluster(replace(after, asked=tuple(sorted(question.subject.keys)), kept=protected))

@@ -7,7 +7,7 @@ from kubestow.models.kubernetes.kube_version import KubeVersion
 from support.builders.core import cluster
 from support.generators.terminating import during_preemption, with_terminating_pods
 from support.generators.whole_groups import all_whole
-from support.runners.groups import CURRENT
+from support.runners.groups import RULES_OF_1_37
 
 
 def _variant(generator, name, change):
@@ -24,7 +24,7 @@ def on_1_34(generator):
 
 def group_preemption(generator):
     """Use the configuration in which greedy preempts for whole groups."""
-    configuration = cluster(configuration=CURRENT).configuration
+    configuration = cluster(configuration=RULES_OF_1_37).configuration
     return _variant(
         generator, "group-preemption", lambda snapshot, _: replace(snapshot, configuration=configuration)
     )

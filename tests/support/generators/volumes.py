@@ -17,8 +17,8 @@ from hypothesis import strategies as st
 from kubestow.models.kubernetes.volumes import Volume
 from support.builders.core import FIELDS
 from support.builders.storage import (
-    MAKE,
     NOW,
+    PROVISIONING_CLASS,
     WAIT,
     attachment,
     claim,
@@ -71,7 +71,12 @@ class _VolumeGenerator(Choices):
         super().__init__(rng, FEATURES)
         self.base = base_round
         self.nodes = [node.name for node in base_round.nodes]
-        self.storage = [WAIT, MAKE, NOW, storage_class("both", zones=self.pick(None, ZONES[:1], ZONES[1:]))]
+        self.storage = [
+            WAIT,
+            PROVISIONING_CLASS,
+            NOW,
+            storage_class("both", zones=self.pick(None, ZONES[:1], ZONES[1:])),
+        ]
         self.volumes_by_template = {}
         self.claim_count = 0
 

@@ -8,10 +8,15 @@ valid if `framework.dra.checker` accepts it; neither the allocator nor an encode
 from itertools import combinations_with_replacement, product
 
 from kubestow.framework.dra import checker_capacity
-from kubestow.framework.dra.allocation import reread
+from kubestow.framework.dra.allocation import allocation_from_document
 from kubestow.framework.dra.capacity import capacities, consumption
 from kubestow.framework.dra.checker import Checker, NewAllocation
-from kubestow.framework.dra.extended import claim_for, mapped_resources, offered, requested
+from kubestow.framework.dra.extended import (
+    claim_for,
+    device_backed_resources,
+    mapped_resources,
+    nodes_with_allocatable,
+)
 from kubestow.framework.dra.index import device_index
 from kubestow.models.kubernetes.quantity import format_quantity
 
@@ -48,8 +53,8 @@ class AllocationEnumerator:
         }
         resources = {
             name: mapped_resources(self.cluster)[name]
-            for name in requested(self.cluster, pod)
-            if not offered(self.cluster, name)[node]
+            for name in device_backed_resources(self.cluster, pod)
+            if not nodes_with_allocatable(self.cluster, name)[node]
         }
         if resources:
             info = self.cluster.pods[pod]
@@ -67,7 +72,9 @@ class AllocationEnumerator:
         allocations = []
         for results in self._device_lists(state, claim, node):
             documents = [self._document(k, *result) for k, result in enumerate(results)]
-            allocation = reread(documents, self._device.__getitem__, self.cluster.node_names[node])
+            allocation = allocation_from_document(
+                documents, self._device.__getitem__, self.cluster.node_names[node]
+            )
             if not self._is_in_use(state, allocation):
                 allocations.append(allocation)
         return [self._with_unique_share_ids(key, allocation) for allocation in allocations]
@@ -116,7 +123,7 @@ class AllocationEnumerator:
             return False
         documents = [self._document(k, *result) for k, result in enumerate(results)]
         name = self.cluster.node_names[node]
-        allocation = reread(documents, self._device.__getitem__, name)
+        allocation = allocation_from_document(documents, self._device.__getitem__, name)
         new = NewAllocation("x/y", claim, allocation, name)
         return not any(True for _ in self._checker.faults([new]))
 
@@ -148,7 +155,7 @@ class AllocationEnumerator:
     # -- usage by other claims --
 
     def _shared(self, id_):
-        return self._published.shared(self._device[id_].spec)
+        return self._published.allows_shares(self._device[id_].spec)
 
     def _has_capacity(self, state, device_request, id_):
         """Whether a shared device has enough left."""
@@ -213,7 +220,7 @@ class AllocationEnumerator:
                 return False
         counters = self.index.inventory.counters
         for value, consumers in zip(counters.values, counters.consumers, strict=True):
-            in_use = {i for i in consumers if state.claims.held(i)}
+            in_use = {i for i in consumers if state.claims.is_held(i)}
             # a device that is held and given to `adminAccess` as well counts twice, unless it is shared
             shared = {d.identity for id_, d in self._device.items() if self._shared(id_)}
             added = [consumers[i] for i in partitions if i in consumers and not (i in in_use and i in shared)]

@@ -34,7 +34,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from kubestow.framework.cycle.runtime import framework_for
-from kubestow.framework.dra.extended import offered, requested
+from kubestow.framework.dra.extended import device_backed_resources, nodes_with_allocatable
 from kubestow.framework.dra.index import claim_keys
 from kubestow.framework.rules.groups import group_of
 from kubestow.framework.rules.spread import constraints_of, spread_matches
@@ -44,7 +44,7 @@ from support.oracle.allotments import AllocationEnumerator
 from support.oracle.exhaustive_devices import Devices
 from support.oracle.group_valuation import nodes_of_preemptors
 from support.oracle.tree_valuation import Trees
-from support.oracle.valuation import level_of, tiers_of, weight_of
+from support.oracle.valuation import eviction_level, tiers_of, weight_of
 
 PRESENT, MARKED, NEEDS_PREEMPTOR, PREEMPTED = range(4)
 """The status of a possible victim. The last two mean that it has left."""
@@ -129,7 +129,7 @@ class _PlanSearch:
         self.best_costs = costs(self.best)
         self.best_moves, self.best_allocations = (), {}
         self.names = list(self.best)
-        self.levels = [level_of(cluster, v) for v in self.victims]
+        self.levels = [eviction_level(cluster, v) for v in self.victims]
 
     # -- facts about the round --
 
@@ -154,9 +154,9 @@ class _PlanSearch:
         for pods, mask in zip(self.classes, masks, strict=True):
             request = np.array(self._filtered_request(pods[0])).reshape(-1, 1)
             fits = (request <= free_capacity) | (request == 0)
-            for name in requested(cluster, pods[0]):
+            for name in device_backed_resources(cluster, pods[0]):
                 # devices may serve it where the node does not
-                fits[cluster.resource_index[name]] |= ~offered(cluster, name)
+                fits[cluster.resource_index[name]] |= ~nodes_with_allocatable(cluster, name)
             reachable.append(mask & fits.all(axis=0))
         return reachable
 
@@ -177,7 +177,7 @@ class _PlanSearch:
     def _waits_for_group(self, pod):
         """Whether a pod's group is incomplete or invalid, so that no plan can schedule the pod."""
         group = group_of(self.cluster, pod)
-        return group is not None and group.waits is not None
+        return group is not None and group.waiting_reason is not None
 
     def _gang(self, pod):
         """Return a pod's all-or-nothing unit: its gang, or the topmost gang of its tree."""
@@ -328,7 +328,7 @@ class _PlanSearch:
         self.state = before.copy()
         terminating = bool(self.state.terminating[v])
         if not terminating:
-            self.state.mark(v)
+            self.state.mark_terminating(v)
             self.moves.append(Mark(v))
         if terminating or not self.needs_mark[k]:
             self.state.remove(v)

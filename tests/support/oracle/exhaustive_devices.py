@@ -54,7 +54,7 @@ class Devices:
         if i not in self.private_claims:
             return info.cls
         specs = tuple(self.index.claims[key].spec.model_dump_json() for key in self.private_claims[i])
-        return info.unit, signature(info, VolumeSignatures(self.cluster).of(i), specs)
+        return info.count_class, signature(info, VolumeSignatures(self.cluster).of(i), specs)
 
     def idle(self, state):
         """Return the allocated claims that are unreserved, or reserved only for one pending pod."""

@@ -15,8 +15,8 @@ docs/rebalance.md using only the framework's state and filters.
 from dataclasses import dataclass
 
 from kubestow.framework.cycle.runtime import framework_for
-from kubestow.framework.planning.measures.group_rules import faults_of_groups, nodes_for_member
-from kubestow.framework.rules.eviction_budgets import charged
+from kubestow.framework.planning.measures.group_rules import group_violation_messages, nodes_for_member
+from kubestow.framework.rules.eviction_budgets import budgets_charged_for
 from kubestow.framework.state.state import State
 from kubestow.models.lifecycle.daemons import is_daemon, is_mirror
 
@@ -91,7 +91,7 @@ class _MoveSearch:
     def _advance(self, v, status):
         before, old = self.state.copy(), self.status[v]
         if status == MARKED:
-            self.state.mark(v)
+            self.state.mark_terminating(v)
         else:
             self.state.remove(v)
         self.status[v] = status
@@ -115,9 +115,9 @@ class _MoveSearch:
     def _may_evict(self, v):
         if sum(status != STAYS for status in self.status.values()) >= self.max_moves:
             return False
-        for budget in charged(self.cluster, v):
+        for budget in budgets_charged_for(self.cluster, v):
             away = [w for w, status in self.status.items() if status in (MARKED, AWAY)]
-            if sum(budget in charged(self.cluster, w) for w in away) >= budget.allowed:
+            if sum(budget in budgets_charged_for(self.cluster, w) for w in away) >= budget.allowed:
                 return False
         return True
 
@@ -131,7 +131,7 @@ class _MoveSearch:
 
     def _record_plan(self):
         moved = [v for v, status in self.status.items() if status == REPLACED]
-        if any(True for _ in faults_of_groups(self.cluster, self.placement, moved)):
+        if any(True for _ in group_violation_messages(self.cluster, self.placement, moved)):
             return
         memory = self.cluster.resources.index("memory")
         bytes_moved = sum(int(self.cluster.usage[v][memory]) for v in moved)

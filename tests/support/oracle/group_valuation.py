@@ -45,7 +45,7 @@ def evicted_with(cluster, v):
 def _leaving_with(cluster, group):
     """Return the running pods that are evicted as one unit with a group; empty if there is no such unit."""
     trees = Trees(cluster.snapshot)
-    top = trees.evicted_whole(group.key)
+    top = trees.topmost_evicted_whole(group.key)
     if top is not None and cluster.snapshot.feature_gates.enabled("WorkloadAwarePreemption"):
         together = [g for g in groups(cluster) if top in trees.path(g.key)]
     else:
@@ -77,7 +77,7 @@ def _is_evicted_whole(cluster, group):
 
 
 def _breaks_group_rules(cluster, group, final):
-    if group.waits is not None or (group.min_count is not None and len(final) < group.min_count):
+    if group.waiting_reason is not None or (group.min_count is not None and len(final) < group.min_count):
         return True
     for key in group.topology_keys:
         domains = {_label(cluster, n, key) for n in final.values()}

@@ -8,10 +8,10 @@ def holds(rows, values):
     """Whether values satisfy every row that is in force."""
     activities = rows.terms.times(values)
     literals = rows.literals
-    enforced = np.ones(len(rows.floor), dtype=bool)
+    enforced = np.ones(len(rows.row_lower), dtype=bool)
     is_false = values[literals.column] != literals.value
     enforced[literals.row[is_false]] = False
-    return bool((~enforced | ((activities >= rows.floor) & (activities <= rows.ceiling))).all())
+    return bool((~enforced | ((activities >= rows.row_lower) & (activities <= rows.row_upper))).all())
 
 
 def best(model, cost):

@@ -10,7 +10,7 @@ class _PlanFound(Exception):
 
 class _PlacementSearch(_PlanSearch):
     def __init__(self, cluster):
-        self._queried = cluster.asked
+        self._queried = cluster.queried_pods
         super().__init__(cluster, "none", by_class=True)
 
     def _equivalence_key(self, i):
@@ -75,7 +75,7 @@ class _SuggestionSearch(_PlacementSearch):
     """Finds the best plan, and the best one that places a queried pod and harms no protected pod."""
 
     def __init__(self, cluster):
-        self._protected = cluster.kept
+        self._protected = cluster.protected_pods
         super().__init__(cluster)
         self.best_helpful = None
 

@@ -71,7 +71,7 @@ class Trees:
             else:
                 yield from self._leaves_below(child)
 
-    def evicted_whole(self, leaf):
+    def topmost_evicted_whole(self, leaf):
         """Return the highest ancestor of a PodGroup that is evicted whole, or None."""
         whole = [key for key in self.path(leaf) if self.inner[key].spec.disruption_mode == "all"]
         return whole[-1] if whole else None

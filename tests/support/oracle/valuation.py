@@ -7,7 +7,7 @@ its PodDisruptionBudgets (KEP-4664).
 
 from itertools import combinations
 
-from kubestow.framework.rules.affinity import matches_incoming
+from kubestow.framework.rules.affinity import incoming_term_matches
 from kubestow.framework.rules.budgets import budgets
 from kubestow.framework.rules.groups import groups
 from kubestow.framework.rules.spread import (
@@ -30,14 +30,18 @@ def levels_of(cluster):
     return sorted({cluster.pods[i].priority for i in cluster.pending}, reverse=True)
 
 
-def level_of(cluster, victim, *, violates=False):
+def eviction_level(cluster, victim, *, violates=False):
     """Return the level at which a victim's eviction is counted, or None.
 
     This is the lowest level above the victim's priority. If the eviction violates a budget, the level must
     also reach the victim's guard.
     """
     info = cluster.pods[victim]
-    guard = info.guard if violates and info.guard is not None else info.priority
+    guard = (
+        info.min_priority_to_violate_pdb
+        if violates and info.min_priority_to_violate_pdb is not None
+        else info.priority
+    )
     return min(
         (level for level in levels_of(cluster) if level > info.priority and level >= guard), default=None
     )
@@ -105,7 +109,7 @@ def level_tiers(cluster, placed, evicted, violating):
     pods = cluster.pods
     tiers = {}
     for level in levels_of(cluster):
-        level_victims = [v for v in evicted if level_of(cluster, v, violates=v in violating) == level]
+        level_victims = [v for v in evicted if eviction_level(cluster, v, violates=v in violating) == level]
         if cluster.snapshot.weight_by:
             tiers[f"weight[priority={level}]"] = "max", weight_of(cluster, placed, level)
         tiers[f"scheduled[priority={level}]"] = "max", sum(pods[i].priority == level for i in placed)
@@ -126,14 +130,14 @@ def _cost_vector(tiers):
 def _levels(cluster, victim):
     """Return the levels at which a victim can be counted, with or without a violation."""
     covered = any(b.charges(cluster, victim) for b in budgets(cluster))
-    return {level_of(cluster, victim), level_of(cluster, victim, violates=covered)}
+    return {eviction_level(cluster, victim), eviction_level(cluster, victim, violates=covered)}
 
 
 def _may_violate(cluster, placed, victim):
     info = cluster.pods[victim]
-    if info.guard is None:
+    if info.min_priority_to_violate_pdb is None:
         return True
-    min_priority = max(info.guard, info.priority + 1)
+    min_priority = max(info.min_priority_to_violate_pdb, info.priority + 1)
     return any(
         n in nodes_of_preemptors(cluster, victim)
         and cluster.pods[i].preempts
@@ -272,7 +276,7 @@ def _affinity_points(cluster, i, node_of):
         for term, sign in signed
         if domain(i, term) is not None
         and any(
-            matches_incoming(cluster, term, j) and domain(j, term) == domain(i, term)
+            incoming_term_matches(cluster, term, j) and domain(j, term) == domain(i, term)
             for j in node_of.keys() - {i}
         )
     )

@@ -9,7 +9,7 @@ from kubestow.framework.runs.diagnosis import diagnose
 from kubestow.framework.runs.greedy import run_to_quiescence
 from kubestow.framework.runs.trace import trace_cluster
 from kubestow.framework.workload.cycle import schedule_group
-from kubestow.framework.workload.placement import Placement, info_of
+from kubestow.framework.workload.placement import Placement, current_group_info
 from kubestow.framework.workload.units import initial_state
 from kubestow.framework.workload.variant_selection import variant_for
 from support.builders.core import cluster, node
@@ -21,7 +21,7 @@ def profile(**args):
     return {"profiles": [{"pluginConfig": [{"name": "GangScheduling", "args": args}]}]}
 
 
-CURRENT = profile(workloadCycle="Current")
+RULES_OF_1_37 = profile(workloadCycle="Current")
 """Selects the rules of 1.37 in a round of 1.34."""
 
 
@@ -50,7 +50,7 @@ class GroupRound:
     def info(self):
         """The only group, as a cycle sees it."""
         (only,) = self.groups
-        return info_of(self.cluster, self.state, only)
+        return current_group_info(self.cluster, self.state, only)
 
     @property
     def variant(self):

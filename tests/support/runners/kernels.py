@@ -7,10 +7,10 @@ from kubestow.solver.deadline import NEVER
 from kubestow.solver.kernel.compiler import load_kernel
 from kubestow.solver.search.array_search import array_model
 from kubestow.solver.work import metering
-from support.generators.families import supported_cluster
+from support.generators.families import cluster_or_skip
 
 
-def compiled(module):
+def ensure_compiled(module):
     """Return a module's kernel, compiling it if the cache lacks it."""
     with metering():
         return load_kernel(module, NEVER)
@@ -18,7 +18,7 @@ def compiled(module):
 
 def model_of(snapshot):
     """Return the array model of a round; skip the test if it has none."""
-    model = array_model(build_problem(supported_cluster(snapshot)))
+    model = array_model(build_problem(cluster_or_skip(snapshot)))
     if model is None:
         pytest.skip("the round has no array model")
     return model

@@ -7,7 +7,7 @@ from kubestow.solver.search.exact import WholeModel
 from kubestow.solver.search.tier_search import RoundSearch
 
 
-def search_with(monkeypatch, **changes):
+def set_search_parameters(monkeypatch, **changes):
     """Change the parameters of every search of a test."""
     monkeypatch.setattr(params, "DEFAULT", replace(params.DEFAULT, **changes))
 

@@ -12,6 +12,8 @@ from dataclasses import field as dataclass_field
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
+from .....models.released_names import with_released_names
+
 if TYPE_CHECKING:
     from .....framework.index.cluster import Cluster
     from .....framework.index.podinfo import PodInfo
@@ -45,7 +47,7 @@ class Reason:
         Names and numbers of the rule, as JSON values.
     permanent : bool
         Whether it excludes every node, including new ones, whatever other pods do.
-    translated : Reason or None
+    translated_rule : Reason or None
         For a rule of another system, such as Kueue, the rule of the pod or group into which it was
         translated.
     """
@@ -58,7 +60,7 @@ class Reason:
     facts: Mapping[str, Any] = dataclass_field(default_factory=dict)
     location: str = ""
     permanent: bool = False
-    translated: Reason | None = None
+    translated_rule: Reason | None = None
 
     def document(self) -> dict[str, Any]:
         """Return it as a JSON value."""
@@ -77,6 +79,7 @@ class Reason:
         return self.kind, self.object, self.field, self.text
 
 
+@with_released_names
 @dataclass(frozen=True, eq=False)
 class Subject:
     """The subject of a question: one pod, or the pending members of a group.
@@ -121,7 +124,7 @@ class Subject:
         """Keys of the pods."""
         return frozenset(info.key for info in self.infos)
 
-    def like(self, info: PodInfo) -> frozenset[str]:
+    def keys_of_class(self, info: PodInfo) -> frozenset[str]:
         """Return the keys of the subject's pods that are in the same class as `info`."""
         pod_class = self._class_of(info)
         members = (other for other in self.infos if other.cls == info.cls)

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from .....framework.definitions import names
 from .....framework.index.ports import ANY_ADDRESS
-from .....framework.index.shortfalls import amount, readable
+from .....framework.index.shortfalls import format_amount, format_rounded_amount
 from .....framework.plugins.node_resources_fit import resource_demand
 from .base import Reason, filters, on_specs
 
@@ -49,7 +49,9 @@ def _ports(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             field="spec.containers[].ports[].hostPort",
             text=f"hostPort {port.port}/{port.protocol}"
             + ("" if port.ip == ANY_ADDRESS else f" on {port.ip}"),
-            lift=on_specs(subject.like(info), partial(_without_port, (port.port, port.protocol, port.ip))),
+            lift=on_specs(
+                subject.keys_of_class(info), partial(_without_port, (port.port, port.protocol, port.ip))
+            ),
             facts={"port": port.port, "protocol": port.protocol, "hostIP": port.ip},
         )
 
@@ -89,9 +91,9 @@ def _requests(subject: Subject, info: PodInfo) -> Iterator[Reason]:
                 kind="request",
                 object=f"Pod {info.key}",
                 field=f"spec.containers[].resources.requests[{resource}]",
-                text=f"request of {readable(resource, requested)} {resource}",
-                lift=on_specs(subject.like(info), partial(_without_request, resource)),
-                facts={"resource": resource, "wanted": amount(resource, requested)},
+                text=f"request of {format_rounded_amount(resource, requested)} {resource}",
+                lift=on_specs(subject.keys_of_class(info), partial(_without_request, resource)),
+                facts={"resource": resource, "wanted": format_amount(resource, requested)},
             )
 
 

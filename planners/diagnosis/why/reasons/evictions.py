@@ -92,7 +92,7 @@ def _preemption_policies(subject: Subject) -> Iterator[Reason]:
                 object=f"Pod {info.key}",
                 field="spec.preemptionPolicy",
                 text="preemptionPolicy Never: it may evict no pod",
-                lift=on_specs(subject.like(info), lambda spec: {"preemption_policy": None}),
+                lift=on_specs(subject.keys_of_class(info), lambda spec: {"preemption_policy": None}),
             )
 
 
@@ -102,8 +102,8 @@ def _guards(subject: Subject) -> Iterator[Reason]:
     guarded: dict[int, list[PodInfo]] = {}
     for v in cluster.bound:
         info = cluster.pods[v]
-        if info.guard is not None and not info.terminating:
-            guarded.setdefault(info.guard, []).append(info)
+        if info.min_priority_to_violate_pdb is not None and not info.terminating:
+            guarded.setdefault(info.min_priority_to_violate_pdb, []).append(info)
     covered: set[int] = set()
     for guard, pods in sorted(guarded.items()):
         charged = {info.index: charged_budgets(cluster, info.index) for info in pods}

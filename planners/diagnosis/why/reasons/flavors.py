@@ -48,7 +48,7 @@ def _renamed(subject: Subject, reason: Reason, flavors: list[ResourceFlavor]) ->
         return reason
     names = listed([item.name for item in sources])
     return replace(
-        reason, object=f"ResourceFlavor {names}", field="spec.nodeLabels", text=text, translated=reason
+        reason, object=f"ResourceFlavor {names}", field="spec.nodeLabels", text=text, translated_rule=reason
     )
 
 

@@ -10,7 +10,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from .....framework.definitions import names
-from .....framework.index.shortfalls import condition
+from .....framework.index.shortfalls import format_condition
 from .....framework.index.taints import HARD_EFFECTS, tolerates
 from .....models.kubernetes.label_selectors import requirement
 from .....models.kubernetes.node import Taint
@@ -110,7 +110,7 @@ def _selectors(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             object=owner,
             field=f"spec.nodeSelector[{key}]",
             text=f"nodeSelector {key}={value}",
-            lift=on_specs(subject.like(info), partial(_without_label, key, value)),
+            lift=on_specs(subject.keys_of_class(info), partial(_without_label, key, value)),
             facts={"key": key, "value": value},
         )
     required = _required(spec)
@@ -124,7 +124,7 @@ def _selectors(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             object=owner,
             field=path,
             text=f"required node affinity {terms if terms.strip('()') else 'with no requirements'}",
-            lift=on_specs(subject.like(info), partial(_without_affinity, required)),
+            lift=on_specs(subject.keys_of_class(info), partial(_without_affinity, required)),
         )
         return
     [term] = required.node_selector_terms
@@ -137,7 +137,7 @@ def _selectors(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             object=owner,
             field=f"{path}.nodeSelectorTerms[0].{field_name}",
             text=f"required node affinity {_describe(item)}",
-            lift=on_specs(subject.like(info), partial(_without_requirement, item)),
+            lift=on_specs(subject.keys_of_class(info), partial(_without_requirement, item)),
             facts={
                 "key": item.key,
                 "operator": item.operator,
@@ -153,7 +153,7 @@ def _required(spec: PodSpec) -> NodeSelector | None:
 
 
 def _describe(item: NodeSelectorRequirement) -> str:
-    return condition(requirement(item.key, item.operator, tuple(item.values)))
+    return format_condition(requirement(item.key, item.operator, tuple(item.values)))
 
 
 def _term(term: NodeSelectorTerm) -> str:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from .....framework.definitions import names
 from .....framework.index.affinity import parse_term
-from .....framework.index.shortfalls import selected
+from .....framework.index.shortfalls import describe_selector
 from .....framework.rules.spread import constraints_of, hard_constraints
 from .....models.kubernetes.pod import TopologySpreadConstraint
 from .base import Reason, filters, listed, on_pods, on_specs
@@ -58,7 +58,9 @@ def _spread(subject: Subject, info: PodInfo) -> Iterator[Reason]:
                 object="KubeSchedulerConfiguration",
                 field="PodTopologySpreadArgs.defaultConstraints",
                 text="default constraints " + ", ".join(map(_describe, parsed)),
-                lift=on_specs(subject.like(info), lambda spec: {"topology_spread_constraints": (_SOFT,)}),
+                lift=on_specs(
+                    subject.keys_of_class(info), lambda spec: {"topology_spread_constraints": (_SOFT,)}
+                ),
             )
         return
     for constraint in parsed:
@@ -67,14 +69,14 @@ def _spread(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             object=f"Pod {info.key}",
             field=f"spec.topologySpreadConstraints[{constraint.index}]",
             text=f"topologySpreadConstraint {_describe(constraint)}",
-            lift=on_specs(subject.like(info), partial(_softened, constraints[constraint.index])),
+            lift=on_specs(subject.keys_of_class(info), partial(_softened, constraints[constraint.index])),
             facts={"constraint": constraint.index},
         )
 
 
 def _describe(constraint: SpreadConstraint) -> str:
     min_domains = f", minDomains {constraint.min_domains}" if constraint.min_domains > 1 else ""
-    pods = selected(constraint.selector)
+    pods = describe_selector(constraint.selector)
     return f"maxSkew {constraint.max_skew} over {constraint.topology_key}{min_domains}, pods {pods}"
 
 
@@ -107,7 +109,7 @@ def _own_terms(subject: Subject, info: PodInfo) -> Iterator[Reason]:
                 object=f"Pod {info.key}",
                 field=field,
                 text=f"required {field_name} {_describe_term(subject, info.pod, term)}",
-                lift=on_specs(subject.like(info), partial(_without_term, attribute, term)),
+                lift=on_specs(subject.keys_of_class(info), partial(_without_term, attribute, term)),
                 facts={"term": number},
             )
 
@@ -120,7 +122,7 @@ def _describe_term(subject: Subject, pod: Pod, term: PodAffinityTerm) -> str:
         scope = ""
     else:
         scope = f" in {listed(sorted(parsed.namespaces))}"
-    return f"over {term.topology_key}, pods {selected(parsed.selector)}{scope}"
+    return f"over {term.topology_key}, pods {describe_selector(parsed.selector)}{scope}"
 
 
 def _without_term(attribute: str, term: PodAffinityTerm, spec: PodSpec) -> dict[str, Any]:
@@ -143,7 +145,8 @@ def _terms_of_others(subject: Subject) -> Iterator[Reason]:
             continue
         for term, parsed in zip(rules.required, info.terms.required_anti_affinity, strict=True):
             if any(
-                parsed.accepts(other.namespace, other.labels, cluster.namespaces) for other in subject.infos
+                parsed.matches_incoming_pod(other.namespace, other.labels, cluster.namespaces)
+                for other in subject.infos
             ):
                 text = f"required podAntiAffinity {_describe_term(subject, info.pod, term)}"
                 pods_by_term.setdefault((info.namespace, text), (term, []))[1].append(info.pod)

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from .....framework.index.group_names import group_name
 from .....framework.rules.groups import TOO_FEW
-from .....framework.rules.hierarchy import QUORUM, groups_needed, hierarchy
+from .....framework.rules.hierarchy import NO_QUORUM_SUFFIX, groups_needed, hierarchy
 from .....instances.gangs.translation import HELD
 from .....models.kubernetes.scheduling import BasicPolicy, SchedulingConstraints, SchedulingPolicy
 from .base import Reason, on_specs
@@ -50,7 +50,7 @@ def _gates(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             field="spec.schedulingGates",
             text=f"scheduling gate {gate.name}"
             + (f": {hold_reason}" if hold_reason and gate == HELD else ""),
-            lift=on_specs(subject.like(info), partial(_without_gate, gate)),
+            lift=on_specs(subject.keys_of_class(info), partial(_without_gate, gate)),
             facts={"gate": gate.name},
         )
 
@@ -68,7 +68,7 @@ def _profile(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             object=f"Pod {info.key}",
             field="spec.schedulerName",
             text=f"schedulerName {info.scheduler}, which matches no scheduler profile",
-            lift=on_specs(subject.like(info), lambda spec: {"scheduler_name": first}),
+            lift=on_specs(subject.keys_of_class(info), lambda spec: {"scheduler_name": first}),
         )
 
 
@@ -92,13 +92,13 @@ def _group(subject: Subject, group: Group) -> Iterator[Reason]:
             lift=on_specs(members, _without_group),
         )
         return
-    # `waits` says why the group is not ready. Too few members are reported below, as its minCount.
-    if group.waits not in (None, TOO_FEW) and not _lacks_groups(subject, group):
+    # `waiting_reason` says why the group is not ready. Too few members are reported below, as its minCount.
+    if group.waiting_reason not in (None, TOO_FEW) and not _lacks_groups(subject, group):
         yield Reason(
             kind="podGroup",
             object=owner,
             field="(all of its members)",
-            text=f"the group {group.key}, which is not ready for scheduling: {group.waits}",
+            text=f"the group {group.key}, which is not ready for scheduling: {group.waiting_reason}",
             lift=on_specs(subject.keys, _without_group),
         )
     if group.min_count is not None:
@@ -125,7 +125,12 @@ def _lacks_groups(subject: Subject, group: Group) -> bool:
     """Whether a group only waits for enough sibling groups, which `_parents` reports as its own reason."""
     tree = hierarchy(subject.cluster)
     path = [] if tree is None or not group.parent else tree.path(group.key)
-    return tree is not None and bool(path) and tree.complete(path) and (group.waits or "").endswith(QUORUM)
+    return (
+        tree is not None
+        and bool(path)
+        and tree.complete(path)
+        and (group.waiting_reason or "").endswith(NO_QUORUM_SUFFIX)
+    )
 
 
 def _without_group(spec: PodSpec) -> dict[str, Any]:

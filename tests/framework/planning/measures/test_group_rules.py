@@ -4,7 +4,7 @@ import pytest
 from support.builders.core import composite, group, node, pod
 from support.runners.groups import GroupRound
 
-from kubestow.framework.planning.measures.group_rules import faults_of_groups, placements_of
+from kubestow.framework.planning.measures.group_rules import group_violation_messages, placements_of
 
 #   r1      r2      r3
 #   a b     c       d     lost: no rack
@@ -33,7 +33,7 @@ def errors_and_domains(objects, placed, victims=(), release="1.34"):
         (d.group.key, d.key, d.domain, d.scheduled)
         for d in placements_of(round_.cluster, assignment, evicted)
     ]
-    return list(faults_of_groups(round_.cluster, assignment, evicted)), domains
+    return list(group_violation_messages(round_.cluster, assignment, evicted)), domains
 
 
 GANG = group("g", gang=2)

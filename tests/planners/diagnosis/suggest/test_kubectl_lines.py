@@ -6,13 +6,17 @@ import pytest
 from support.control_plane.objects import bare_pod, node, workload
 
 import kubestow as ks
-from kubestow.models.inputs.changes import LIKE, AddNodes, ChangeSet, CordonNode, DeletePod
+from kubestow.models.inputs.changes import COPY_OF_NODE_PREFIX, AddNodes, ChangeSet, CordonNode, DeletePod
 from kubestow.planners.diagnosis.suggest.kubectl import kubectl_lines
 
 
 @pytest.mark.parametrize("name", ["--all", "a\ntouch hit", "a\rb", "$(touch hit)"])
 def test_an_invalid_name_appears_only_in_comments(name):
-    changes = (CordonNode(name, on=False), DeletePod(f"pod/shop/{name}"), AddNodes(LIKE + name))
+    changes = (
+        CordonNode(name, on=False),
+        DeletePod(f"pod/shop/{name}"),
+        AddNodes(COPY_OF_NODE_PREFIX + name),
+    )
     lines = "\n".join(kubectl_lines(None, ChangeSet(name="test", changes=changes))).splitlines()
     assert [line[0] for line in lines] == ["#", "#"]
 

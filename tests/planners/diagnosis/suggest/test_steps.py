@@ -8,14 +8,14 @@ import pytest
 import yaml
 from support.builders import ecosystem
 from support.builders.core import budget, cluster, group, node, pod
-from support.builders.devices import claim, device_class, gpu, request, slice_on, user
+from support.builders.devices import claim, device_class, gpu, pod_with_claims, request, slice_on
 
 from kubestow.instances.manifests import snapshot_of
 from kubestow.instances.what_if.apply import apply_changes
 from kubestow.instances.what_if.file import read_changes
 from kubestow.models.inputs.step_costs import DEFAULT_COSTS, StepCosts
-from kubestow.planners.comparison.what_if import settled
-from kubestow.planners.diagnosis.suggest.extensions import Extensions
+from kubestow.planners.comparison.what_if import with_daemons_and_budgets
+from kubestow.planners.diagnosis.suggest.extensions import IncrementalTrials
 from kubestow.planners.diagnosis.suggest.master import MasterProblem
 from kubestow.planners.diagnosis.suggest.question import question_of, subjects_of, suggest
 from kubestow.planners.diagnosis.suggest.step import Menu, Step
@@ -158,7 +158,7 @@ def test_idle_claim_is_deallocated_if_post_filter_is_disabled():
         slice_on("a", gpu("card")),
         claim("idle", request("r"), has=[("r", "a", "card")], at="a"),
         claim("mine", request("r")),
-        user("p", "mine"),
+        pod_with_claims("p", "mine"),
     ]
     snapshot = cluster(*objects, configuration={"profiles": [{"plugins": off}]})
     options = SuggestOptions(costs=costs_for("deallocate", "request"))
@@ -249,7 +249,7 @@ def test_applying_suggested_changes_places_pod(objects, name):
     for suggestion in answer.suggestions:
         document = yaml.safe_load(yaml.safe_dump(suggestion.changes))
         changed = apply_changes(snapshot, read_changes("changes.yaml", document))
-        plan = solve(settled(snapshot, changed)[0], OPTIONS)
+        plan = solve(with_daemons_and_budgets(snapshot, changed)[0], OPTIONS)
         assert not plan.placed().keys().isdisjoint(answer.pods)
 
 
@@ -371,7 +371,7 @@ def test_extension_keeps_the_best_plan_and_claims_no_proof():
     before = solve_round(snapshot, OPTIONS)
     [(subject, alike)] = subjects_of(before, ["p"])
     question = question_of(snapshot, before, subject, alike, SuggestOptions(), OPTIONS, apply_changes, 60.0)
-    question = replace(question, extensions=Extensions(question.trials, before, subject.keys))
+    question = replace(question, extensions=IncrementalTrials(question.trials, before, subject.keys))
     question.run(lambda *_: None)
     best = question.answer().suggestions[0]
     assert ([step.kind for step in best.steps], best.placed) == (["toleration"], {"default/p": "big"})

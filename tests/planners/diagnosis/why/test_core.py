@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 from support.builders.core import budget, cluster, composite, group, node, pod
-from support.builders.devices import claim, device_class, gpu, model, request, slice_on, user
+from support.builders.devices import claim, device_class, gpu, model, pod_with_claims, request, slice_on
 from support.builders.storage import WAIT, bound
 from support.builders.storage import claim as volume_claim
 from support.generators.why import OPTIONS, answer_errors, round_with_queried_group, round_with_queried_pod
@@ -192,7 +192,7 @@ CARDS = [BIG, device_class("gpu"), slice_on("big", gpu("g0", model="a"), gpu("g1
     ],
 )
 def test_core_names_device_claim_rules(objects, expected):
-    document = why(cluster(*CARDS, *objects, user("p", "c")), "p", OPTIONS)
+    document = why(cluster(*CARDS, *objects, pod_with_claims("p", "c")), "p", OPTIONS)
     assert (document["answer"], kinds(document)) == ("impossible", expected)
 
 
@@ -203,16 +203,16 @@ def test_exclusively_allocated_shareable_device_blocks_pod():
         device_class("gpu"),
         slice_on("big", gpu("g0", shared=True, capacity={"memory": "4"})),
         claim("held", has=[("r", "big", "g0")], at="big", users=["v"]),
-        user("v", "held").on("big"),
+        pod_with_claims("v", "held").on("big"),
         claim("c", request("r", capacity={"memory": "1"})),
-        user("p", "c"),
+        pod_with_claims("p", "c"),
     ]
     assert kinds(why(cluster(*objects), "p", OPTIONS)) == ["deviceRequest"]
 
 
 def test_core_names_device_taint():
     tainted_slice = slice_on("big", gpu("g0", taints=[("broken", "NoSchedule")]))
-    objects = [BIG, device_class("gpu"), tainted_slice, claim("c", request("r")), user("p", "c")]
+    objects = [BIG, device_class("gpu"), tainted_slice, claim("c", request("r")), pod_with_claims("p", "c")]
     document = why(cluster(*objects, gates="DRADeviceTaints=true"), "p", OPTIONS)
     assert kinds(document) == ["deviceRequest", "deviceTaint"]
 
@@ -308,7 +308,7 @@ def test_pod_is_placeable_after_preemption_by_another_pod():
         pod("low").req(cpu="1").priority(1),
     ]
     answer = placeable(replace(cluster(*objects), asked=("default/low",)), OPTIONS)
-    assert (answer.verdict, answer.alone) == (Verdict.YES, False)
+    assert (answer.verdict, answer.ignores_other_pending) == (Verdict.YES, False)
 
 
 @pytest.mark.parametrize(

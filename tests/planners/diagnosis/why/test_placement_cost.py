@@ -9,7 +9,7 @@ from support.generators.why import OPTIONS
 from kubestow.models.eviction_limits import EvictionLimits, PodSelector
 from kubestow.models.plan import Tier
 from kubestow.planners.check.documents import check_document
-from kubestow.planners.diagnosis.why.price import difference
+from kubestow.planners.diagnosis.why.price import placement_cost_at_tier
 from kubestow.planners.diagnosis.why.question import why
 
 P = pod("p").req(cpu="2").priority(10)
@@ -77,5 +77,5 @@ def tier(value, bound, sense="max"):
     ],
 )
 def test_cost_is_proven_or_certain_according_to_bounds(above, pair, proven, certain):
-    cost = difference([(tier(*above), tier(*above)), pair], 1)
+    cost = placement_cost_at_tier([(tier(*above), tier(*above)), pair], 1)
     assert (cost["proven"], cost["certain"]) == (proven, certain)

@@ -8,7 +8,7 @@ from support.builders.storage import claim as volume_claim
 
 from kubestow.framework.build import build_cluster
 from kubestow.planners.diagnosis.why.pod_dependencies import enabling_pods
-from kubestow.planners.diagnosis.why.witness import direct_plans, plans_after_another_pod
+from kubestow.planners.diagnosis.why.witness import heuristic_plans, plans_after_another_pod
 from kubestow.solver.plans.replay import inadmissible, replay_moves
 
 P = pod("p").req(cpu="2").priority(10)
@@ -93,7 +93,9 @@ def test_direct_plan_places_pod_without_search(objects, placed, evicted):
     indexed = build_cluster(cluster(*objects))
     p = indexed.pod_index["default/p"]
     others = [i for i in indexed.pending if i != p]
-    plan = next(chain(direct_plans(indexed, [p]), plans_after_another_pod(indexed, p, others, frozenset())))
+    plan = next(
+        chain(heuristic_plans(indexed, [p]), plans_after_another_pod(indexed, p, others, frozenset()))
+    )
     assert {indexed.pods[i].pod.name for i in plan.placed} == placed
     assert {indexed.pods[v].pod.name for v in plan.victims} == evicted
     assert not replay_moves(indexed, plan.moves, plan.allocations).error
@@ -104,6 +106,6 @@ def test_gang_goes_to_domain_with_capacity():
     nodes = [node("a", cpu="2").label(rack="r1"), node("b", cpu="4").label(rack="r2")]
     running = pod("v").req(cpu="3").on("b").priority(1)
     indexed = build_cluster(cluster(*nodes, running, group("g", "rack", gang=2), P.member("g").times(2)))
-    plan = next(direct_plans(indexed, indexed.pending))
+    plan = next(heuristic_plans(indexed, indexed.pending))
     assert {indexed.node_names[n] for n in plan.placed.values()} == {"b"}
     assert [indexed.pods[v].pod.name for v in plan.victims] == ["v"]

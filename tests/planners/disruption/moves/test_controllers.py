@@ -15,7 +15,7 @@ from kubestow.instances.anonymous.snapshot import Anonymiser, anonymous
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.kubernetes.annotations import NON_PREEMPTIBLE
 from kubestow.models.moves import MoveStep
-from kubestow.planners.check.move_answers import moving_of
+from kubestow.planners.check.move_answers import move_cluster_for_steps
 from kubestow.planners.disruption.moves.replay import replay
 from kubestow.planners.disruption.rebalance import round as move_rounds
 from kubestow.reports.changes.drain import drain_report
@@ -156,7 +156,7 @@ def test_the_replay_refuses_a_partial_restart():
         MoveStep(bind="shop/chat-0-0-moved", node="n3"),
     ]
     with pytest.raises(ReplayFailure, match="whose group restarts"):
-        replay(moving_of(snapshot, steps, drain=True), steps)
+        replay(move_cluster_for_steps(snapshot, steps, drain=True), steps)
 
 
 def test_a_rebalance_restarts_no_group():
@@ -255,7 +255,7 @@ def test_the_replay_refuses_a_migration_that_waits():
     waiting = drain(*virtual_machine(live=False), cores="21", rolling=1).steps
     snapshot = cluster(node("n1", cpu="2"), node("n2", cpu="1"), *virtual_machine())
     with pytest.raises(ReplayFailure, match="during a migration"):
-        replay(moving_of(snapshot, waiting, drain=True), waiting)
+        replay(move_cluster_for_steps(snapshot, waiting, drain=True), waiting)
 
 
 @pytest.mark.parametrize("operated", [postgres("n1", "n2"), virtual_machine()])

@@ -5,8 +5,8 @@ from functools import partial
 
 import pytest
 from support.builders.core import budget, cluster, node, pod
-from support.builders.devices import claim, device_class, gpu, slice_on, template, user
-from support.builders.movable_pods import moving_of, steps
+from support.builders.devices import claim, device_class, gpu, pod_with_claims, slice_on, template
+from support.builders.movable_pods import move_cluster_of, parse_steps
 from support.builders.storage import claim as volume_claim
 from support.builders.storage import volume
 
@@ -272,7 +272,7 @@ def test_devices_are_reallocated_on_target(where, verdict):
     objects = (node("a"), node("b"), device_class(), template("t"), pod_claim, slice_on("a", gpu("g")))
     target_slice = slice_on(where, gpu("g"))
     answer = drain(
-        cluster(*objects, target_slice, user("p", made=[("e", "p-gpu")]).owned().on("a")),
+        cluster(*objects, target_slice, pod_with_claims("p", made=[("e", "p-gpu")]).owned().on("a")),
         ["a"],
         DrainOptions(),
         SEARCH,
@@ -339,7 +339,7 @@ def test_only_pods_of_the_drain_are_numbered_as_moving():
         cluster(node("a"), node("b"), V, W.on("b")), ["a"], DrainOptions(moves=MoveOptions()), ignore_progress
     )
     assert [task.moving.cluster.pods[i].pod.name for i in task.pods] == ["v"]
-    assert len(moving_of(node("a"), node("b"), V, W.on("b")).replacement) == 2
+    assert len(move_cluster_of(node("a"), node("b"), V, W.on("b")).replacement_by_pod) == 2
 
 
 def test_drain_that_needs_an_evicted_pod_still_terminating_is_not_impossible():
@@ -349,8 +349,8 @@ def test_drain_that_needs_an_evicted_pod_still_terminating_is_not_impossible():
     follower = follower.affinity("zone", {"role": "leader"}).spread("zone", select={"app": "x"})
     snapshot = cluster(node("a", zone="1"), node("b", zone="1"), node("c", zone="2"), leader, follower)
     task = task_of(snapshot, ["a"], DrainOptions(), ignore_progress)
-    order = steps("cordon a, mark leader, mark follower, leave follower, bind follower' b")
-    order += steps("leave leader, bind leader' c")
+    order = parse_steps("cordon a, mark leader, mark follower, leave follower, bind follower' b")
+    order += parse_steps("leave leader, bind leader' c")
     check_drained(task, changes_of(task.moving, order), ignore_progress)
     assert drain(snapshot, ["a"], DrainOptions(), SEARCH).verdict != "impossible"
 

@@ -2,8 +2,8 @@
 
 import pytest
 from support.builders.core import budget, group, node, pod
-from support.builders.devices import claim, device_class, gpu, slice_on, template, user
-from support.builders.movable_pods import moving_of, steps
+from support.builders.devices import claim, device_class, gpu, pod_with_claims, slice_on, template
+from support.builders.movable_pods import move_cluster_of, parse_steps
 
 from kubestow.models.moves import MoveStep
 from kubestow.planners.disruption.moves.replay import replay
@@ -67,13 +67,13 @@ BAD = {
 
 @pytest.mark.parametrize("text", GOOD.values(), ids=GOOD)
 def test_valid_moves_replay(text):
-    replay(moving_of(*ROUND), steps(text))
+    replay(move_cluster_of(*ROUND), parse_steps(text))
 
 
 @pytest.mark.parametrize("text, error", BAD.values(), ids=BAD)
 def test_invalid_moves_fail_replay(text, error):
     with pytest.raises(ReplayFailure) as caught:
-        replay(moving_of(*ROUND), steps(text))
+        replay(move_cluster_of(*ROUND), parse_steps(text))
     assert f"the moves fail their replay: {error}" in str(caught.value)
 
 
@@ -88,12 +88,12 @@ def test_invalid_moves_fail_replay(text, error):
 )
 def test_step_needs_exactly_one_action(step):
     with pytest.raises(ReplayFailure, match="step 0 must specify exactly one action"):
-        replay(moving_of(*ROUND), [step])
+        replay(move_cluster_of(*ROUND), [step])
 
 
 def test_replay_returns_final_placement():
-    moving = moving_of(*ROUND)
-    end = replay(moving, steps("mark v, leave v, bind v' b"))
+    moving = move_cluster_of(*ROUND)
+    end = replay(moving, parse_steps("mark v, leave v, bind v' b"))
     index = moving.cluster.pod_index
     assert end.node_of[index["default/v"]] == -1
     assert end.node_of[index["default/v-moved"]] == moving.cluster.node_index["b"]
@@ -101,16 +101,16 @@ def test_replay_returns_final_placement():
 
 def test_terminating_pod_leaves_unmarked_and_is_not_replaced():
     full = (node("a"), node("b"), V.req(cpu="3"), pod("t").req(cpu="3").on("b").terminating())
-    replay(moving_of(*full), steps("leave t, mark v, leave v, bind v' b"))
+    replay(move_cluster_of(*full), parse_steps("leave t, mark v, leave v, bind v' b"))
     with pytest.raises(ReplayFailure, match="Insufficient cpu"):
-        replay(moving_of(*full), steps("mark v, leave v, bind v' b"))
+        replay(move_cluster_of(*full), parse_steps("mark v, leave v, bind v' b"))
     with pytest.raises(ReplayFailure, match="step 1 removes default/t before it is marked"):
-        replay(moving_of(*full), steps("leave t, leave t"))
+        replay(move_cluster_of(*full), parse_steps("leave t, leave t"))
 
 
 def test_initially_cordoned_node_rejects_binding():
     with pytest.raises(ReplayFailure, match="to b, which is not accepting pods"):
-        replay(moving_of(*ROUND), steps("mark v, leave v, bind v' b"), closed=["b"])
+        replay(move_cluster_of(*ROUND), parse_steps("mark v, leave v, bind v' b"), closed=["b"])
 
 
 def test_always_allow_evicts_unhealthy_pod_despite_pdb():
@@ -118,7 +118,9 @@ def test_always_allow_evicts_unhealthy_pod_despite_pdb():
         web = budget("web", allowed=0, app="web").build()
         web = web.model_copy(update={"spec": web.spec.model_copy(update=spec)})
         broken = V.condition("Ready", "False")
-        return replay(moving_of(node("a"), node("b"), broken, web), steps("mark v, leave v, bind v' b"))
+        return replay(
+            move_cluster_of(node("a"), node("b"), broken, web), parse_steps("mark v, leave v, bind v' b")
+        )
 
     with pytest.raises(ReplayFailure, match="has none left"):
         checked()
@@ -128,20 +130,20 @@ def test_always_allow_evicts_unhealthy_pod_despite_pdb():
 def test_a_member_stays_in_the_rack_of_its_group():
     racks = (node("a").label(rack="1"), node("b").label(rack="1"), node("c").label(rack="2"))
     members = (V.member("g"), W.member("g"))
-    moving = moving_of(*racks, group("g", "rack", gang=2), *members)
-    replay(moving, steps("mark v, leave v, bind v' b"))
+    moving = move_cluster_of(*racks, group("g", "rack", gang=2), *members)
+    replay(moving, parse_steps("mark v, leave v, bind v' b"))
     with pytest.raises(ReplayFailure, match="to c, where its pod group's constraints reject it"):
-        replay(moving, steps("mark v, leave v, bind v' c"))
+        replay(moving, parse_steps("mark v, leave v, bind v' c"))
 
 
 def test_moved_pod_gets_devices_on_target():
     pod_claim = claim("p-gpu", owner="p", has=[("r", "a", "g")], at="a", users=["p"])
-    moving = moving_of(
+    moving = move_cluster_of(
         *(node("a"), node("b"), node("c"), device_class(), template("t"), pod_claim),
         *(slice_on("a", gpu("g")), slice_on("b", gpu("g"))),
-        user("p", made=[("e", "p-gpu")]).owned().on("a"),
+        pod_with_claims("p", made=[("e", "p-gpu")]).owned().on("a"),
     )
-    end = replay(moving, steps("mark p, leave p, bind p' b"))
+    end = replay(moving, parse_steps("mark p, leave p, bind p' b"))
     assert set(end.claims.allocations) == {"default/p-moved-e"}
     with pytest.raises(ReplayFailure, match="to c: DynamicResources"):
-        replay(moving, steps("mark p, leave p, bind p' c"))
+        replay(moving, parse_steps("mark p, leave p, bind p' c"))

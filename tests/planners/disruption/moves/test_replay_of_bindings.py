@@ -2,7 +2,7 @@
 
 import pytest
 from support.builders.core import group, node, pod
-from support.builders.movable_pods import moving_of, steps
+from support.builders.movable_pods import move_cluster_of, parse_steps
 
 from kubestow.planners.disruption.moves.replay import replay
 from kubestow.solver.plans.replay import ReplayFailure
@@ -27,7 +27,7 @@ ROUND = (
     ],
 )
 def test_pending_pods_are_bound_with_admit(text):
-    replay(moving_of(*ROUND), steps(text), admit=True)
+    replay(move_cluster_of(*ROUND), parse_steps(text), admit=True)
 
 
 @pytest.mark.parametrize(
@@ -47,5 +47,5 @@ def test_pending_pods_are_bound_with_admit(text):
 )
 def test_invalid_binding_fails_replay(text, admit, error):
     with pytest.raises(ReplayFailure) as caught:
-        replay(moving_of(*ROUND), steps(text), admit=admit)
+        replay(move_cluster_of(*ROUND), parse_steps(text), admit=admit)
     assert error in str(caught.value)

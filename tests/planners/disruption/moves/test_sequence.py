@@ -2,11 +2,11 @@
 
 import pytest
 from support.builders.core import budget, node, pod
-from support.builders.movable_pods import moving_of, targets
+from support.builders.movable_pods import move_cluster_of, targets
 from support.runners.moves import format_moves
 
 from kubestow.framework.state.state import State
-from kubestow.planners.disruption.moves.replay import follow
+from kubestow.planners.disruption.moves.replay import replay_changes
 from kubestow.planners.disruption.moves.sequence import sequence
 
 V = pod("v").label(app="web").owned().req(cpu="2").on("a")
@@ -20,7 +20,7 @@ Y = X.named("y").on("b")
 def find_order(moving, effort=2_000, **target_nodes):
     ordering = sequence(moving, State.initial(moving.cluster), targets(moving, **target_nodes), effort=effort)
     if ordering.changes is not None:
-        run = follow(moving, ordering.changes)
+        run = replay_changes(moving, ordering.changes)
         assert not run.fault
         assert (run.end.node_of == ordering.state.node_of).all()
     return ordering
@@ -47,14 +47,14 @@ def format_order(moving, ordering):
     ],
 )
 def test_batch_size_follows_pdb(allowed, order):
-    moving = moving_of(node("a"), node("b"), V, W, budget("web", allowed=allowed, app="web"))
+    moving = move_cluster_of(node("a"), node("b"), V, W, budget("web", allowed=allowed, app="web"))
     ordering = find_order(moving, v="b", w="b")
     assert format_order(moving, ordering) == order
     assert ordering.proven == (order is None)
 
 
 def test_pod_that_frees_target_moves_first():
-    moving = moving_of(*ZONES, X, Y, budget("db", allowed=1, app="db"))
+    moving = move_cluster_of(*ZONES, X, Y, budget("db", allowed=1, app="db"))
     ordering = find_order(moving, x="b", y="c")
     assert (
         format_order(moving, ordering) == "mark y, leave y, bind y-moved c, mark x, leave x, bind x-moved b"
@@ -62,7 +62,7 @@ def test_pod_that_frees_target_moves_first():
 
 
 def test_swapping_pods_leave_together():
-    moving = moving_of(*ZONES, X, Y, budget("db", allowed=2, app="db"))
+    moving = move_cluster_of(*ZONES, X, Y, budget("db", allowed=2, app="db"))
     ordering = find_order(moving, x="b", y="a")
     assert (
         format_order(moving, ordering) == "mark x, leave x, mark y, leave y, bind x-moved b, bind y-moved a"
@@ -70,13 +70,13 @@ def test_swapping_pods_leave_together():
 
 
 def test_swap_is_impossible_one_pod_at_a_time():
-    moving = moving_of(*ZONES, X, Y, budget("db", allowed=1, app="db"))
+    moving = move_cluster_of(*ZONES, X, Y, budget("db", allowed=1, app="db"))
     assert find_order(moving, x="b", y="a").changes is None
     assert find_order(moving, x="b", y="a").proven
 
 
 def test_search_at_effort_limit_proves_nothing():
-    moving = moving_of(*ZONES, X, Y, budget("db", allowed=1, app="db"))
+    moving = move_cluster_of(*ZONES, X, Y, budget("db", allowed=1, app="db"))
     ordering = find_order(moving, x="b", y="a", effort=1)
     assert ordering.changes is None
     assert not ordering.proven
@@ -86,7 +86,7 @@ def test_pod_moves_before_its_affinity_target_leaves():
     """A pod with affinity to another pod moves before that pod leaves the zone."""
     affinity_target = pod("f").label(app="friend").owned().on("a")
     dependent = pod("g").owned().affinity("zone", {"app": "friend"}).req(cpu="1").on("c")
-    moving = moving_of(
+    moving = move_cluster_of(
         node("a", zone="1"), node("b", zone="1"), node("c", zone="1"), node("d"), affinity_target, dependent
     )
     ordering = find_order(moving, f="d", g="b")

@@ -10,7 +10,7 @@ from support.sweeps import few_or_all
 
 from kubestow.encoders.build import build_problem
 from kubestow.planners.disruption.rebalance.api import rebalance
-from kubestow.planners.disruption.rebalance.front import front
+from kubestow.planners.disruption.rebalance.front import search_frontier
 from kubestow.planners.disruption.rebalance.priced_moves import PricedMoves
 from kubestow.planners.disruption.rebalance.relaxation import MoveRelaxation
 from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
@@ -29,7 +29,7 @@ ROUNDS = [
 
 def random_case(seed, goal):
     """Return a round and a request; every third seed limits moves, every second counts memory."""
-    request = MoveRequest(goal=goal, most=None if seed % 3 else 1, memory=seed % 2 == 0)
+    request = MoveRequest(goal=goal, max_moves=None if seed % 3 else 1, memory=seed % 2 == 0)
     return moves_round(seed, waiting=goal == "admit"), request
 
 
@@ -39,8 +39,8 @@ def costs(tiers):
 
 def optimal_costs(snapshot, request, max_moves=None):
     round_ = move_round(snapshot, request)
-    max_moves = request.most if max_moves is None else max_moves
-    successors = round_.mobility.successors
+    max_moves = request.max_moves if max_moves is None else max_moves
+    successors = round_.mobility.replacement_by_pod
     return best_moves(round_.cluster, successors, request.goal, most=max_moves, memory=request.memory).costs
 
 
@@ -86,7 +86,7 @@ def test_the_front_of_a_large_round_is_bounded(goal, seed):
     search = MoveSearch(problem, OPTIONS)
     search.run()
     search.state.decisions = search.state.params.small_model + 1
-    points = front(problem, search, [search.state.incumbent.best], OPTIONS, Deadline.after(60))
+    points = search_frontier(problem, search, [search.state.incumbent.best], OPTIONS, Deadline.after(60))
     for point in points:
         first, best = point.tiers[0], optimal_costs(snapshot, request, point.max_moves)[0]
         bound = -first.bound if first.sense == "max" else first.bound
@@ -159,7 +159,7 @@ def test_the_node_relaxation_and_its_dives_respect_the_exhaustive_optimum(goal, 
     for _ in range(2):  # from no moves, and from the optimum; the incumbent raises if a bound is crossed
         for tier in range(len(best)):
             for method in priced.methods():
-                state.update()
+                state.refresh_costs()
                 if method.applies(tier):
                     method.run(tier, Deadline.after(0.05))
         state.offer(exact.state.incumbent.best)

@@ -147,7 +147,7 @@ def test_admission_moves_pods_of_other_nodes_to_make_way():
 
 def test_admission_stays_within_the_move_limit():
     snapshot = loaded("11", "11", "11", pending=[pod(f"large{k}").req(cpu="10") for k in range(2)])
-    state = run_local_search(snapshot, MoveRequest(goal="admit", most=3), 0.1)
+    state = run_local_search(snapshot, MoveRequest(goal="admit", max_moves=3), 0.1)
     assert (state.value("scheduled[priority=0]"), state.value("moves")) == (1, 2)
 
 
@@ -160,7 +160,9 @@ def test_pods_swap_nodes_if_neither_can_move_first():
 @pytest.mark.parametrize("seed", range(few_or_all(20, 600)))
 def test_admission_plans_replay_and_respect_the_limit(seed):
     max_moves = 99 if seed % 3 else 1
-    state = run_local_search(moves_round(seed, waiting=True), MoveRequest(goal="admit", most=max_moves), 0.1)
+    state = run_local_search(
+        moves_round(seed, waiting=True), MoveRequest(goal="admit", max_moves=max_moves), 0.1
+    )
     assert not replay_error(state.problem, state.incumbent.best.moves)
     assert state.value("moves") <= max_moves
 
@@ -168,6 +170,6 @@ def test_admission_plans_replay_and_respect_the_limit(seed):
 @pytest.mark.parametrize("seed", range(few_or_all(20, 600)))
 def test_plans_replay_and_respect_the_limit_and_the_bound(seed):
     max_moves, waiting = 99 if seed % 3 else 1, seed % 2 == 0
-    free, moves, bound = search(moves_round(seed, waiting=waiting), most=max_moves, waiting=waiting)
+    free, moves, bound = search(moves_round(seed, waiting=waiting), max_moves=max_moves, waiting=waiting)
     assert free <= bound
     assert moves <= max_moves

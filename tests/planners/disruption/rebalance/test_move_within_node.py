@@ -1,7 +1,16 @@
 """A replacement may return to its node with another device."""
 
 from support.builders.core import cluster, node
-from support.builders.devices import claim, device_class, gpu, model, request, slice_on, template, user
+from support.builders.devices import (
+    claim,
+    device_class,
+    gpu,
+    model,
+    pod_with_claims,
+    request,
+    slice_on,
+    template,
+)
 
 from kubestow.planners.disruption.rebalance import api
 from kubestow.planners.disruption.rebalance.round import MoveRequest
@@ -15,9 +24,9 @@ def test_a_pod_gives_up_the_only_device_that_a_pending_pod_can_use():
         device_class(),
         template("t"),
         claim("held", has=[("r", "n", "new")], at="n", users=["any"], owner="any"),
-        user("any", made=[("e", "held")]).owned().on("n"),
+        pod_with_claims("any", made=[("e", "held")]).owned().on("n"),
         claim("wanted", request("r", model("h100"))),
-        user("picky", "wanted"),
+        pod_with_claims("picky", "wanted"),
     )
     best = api.rebalance(snapshot, MoveRequest(goal="admit"), SolveOptions(time_limit=60, workers=1)).optimal
     assert [(move.source, move.target) for move in best.moves] == [("n", "n")]

@@ -2,7 +2,7 @@
 
 import pytest
 from support.builders.core import budget, cluster, group, node, pod
-from support.builders.movable_pods import steps
+from support.builders.movable_pods import parse_steps
 from support.generators.devices import tiny_devices
 
 from kubestow.encoders.build import build_problem
@@ -12,7 +12,7 @@ from kubestow.models.moves import MoveOptions
 from kubestow.planners.disruption.moves.replay import changes_of
 from kubestow.planners.disruption.rebalance import front
 from kubestow.planners.disruption.rebalance.api import rebalance
-from kubestow.planners.disruption.rebalance.decoding import outcome_of, replays
+from kubestow.planners.disruption.rebalance.decoding import outcome_of, passes_replay
 from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
 from kubestow.solver.options import SolveOptions
 
@@ -24,7 +24,9 @@ NODES = (node("a", cpu="4"), node("b", cpu="4"), node("c", cpu="4"))
 def run_rebalance(
     *objects, goal="admit", most=None, memory=False, price="", frontier=False, seconds=60, **options
 ):
-    request = MoveRequest(goal=goal, most=most, memory=memory, price=price, options=MoveOptions(**options))
+    request = MoveRequest(
+        goal=goal, max_moves=most, memory=memory, price=price, options=MoveOptions(**options)
+    )
     search = SolveOptions(time_limit=seconds, workers=1)
     return rebalance(cluster(*objects), request, search, frontier=frontier)
 
@@ -278,7 +280,7 @@ def test_interrupt_in_the_front_keeps_the_optimum_and_is_reported(monkeypatch, r
 def test_prefix_of_a_plan_leaves_no_pod_terminating():
     round_ = move_round(cluster(*HALF), MoveRequest(goal="pack"))
     problem = build_problem(round_.cluster, mobility=round_.mobility)
-    order = steps("mark web, mark api, leave api, bind api' c, leave web, bind web' c")
+    order = parse_steps("mark web, mark api, leave api, bind api' c, leave web, bind web' c")
     plan, _ = outcome_of(problem, changes_of(round_.moving, order))
-    assert replays(problem, plan.moves)
+    assert passes_replay(problem, plan.moves)
     assert [len(front.longest_prefix(problem, plan, moves)) for moves in (1, 2)] == [0, 6]

@@ -10,7 +10,7 @@ from support.sweeps import few_or_all
 from kubestow.encoders.build import build_problem
 from kubestow.framework.state.moves import Bind
 from kubestow.planners.disruption.rebalance.api import rebalance
-from kubestow.planners.disruption.rebalance.decoding import replays
+from kubestow.planners.disruption.rebalance.decoding import passes_replay
 from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
 from kubestow.planners.disruption.rebalance.skew_repair import Descent, SkewBounds
 from kubestow.solver.deadline import NEVER
@@ -37,7 +37,7 @@ ZONES = [node(zone, zone=zone, cpu="8") for zone in "abc"]
 
 @pytest.mark.parametrize("max_moves, expected", [(None, (4, 0, 2)), (1, (4, 1, 1))])
 def test_replicas_return_to_a_zone_after_its_outage(max_moves, expected):
-    assert repaired(*ZONES, *replicas("web", "aaabbb", "zone"), most=max_moves) == expected
+    assert repaired(*ZONES, *replicas("web", "aaabbb", "zone"), max_moves=max_moves) == expected
 
 
 def test_another_pod_makes_way_in_a_full_zone():
@@ -63,10 +63,10 @@ def test_descent_moves_a_pod_after_the_pod_that_its_affinity_needs(key, blocker,
     web = [each.affinity(key, {"app": "cache"}) for each in replicas("web", "aa", "zone")]
     guard = pod("guard").anti("hostname", {"app": blocker}).on("b")
     snapshot = cluster(*ZONES[:2], *web, *replicas("cache", "aa"), guard)
-    round_ = move_round(snapshot, MoveRequest(goal="skew", most=max_moves))
+    round_ = move_round(snapshot, MoveRequest(goal="skew", max_moves=max_moves))
     problem = build_problem(round_.cluster, mobility=round_.mobility)
     moves = Descent(problem).run(NEVER)
-    assert replays(problem, moves)
+    assert passes_replay(problem, moves)
     bound = [round_.cluster.pods[step.pod] for step in moves if isinstance(step, Bind)]
     assert [info.labels["app"] for info in bound] == expected
 
@@ -93,10 +93,15 @@ def test_plan_and_bounds_agree_with_the_exhaustive_search(seed):
         pods += replicas(app, node_names, *keys, min_domains=random.choice([None, None, 3]))
     if random.random() < 0.4:
         pods.append(pod("bare").label(app="x").on(f"n{random.randrange(3)}"))
-    snapshot, request = cluster(*nodes, *pods), MoveRequest(goal="skew", most=random.choice([None, None, 1]))
+    snapshot, request = (
+        cluster(*nodes, *pods),
+        MoveRequest(goal="skew", max_moves=random.choice([None, None, 1])),
+    )
     round_ = move_round(snapshot, request)
-    skew, moves = best_moves(round_.cluster, round_.mobility.successors, "skew", most=request.most).costs
-    assert repaired(*nodes, *pods, most=request.most)[1:] == (skew, moves)
+    skew, moves = best_moves(
+        round_.cluster, round_.mobility.replacement_by_pod, "skew", most=request.max_moves
+    ).costs
+    assert repaired(*nodes, *pods, max_moves=request.max_moves)[1:] == (skew, moves)
     bounds = SkewBounds(build_problem(round_.cluster, mobility=round_.mobility))
     assert bounds.min_skew <= skew
     assert bounds.min_moves(skew) <= moves

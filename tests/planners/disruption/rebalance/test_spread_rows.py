@@ -44,7 +44,9 @@ def test_model_alone_gives_the_exhaustive_optimum(counts, max_skew, free_nodes):
     search = replicas(counts, max_skew)
     problem = search.state.problem
     assert model_optimum(search) == free_nodes
-    assert best_moves(problem.cluster, problem.mobility.successors, "free-nodes").costs[0] == -free_nodes
+    assert (
+        best_moves(problem.cluster, problem.mobility.replacement_by_pod, "free-nodes").costs[0] == -free_nodes
+    )
 
 
 @pytest.mark.parametrize("seed", seeds(30, 1500))
@@ -54,7 +56,7 @@ def test_model_accepts_random_valid_plans(seed):
     plain = pod("plain").label(app="x").owned() if seed % 5 == 0 else None
     state = replicas(counts, random.randint(1, 3), random.choice(["hostname", "zone"]), other=plain).state
     problem, end, moves = state.problem, state.problem.state.copy(), []
-    pods, everywhere = list(problem.mobility.successors), np.ones(len(counts), dtype=np.bool_)
+    pods, everywhere = list(problem.mobility.replacement_by_pod), np.ones(len(counts), dtype=np.bool_)
     random.shuffle(pods)
 
     def fullest(current, _, nodes):
