@@ -78,11 +78,15 @@ def _resources(cluster: Cluster, state: State) -> Iterator[Dimension]:
     amounts = cluster.usage.copy()
     slots = np.ones(len(cluster.pods), dtype=np.int64)
     for i in cluster.pending:
-        demand = resource_demand(cluster, i)  # None if the pod's profile does not check resources
-        amounts[i] = np.minimum(amounts[i], demand or 0)
-        if demand is None:
+        demand = resource_demand(cluster, i)
+        if demand is None:  # the pod's profile checks neither resources nor pod slots
+            amounts[i] = 0
             slots[i] = 0
-        # An extended resource is not counted if devices serve it on some nodes.
+        else:
+            # The filter checks a pod's demand, but later pods see its usage. The smaller is safe for both.
+            amounts[i] = np.minimum(amounts[i], demand)
+        # A node that lacks an extended resource in its allocatable may provide it through DRA devices. If
+        # there is such a node, the pod may not need any of the allocatable amount.
         for name in device_backed_resources(cluster, i):
             if not nodes_with_allocatable(cluster, name).all():
                 amounts[i, cluster.resource_index[name]] = 0
@@ -113,12 +117,11 @@ def _volumes(cluster: Cluster, state: State) -> Iterator[Dimension]:
     for driver, limits in sorted(attachments.limits.items()):
         amount = _zeros(len(cluster.pods))
         for i in _filtered(cluster, names.NODE_VOLUME_LIMITS):
-            exclusive = attachments.exclusive_and_shared(i).exclusive
-            amount[i] = sum(
-                n
-                for name, plugin, n in exclusive
-                if name == driver and attachments.nodes_that_count(plugin).all()
-            )
+            # Only a volume that no other pod uses is sure to need a new attachment. One of an in-tree plugin
+            # counts toward the driver's limit only on some nodes, and is ignored unless that is all of them.
+            for volume_driver, in_tree_plugin, n_volumes in attachments.exclusive_and_shared(i).exclusive:
+                if volume_driver == driver and attachments.nodes_that_count(in_tree_plugin).all():
+                    amount[i] += n_volumes
         free = np.where(limits == UNLIMITED, amount.sum(), limits - state.volumes.counts[driver])
         if (free < amount.sum()).any():
             for i in cluster.bound:
@@ -207,8 +210,9 @@ def _exclusive(cluster: Cluster, claims: ClaimState, devices: list[tuple[int, De
     }
     free, amount = _zeros(cluster.n_nodes), _zeros(len(cluster.pods))
     for node, device in devices:
-        if (node, device.id) in holders and claims.in_use(device.identity):
-            amount[holders[node, device.id]] += 1
+        holder = holders.get((node, device.id))
+        if holder is not None and claims.in_use(device.identity):  # `identity` is the `id` as an integer
+            amount[holder] += 1
         else:
             free[node] += 1
     return free, amount

@@ -47,13 +47,16 @@ class Program:
         self.rows: dict[str, Row] = {}
         self.costs: dict[str, Counter[int]] = defaultdict(Counter)
 
-    def add_variables(self, name: str, limit: int, uppers: Iterable[int]) -> list[int]:
-        """Add variables that add up to at most `limit`."""
+    def add_variables(self, name: str, *, max_total: int, uppers: Iterable[int]) -> list[int]:
+        """Add a block with a variable for each limit in `uppers`, whose sum is at most `max_total`.
+
+        A certificate may branch on that sum as `name`, and on the block's k-th variable as `name#k`.
+        """
         first = len(self.upper)
-        self.upper += [min(limit, upper) for upper in uppers]
+        self.upper += [min(max_total, upper) for upper in uppers]
         variables = list(range(first, len(self.upper)))
         self.branchable_sums[name] = variables
-        self.blocks.append((variables, limit))
+        self.blocks.append((variables, max_total))
         if len(variables) > 1:
             self.branchable_sums.update({f"{name}#{k}": [x] for k, x in enumerate(variables)})
         return variables

@@ -4,8 +4,14 @@ Nodes are partitioned into at most `MAX_POOLS` pools, and variables count the pl
 pool. Every admissible plan satisfies the rows, which are the linear inequalities of a `Program`.
 
 A *victim* is a running pod that some pending pod could preempt. Its eviction is charged to a *level*, the
-priority of the pods that it serves (`framework.rules.victim_levels`). Its *guard* is the lowest priority that
-may violate its PodDisruptionBudget (PDB).
+priority of the pods that it serves (`framework.rules.victim_levels`).
+
+A certificate names the *version* of the rows that it refers to:
+
+1. Every victim needs a preemptor of higher priority. It is only verified, for stored certificates.
+2. A preemptor may also wait for a terminating pod of any priority, and pods are classified only by the labels
+   that selectors read. This is `POOL_RELAXATION_VERSION`.
+3. A different relaxation, with one knapsack for each node, in the package `by_node`.
 
 This shares no code with the solver, so that an error in the solver cannot be in these rows too. Array shapes
 use N for nodes, P for pods and D for capacity dimensions.
@@ -36,7 +42,7 @@ from .program import Program, Row
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable
 
-    from ...framework.definitions.arrays import Ints
+    from ...framework.definitions.arrays import Bools, Ints
     from ...framework.index.cluster import Cluster
 
 MAX_POOLS: Final = 32
@@ -73,7 +79,7 @@ class Relaxation(Program):
     initial_nodes, pools : int64[P], int64[N]
         The node of each running pod, and the pool of each node.
     omits_victims : bool
-        Whether an earlier `version` of the rows keeps terminating pods that a preemptor may wait for.
+        Whether this is version 1, and version 2 would have more victims because of terminating pods.
     eviction_variables : dict
         For each possible victim, the variables whose sum counts the evictions of it and its equivalents.
     """
@@ -89,9 +95,8 @@ class Relaxation(Program):
         self._label_classes = _label_classes(cluster, version)
         self.classes = self._pending_classes()
         victims = self._victims(version)
-        self.omits_victims = version != POOL_RELAXATION_VERSION and victims != self._victims(
-            POOL_RELAXATION_VERSION
-        )
+        is_outdated = version != POOL_RELAXATION_VERSION
+        self.omits_victims = is_outdated and victims != self._victims(POOL_RELAXATION_VERSION)
         self._limit_classes(victims)
         self.pools = self._pools()
         self.eviction_variables: dict[int, list[int]] = {}
@@ -107,9 +112,9 @@ class Relaxation(Program):
         selected_pools = set(pools)
         return {x: factor for cls in classes for pool, x in cls.variables.items() if pool in selected_pools}
 
-    def eviction_terms(self, pods: Iterable[int], factor: int = -1) -> dict[int, int]:
-        """Return terms that count the evictions of some pods and their equivalents, times `factor`."""
-        return {x: factor for pod in pods for x in self.eviction_variables.get(pod, ())}
+    def minus_evictions(self, pods: Iterable[int]) -> dict[int, int]:
+        """Return the terms that subtract the number of evictions of some pods and their equivalents."""
+        return {x: -1 for pod in pods for x in self.eviction_variables.get(pod, ())}
 
     def _pending_classes(self) -> list[PendingClass]:
         cluster, weights = self.cluster, weights_of(self.cluster).of_pod
@@ -149,16 +154,22 @@ class Relaxation(Program):
         ]
 
     def _limit_classes(self, victims: list[int]) -> None:
-        """Lower each class's limit on a node to the number of pods that fit once all victims are evicted."""
+        """Lower each class's limit on a node to the number of pods that fit once all victims are evicted.
+
+        The limit is 0 for the members of a pod group that cannot be scheduled in this round.
+        """
         max_free = self.free.copy()
         np.add.at(max_free, self.initial_nodes[victims], self.amounts[victims])
-        waiting = {
+        blocked_pods = {
             i for group in groups(self.cluster) if group.waiting_reason is not None for i in group.pending
         }
         for cls in self.classes:
+            if cls.pod in blocked_pods:
+                cls.limit[:] = 0
+                continue
             demand = self.amounts[cls.pod]
             fitting = (max_free[:, demand > 0] // demand[demand > 0]).min(axis=1, initial=len(cls.pods))
-            cls.limit *= np.maximum(fitting, 0) * (cls.pod not in waiting)
+            cls.limit *= np.maximum(fitting, 0)
 
     def _pools(self) -> Ints:
         """Return the pool of each node.
@@ -166,28 +177,42 @@ class Relaxation(Program):
         Any partition is valid. This one is refined by the distinctions between nodes that affect the most
         pods, as long as the number of pools allows.
         """
-        cluster = self.cluster
-        if cluster.n_nodes <= MAX_POOLS:
-            return np.arange(cluster.n_nodes)
-        # A partition is a label for each node, as bytes. Count the pods to which each partition matters.
-        pods_by_partition: Counter[bytes] = Counter()
-        for cls in self.classes:
-            spread = (cluster.domains(c.topology_key).ids for c in hard_constraints(cluster, cls.pod))
-            for labels in (cls.limit > 0, *spread):
-                pods_by_partition[labels.astype(np.int64).tobytes()] += len(cls.pods)
-        # Also partition by free capacity, and by which of pod slots, CPU and memory runs out first.
-        shapes = np.unique(self.free, axis=0, return_inverse=True)[1].astype(np.int64).tobytes()
-        demand = np.maximum(self.amounts[list(cluster.pending)].sum(axis=0), 1)
-        scarcest = (self.free / demand)[:, :3].argmin(axis=1)
-        pods_by_partition[scarcest.astype(np.int64).tobytes()] += len(cluster.pending) // 4
-        pods_by_partition[shapes] += len(cluster.pending)
-        pools = np.zeros(cluster.n_nodes, dtype=np.int64)
-        for partition, _ in pods_by_partition.most_common():
-            pairs = np.frombuffer(partition, np.int64) * MAX_POOLS + pools
-            distinct, finer = np.unique(pairs, return_inverse=True)
-            if len(distinct) <= MAX_POOLS:
-                pools = finer.astype(np.int64)
+        n_nodes = self.cluster.n_nodes
+        if n_nodes <= MAX_POOLS:
+            return np.arange(n_nodes)
+        pools = np.zeros(n_nodes, dtype=np.int64)
+        for partition, _ in self._weighted_partitions().most_common():
+            part_of_node = np.frombuffer(partition, np.int64)
+            # Encode each node's pair (part, pool) as one number. The distinct pairs are the refined pools.
+            distinct_pairs, refined = np.unique(part_of_node * MAX_POOLS + pools, return_inverse=True)
+            if len(distinct_pairs) <= MAX_POOLS:
+                pools = refined.astype(np.int64)
         return pools
+
+    def _weighted_partitions(self) -> Counter[bytes]:
+        """Return ways to partition the nodes, each with the number of pending pods to which it matters.
+
+        A partition is an int64[N] array with the part of each node, converted to bytes to serve as a key.
+        """
+        cluster = self.cluster
+        weights: Counter[bytes] = Counter()
+
+        def add(part_of_node: Ints | Bools, weight: int) -> None:
+            weights[part_of_node.astype(np.int64).tobytes()] += weight
+
+        for cls in self.classes:
+            add(cls.limit > 0, len(cls.pods))
+            for constraint in hard_constraints(cluster, cls.pod):
+                add(cluster.domains(constraint.topology_key).ids.astype(np.int64), len(cls.pods))
+        # By the dimension that runs out first, among the first three: normally pod slots, CPU and memory.
+        # This is a coarse form of the next partition, so it has a lower weight.
+        total_demand = np.maximum(self.amounts[list(cluster.pending)].sum(axis=0), 1)
+        scarcest_dimension = (self.free / total_demand)[:, :3].argmin(axis=1)
+        add(scarcest_dimension, len(cluster.pending) // 4)
+        # By free capacity: the nodes of one part have the same amount in every dimension.
+        _, free_capacity_class = np.unique(self.free, axis=0, return_inverse=True)
+        add(free_capacity_class, len(cluster.pending))
+        return weights
 
     def _add_placements(self) -> None:
         """Add a variable for the placed pods of each class in each pool, and its costs."""
@@ -197,9 +222,12 @@ class Relaxation(Program):
             limits = {
                 pool: int(limit) for pool, limit in enumerate(np.bincount(self.pools, cls.limit)) if limit
             }
-            variables = self.add_variables(f"placed[{info.key}]", len(cls.pods), limits.values())
+            variables = self.add_variables(
+                f"placed[{info.key}]", max_total=len(cls.pods), uppers=limits.values()
+            )
             cls.variables = dict(zip(limits, variables, strict=True))
-            self.costs[tiers.scheduled(info.priority)].subtract(variables)
+            # Costs are minimised, so a placed pod has a negative cost in the tiers that are maximised.
+            self.costs[tiers.scheduled(info.priority)].update(dict.fromkeys(variables, -1))
             if weight := weights.get(cls.pod):
                 self.costs[tiers.weight(info.priority)].update(dict.fromkeys(variables, -weight))
 
@@ -251,12 +279,12 @@ class Relaxation(Program):
                 violation_level = charged_level(
                     cluster.levels, info.priority, info.min_priority_to_violate_pdb
                 )
-            uppers = [min((max(0, b.allowed) for b in member_budgets), default=size)]
+            uppers = [min((b.allowed for b in member_budgets), default=size)]
             if violation_level is not None:
                 uppers.append(size)
-            variables = self.add_variables(f"evicted[{info.key}]", size, uppers)
+            variables = self.add_variables(f"evicted[{info.key}]", max_total=size, uppers=uppers)
             self.eviction_variables.update(dict.fromkeys(members, variables))
-            if info.terminating or level is None:
+            if info.terminating or level is None:  # a preemptor only waits for it, which costs nothing
                 continue
             consumption["maxEvictions"].update(variables)
             within_budgets = variables[0]
@@ -272,7 +300,7 @@ class Relaxation(Program):
             "maxEvictions": cluster.snapshot.limits.evictions,
             "maxViolations": cluster.snapshot.limits.violations,
         }
-        limits |= {f"pdb[{b.key}]": max(0, b.allowed) for b in all_budgets}
+        limits |= {f"pdb[{b.key}]": b.allowed for b in all_budgets}
         for name, terms in consumption.items():
             if (limit := limits[name]) is not None:
                 self.rows[name] = Row(terms, limit)
@@ -306,7 +334,7 @@ class Relaxation(Program):
         for group in groups(self.cluster):
             members = [i for i in group.pending if i in class_of]
             if members and (needed := (group.min_count or 0) - len(group.running)) > 0:
-                [starts] = self.add_variables(f"starts[{group.key}]", 1, [1])
+                [starts] = self.add_variables(f"starts[{group.key}]", max_total=1, uppers=[1])
                 placed = self.placed(class_of[i] for i in members)
                 self.rows[f"minCount[{group.key}]"] = Row({starts: needed, **dict.fromkeys(placed, -1)}, 0)
                 self.rows[f"members[{group.key}]"] = Row({starts: -len(members), **placed}, 0)

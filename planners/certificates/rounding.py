@@ -65,7 +65,7 @@ class Rounding:
                 counted[model.initial_nodes[v]].append(v)
             else:
                 free[model.initial_nodes[v]] += model.amounts[v]
-        self.evicted = list(model.eviction_terms(v for victims in counted.values() for v in victims))
+        self.evicted = list(model.minus_evictions(v for victims in counted.values() for v in victims))
         # `_free[n, j]` is node n's free capacity after j counted evictions, the largest in each dimension.
         steps = np.zeros((len(counted), 1 + max(map(len, counted.values())), free.shape[1]), dtype=np.int64)
         for row, (node, victims) in zip(steps, counted.items(), strict=True):

@@ -1,24 +1,33 @@
-"""Find certificates of version 2 with a small branch and cut.
+"""Find certificates of version 2, which aggregate nodes into *pools*, with a small branch and cut.
 
 This is the fallback for bounds that need branching, and for installations without compiled kernels. An error
 here cannot prove a false bound, because the verifier checks every case.
 
 A *case* is a leaf of the search tree: its branching conditions (`given`), and multipliers that prove the
-bound under them. The cuts are the rows of `rounding`.
+bound under them. A *row* is a linear inequality. A *block* is a set of variables whose sum is limited, such
+as the placed pods of one class, with a variable for each pool.
+
+The cuts are the rows of the module `rounding`. They express that a pod cannot be split across the nodes of
+its pool. For a *size* (a vector of resources), a priority and a *slope*, the cut of a pool is
+
+    Σ size_multiples(demand, size) · placed  <=  (limit + slope · evicted) / SCALE.
+
+The left side counts how often the size fits into the demand of each placed pod. The right side bounds how
+often it fits into the nodes, given the number of `evicted` pods of at least that priority.
 """
 
 from __future__ import annotations
 
 import math
 from fractions import Fraction
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
 from ...models.certificate import Case, Certificate
 from ...solver.bounds.lp_relaxation import solve_inequalities
 from .program import Row
-from .rounding import SCALE, size_multiples, victims_in
+from .rounding import SCALE, Rounding, size_multiples, victims_in
 from .verifier import Verifier, signed_cost
 
 if TYPE_CHECKING:
@@ -32,16 +41,32 @@ if TYPE_CHECKING:
 
 _MAX_CASES: Final = 16
 _CUT_ROUNDS: Final = 8
-# The slopes of rounding rows that are tried, times `SCALE`.
+# The slopes that are tried. With a slope of `SCALE`, each eviction frees capacity for the size once.
 _SLOPES: Final = (0, 5, 10, 12, 15, 20, 24, 30, 40, 60, 80, 120, 240, 480, 960)
-# The largest pod sizes, and the lowest victim priorities, for which cuts are sought.
-_SIZES: Final = 5
-_PRIORITIES: Final = 4
+# The effort of the search for cuts. For each pool, the lowest few priorities of victims are tried.
+_MAX_PRIORITIES: Final = 4
+_MAX_CUTS_PER_PRIORITY: Final = 5
+# For each dimension, how many of the largest demands are tried as sizes; see `_sizes`.
+_N_SINGLE_DIMENSION_SIZES: Final = 5
+_N_WHOLE_POD_SIZES: Final = 2
 # The cost of violating a row, relative to the objective. It gives infeasible cases multipliers too.
 _PENALTY: Final = 10_000
+# The LP solver takes 64-bit integers, so these stand in for an unlimited variable and row.
+_MAX_SLACK: Final = 2**31
+_MAX_ROW_LIMIT: Final = 2**62
+# A smaller multiplier is treated as zero.
+_MIN_MULTIPLIER: Final = 1e-20
 _TOLERANCE: Final = 1e-4
 # A cut is added if the LP's solution violates it by more than this.
 _MIN_VIOLATION: Final = 0.01
+
+
+class _Cut(NamedTuple):
+    """A candidate cut, and the amount by which the LP's solution violates it."""
+
+    violation: float
+    size: Ints
+    slope: int
 
 
 def certificates_of(
@@ -56,6 +81,7 @@ def certificates_of(
             tier_deadline = deadline.fraction(1 if tier is tiers[-1] else 0.5)
             if cases := _BranchAndCut(verifier, tier, tier_deadline).prove(given=()):
                 yield Certificate(tier=tier.name, cases=tuple(cases))
+        # The bounds of later tiers hold only for plans that are as good in this one, certified or not.
         verifier.assume_tier_value(tier)
 
 
@@ -69,11 +95,12 @@ class _BranchAndCut:
         self._tier = tier.name
         self._target = signed_cost(tier, tier.bound or 0)
         self._rows = dict(self._model.rows)
-        self._cases = 1
+        self._n_cases = 1
 
     def prove(self, given: tuple[str, ...]) -> list[Case]:
         """Return cases that prove the bound under the conditions `given`; empty if none are found."""
-        if case := self._case(given, {}):
+        # The limits of the variables and blocks may prove the bound without any multipliers.
+        if case := self._case(given, duals={}):
             return [case]
         # Try the dual values of the LP. Cuts are added only at the root, where there are no conditions.
         for _ in range(1 if given else _CUT_ROUNDS):
@@ -86,8 +113,8 @@ class _BranchAndCut:
                 break
             self._rows |= cuts
         # Branch on a variable. The bound must be proven on both sides.
-        self._cases += 1
-        if self._cases > _MAX_CASES or (branch := self._branch(values)) is None:
+        self._n_cases += 1
+        if self._n_cases > _MAX_CASES or (branch := self._branch(values)) is None:
             return []
         name, threshold = branch
         below = self.prove((*given, f"{name}<={threshold}"))
@@ -106,7 +133,7 @@ class _BranchAndCut:
         return None
 
     def _solve(self, given: tuple[str, ...]) -> tuple[Floats, dict[str, float]] | None:
-        """Solve the LP under the `given` conditions; return its values and the dual values by row name."""
+        """Solve the LP under the `given` conditions; return its values and the multipliers by row name."""
         if self._deadline.expired:
             return None
         model, cost = self._model, self._model.costs[self._tier]
@@ -117,40 +144,34 @@ class _BranchAndCut:
         # Only rows that exclude the empty plan can make the program infeasible. They share one more
         # variable, which lets them be violated at a penalty.
         slack = len(model.upper)
-        upper = [*model.upper, 2**31]
+        upper = [*model.upper, _MAX_SLACK]
         elastic = [Row({**r.terms, slack: -1}, r.limit) if r.limit < 0 else r for r in rows.values()]
-        inequalities = [(r.terms, min(r.limit, 2**62)) for r in (*elastic, *blocks)]
+        inequalities = [(r.terms, min(r.limit, _MAX_ROW_LIMIT)) for r in (*elastic, *blocks)]
         penalty = _PENALTY * max(map(abs, cost.values()), default=1)
         solution = solve_inequalities(inequalities, upper, {**cost, slack: penalty}, self._deadline.remaining)
         if solution.values is None or solution.duals is None:
             return None
         duals = zip(rows, solution.duals.tolist(), strict=False)  # without those of the blocks
-        return solution.values, {name: -y for name, y in duals if y < -1e-20}
+        # The LP solver reports the dual value of a `<=` row as a negative number; a multiplier is positive.
+        return solution.values, {name: -dual for name, dual in duals if -dual > _MIN_MULTIPLIER}
 
     def _cuts(self, values: Floats) -> Iterator[tuple[str, Row]]:
         """Yield the most violated rounding rows of each pool and priority."""
         model = self._model
         for pool in np.unique(model.pools).tolist():
             priorities = sorted({model.cluster.pods[v].priority for v in victims_in(model, pool)})
-            for priority in priorities[:_PRIORITIES] or [0]:
+            for priority in priorities[:_MAX_PRIORITIES] or [0]:  # without victims, any priority will do
                 if self._deadline.expired:
                     return
                 rounding = self._verifier.rounding(pool, priority)
-                placed = values[rounding.placed]
-                credit = values[rounding.evicted].sum() * np.array(_SLOPES)  # the evictions' term, by slope
-                violated = []
-                for size in _sizes(rounding.demands[placed > _TOLERANCE]):
-                    if (limits := rounding.limits(size, _SLOPES)) is not None:
-                        excess = size_multiples(rounding.demands, size) @ placed - (credit + limits) / SCALE
-                        violated.append((excess.max(), size, _SLOPES[excess.argmax()]))
-                for amount, size, slope in sorted(violated, key=lambda cut: -cut[0])[:_SIZES]:
-                    if amount > _MIN_VIOLATION:
-                        yield rounding.name(size, slope), rounding.row(size, slope)
+                for cut in _most_violated_cuts(rounding, values):
+                    yield rounding.name(cut.size, cut.slope), rounding.row(cut.size, cut.slope)
 
     def _branch(self, values: Floats) -> tuple[str, int] | None:
         """Return the name of a sum with a fractional value, and that value rounded down, or None.
 
-        Gangs come first, then whole blocks, then single variables.
+        Whether a gang starts is decided first, then the sums of whole blocks, then single variables. Among
+        equals, the fractional part closest to 1/2 wins.
         """
         value_of = values.tolist()
         totals = {
@@ -158,22 +179,42 @@ class _BranchAndCut:
             for name, variables in self._model.branchable_sums.items()
         }
         fractional = (name for name, total in totals.items() if abs(total - round(total)) > _TOLERANCE)
-        name = min(
-            fractional,
-            key=lambda n: (not n.startswith("starts"), "#" in n, abs(totals[n] % 1 - 0.5)),
-            default=None,
-        )
+
+        def branching_order(name: str) -> tuple[int, bool, float]:
+            is_gang_start = name.startswith("starts")  # `starts[GROUP]`
+            is_single_variable = "#" in name  # `BLOCK#k`
+            return 0 if is_gang_start else 1, is_single_variable, abs(totals[name] % 1 - 0.5)
+
+        name = min(fractional, key=branching_order, default=None)
         return None if name is None else (name, math.floor(totals[name]))
 
 
-def _sizes(demands: Ints) -> Ints:
-    """Return the sizes to try in rounding rows.
+def _most_violated_cuts(rounding: Rounding, values: Floats) -> list[_Cut]:
+    """Return the cuts of one pool and priority that the LP's solution violates most, one for each size."""
+    placed = values[rounding.placed]
+    eviction_term_by_slope = values[rounding.evicted].sum() * np.array(_SLOPES)
+    cuts = []
+    for size in _sizes(rounding.demands[placed > _TOLERANCE]):
+        limit_by_slope = rounding.limits(size, _SLOPES)
+        if limit_by_slope is None:  # the row would overflow
+            continue
+        left_side = size_multiples(rounding.demands, size) @ placed
+        violation_by_slope = left_side - (eviction_term_by_slope + limit_by_slope) / SCALE
+        cuts.append(_Cut(violation_by_slope.max(), size, _SLOPES[violation_by_slope.argmax()]))
+    cuts.sort(key=lambda cut: -cut.violation)
+    return [cut for cut in cuts[:_MAX_CUTS_PER_PRIORITY] if cut.violation > _MIN_VIOLATION]
 
-    They are the largest demands in each dimension, both alone and with their pod's other demands.
+
+def _sizes(demands: Ints) -> Ints:
+    """Return the sizes to try in cuts, given the demands of the placed pods.
+
+    They come from the pods with the largest demands in each dimension. A pod of 4 CPUs and 8 GiB gives the
+    single-dimension size (4, 0) and the whole-pod size (4, 8).
     """
     candidates = []
-    for d, unit in enumerate(np.eye(demands.shape[1], dtype=np.int64)):
-        _, first = np.unique(demands[:, d], return_index=True)
-        candidates += [demands[first[-_SIZES:]] * unit, demands[first[-2:]]]
+    for d, only_this_dimension in enumerate(np.eye(demands.shape[1], dtype=np.int64)):
+        _, pods_by_amount = np.unique(demands[:, d], return_index=True)  # one for each amount, ascending
+        candidates.append(demands[pods_by_amount[-_N_SINGLE_DIMENSION_SIZES:]] * only_this_dimension)
+        candidates.append(demands[pods_by_amount[-_N_WHOLE_POD_SIZES:]])
     sizes = np.unique(np.concatenate(candidates), axis=0)
     return np.asarray(sizes[sizes.any(axis=1)])

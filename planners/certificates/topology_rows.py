@@ -3,6 +3,9 @@
 The rows hold for the final placement, whatever the order of bindings. A *carrier* is a pending pod that has
 the constraint in its spec. A *pool* is a set of nodes that share the relaxation's variables, and a class's
 `limit` is the most of its pods that each node can hold.
+
+`Row(terms, limit)` is the inequality `Σ coefficient·variable <= limit`. Its `terms` map variables to
+coefficients, so the union `a | b` of terms with different variables is their sum.
 """
 
 from __future__ import annotations
@@ -48,7 +51,10 @@ def _anti_affinity_carriers(model: Relaxation) -> dict[AffinityTerm, list[Pendin
 
 
 def _spread_carriers(model: Relaxation) -> list[tuple[SpreadConstraint, list[PendingClass]]]:
-    """Return each distinct constraint with its carriers that it counts on whichever node they are placed."""
+    """Return each distinct spread constraint with those of its carriers that are sure to count toward it.
+
+    Such a carrier matches the selector, and all nodes that it can use are eligible for the constraint.
+    """
     cluster = model.cluster
     spreads: dict[Hashable, tuple[SpreadConstraint, list[PendingClass]]] = {}
     for cls in model.classes:
@@ -95,12 +101,24 @@ def add_topology_rows(model: Relaxation) -> None:
         _spread(model, f"{cluster.pods[classes[0].pod].key},{number}", constraint, classes, running, incoming)
 
 
+def _unevictable(model: Relaxation, running: list[int]) -> list[int]:
+    """Return those of some running pods that no plan can evict."""
+    return [i for i in running if i not in model.eviction_variables]
+
+
 def _anti_affinity(
     model: Relaxation, label: str, term: AffinityTerm, classes: list[PendingClass], running: list[int]
 ) -> None:
-    """Add the rows of one term: a domain takes at most one pod, once its matching pods are evicted."""
+    """Add the rows of one term: a domain takes at most one pod, once its matching pods are evicted.
+
+    `classes` are the term's carriers, and `running` are the running pods that it matches. For all pools
+    together, and for each pool alone:
+
+        domains:        placed            <= the domains whose matching pods can all be evicted
+        vacantDomains:  placed − evicted  <= the domains that have no matching pod
+    """
     ids = model.cluster.domains(term.topology_key).ids
-    staying = [i for i in running if i not in model.eviction_variables]
+    staying = _unevictable(model, running)
     feasible = np.any([cls.limit for cls in classes], axis=0)
     # The nodes whose domains can take a pod after evictions, and those whose domains can without any.
     usable = feasible & ~np.isin(ids, ids[model.initial_nodes[staying]])
@@ -111,10 +129,13 @@ def _anti_affinity(
         placed = model.placed(classes, selected_pools)
         domains = set(ids[usable & in_pools].tolist())
         n_vacant = len(np.unique(ids[vacant & in_pools]))
-        if n_vacant < sum(len(cls.pods) for cls in classes):
-            evictions = model.eviction_terms(i for i in running if ids[model.initial_nodes[i]] in domains)
+        n_carriers = sum(len(cls.pods) for cls in classes)
+        if n_vacant < n_carriers:  # otherwise every carrier has a vacant domain, and neither row can bind
+            minus_evicted = model.minus_evictions(
+                i for i in running if ids[model.initial_nodes[i]] in domains
+            )
             model.rows[f"domains[{label},pool={name}]"] = Row(placed, len(domains))
-            model.rows[f"vacantDomains[{label},pool={name}]"] = Row(placed | evictions, n_vacant)
+            model.rows[f"vacantDomains[{label},pool={name}]"] = Row(placed | minus_evicted, n_vacant)
 
 
 def _spread(
@@ -129,6 +150,16 @@ def _spread(
 
     `running` and `incoming` are the running pods and the pending classes that the selector matches.
     Victims count toward the minimum, because they may be evicted after the last binding.
+
+    The minimum count over all domains starts at `low`, and grows by the variable `rise` to at most `high`.
+    A domain's `lead` is its initial count minus `low`. The first row is for all domains together, and the
+    others are for each domain:
+
+        spread:   placed carriers                   <= Σ max_carriers
+        minimum:  rise − placed matching pods       <= lead
+        skew:     placed carriers − evicted − rise  <= max(maxSkew − lead, 0)
+
+    The last limit is at least 0 because a domain may stay above maxSkew if it receives no carrier.
     """
     ids = model.cluster.domains(constraint.topology_key).ids
     counted = eligible_nodes(model.cluster, carriers[0].pod, constraint) & (ids >= 0)
@@ -143,29 +174,29 @@ def _spread(
         return by_domain(np.bincount(model.initial_nodes[list(pods)], minlength=len(ids)))
 
     current = count(running)
-    reachable = by_domain(np.sum([cls.limit for cls in incoming], axis=0))  # the most new pods by domain
-    # The minimum over all domains is between `low` and `high`.
-    too_few = len(domains) < (constraint.min_domains or 1)
-    low, high = (0, 0) if too_few else (int(current.min()), int((current + reachable).min()))
-    space = np.clip(
-        high + skew - count(i for i in running if i not in model.eviction_variables), 0, reachable
-    )
-    model.rows[f"spread[{label}]"] = Row(model.placed(carriers), int(space.sum()))
-    if len(domains) > MAX_POOLS:
+    max_incoming = by_domain(np.sum([cls.limit for cls in incoming], axis=0))
+    if len(domains) < (constraint.min_domains or 1):  # with too few domains, the minimum counts as 0
+        low, high = 0, 0
+    else:
+        low, high = int(current.min()), int((current + max_incoming).min())
+    # The most carriers that each domain can receive, with the highest minimum and all possible evictions.
+    max_carriers = np.clip(high + skew - count(_unevictable(model, running)), 0, max_incoming)
+    model.rows[f"spread[{label}]"] = Row(model.placed(carriers), int(max_carriers.sum()))
+    if len(domains) > MAX_POOLS:  # the pools are too coarse to tell the domains apart
         return
-    # `rise` is the variable for the minimum's rise above `low`. A domain's `lead` is its count above `low`.
-    [rise] = model.add_variables(f"minimum[{label}]", high - low, [high - low])
+    max_rise = high - low
+    [rise] = model.add_variables(f"minimum[{label}]", max_total=max_rise, uppers=[max_rise])
     for domain, lead in zip(domains.tolist(), (current - low).tolist(), strict=True):
         inside = ids == domain
         touching = set(model.pools[inside].tolist())  # the pools with a node in the domain
-        contained = touching - set(model.pools[~inside].tolist())
+        contained = touching - set(model.pools[~inside].tolist())  # those with no node outside it
         # Pools may span domains. To keep the rows valid, undercount the carriers, which they limit, and
         # overcount the matching pods, which raise the minimum.
         placed = model.placed(carriers, contained)
-        evictions = model.eviction_terms(i for i in running if inside[model.initial_nodes[i]])
+        minus_evicted = model.minus_evictions(i for i in running if inside[model.initial_nodes[i]])
         model.rows[f"minimum[{label},domain={domain}]"] = Row(
             {rise: 1} | model.placed(incoming, touching, factor=-1), lead
         )
         model.rows[f"skew[{label},domain={domain}]"] = Row(
-            {rise: -1} | placed | evictions, max(skew - lead, 0)
+            {rise: -1} | placed | minus_evicted, max(skew - lead, 0)
         )

@@ -55,7 +55,8 @@ def certifiable(cluster: Cluster, tier: Tier) -> bool:
 class Verifier:
     """Verifies the certificates of one round.
 
-    Go through the plan's tiers in order: `verify` a tier if it has a certificate, then `fix` its value.
+    Go through the plan's tiers in order: call `verify` if a tier has a certificate, then
+    `assume_tier_value`.
     """
 
     def __init__(self, cluster: Cluster, version: int = POOL_RELAXATION_VERSION) -> None:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import math
 from collections import Counter, defaultdict
 from fractions import Fraction
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
@@ -31,10 +31,16 @@ if TYPE_CHECKING:
     from ....framework.volumes.unbound_volumes import VolumeRequirements
     from ..dimensions import DeviceSelection
 
-# Shares above 1/2, 1/3 and 1/4 of a device are also counted in whole units of the smallest such share.
-_DIVISORS: Final = (2, 3, 4)
 # A dimension with larger amounts is omitted, so that sums fit in 64 bits.
 _MAX_AMOUNT: Final = 2**44
+
+
+class _ShareRequest(NamedTuple):
+    """The least that a pending pod's request takes: `n_devices` devices, and `share` of each."""
+
+    pod: int
+    n_devices: int
+    share: Fraction
 
 
 def node_dimensions(cluster: Cluster, evictable: Bools) -> list[Dimension]:
@@ -62,10 +68,9 @@ def _local_volumes(cluster: Cluster) -> Iterator[Dimension]:
         profile, claims = cluster.profile(pod), claims_of(cluster).of(pod)
         if claims is not None and profile.binds_volumes and profile.filters(names.VOLUME_BINDING):
             for claim in {claim.key: claim for claim in claims.unbound}.values():
-                is_open = claim.selected == ANY_NODE and claim.reserved is None and not claim.shared
-                # `provisioning_verdicts` gives each node's reason against dynamic provisioning, or 0 if there
-                # is none.
-                if is_open and provisioning_verdicts(cluster, claim.requirements).all():
+                takes_own_volume = claim.selected == ANY_NODE and claim.reserved is None and not claim.shared
+                # A verdict is a node's reason against dynamic provisioning, or 0 if there is none.
+                if takes_own_volume and provisioning_verdicts(cluster, claim.requirements).all():
                     users[claim.requirements].append(pod)
     # The volumes that satisfy each claim. Those of one group are accessible from the same nodes.
     volumes = {}
@@ -87,7 +92,7 @@ def _local_volumes(cluster: Cluster) -> Iterator[Dimension]:
 def _shares(
     cluster: Cluster, claims: ClaimState, selection: DeviceSelection, evictable: Bools
 ) -> Iterator[Dimension]:
-    """Yield dimensions for each capacity of a set of shared devices.
+    """Yield dimensions for each capacity of a set of shared devices, one for each of several units.
 
     Each device's capacity and each pod's share are rounded down to whole units before they are added up. The
     shares that fit a device still fit it after rounding, so the dimension is valid.
@@ -97,7 +102,7 @@ def _shares(
         key: capacities(device.spec, device.id.driver) for key, device in device_by_type.items()
     }
     for name in sorted(set.intersection(*map(set, capacities_by_type.values()))):
-        requests = []  # a pod, its fewest devices, and its smallest share of each
+        requests = []
         for pod, alternatives in selection.requests:
             min_count = min(alternative.count for alternative in alternatives)
             min_share = min(
@@ -105,37 +110,53 @@ def _shares(
                 for alternative in alternatives
                 for device in device_by_type.values()
             )
-            requests.append((pod, min_count, min_share))
-        sizes = sorted({size for _, _, size in requests if size > 0})
+            requests.append(_ShareRequest(pod, min_count, min_share))
         # The capacity of each device that remains after all possible victims have left.
         usable = {
             (node, device.id): capacities_by_type[device.capacity_class][name].value
             for node, device in selection.devices
         }
         victim_shares: list[tuple[int, Fraction]] = []
-        for pod, device_id, size in _allocated_shares(claims, name, evictable):
-            slot = cluster.pods[pod].initial_node, device_id
-            if slot not in usable:
+        for pod, device_id, share in _allocated_shares(claims, name, evictable):
+            node = cluster.pods[pod].initial_node
+            if (node, device_id) not in usable:
                 continue
             if evictable[pod]:
-                victim_shares.append((pod, size))
+                victim_shares.append((pod, share))
             else:
-                usable[slot] -= size
-        largest = max(usable.values())
-        finest_unit = Fraction(1, math.lcm(*(size.denominator for size in sizes)))
-        large_units = [next((size for size in sizes if size * k > largest), finest_unit) for k in _DIVISORS]
-        for unit in dict.fromkeys([finest_unit, *large_units]):
-            if max([largest, *sizes, *(size for _, size in victim_shares)]) > _MAX_AMOUNT * unit:
+                usable[node, device_id] -= share
+        requested_shares = sorted({request.share for request in requests if request.share > 0})
+        max_capacity = max(usable.values())
+        max_amount = max([max_capacity, *requested_shares, *(share for _, share in victim_shares)])
+        for unit in _units(requested_shares, max_capacity):
+            if max_amount > _MAX_AMOUNT * unit:
                 continue
             free, amount = np.zeros(cluster.n_nodes, np.int64), np.zeros(len(cluster.pods), np.int64)
             for (node, _), capacity in usable.items():
                 free[node] += max(capacity // unit, 0)
-            for pod, count, size in requests:
-                amount[pod] += count * (size // unit)
-            for pod, size in victim_shares:
-                amount[pod] += size // unit
-                free[cluster.pods[pod].initial_node] -= size // unit
+            for request in requests:
+                amount[request.pod] += request.n_devices * (request.share // unit)
+            # `free` must be the free capacity before any eviction, which gives a victim's `amount` back.
+            # It becomes negative on an overcommitted node.
+            for pod, share in victim_shares:
+                amount[pod] += share // unit
+                free[cluster.pods[pod].initial_node] -= share // unit
             yield Dimension(f"{name}/{unit}", free, amount)
+
+
+def _units(requested_shares: list[Fraction], capacity: Fraction) -> list[Fraction]:
+    """Return the units in which to count shares of devices; `requested_shares` is in ascending order.
+
+    The first unit measures every share exactly. The others are the smallest share above 1/2, 1/3 and 1/4 of
+    the `capacity`. They capture fragmentation: two devices of capacity 10 seem to hold three shares of 6,
+    but in units of 6 they hold only two.
+    """
+    units = [Fraction(1, math.lcm(*(share.denominator for share in requested_shares)))]
+    for divisor in (2, 3, 4):
+        large_shares = [share for share in requested_shares if share * divisor > capacity]
+        if large_shares and large_shares[0] not in units:
+            units.append(large_shares[0])
+    return units
 
 
 def _allocated_shares(

@@ -43,7 +43,7 @@ class Ceiling:
     domain : int32[N]
         Each node's domain, as a number for its value of the topology `key`; -1 if the node is not counted.
     carriers, counted : list of int
-        The classes of pending pods that have the constraint, and those that count toward the limit.
+        The classes of pending pods that must obey the limit, and those that count toward it.
     running : list of int
         The running pods that count toward the limit unless they are evicted.
     raising_classes : list of int or None
@@ -58,6 +58,11 @@ class Ceiling:
     counted: list[int]
     running: list[int]
     raising_classes: list[int] | None = None
+
+    @property
+    def counted_carriers(self) -> set[int]:
+        """The classes that have the constraint and also count toward its limit."""
+        return set(self.carriers).intersection(self.counted)
 
     @property
     def counts_every_carrier(self) -> bool:
@@ -86,7 +91,7 @@ def constraint_name(cluster: Cluster, pod: int, constraint: AffinityTerm | Sprea
 
 
 def ceilings_of(model: NodeModel) -> list[Ceiling]:
-    """Return the ceilings of a round."""
+    """Return the ceilings of all anti-affinity terms and spread constraints of a round."""
     return [*_anti_affinity(model), *_spread(model)]
 
 
@@ -97,34 +102,49 @@ def _anti_affinity(model: NodeModel) -> Iterator[Ceiling]:
     its own term or by that of the other pod.
     """
     cluster, pods = model.cluster, [members[0] for members in model.classes]
-    filtered = [cluster.profile(pod).filters(names.INTER_POD_AFFINITY) for pod in pods]
-    pending, running = defaultdict(list), defaultdict(list)  # by term: the classes and pods that have it
+    runs_filter = [cluster.profile(pod).filters(names.INTER_POD_AFFINITY) for pod in pods]
+    classes_with_term, running_with_term = defaultdict(list), defaultdict(list)
     for cls, pod in enumerate(pods):
-        if filtered[cls]:
+        if runs_filter[cls]:
             for term in dict.fromkeys(required_anti_affinity(cluster, pod)):
-                pending[term].append(cls)
+                classes_with_term[term].append(cls)
     for pod in cluster.bound:
         for term in dict.fromkeys(required_anti_affinity(cluster, pod)):
-            running[term].append(pod)
-    for term in {**pending, **running}:
+            running_with_term[term].append(pod)
+    for term in {**classes_with_term, **running_with_term}:
         key, domain = term.topology_key, cluster.domains(term.topology_key).ids
-        classes, matching = model.select(
+        # kube-scheduler resolves a term's namespaces in one way if the term belongs to the pod being bound
+        # ("incoming"), and in another if it belongs to a pod on a node ("existing"). A pending pod may be
+        # bound before or after the term's owner, so it must match in both ways.
+        candidates, matching_running = model.select(
             term.namespaces, term.selector, partial(incoming_term_matches, cluster, term)
         )
-        repelled = [
-            cls for cls in classes if filtered[cls] and existing_term_matches(cluster, term, pods[cls])
+        matching_classes = [
+            cls for cls in candidates if runs_filter[cls] and existing_term_matches(cluster, term, pods[cls])
         ]
-        if repelled and running[term]:
-            # A repelled pod cannot join a running pod that has the term.
-            yield Ceiling("", key, domain, limit=0, carriers=repelled, counted=[], running=running[term])
-        counted = set(repelled)
-        # A carrier that its own term does not repel allows no counted pod. One that it repels allows itself.
-        not_counted_carriers = [cls for cls in pending[term] if cls not in counted]
-        counted_carriers = [cls for cls in pending[term] if cls in counted]
-        for limit, carriers in ((0, not_counted_carriers), (1, counted_carriers)):
+        if matching_classes and running_with_term[term]:
+            # The term of a running pod limits the pending pods that it matches, so those take the role of
+            # carriers: their domain must end without any running pod that has the term.
+            yield Ceiling(
+                "",
+                key,
+                domain,
+                limit=0,
+                carriers=matching_classes,
+                counted=[],
+                running=running_with_term[term],
+            )
+        # The term of a pending pod allows no other matching pod in its domain. That is a limit of 0, or of 1
+        # if the pod matches its own term and is therefore counted too.
+        matching = set(matching_classes)
+        self_matching_carriers = [cls for cls in classes_with_term[term] if cls in matching]
+        other_carriers = [cls for cls in classes_with_term[term] if cls not in matching]
+        for limit, carriers in ((0, other_carriers), (1, self_matching_carriers)):
             if carriers:
                 name = constraint_name(cluster, pods[carriers[0]], term)
-                yield Ceiling(name, key, domain, limit, carriers, counted=repelled, running=matching)
+                yield Ceiling(
+                    name, key, domain, limit, carriers, counted=matching_classes, running=matching_running
+                )
 
 
 def _spread(model: NodeModel) -> Iterator[Ceiling]:
@@ -143,16 +163,18 @@ def _spread(model: NodeModel) -> Iterator[Ceiling]:
         pod, key = pods[next(iter(carriers))], constraint.topology_key
         domain = np.where(eligible_nodes(cluster, pod, constraint), cluster.domains(key).ids, -1)
         matches = partial(spread_matches, cluster, constraint, pod)
-        classes, matching = model.select(frozenset((constraint.namespace,)), constraint.selector, matches)
+        matching_classes, matching_running = model.select(
+            frozenset((constraint.namespace,)), constraint.selector, matches
+        )
         n_domains = np.count_nonzero(np.bincount(domain + 1)[1:])  # without the domain -1
-        has_minimum = n_domains >= max(constraint.min_domains, 1)
+        minimum_is_zero = n_domains < max(constraint.min_domains, 1)  # the rule of minDomains
         yield Ceiling(
             name=constraint_name(cluster, pod, constraint),
             key=key,
             domain=domain,
             limit=constraint.max_skew,
             carriers=list(carriers),
-            counted=[cls for cls in classes if cls in carriers],
-            running=[other for other in matching if not cluster.pods[other].terminating],
-            raising_classes=classes if has_minimum else None,
+            counted=[cls for cls in matching_classes if cls in carriers],
+            running=[other for other in matching_running if not cluster.pods[other].terminating],
+            raising_classes=None if minimum_is_zero else matching_classes,
         )

@@ -1,13 +1,24 @@
 """Convert the dual values (prices) of the solver's node relaxation into certificates.
 
-The solver numbers its rows, and describes each block of them with a `RowLabel`. A certificate names its rows
-after pods, nodes and domains, so that the verifier can rebuild them. `lagrangian` and `gangs` define
-the rows of each kind. A label's `first` is the number of its first row, and its `subject` is the PDB, the
-classes or the constraint that the rows are about.
+A *row* is a linear inequality, and a certificate calls its dual value a *multiplier*. The solver numbers its
+rows, and describes each block of them with a `RowLabel`: its `kind`, its `first` row and its `subject`. A
+certificate names its rows after pods, nodes and domains instead, so that the verifier can rebuild them. The
+modules `lagrangian` and `gangs` of this package have the formula of each row.
 
-A *cut* is a set of dual values that proves a bound. Tiers are numbered by *position* from 1, which is also
-the number of the row that fixes a tier. `unavoidable_cost` is a tier's cost from pods that have no feasible
-node.
+    kind                            subject                    rows of the verifier
+    maxEvictions, maxViolations     none                       the same name
+    pdb                             the number of a PDB        pdb[KEY]
+    unitMember                      a class of victims         unit[POD], for each of its pods
+    unit                            a group's victim classes   unit[POD], with the opposite sign
+    gang                            a gang's classes           gang[POD]
+    quorum, members, membersOnNode  a pod group's classes      KIND[POD,node=NODE]
+    ceiling, skew, minimum          a constraint's counter     KIND[CONSTRAINT,domain=DOMAIN]
+    total                           a constraint's counter     ceiling[CONSTRAINT], over all domains
+    lastStep                        a constraint's counter     lastStep[CONSTRAINT], over all domains
+
+A *counter* describes an anti-affinity term or spread constraint (its `source`) and the classes that have it
+(its `carriers`). Tiers are numbered by *position* from 1, which is also the number of the row that limits a
+tier's cost.
 
 An error here cannot prove a false bound, because every certificate is verified before it is written.
 """
@@ -34,10 +45,10 @@ if TYPE_CHECKING:
     from ....solver.node_relaxation.program import Program, RowLabel
     from .verifier import NodeVerifier
 
-# Rounding the multipliers may use up about this share of the margin by which a cut proves its bound.
+# Rounding the multipliers may use up about this share of the margin by which they prove their bound.
 _ROUNDING_SHARE: Final = 0.1
 # A multiplier that must outweigh a value exceeds it by this factor, so that it still does after rounding.
-_ROUNDING_MARGIN: Final = 1.001
+_OUTWEIGH_FACTOR: Final = 1.001
 # The kinds of labels of the rows for anti-affinity and topology spread.
 _CEILING_ROWS: Final = ("total", "ceiling", "skew", "minimum", "lastStep")
 
@@ -47,8 +58,9 @@ def certificate_of(tier: str, multipliers: Mapping[str, float], margin: float, n
 
     `margin` is the amount by which the unrounded values exceed what the bound needs.
     """
-    error = _ROUNDING_SHARE * max(margin, 1e-9) / n_pods
-    decimals = min(max(math.ceil(-math.log10(error)), 1), MAX_DECIMALS)
+    # The rounding error of a multiplier can enter the bound once for each pod.
+    allowed_error = _ROUNDING_SHARE * max(margin, 1e-9) / n_pods
+    decimals = min(max(math.ceil(-math.log10(allowed_error)), 1), MAX_DECIMALS)
     texts = {name: f"{y:.{decimals}f}".rstrip("0").rstrip(".") for name, y in multipliers.items()}
     case = Case(multipliers={name: text for name, text in texts.items() if text not in ("0", "-0")})
     return Certificate(tier=tier, relaxation=NODE_RELAXATION, cases=(case,))
@@ -84,19 +96,20 @@ class PriceNames:
         for label in self._program.row_labels:
             for name, price in self._rows(label, prices):
                 result[name] += price
-        # The value of one pod of each of the verifier's classes.
-        values = [
+        # The dual value of placing one pod of each of the verifier's classes.
+        pod_values = [
             prices[self._program.first_class_row + self._variable_of[pods[0]]]
             for pods in self._verifier.model.classes
         ]
         for position, name in tiers_above:
-            # If a tier above has no slack, the solver's master problem requires all its pods to be placed.
-            # The verifier has no such rule, so the tier's multiplier must outweigh those pods' values.
+            # If a tier above costs no more than its pods without a feasible node, the solver requires all its
+            # other pods to be placed. The verifier has no such rule. It needs multiplier · gain >= pod value
+            # instead, where `gain` is the amount that placing one pod adds to the tier's value.
             if given[position - 1] <= self._program.unavoidable_cost[position]:
-                gains = self._verifier.model.gains.get(name, Counter())
-                for cls, gain in gains.items():
-                    result[name] = max(result[name], _ROUNDING_MARGIN * values[cls] / gain)
-        for pods, value in zip(self._verifier.model.classes, values, strict=True):
+                gain_by_class = self._verifier.model.gains.get(name, Counter())
+                for cls, gain in gain_by_class.items():
+                    result[name] = max(result[name], _OUTWEIGH_FACTOR * pod_values[cls] / gain)
+        for pods, value in zip(self._verifier.model.classes, pod_values, strict=True):
             result[f"pod[{self._cluster.pods[pods[0]].key}]"] = value
         return result
 
@@ -109,7 +122,8 @@ class PriceNames:
         elif label.kind == "pdb":
             yield f"pdb[{self._budgets[label.subject]}]", price
         elif label.kind in ("unit", "unitMember"):
-            # Groups that are evicted whole. The verifier has one signed row for each member.
+            # In a group that is evicted whole, a member is evicted exactly if the group is. The solver has
+            # an inequality for each direction, and the verifier one equation for each member.
             classes = label.subject if label.kind == "unit" else [label.subject]
             sign = -1 if label.kind == "unit" else 1
             for cls in classes:  # victim classes, which are numbered after the pod classes

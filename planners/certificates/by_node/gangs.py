@@ -6,7 +6,10 @@ With `starts[d]` = 1 if the group's new members are in domain d, for each domain
     members:        pods of c in d − size[c] · starts[d]         <= 0
     membersOnNode:  pods of c on n − copies[c, n] · starts[d]    <= 0
 
-`needed` is the number of members that the group lacks for its quorum, and `copies` is `Placements.copies`.
+`size[c]` is the number of pods of class c, and `copies[c, n]` the most of them that fit on node n. `needed`
+is the number of members that the group lacks for its quorum. It is at least 1, because a group starts in a
+domain only by placing a member there.
+
 A row is named by a pod of the class and a node; for the first two kinds, any node of the domain.
 """
 
@@ -27,13 +30,13 @@ if TYPE_CHECKING:
 
     from ....framework.definitions.arrays import Ints
     from .model import NodeModel
-    from .placements import Placements
+    from .placements import PlacementLimits
 
 GANG_ROW: Final = re.compile(r"(quorum|members|membersOnNode)\[([^,]+),node=(.+)\]")
 
 
 def gang_terms(
-    model: NodeModel, placements: Placements, multipliers: Mapping[str, int]
+    model: NodeModel, placement_limits: PlacementLimits, multipliers: Mapping[str, int]
 ) -> tuple[int, dict[int, Ints]]:
     """Return the contribution of these rows to the Lagrangian.
 
@@ -58,22 +61,23 @@ def gang_terms(
     for index, rows in by_group.items():
         group = groups(cluster)[index]
         start_costs: Counter[int] = Counter()  # the coefficient of `starts` for each domain
-        domain = joint_domains(cluster, group)
+        domain_of = joint_domains(cluster, group)
         classes = {model.class_of[pod] for pod in group.pending if pod in model.class_of}
         profits |= {cls: np.zeros(cluster.n_nodes, dtype=np.int64) for cls in classes}
+        needed = max(group.quorum - len(group.running), 1)
         for kind, cls, node, multiplier in rows:
-            number = int(domain[node])
+            domain = int(domain_of[node])
             if kind == "quorum":
-                start_costs[number] += multiplier * max(group.quorum - len(group.running), 1)
-                for member in classes:
-                    profits[member][domain == number] += multiplier
+                start_costs[domain] += multiplier * needed
+                for member_class in classes:
+                    profits[member_class][domain_of == domain] += multiplier
             elif kind == "members":
-                start_costs[number] -= multiplier * int(model.sizes[cls])
-                profits[cls][domain == number] -= multiplier
-            else:
-                start_costs[number] -= multiplier * int(placements.copies[cls, node])
+                start_costs[domain] -= multiplier * int(model.sizes[cls])
+                profits[cls][domain_of == domain] -= multiplier
+            else:  # membersOnNode
+                start_costs[domain] -= multiplier * int(placement_limits.copies[cls, node])
                 profits[cls][node] -= multiplier
         # The group starts in at most one domain, which must be able to hold a member.
-        usable = domain[(placements.copies[list(classes)] > 0).any(axis=0)].tolist()
-        constant += min([0, *(start_costs[number] for number in usable)])
+        usable_domains = domain_of[(placement_limits.copies[list(classes)] > 0).any(axis=0)].tolist()
+        constant += min([0, *(start_costs[domain] for domain in usable_domains)])
     return constant, profits

@@ -24,8 +24,11 @@ _BITS: Final = 30
 _WIDTHS: Final = (2**8, 2**12, 2**18)
 # Dominated states are removed only if there are more states than this.
 _MIN_STATES_FOR_DOMINANCE: Final = _WIDTHS[0] // 4
-# The fixed work of one step, in states.
+# Work is measured in states. A step of the search has a fixed overhead, and so has its preparation.
 _STEP_WORK: Final = 300
+_PREPARATION_WORK: Final = 4 * _STEP_WORK
+# A state counts once more for every so many of its entries.
+_ENTRIES_PER_WORK: Final = 8
 
 # For the simplex method in `dimension_weights`.
 _MAX_PIVOTS: Final = 50
@@ -98,6 +101,8 @@ class Knapsack:
         self._shift = max(int(items.profit.max()).bit_length() - _BITS, 0)
         self._profit = -(-items.profit >> self._shift)
         weights = dimension_weights(self._profit, self._demand / self._capacity, self._copies)
+        # Fixed-point weights per unit of each dimension. The `weights` add up to 1 and `_surrogate` divides
+        # by 2^30, so the node's whole capacity has a surrogate size of about 2^30.
         self._weights = (weights * 2 ** (2 * _BITS)).astype(np.int64) // self._capacity
         self._order = self._by_efficiency()
         linear = self._linear_bound(self._order, self._copies[self._order])
@@ -121,15 +126,18 @@ class Knapsack:
             self._rules = self._find_rules()
             self._merge_equal_items(self._rules)
             self._drop_implied_dimensions()
+        reduction = (amount >> self._shift) + 1  # the shift rounds down, so add 1 to cover all of `amount`
+        target = max(self._upper - reduction, 0)
         # The search treats the target as a known profit, so it prunes every state that cannot exceed it.
-        best = target = max(self._upper - (amount >> self._shift) - 1, 0)
+        best = target
         for width in _WIDTHS:
             best, dropped = self._search(self._rules, best, width, spend)
             self._upper = min(self._upper, max(best, dropped))
             if self._upper <= best:
                 break
         # A bound that stays above the target is the optimum, or the best that the widest search can prove.
-        self.finished = self._upper > target or target == 0
+        missed_target = self._upper > target
+        self.finished = missed_target or target == 0  # no later target could be lower than 0
 
     def _surrogate(self, amounts: Ints) -> Ints:
         """Return the size of each vector of amounts in the surrogate dimension."""
@@ -157,7 +165,11 @@ class Knapsack:
         self._copies, self._order = copies, self._order[copies[self._order] > 0]
 
     def _drop_implied_dimensions(self) -> None:
-        """Drop dimensions without weight that the surrogate implies, and put the finest dimension last."""
+        """Drop dimensions without weight that the surrogate implies, and sort the others by capacity.
+
+        `_undominated` compares states only if they differ in just the last dimension. It removes the most
+        states if that dimension has the most possible values, that is, the largest capacity.
+        """
         shares = self._demand / self._capacity
         is_implied = (shares <= self._surrogate(self._demand)[:, None] / 2**_BITS).all(axis=0)
         needed = (self._weights > 0) | ~is_implied
@@ -175,8 +187,12 @@ class Knapsack:
         copies = self._copies[self._order]
         linear = self._linear_bound(self._order, copies)
         critical = linear.critical_item(self._surrogate(self._capacity))
-        reduced = (linear.profit * linear.size[critical] - linear.size * linear.profit[critical])[:-1]
+        profit, size = linear.profit[:-1], linear.size[:-1]  # without the extra last item
+        # An item's reduced profit is profit − size · (the critical item's profit per size). To stay in
+        # integers, it is multiplied by the critical item's size.
+        reduced = profit * linear.size[critical] - size * linear.profit[critical]
         loss = np.abs(reduced) // linear.size[critical]
+        # The most copies by which a solution can differ from the linear one and still exceed the target.
         affordable = (self._linear - target) // np.maximum(loss, 1)
         changes = np.where(loss > 0, np.minimum(affordable, copies), copies)
         is_taken = reduced > 0  # by the linear solution
@@ -191,7 +207,7 @@ class Knapsack:
         because of the width. A state is a column with three parts: for each rule, the negated number of
         selected items that carry it; for each rule, the remaining spare count; and the free capacity.
         """
-        spend(4 * _STEP_WORK)
+        spend(_PREPARATION_WORK)
         min_copies, max_copies = self._copies_above(best)
         n_rules = len(rules.spare)
         uses = np.hstack((rules.carries, rules.counts, self._demand))  # what an item subtracts from a state
@@ -209,20 +225,20 @@ class Knapsack:
         items, counts = _bundles(self._order, np.minimum(max_copies - min_copies, fitting))
         linear = self._linear_bound(items, counts)
         uses = uses[items] * counts[:, None]
-        # The last step that involves each rule. After it, its entries are cleared so that states merge.
-        rule_ends = ((uses[:, : 2 * n_rules] > 0) * np.arange(len(items))[:, None]).max(axis=0, initial=0)
-        rule_ends = np.tile(np.maximum(rule_ends[:n_rules], rule_ends[n_rules:]), 2)
+        # After a rule's last step, its two entries are cleared so that more states become equal.
+        last_step_of_entry = np.tile(_last_step_of_rules(uses, n_rules), 2)
+        work_per_state = 1 + len(start) // _ENTRIES_PER_WORK
         best = max(best, int(profits[0]))
         dropped = 0  # the highest bound of a dropped state
         for step, gain in enumerate((self._profit[items] * counts).tolist()):
-            spend(_STEP_WORK + len(profits) * (1 + len(states) // 8))
+            spend(_STEP_WORK + len(profits) * work_per_state)
             extended = states - uses[step, :, None]
             feasible = _is_feasible(extended, n_rules)
             if not feasible.any():
                 continue
             states = np.hstack((states, extended[:, feasible]))
             profits = np.append(profits, profits[feasible] + gain)
-            states[: 2 * n_rules][rule_ends <= step] = 0
+            states[: 2 * n_rules][last_step_of_entry <= step] = 0
             best = max(best, int(profits.max()))
             bounds = profits + linear.from_item(step + 1, self._surrogate(states[2 * n_rules :].T))
             retained = np.flatnonzero(bounds > best)
@@ -248,11 +264,23 @@ def _bundles(items: Ints, copies: Ints) -> tuple[Ints, Ints]:
     return items[np.nonzero(counts)[0]], counts[counts > 0]
 
 
+def _last_step_of_rules(uses: Ints, n_rules: int) -> Ints:
+    """Return, for each rule, the last step whose item carries it or is counted by it; 0 if there is none.
+
+    `uses` has a row for each step, with the same three parts as a state.
+    """
+    carries, counts = uses[:, :n_rules], uses[:, n_rules : 2 * n_rules]
+    steps = np.arange(len(uses))[:, None]
+    return np.asarray(np.where((carries > 0) | (counts > 0), steps, 0).max(axis=0, initial=0))
+
+
 def _is_feasible(states: Ints, n_rules: int) -> Bools:
     """Return which states are within capacity, and within each rule that a selected item carries."""
-    feasible = (states[2 * n_rules :] >= 0).all(axis=0)
+    free_capacity = states[2 * n_rules :]
+    feasible = (free_capacity >= 0).all(axis=0)
     if n_rules:
-        feasible &= ((states[:n_rules] == 0) | (states[n_rules : 2 * n_rules] >= 0)).all(axis=0)
+        has_no_carrier, spare = states[:n_rules] == 0, states[n_rules : 2 * n_rules]
+        feasible &= (has_no_carrier | (spare >= 0)).all(axis=0)
     return np.asarray(feasible)
 
 

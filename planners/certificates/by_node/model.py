@@ -29,9 +29,13 @@ if TYPE_CHECKING:
     from ....models.kubernetes.label_selectors import CompiledSelector
 
 Eviction = tuple[str, ...]
-"""One way to evict a pod, as the names of the rows and tiers that count the eviction.
+"""One way to evict a pod, as the names of the *rows* (linear inequalities) that count the eviction.
 
-A pod has up to two ways: within its PodDisruptionBudgets, and in violation of them.
+Each tier is a row, and so is each limit on evictions. A pod has up to two ways, within its
+PodDisruptionBudgets (PDBs) and in violation of them:
+
+    ("maxEvictions", "evicted[priority=9,victim=0]", "pdb[default/web]")
+    ("maxEvictions", "evicted[priority=9,victim=0]", "maxViolations", "violations[priority=9]")
 """
 
 
@@ -51,11 +55,11 @@ class NodeModel:
     free, amounts : int64[N, D], int64[P, D]
         Each node's free capacity, and each pod's demand or the amount that its eviction releases.
     gains : dict
-        For each tier that is maximised, the gain from one pod of each class.
+        By maximised tier and then by class, the amount that placing one pod adds to the tier.
     evictions : dict
         The possible victims, grouped by the ways in which they can be evicted.
     limits : dict
-        The limit of each row that counts evictions, other than tiers.
+        The limit of each row that counts evictions, other than tiers; never negative.
     """
 
     def __init__(self, cluster: Cluster) -> None:
@@ -101,7 +105,7 @@ class NodeModel:
         return classes, [pod for pod in pods if pod not in self.class_of]
 
     def possible_evictions(self, zero_tiers: Collection[str]) -> dict[tuple[Eviction, ...], list[int]]:
-        """Return the `evictions` that remain possible if the given tiers have the value zero."""
+        """Return the `evictions` without the ways that count in one of `zero_tiers` or in a limit of 0."""
         forbidden = {*zero_tiers, *(name for name, limit in self.limits.items() if limit == 0)}
         ways_of = {}
         for ways, pods in self.evictions.items():
@@ -129,9 +133,8 @@ class NodeModel:
                 pod in cluster.protected_pods,
                 group and group.index,
             )
-            classes[info.cls_ignoring_claims, objective, self.amounts[pod].tobytes(), mask.tobytes()].append(
-                pod
-            )
+            key = (info.cls_ignoring_claims, objective, self.amounts[pod].tobytes(), mask.tobytes())
+            classes[key].append(pod)
         return list(classes.values())
 
     def _gains(self) -> dict[str, Counter[int]]:
@@ -151,8 +154,8 @@ class NodeModel:
     def _evictions(self) -> dict[tuple[Eviction, ...], list[int]]:
         """Group the evictable pods by the ways to evict them; a way lists the rows that it counts in.
 
-        An eviction either uses up the pod's PDBs or counts as a violation. A terminating pod counts in no
-        row.
+        An eviction either uses up the pod's PDBs or counts as a violation. Its tier is that of its *level*,
+        the lowest priority of the round that may evict the pod in this way.
         """
         cluster, every_budget = self.cluster, budgets(self.cluster)
         equivalent = defaultdict(list)
@@ -161,14 +164,18 @@ class NodeModel:
             info = cluster.pods[pod]
             charged = tuple(charged_budgets(cluster, pod))
             equivalent[info.terminating, info.priority, info.min_priority_to_violate_pdb, charged].append(pod)
-        for (terminating, priority, guard, charged), pods in equivalent.items():
+        for (terminating, priority, min_priority_to_violate, charged), pods in equivalent.items():
             level = charged_level(cluster.levels, priority)
+            # A terminating pod leaves anyway. A pod has no level if no priority of the round is above its
+            # own, in which case a preemptor can at most wait for it.
             if terminating or level is None:
                 result[((),)] += pods  # one way, which counts in no row
                 continue
             pdbs = (f"pdb[{every_budget[budget].key}]" for budget in charged)
             ways = [("maxEvictions", tiers.evicted(level, priority), *pdbs)]
-            violation_level = charged_level(cluster.levels, priority, guard) if charged else None
+            violation_level = (
+                charged_level(cluster.levels, priority, min_priority_to_violate) if charged else None
+            )
             if violation_level is not None:
                 violation = ("maxViolations", tiers.violations(violation_level))
                 ways.append(("maxEvictions", tiers.evicted(violation_level, priority), *violation))
@@ -179,6 +186,7 @@ class NodeModel:
 def _evictable(cluster: Cluster, masks: dict[int, Bools]) -> Bools:
     """Return the running pods that some pending pod could preempt, or wait for."""
     max_preemptor_priority = np.full(cluster.n_nodes, -(2**40))  # below every priority
+    # Equivalent pods share one mask object, so keying by its `id` handles each priority and mask only once.
     preemptors = {
         (cluster.pods[i].priority, id(mask)): mask for i, mask in masks.items() if cluster.pods[i].preempts
     }
@@ -189,5 +197,5 @@ def _evictable(cluster: Cluster, masks: dict[int, Bools]) -> Bools:
     for pod in cluster.bound:
         highest = max(on_node[node] for node in preemptor_nodes(cluster, pod))
         evictable[pod] = highest >= min_preemptor_priority(cluster, pod)
-    protected = never_evict_mask(cluster)
-    return evictable if protected is None else evictable & ~protected
+    never_evict = never_evict_mask(cluster)
+    return evictable if never_evict is None else evictable & ~never_evict

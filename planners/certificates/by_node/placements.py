@@ -1,8 +1,17 @@
 """Compute an upper bound on the pods of each class that each node can hold.
 
-The bound assumes that all possible victims may be evicted. It accounts for capacity, static filters, required
-affinity, pod groups and the ceilings of anti-affinity and topology spread (see `ceilings` for the terms
-*ceiling* and *carrier*). It becomes the number of copies of an item in the node's knapsack.
+The bound becomes the number of copies of an item in the node's knapsack. It assumes that all possible victims
+may be evicted, and accounts for capacity, static filters, required affinity, pod groups and ceilings.
+
+A *ceiling* is an anti-affinity term or a topology spread constraint, and its *carriers* are the pending pods
+that have it. Each domain that receives a carrier must end with
+
+    counted pods in the domain <= ceiling.limit + minimum.
+
+For topology spread, the *minimum* is the lowest count of any domain, which rises as matching pods are placed.
+For anti-affinity it is always 0.
+
+Array shapes use K for classes of pending pods, N for nodes, P for pods and D for capacity dimensions.
 """
 
 from __future__ import annotations
@@ -31,24 +40,23 @@ if TYPE_CHECKING:
 class Occupancy(NamedTuple):
     """The running pods that count toward a ceiling, and the range of its minimum over all domains."""
 
-    low: int
+    initial_minimum: int
     """The minimum count over all domains before any pod is placed."""
-    high: int
-    """An upper bound on the minimum that the last carrier can see."""
+    max_minimum: int
+    """An upper bound on the minimum at the time when the last carrier is bound."""
     running: Ints
     """The number of counted running pods in each domain."""
     staying: Ints
     """The number of those that cannot be evicted."""
 
 
-class Placements:
+class PlacementLimits:
     """The placement limits of all nodes, valid for every plan that evicts no pod outside `victims`.
 
     Attributes
     ----------
     capacity : int64[N, D]
-        Each node's free capacity without its victims. On an overcommitted node it is raised so that all
-        victims can also stay.
+        Each node's free capacity without its victims, which is the capacity of its knapsack.
     copies : int64[K, N]
         The maximum number of pods of each class on each node.
     placeable : int64[K]
@@ -63,10 +71,12 @@ class Placements:
         self.is_victim[victims] = True
         released = np.zeros_like(model.free)
         np.add.at(released, model.initial_nodes[victims], model.amounts[victims])
+        # `free` is negative on an overcommitted node. All its victims may still stay, so they must fit its
+        # knapsack. A new pod, however, fits only into capacity that is really free after the evictions.
         self.capacity = np.maximum(model.free, 0) + released
         self.copies = self._fitting(np.maximum(model.free + released, 0))
         self.occupancy = {ceiling: self._occupancy(ceiling) for ceiling in ceilings}
-        # By pod: the ceilings that it carries, and those that count it. A class is its first pod.
+        # By pod: the ceilings that it carries, and those that count it. A class is listed by its first pod.
         self._carried: dict[int, list[Ceiling]] = defaultdict(list)
         self._counting: dict[int, list[Ceiling]] = defaultdict(list)
         for ceiling in ceilings:
@@ -106,7 +116,7 @@ class Placements:
         The number is negative if a domain is already above the ceiling.
         """
         occupancy = self.occupancy[ceiling]
-        return ceiling.limit + occupancy.high - occupancy.staying
+        return ceiling.limit + occupancy.max_minimum - occupancy.staying
 
     def _fitting(self, free: Ints) -> Ints:
         """Return how many pods of each class fit on each node by capacity and static filters alone."""
@@ -130,12 +140,15 @@ class Placements:
         model, pods = self._model, np.array(ceiling.running, dtype=np.int64)
         running = ceiling.by_domain(model.initial_nodes[pods])
         staying = ceiling.by_domain(model.initial_nodes[pods[~self.is_victim[pods]]])
+        # `raising_classes` are the pending classes that count toward the minimum. It is None if the minimum
+        # is always 0: for anti-affinity, and for topology spread with fewer domains than minDomains.
         if ceiling.raising_classes is None:
-            return Occupancy(0, 0, running, staying)
+            return Occupancy(initial_minimum=0, max_minimum=0, running=running, staying=staying)
         exists = ceiling.existing_domains()
-        max_counts = running.copy()
+        max_counts = running.copy()  # each domain's count if it got every such pod that it can hold
         for cls in ceiling.raising_classes:
-            max_counts += model.sizes[cls] * (ceiling.by_domain(np.flatnonzero(self.copies[cls])) > 0)
+            has_feasible_node = ceiling.by_domain(np.flatnonzero(self.copies[cls])) > 0
+            max_counts[has_feasible_node] += model.sizes[cls]
         # A carrier is filtered before it is bound, so it does not count itself.
         max_earlier_pods = model.sizes[ceiling.raising_classes].sum()
         if ceiling.counts_every_carrier:
@@ -143,8 +156,8 @@ class Placements:
         # For each k, the minimum is at most the mean of the k lowest domains with all these pods in them.
         sorted_counts = np.sort(running[exists])
         means = (np.cumsum(sorted_counts) + max_earlier_pods) // np.arange(1, len(sorted_counts) + 1)
-        high = min(means.min(), max_counts[exists].min())
-        return Occupancy(int(sorted_counts[0]), int(high), running, staying)
+        max_minimum = min(means.min(), max_counts[exists].min())
+        return Occupancy(int(sorted_counts[0]), int(max_minimum), running, staying)
 
     def _apply_ceiling(self, ceiling: Ceiling) -> None:
         """Limit the `copies` of the ceiling's carriers, and record the pods that it involves."""
@@ -152,8 +165,10 @@ class Placements:
         spare, inside = self.spare(ceiling)[ceiling.domain], ceiling.domain >= 0
         for cls in ceiling.carriers:
             copies = self.copies[cls]
-            allowed = np.clip(spare, 0, copies) if cls in counted else copies * (spare >= 0)
-            self.copies[cls] = np.where(inside, allowed, copies)
+            if cls in counted:  # each pod uses up one of the domain's spare places
+                self.copies[cls] = np.where(inside, np.clip(spare, 0, copies), copies)
+            else:  # any number fits, unless the domain is above the ceiling already
+                self.copies[cls, inside & (spare < 0)] = 0
             self._carried[classes[cls][0]].append(ceiling)
         counted_victims = [pod for pod in ceiling.running if self.is_victim[pod]]
         for pod in (*(classes[cls][0] for cls in counted), *counted_victims):
@@ -171,24 +186,29 @@ class Placements:
                 continue
             matches = partial(matches_all, cluster, terms)
             classes, running = model.select(terms[0].namespaces, terms[0].selector, matches)
-            hosts = (self.copies[classes].sum(axis=0) > 0) | matches(pod)
-            hosts[model.initial_nodes[running]] = True
+            if matches(pod):  # it can be the first matching pod, on any node
+                may_have_match = np.ones(cluster.n_nodes, dtype=np.bool_)
+            else:
+                may_have_match = self.copies[classes].sum(axis=0) > 0
+                may_have_match[model.initial_nodes[running]] = True
             for term in terms:
                 domain = cluster.domains(term.topology_key).ids
-                self.copies[cls] *= (domain >= 0) & np.isin(domain, domain[hosts])
+                self.copies[cls] *= (domain >= 0) & np.isin(domain, domain[may_have_match])
 
     def _apply_groups(self) -> None:
-        """Exclude the topology domains that cannot hold a pod group's quorum.
-
-        A group that `waiting_reason`, for example for more members, cannot start anywhere.
-        """
+        """Exclude the topology domains that cannot hold a pod group's quorum."""
         model = self._model
         for group in groups(model.cluster):
             classes = sorted({model.class_of[pod] for pod in group.pending if pod in model.class_of})
-            if classes and (group.is_constrained or group.waiting_reason is not None):
-                domain = joint_domains(model.cluster, group) + 1  # 0 for a node in no domain
-                slots = np.zeros((domain.max() + 1, len(classes)), dtype=np.int64)
-                np.add.at(slots, domain, self.copies[classes].T)
-                members = np.minimum(slots, model.sizes[classes]).sum(axis=1) + len(group.running)
-                can_start = (members >= group.quorum)[domain] & (domain > 0)
-                self.copies[classes] *= can_start & (group.waiting_reason is None)
+            if not classes:
+                continue
+            if group.waiting_reason is not None:  # it cannot start at all, for example for lack of members
+                self.copies[classes] = 0
+            elif group.is_constrained:
+                domain_of = joint_domains(model.cluster, group)  # -1 for a node in no domain
+                # By domain and class. The extra last row collects the nodes of the domain -1.
+                slots = np.zeros((domain_of.max() + 2, len(classes)), dtype=np.int64)
+                np.add.at(slots, domain_of, self.copies[classes].T)
+                max_members = np.minimum(slots, model.sizes[classes]).sum(axis=1) + len(group.running)
+                can_start = (max_members >= group.quorum)[domain_of] & (domain_of >= 0)
+                self.copies[classes] *= can_start

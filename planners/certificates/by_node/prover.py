@@ -12,6 +12,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from ....encoders.build import build_problem
+from ....models.certificate import NODE_RELAXATION, Case, Certificate
 from ....solver.arrays.decoding import assignment_of
 from ....solver.deadline import OutOfTime
 from ....solver.kernel import relaxation as relaxation_kernel
@@ -27,9 +28,8 @@ from .verifier import NodeVerifier
 
 if TYPE_CHECKING:
     from ....framework.index.cluster import Cluster
-    from ....models.certificate import Certificate
     from ....models.plan import Plan, Tier
-    from ....solver.arrays.model import Assignment
+    from ....solver.arrays.model import ArrayModel, Assignment
     from ....solver.deadline import Deadline
 
 # Converts the verifier's work into the units of a search's work limit.
@@ -57,20 +57,23 @@ class Prover:
 
         If the bound already follows from which pods have a feasible node, the certificate has no multipliers.
         """
-        if self._relaxation is not None:
-            *given, target = self._costs(self._relaxation, tier)
-            model, program, cut = self._relaxation.best_cut(given)
-            if (
-                target > program.unavoidable_cost[len(given) + 1]
-            ):  # more than the cost of pods without a feasible node
-                if cut is None or cut.bound(given) < target:
-                    return None
-                multipliers = PriceNames(model, program, self._verifier).multipliers(cut.prices, given)
-                # Costs are multiples of the step, so the cut must only exceed the last one below the target.
-                margin = cut.value(given) - (target - 1) // cut.step * cut.step
-                certificate = certificate_of(tier.name, multipliers, margin, len(self._cluster.pods))
-                return self._verified(tier, certificate, deadline)
-        return self._verified(tier, certificate_of(tier.name, {}, margin=1, n_pods=1), deadline)
+        if self._relaxation is None:
+            return self._without_multipliers(tier, deadline)
+        *given, target = self._costs(self._relaxation, tier)
+        model, program, cut = self._relaxation.best_cut(given)
+        position = len(given) + 1  # the program numbers its tiers from 1
+        if target <= program.unavoidable_cost[position]:  # the cost of the pods without a feasible node
+            return self._without_multipliers(tier, deadline)
+        if cut is None or cut.bound(given) < target:
+            return None
+        multipliers = PriceNames(model, program, self._verifier).multipliers(cut.prices, given)
+        # Every cost of the tier is a multiple of `cut.step`, so `cut.bound` rounds `cut.value` up to one.
+        # The value need therefore only exceed the last multiple below the target. The `margin` by which it
+        # does so decides how coarsely the multipliers may be rounded.
+        last_multiple_below = (target - 1) // cut.step * cut.step
+        margin = cut.value(given) - last_multiple_below
+        certificate = certificate_of(tier.name, multipliers, margin, len(self._cluster.pods))
+        return self._verified(tier, certificate, deadline)
 
     def certify_with_fresh_duals(self, tier: Tier, deadline: Deadline) -> Certificate | None:
         """Run column generation until the relaxation reaches the tier's bound, then try to certify it."""
@@ -80,6 +83,11 @@ class Prover:
         *given, target = self._costs(self._relaxation, tier)
         self._relaxation.improve(given, target, self._start, deadline.fraction(_SOLVING_SHARE))
         return self.from_known_prices(tier, deadline)
+
+    def _without_multipliers(self, tier: Tier, deadline: Deadline) -> Certificate | None:
+        """Return the certificate that has no multipliers, if it proves the tier's bound."""
+        certificate = Certificate(tier=tier.name, relaxation=NODE_RELAXATION, cases=(Case(multipliers={}),))
+        return self._verified(tier, certificate, deadline)
 
     def _new_relaxation(self, deadline: Deadline) -> NodeRelaxation | None:
         if (kernel := load_kernel(relaxation_kernel, deadline, optional=True)) is None:
@@ -96,15 +104,14 @@ class Prover:
         cluster, plan = self._cluster, self._plan
         assert self._relaxation is not None
         outcome = outcome_of(plan, moves_of(cluster, plan), chosen_devices(cluster, plan))
-        model, _, _ = self._relaxation.best_cut(())
-        return assignment_of(model, outcome)
+        return assignment_of(_array_model_of(self._relaxation), outcome)
 
     def _above(self, tier: Tier) -> tuple[Tier, ...]:
         return tuple(self._plan.tiers[: self._plan.tiers.index(tier)])
 
     def _costs(self, relaxation: NodeRelaxation, tier: Tier) -> list[int]:
         """Return the array model's costs of the plan's values above a tier, and of the tier's bound."""
-        model, _, _ = relaxation.best_cut(())
+        model = _array_model_of(relaxation)
         values = (*(other.value for other in self._above(tier)), tier.bound or 0)
         return [model.costs.cost(position, value) for position, value in enumerate(values, start=1)]
 
@@ -127,3 +134,9 @@ class Prover:
         else:
             return certificate
         return None
+
+
+def _array_model_of(relaxation: NodeRelaxation) -> ArrayModel:
+    """Return the model that a relaxation was built from, which it hands out with every cut."""
+    model, _program, _cut = relaxation.best_cut(given=())
+    return model

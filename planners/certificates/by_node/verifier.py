@@ -1,14 +1,18 @@
-"""Verify a certificate of version 3.
+"""Verify a certificate of version 3, the kind that relaxes a round to one knapsack problem for each node.
 
-The certificate's multipliers give a `Lagrangian`: a constant, minus the profit of one knapsack for each node.
-The bound holds if the total profit is low enough. The knapsacks are solved only as far as is needed for that.
+A certificate gives multipliers for named *rows*, which are linear inequalities that every plan satisfies.
+`Lagrangian` combines them with the tier's cost into an inequality that also holds for every plan:
+
+    scale · cost >= constant − Σ (the maximum profit of each node's knapsack).
+
+`scale` is the common denominator of the multipliers. The certificate is valid if the total profit is so low
+that this implies the tier's bound. The knapsacks are solved only as far as is needed to show that.
 """
 
 from __future__ import annotations
 
 import math
 import re
-from collections import Counter
 from fractions import Fraction
 from typing import TYPE_CHECKING, Final
 
@@ -20,7 +24,7 @@ from ..verifier import InvalidCertificate, certifiable, signed_cost
 from .ceilings import ceilings_of
 from .lagrangian import Lagrangian
 from .model import NodeModel
-from .placements import Placements
+from .placements import PlacementLimits
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -46,8 +50,8 @@ class NodeVerifier:
 
     def __init__(self, cluster: Cluster) -> None:
         self.model = NodeModel(cluster)
-        self.ceilings = ceilings_of(self.model)
-        self._placements: Placements | None = None
+        self.ceilings = ceilings_of(self.model)  # the limits of anti-affinity and topology spread
+        self._placement_limits: PlacementLimits | None = None
 
     def verify(
         self,
@@ -64,54 +68,64 @@ class NodeVerifier:
             raise InvalidCertificate("the tier has no bound that a certificate can prove")
         if len(certificate.cases) != 1 or certificate.cases[0].given:
             raise InvalidCertificate("it must have one case, without conditions")
+        # The objective enters the Lagrangian as a row that is named after the tier and has the multiplier
+        # `scale`. A certificate must not set that multiplier itself.
         if tier.name in certificate.cases[0].multipliers:
             raise InvalidCertificate(f"the input has no row {tier.name}")
         scale, multipliers = _as_integers(certificate.cases[0].multipliers)
         lagrangian = self._lagrangian(tier, above, {**multipliers, tier.name: scale})
         step = self._step(tier.name)
         spend = _limited(spend)
-        # Costs are multiples of the step, so it suffices to exceed the last multiple below the bound.
-        needed = (signed_cost(tier, tier.bound) - 1) // step * step * scale + 1
-        max_profit = lagrangian.constant - needed
+        # Every cost is a multiple of the step, so it suffices to exceed the last multiple below the bound.
+        last_multiple_below = (signed_cost(tier, tier.bound) - 1) // step * step
+        min_scaled_cost = scale * last_multiple_below + 1  # the smallest integer that exceeds it, scaled
+        max_profit = lagrangian.constant - min_scaled_cost
         knapsacks = []
-        for node in lagrangian.node_subproblems():
-            if isinstance(node, int):  # the node's exact profit
-                max_profit -= node
+        for subproblem in lagrangian.node_subproblems():
+            if isinstance(subproblem, int):  # a node whose profit is known without a knapsack
+                max_profit -= subproblem
             else:
                 spend(_KNAPSACK_WORK)
-                knapsacks.append(node)
+                knapsacks.append(subproblem)
         if not _profit_is_at_most(knapsacks, max_profit, spend):
             raise InvalidCertificate("its multipliers do not prove the bound")
 
     def _lagrangian(self, tier: Tier, above: Sequence[Tier], multipliers: Mapping[str, int]) -> Lagrangian:
         """Build the relaxation of a tier, given the plan's values in the tiers above."""
+        # A tier above becomes the row `cost <= the plan's cost` if the model can express its cost. That is
+        # also so for the tier `kept`, although its own bound cannot be certified. Omitting a row is safe.
         modelled = [
             each for each in above if certifiable(self.model.cluster, each) or each.name in self.model.gains
         ]
-        given = {each.name: signed_cost(each, each.value) for each in modelled} | {tier.name: 0}
-        evictions = self.model.possible_evictions([each.name for each in modelled if each.value == 0])
+        tier_limits = {each.name: signed_cost(each, each.value) for each in modelled}
+        tier_limits[tier.name] = 0  # the objective's row has no constant part
+        # An eviction is impossible if it would count in a tier above whose value is 0.
+        zero_tiers = [each.name for each in modelled if each.value == 0]
+        evictions = self.model.possible_evictions(zero_tiers)
         victims = np.array(sorted(pod for pods in evictions.values() for pod in pods), dtype=np.int64)
-        if self._placements is None or not np.array_equal(self._placements.victims, victims):
-            self._placements = Placements(self.model, self.ceilings, victims)
-        return Lagrangian(self.model, self._placements, evictions, given, multipliers)
+        if self._placement_limits is None or not np.array_equal(self._placement_limits.victims, victims):
+            self._placement_limits = PlacementLimits(self.model, self.ceilings, victims)
+        return Lagrangian(self.model, self._placement_limits, evictions, tier_limits, multipliers)
 
     def _step(self, tier: str) -> int:
         """Return a number that divides the tier's value in every plan.
 
-        A gang that needs all its members for its quorum is placed completely or not at all.
+        It is the greatest common divisor of the gains, the amounts that placing a pod adds to the tier. A
+        gang that needs all its members for its quorum is placed completely or not at all, so it has one gain.
         """
         model = self.model
-        if tier not in model.gains or any(gang.tier == tier for gang in weights_of(model.cluster).gangs):
+        counts_whole_gangs = any(gang.tier == tier for gang in weights_of(model.cluster).gangs)
+        if tier not in model.gains or counts_whole_gangs:
             return 1
-        gains = Counter(model.gains[tier])
-        totals = []  # the gain of each such gang, which replaces the gains of its classes
+        gain_by_class = model.gains[tier]
+        gang_gains, gang_classes = [], set()
         for group in groups(model.cluster):
-            classes = [model.class_of[pod] for pod in group.pending if pod in model.class_of]
-            if group.quorum >= len(group.running) + len(classes):
-                totals.append(sum(model.gains[tier][cls] for cls in classes))
-                for cls in classes:
-                    gains[cls] = 0
-        return math.gcd(*gains.values(), *totals) or 1
+            class_of_each_member = [model.class_of[pod] for pod in group.pending if pod in model.class_of]
+            if group.quorum >= len(group.running) + len(class_of_each_member):
+                gang_gains.append(sum(gain_by_class[cls] for cls in class_of_each_member))
+                gang_classes.update(class_of_each_member)
+        pod_gains = [gain for cls, gain in gain_by_class.items() if cls not in gang_classes]
+        return math.gcd(*pod_gains, *gang_gains) or 1
 
 
 def _as_integers(multipliers: Mapping[str, str]) -> tuple[int, dict[str, int]]:
@@ -144,7 +158,8 @@ def _limited(spend: Callable[[int], None]) -> Callable[[int], None]:
 def _profit_is_at_most(knapsacks: list[Knapsack], limit: int, spend: Callable[[int], None]) -> bool:
     """Try to prove that the knapsacks' total profit is at most `limit`.
 
-    Each pass asks every unfinished knapsack to lower its bound by twice its share of the excess.
+    Each pass asks every unfinished knapsack to lower its bound by twice its share of the excess, because
+    some will not manage it. The requested amount never shrinks, which keeps the number of passes low.
     """
     excess = sum(knapsack.bound for knapsack in knapsacks) - limit
     amount = 0
