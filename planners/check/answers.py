@@ -11,8 +11,9 @@ rule is to remove it from the input.
 - A solver's proof is repeated by exhaustive search if the round is small (`exhaustive`), and otherwise with
   an independent model (`booleans`).
 
-In this module, `query` is the snapshot with the subject's pods as `asked`. docs/why.md describes the fields
-of the document.
+Three snapshots occur: `snapshot` is the input, `query` adds the subject's pods as `asked`, and `relaxed` is
+`query` with all rules outside the core lifted. A *row* is the JSON object of one rule of a core. docs/why.md
+describes the fields of the document.
 """
 
 from __future__ import annotations
@@ -127,7 +128,10 @@ def _check_evidence(snapshot: Snapshot, document: Mapping[str, Any]) -> Iterator
     legacy_subject = replace(subject, by_all_labels=True)
     if _any_fails(findings) and len(legacy_subject.representatives) > len(subject.representatives):
         retried = list(_check_cores(snapshot, query, legacy_subject, document))
-        if not _any_fails(retried) or len(retried) > len(findings):  # an unknown rule ends a check early
+        # A check stops at the first rule that it cannot find. If both attempts fail, the one with more
+        # findings got further, and is more likely to have used the right classes.
+        got_further = len(retried) > len(findings)
+        if not _any_fails(retried) or got_further:
             findings = retried
     yield from findings
 
@@ -148,12 +152,13 @@ def _check_core(
     snapshot: Snapshot, query: Snapshot, subject: Subject, document: Mapping[str, Any]
 ) -> Iterator[Finding]:
     """Check a core: each rule is in the input, none is redundant, and together they block the pods."""
-    # A rule that comes from another system, such as Kueue, may be stored in either of its two forms.
-    by_identity = {
-        form.identity: reason
-        for reason in reasons_of(subject)
-        for form in (reason.translated_rule or reason, reason)
-    }
+    # A rule of another system, such as Kueue, is translated into a rule of the pod or group. An answer may
+    # name either the original or the translation.
+    by_identity: dict[tuple[Any, ...], Reason] = {}
+    for rule in reasons_of(subject):
+        if rule.translated_rule is not None:
+            by_identity[rule.translated_rule.identity] = rule
+        by_identity[rule.identity] = rule
     core: list[Reason] = []
     identities = [(row["kind"], row["object"], row["field"], row["text"]) for row in document["core"]]
     # A text that matches no rule may be in the wording of an earlier version.
@@ -169,20 +174,24 @@ def _check_core(
         if reason is None:
             return
         core.append(reason)
+    is_undecided = document["answer"] == "open"
     for reason, row in zip(core, document["core"], strict=True):
-        # The evidence lifts either this rule alone, or this rule and all rules outside the core.
-        if row["without"]["others"] == "standing":
-            inactive = [item for item in by_identity.values() if item is reason]
+        # The row's evidence lifts its rule. The rules outside the core are lifted too, unless it says that
+        # they are "standing", that is, still in force.
+        evidence = row["without"]
+        if evidence["others"] == "standing":
+            to_lift = [rule for rule in by_identity.values() if rule is reason]
         else:
-            inactive = [item for item in by_identity.values() if item is reason or item not in core]
+            to_lift = [rule for rule in by_identity.values() if rule is reason or rule not in core]
         claim = f"placeable without this rule: {row['text']}"
-        undecided = document["answer"] == "open"
-        yield _check_by_replay(claim, lifted(query, inactive), row["without"], undecided=undecided)
-    # With the field `beside`, the domains were counted in a smaller round, without the other pending pods.
-    if document.get("domains") is not None and not document.get("beside"):
+        yield _check_by_replay(claim, lifted(query, to_lift), evidence, undecided=is_undecided)
+    # `"beside": "what runs"` says that the subject was tried with only the running pods. The domains were
+    # then counted without the other pending pods, so they cannot be compared with a count of the whole input.
+    ignores_other_pending = bool(document.get("beside"))
+    if document.get("domains") is not None and not ignores_other_pending:
         matches = domain_counts(subject, core) == document["domains"]
         yield Finding("the capacity of each domain", matches, "recounted")
-    if document["answer"] == "open":
+    if is_undecided:
         yield Finding("no plan places it while all of them apply", None, "the answer is undecided")
         return
     others = [reason for reason in by_identity.values() if reason not in core]
@@ -198,7 +207,8 @@ def _check_core_blocks(
     document: Mapping[str, Any],
 ) -> Iterator[Finding]:
     """Check that the core keeps the pods pending once the `others`, all rules outside it, are lifted."""
-    findings = list(_check_impossibility(snapshot, lifted(query, others), subject, core, document))
+    relaxed = lifted(query, others)
+    findings = list(_check_impossibility(snapshot, relaxed, subject, core, document))
     # In version 0.2, no policy let a pod wait for a terminating pod of equal or higher priority. Its
     # cores therefore omit the preemptionPolicy, so retry with that rule added.
     policies = [reason for reason in others if reason.kind == "preemptionPolicy"]
@@ -316,7 +326,11 @@ def _check_impossibility(
     core: list[Reason],
     document: Mapping[str, Any],
 ) -> Iterator[Finding]:
-    """Check, by one of the available methods, that no plan places the pods while the core applies."""
+    """Check, by one of the available methods, that no plan places the pods while the core applies.
+
+    A counting proof itself names the rule that excludes each node, so it is recounted on the unchanged
+    `snapshot`. A search obeys every rule of its input, so it needs the `relaxed` one.
+    """
     claim = "no plan places it while all of them apply"
     proof = document["proof"]
     if proof["kind"] == "counting":

@@ -49,17 +49,21 @@ def emptied_nodes(answer: Drain | Rebalance | Consolidation) -> tuple[str, ...]:
 
 
 def with_purchases(snapshot: Snapshot, answer: Consolidation) -> Snapshot:
-    """Add the nodes that a consolidation buys, unless they exist."""
+    """Add the nodes that a consolidation buys, with their DaemonSet and static pods, unless they exist."""
     new_nodes = {name for group in answer.optimal.bought for name in group.nodes}
     if answer.changes is None or new_nodes <= {node.name for node in snapshot.nodes}:
         return snapshot
     changes = read_changes("changes", answer.changes)
     additions = tuple(change for change in changes.changes if not isinstance(change, RemoveNode))
     changed = apply_changes(snapshot, replace(changes, changes=additions))
-    after, pods = changed.snapshot, NewNodePodFactory(snapshot, changed.snapshot)
-    new = (node for node in after.nodes if node.name in changed.new_nodes)
-    daemons = (pod for node in new for pod in pods.of(node, changed.peers.get(node.name, ())))
-    return replace(after, pods=(*after.pods, *daemons))
+    after = changed.snapshot
+    factory = NewNodePodFactory(snapshot, after)
+    pods = list(after.pods)
+    for node in after.nodes:
+        if node.name in changed.new_nodes:
+            similar_nodes = changed.peers.get(node.name, ())  # they show which pods such a node runs
+            pods += factory.of(node, similar_nodes)
+    return replace(after, pods=tuple(pods))
 
 
 def move_cluster_for_steps(
@@ -78,7 +82,8 @@ def move_cluster_for_steps(
         snapshot = replace(snapshot, nodes=apply_changes(snapshot, changes).snapshot.nodes)
     # The answer does not record its options, so let any pod move that the steps evict.
     options = MoveOptions(ignore_annotations=True, delete_emptydir_data=True, ignore_host_path=True)
+    # This limit forbids preemption. The evictions in the steps are moves, which do not count toward it.
     cluster = build_cluster(replace(snapshot, limits=EvictionLimits(evictions=0)))
     return move_cluster_from(
-        cluster, options, lambda pod, _: pod in evicted, drain=drain, rolling=any(uncordoned_later)
+        cluster, options, among=lambda pod, _node: pod in evicted, drain=drain, rolling=any(uncordoned_later)
     )

@@ -40,11 +40,11 @@ _NEVER_MOVE: Final = "never-move"
 
 def check_moves(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation) -> list[Finding]:
     """Check a move answer against its input, or against a later snapshot of the cluster."""
-    if stale := _replaced_pods(snapshot, answer):
+    if stale := _why_outdated(snapshot, answer):
         return [Finding("the pods match the answer", False, stale)]
     if isinstance(answer, Drain):
         return check_drain(snapshot, answer)
-    if problem := _not_emptied(snapshot, emptied_nodes(answer), answer.optimal.steps):
+    if problem := _why_not_emptied(snapshot, emptied_nodes(answer), answer.optimal.steps):
         return [Finding(_EMPTY, False, problem)]
     if isinstance(answer, Rebalance):
         return check_rebalance(snapshot, answer)
@@ -59,26 +59,30 @@ def check_moves(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation) -
     ]
 
 
-def _replaced_pods(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation) -> str:
+def _why_outdated(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation) -> str:
     """Return a message if the answer's pods have since been deleted or recreated, or an empty string."""
-    uids = {pod.key: pod.metadata.uid for pod in snapshot.pods}
-    pods = answer.execution.pods if answer.execution else ()
-    moved = {pod.pod for pod in pods if pod.replacement}
-    deleted = moved - uids.keys()
-    recreated = {p.pod for p in pods if p.uid and uids.get(p.pod, p.uid) != p.uid}
+    uid_now = {pod.key: pod.metadata.uid for pod in snapshot.pods}
+    recorded = answer.execution.pods if answer.execution else ()
+    moved = {each.pod for each in recorded if each.replacement}
+    deleted = moved - uid_now.keys()
+    recreated = {each.pod for each in recorded if each.uid and uid_now.get(each.pod, each.uid) != each.uid}
     replaced = deleted | recreated
     if not replaced:
         return ""
-    first = f"{min(replaced)} {'was recreated' if min(replaced) in uids else 'no longer exists'}"
-    staying = (each.pod for each in answer.staying) if isinstance(answer, Drain) else ()
-    if moved and moved <= replaced and not _not_emptied(snapshot, emptied_nodes(answer), (), staying):
-        return f"{first} and no pod is left to move: the plan appears to be applied already"
-    if missing := set(emptied_nodes(answer)) - {node.name for node in snapshot.nodes}:
-        first = f"node {min(missing)} does not exist"
-    return f"{first}; compute the answer again"
+    example = min(replaced)
+    pod_change = f"{example} was recreated" if example in uid_now else f"{example} no longer exists"
+    nodes = emptied_nodes(answer)
+    if moved and moved <= replaced:
+        staying = [each.pod for each in answer.staying] if isinstance(answer, Drain) else []
+        nodes_are_empty = _why_not_emptied(snapshot, nodes, steps=(), staying=staying) == ""
+        if nodes_are_empty:
+            return f"{pod_change} and no pod is left to move: the plan appears to be applied already"
+    if missing := set(nodes) - {node.name for node in snapshot.nodes}:
+        return f"node {min(missing)} does not exist; compute the answer again"
+    return f"{pod_change}; compute the answer again"
 
 
-def _not_emptied(
+def _why_not_emptied(
     snapshot: Snapshot, nodes: Iterable[str], steps: Sequence[MoveStep], staying: Iterable[str] = ()
 ) -> str:
     """Return why the steps do not empty the nodes, or an empty string."""
@@ -96,10 +100,10 @@ def _not_emptied(
 
 def check_drain(snapshot: Snapshot, document: Drain) -> list[Finding]:
     """Replay the steps of a drain, and compare its stages and counts with them."""
-    return [*_drain(snapshot, document)]
+    return [*_drain_findings(snapshot, document)]
 
 
-def _drain(snapshot: Snapshot, document: Drain) -> Iterator[Finding]:
+def _drain_findings(snapshot: Snapshot, document: Drain) -> Iterator[Finding]:
     other_fields = "obstacles, onceOpen, inNameOrder, stats"
     if document.verdict != "possible":
         yield Finding(
@@ -107,7 +111,7 @@ def _drain(snapshot: Snapshot, document: Drain) -> Iterator[Finding]:
         )
         yield Finding(f"fields other than the steps: {other_fields}", None, "not examined")
         return
-    if problem := _not_emptied(
+    if problem := _why_not_emptied(
         snapshot, document.nodes, document.steps, (each.pod for each in document.staying)
     ):
         yield Finding(_EMPTY, False, problem)
@@ -126,6 +130,8 @@ def _drain(snapshot: Snapshot, document: Drain) -> Iterator[Finding]:
         evicted,
     )
     try:
+        # `changes_of` may also return `Deallocate` steps, which are not a `Change`. A drain never has any;
+        # if an edited document does, the replay checks them like its other steps.
         changes: list[Change] = [*changes_of(task.moving, document.steps)]  # type: ignore[list-item]
         check_drained(task, changes, ignore_progress)
     except ReplayFailure as error:
@@ -145,7 +151,7 @@ def _drain(snapshot: Snapshot, document: Drain) -> Iterator[Finding]:
 def _options_allowing(reasons: Collection[str]) -> MoveOptions:
     """Return options under which all pods may move, except those that stay for the given reasons."""
     return MoveOptions(
-        ignore_annotations=not {"safe-to-evict", "do-not-disrupt"} & {*reasons},
+        ignore_annotations={"safe-to-evict", "do-not-disrupt"}.isdisjoint(reasons),
         delete_emptydir_data="empty-dir" not in reasons,
         ignore_host_path="host-path" not in reasons,
     )
@@ -153,34 +159,39 @@ def _options_allowing(reasons: Collection[str]) -> MoveOptions:
 
 def check_rebalance(snapshot: Snapshot, document: Rebalance) -> list[Finding]:
     """Replay the steps of the best moves, and those of the baseline."""
-    findings = [*_rebalancing(snapshot, document, document.optimal, "the optimum")]
-    findings += _rebalancing(snapshot, document, document.heuristic, document.rule)
+    baseline_name = document.rule
+    findings = [
+        *_check_rebalance_plan(snapshot, document, document.optimal, name="the optimum"),
+        *_check_rebalance_plan(snapshot, document, document.heuristic, name=baseline_name),
+    ]
     other_fields = "tiers (except moves), freed, front, movable, stats"
     return [*findings, Finding(f"fields other than the steps: {other_fields}", None, "not examined")]
 
 
-def _rebalancing(snapshot: Snapshot, document: Rebalance, plan: Rebalancing, name: str) -> Iterator[Finding]:
-    """Replay one set of moves, and compare their summary with the steps."""
-    moving = move_cluster_for_steps(snapshot, plan.steps)
-    cluster = moving.cluster
+def _check_rebalance_plan(
+    snapshot: Snapshot, document: Rebalance, plan: Rebalancing, name: str
+) -> Iterator[Finding]:
+    """Replay one of the two plans of a rebalance `document`, and compare its summary with its steps."""
+    move_cluster = move_cluster_for_steps(snapshot, plan.steps)
+    cluster = move_cluster.cluster
     try:
-        replay_moves(moving, plan.steps, admit=document.goal == "admit")
+        replay_moves(move_cluster, plan.steps, admit=document.goal == "admit")
     except ReplayFailure as error:
         yield Finding(f"{name}: {_EVERY_STEP}", False, str(error))
         return
     yield Finding(f"{name}: {_EVERY_STEP}", True, f"{len(plan.steps)} steps replayed")
-    ends = {step.bind: step.node for step in plan.steps if step.bind is not None}
+    final_nodes = {step.bind: step.node for step in plan.steps if step.bind is not None}
     keys = [info.key for info in cluster.pods]
-    origin = {keys[new]: keys[old] for new, old in moving.original_by_replacement.items()}
-    moved = {(origin[pod], pod, node) for pod, node in ends.items() if pod in origin}
+    original_of = {keys[new]: keys[old] for new, old in move_cluster.original_by_replacement.items()}
+    moved = {(original_of[pod], pod, node) for pod, node in final_nodes.items() if pod in original_of}
     reported = {(move.pod, move.replacement, move.target) for move in plan.moves}
     yield Finding(f"{name}: moves match the steps", reported == moved, "derived from the steps")
-    bound = {(pod, node) for pod, node in ends.items() if pod not in origin}
+    bound = {(pod, node) for pod, node in final_nodes.items() if pod not in original_of}
     same = bound == {(item.pod, item.node) for item in plan.bindings}
     yield Finding(f"{name}: bindings match the steps", same, "derived from the steps")
     counts = [tier.value for tier in plan.tiers if tier.name == "moves"]
     yield Finding(f"{name}: the moves tier", counts in ([], [len(moved)]), "counted in the steps")
-    beyond = [tier.name for tier in plan.tiers if _is_beyond(tier)]
+    beyond = [tier.name for tier in plan.tiers if _is_beyond_bound(tier)]
     yield Finding(f"{name}: no value is beyond its bound", not beyond, ", ".join(beyond) or "compared")
     yield _check_staying((each.pod for each in document.unmovable), (pod for pod, _, _ in moved), name)
 
@@ -193,7 +204,7 @@ def _check_staying(staying: Iterable[str], moved: Iterable[str], name: str = "")
     return Finding(f"{name}: {claim}" if name else claim, not conflicting, detail)
 
 
-def _is_beyond(tier: Tier) -> bool:
+def _is_beyond_bound(tier: Tier) -> bool:
     """Whether a tier's value is better than its bound allows."""
     if tier.bound is None:
         return False

@@ -1,8 +1,10 @@
 """The input objects that a counting proof refers to, with the queries that `recount` needs.
 
 A *counting proof* of `explain --why` names, for each node, one rule that excludes a pod in every plan. Those
-rules form its *core*. The queries read the snapshot directly, without the index or filters that produced the
-proof.
+rules are its *reasons*, and their list is the *core*. The proof has a *row* for each node, such as
+`{"node": "a", "reason": 0}`, in which `reason` is an index into the core.
+
+The queries read the snapshot directly, without the index or filters that produced the proof.
 """
 
 from __future__ import annotations
@@ -44,7 +46,7 @@ class ProofInput:
     ) -> None:
         self.snapshot = snapshot
         self.core = core
-        self.kinds = {row["kind"] for row in core}
+        self.kinds = {reason["kind"] for reason in core}
         self.pod = next(pod for pod in snapshot.pods if pod.key == key)
         self.nodes = {node.name: node for node in snapshot.nodes}
         self.gates = snapshot.feature_gates.known_to(snapshot.kube_version)
@@ -105,13 +107,14 @@ class ProofInput:
             return False
         if toleration.operator not in ("Lt", "Gt"):
             return toleration.operator == "Exists" or toleration.value == taint.value
-        are_integers = not (decimal_integer_error(taint.value) or decimal_integer_error(toleration.value))
-        if not (are_integers and self.gates.enabled("TaintTolerationComparisonOperators")):
+        if decimal_integer_error(taint.value) or decimal_integer_error(toleration.value):
+            return False
+        if not self.gates.enabled("TaintTolerationComparisonOperators"):
             return False
         value, limit = int(taint.value), int(toleration.value)
         return value < limit if toleration.operator == "Lt" else value > limit
 
-    def term_accepts(self, owner: Pod, term: PodAffinityTerm, other: Pod) -> bool:
+    def running_term_selects(self, owner: Pod, term: PodAffinityTerm, other: Pod) -> bool:
         """Whether a term of a running pod, `owner`, selects an incoming pod."""
         name_label = {"kubernetes.io/metadata.name": other.namespace}
         return _selects(
@@ -122,7 +125,7 @@ class ProofInput:
             try_empty_labels=False,
         )
 
-    def term_matches(self, term: PodAffinityTerm, other: Pod) -> bool:
+    def own_term_selects(self, term: PodAffinityTerm, other: Pod) -> bool:
         """Whether one of the pod's own terms selects another pod.
 
         As in kube-scheduler, a namespace selector that matches empty labels matches every namespace.

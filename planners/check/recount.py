@@ -111,7 +111,7 @@ def _is_guarded(proof_input: ProofInput, pod: Pod, max_priority: int) -> bool:
     guard = pod.spec.allow_disruption_by_priority_greater_than_or_equal
     if guard is None or max_priority >= guard or pod.is_terminating:
         return False
-    if not any(row["kind"] == "guard" and pod.key in row["facts"]["pods"] for row in proof_input.core):
+    if not any(rule["kind"] == "guard" and pod.key in rule["facts"]["pods"] for rule in proof_input.core):
         return False
     budget_keys = {row["object"].partition(" ")[2] for row in proof_input.core if row["kind"] == "budget"}
     budgets = proof_input.snapshot.pod_disruption_budgets
@@ -276,7 +276,9 @@ def _of_running_term(
             affinity = pod.spec.affinity.pod_anti_affinity if pod.spec.affinity else None
             if pod.key in owners and affinity is not None:
                 for term in affinity.required:
-                    if term.topology_key == key and proof_input.term_accepts(pod, term, proof_input.pod):
+                    if term.topology_key == key and proof_input.running_term_selects(
+                        pod, term, proof_input.pod
+                    ):
                         yield proof_input.label(pod, key)
 
     if node.metadata.labels.get(key) in proof_input.cached_for_reason(

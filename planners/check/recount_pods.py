@@ -1,7 +1,13 @@
 """Check the rows of a counting proof that involve other pods: affinity, anti-affinity and spread.
 
-As in `recount`, each `of_…` function returns an error message, or an empty string if the reason does exclude
-the pod from the node.
+A *counting proof* shows that a pod fits no node in any plan. It has a *row* for each node, which points to
+the *reason* that excludes the pod from it. Both are JSON objects. A reason's `facts` say which term or
+constraint of the pod it is. The row of a spread constraint also states the node's `domain`, the pods
+`counted` there, and an upper bound on the `minimum` over all domains. A *staying* pod is one that no plan can
+evict.
+
+Each `of_…` function returns an error message, or an empty string if the reason does exclude the pod from the
+node. Counts that are the same for all nodes are computed once, through `cached_for_reason`.
 """
 
 from __future__ import annotations
@@ -37,7 +43,7 @@ def of_pod_affinity(
 
     def find_matches() -> tuple[str | None, dict[str | None, str]]:
         pending = (proof_input.pod, *proof_input.other_pending())
-        first = next((pod.key for pod in pending if proof_input.term_matches(term, pod)), None)
+        first = next((pod.key for pod in pending if proof_input.own_term_selects(term, pod)), None)
         return first, _matches_by_domain(proof_input, term, proof_input.running())
 
     pending_match, running_matches = proof_input.cached_for_reason(row, find_matches)
@@ -54,7 +60,7 @@ def _matches_by_domain(
     """Return the key of the first running pod that a term selects in each domain."""
     matches: dict[str | None, str] = {}
     for pod in pods:
-        if proof_input.term_matches(term, pod):
+        if proof_input.own_term_selects(term, pod):
             matches.setdefault(proof_input.label(pod, term.topology_key), pod.key)
     return matches
 
@@ -91,7 +97,7 @@ def of_spread(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], ro
         }
         counted = (pod for pod in proof_input.staying if _counts(proof_input, constraint, pod))
         staying = Counter(eligible.get(pod.spec.node_name or "") for pod in counted)
-        return staying, _minimum(proof_input, constraint, frozenset(eligible.values()))
+        return staying, _max_minimum(proof_input, constraint, frozenset(eligible.values()))
 
     staying_by_domain, minimum = proof_input.cached_for_reason(row, count)
     staying_in_domain = staying_by_domain[domain]
@@ -99,24 +105,25 @@ def of_spread(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], ro
         return "no node is eligible for the constraint"
     if (row.get("counted"), row.get("minimum")) != (staying_in_domain, minimum):
         return f"{staying_in_domain} pods stay in its domain, and the minimum is at most {minimum}"
-    self_match = _selects(proof_input, constraint, proof_input.pod, if_empty=True)
-    return (
-        ""
-        if staying_in_domain + self_match - minimum > constraint.max_skew
-        else "the skew would not be too large"
-    )
+    counts_itself = _selects(proof_input, constraint, proof_input.pod, if_empty=True)
+    count_with_pod = staying_in_domain + 1 if counts_itself else staying_in_domain
+    if count_with_pod - minimum <= constraint.max_skew:
+        return "the skew would not be too large"
+    return ""
 
 
-def _minimum(
+def _max_minimum(
     proof_input: ProofInput, constraint: TopologySpreadConstraint, eligible_domains: frozenset[str]
 ) -> int | None:
     """Return an upper bound on the minimum count over the domains; None if no domain is eligible."""
     key, gates = constraint.topology_key, proof_input.gates
-    domains = {
+    # kube-scheduler compares minDomains with the eligible domains. Comparing it with all domains gives the
+    # minimum 0 less often, so the result is still an upper bound.
+    all_domains = {
         item.metadata.labels[key] for item in proof_input.snapshot.nodes if key in item.metadata.labels
     }
     min_domains = constraint.min_domains if gates.enabled("MinDomainsInPodTopologySpread") else None
-    if len(domains) < (min_domains or 1):
+    if len(all_domains) < (min_domains or 1):
         return 0
     if not eligible_domains:
         return None

@@ -85,8 +85,10 @@ class _DeviceRows:
         booleans = self._booleans
         consumers = self._claims.reserved.get(key, frozenset())
         pending = frozenset(booleans.cluster.pending)
+        # A consumer is a pod's index, or the name of something else, which can never be evicted.
         victims = [v for v in consumers if isinstance(v, int) and v in booleans.evicted]
-        if any(c not in pending and c not in booleans.evicted for c in consumers):
+        has_permanent_consumer = any(c not in pending and c not in booleans.evicted for c in consumers)
+        if has_permanent_consumer:
             return 0
         if not victims and not self._claims.is_idle(key):
             return 0
@@ -108,15 +110,20 @@ class _DeviceRows:
             except ClaimProblem:
                 booleans.model.add(booleans.placed([i]) == 0)
         for key, pods in users.items():
-            released = self._released.get(key, 1)  # a claim without an allocation counts as released
+            # These expressions are 0 or 1. A claim without an allocation counts as released.
+            released = self._released.get(key, 1)
             claim = ClaimVariables(booleans, self._devices, key, index.claims[key].spec.devices, pods)
-            booleans.model.add(sum(claim.on_node.values()) <= (0 if self._is_refused(key) else released))
+            newly_allocated = sum(claim.on_node.values())
+            if self._is_refused(key):
+                booleans.model.add(newly_allocated <= 0)
+            else:
+                booleans.model.add(newly_allocated <= released)
             accessible_nodes = self._nodes_with_allocated_devices(key)
             # A placed pod needs a new allocation, or the existing one if its node can access that.
             for i in pods:
                 for n in booleans.nodes_of(i):
-                    retained = 1 - released if n in accessible_nodes else 0
-                    booleans.model.add(booleans.placement[i, n] <= sum(claim.on_node.values()) + retained)
+                    can_use_existing = (1 - released) if n in accessible_nodes else 0
+                    booleans.model.add(booleans.placement[i, n] <= newly_allocated + can_use_existing)
             if len(pods) > 1:
                 self._require_access_for_all(claim, pods)
             yield claim
@@ -181,14 +188,15 @@ class _DeviceRows:
         """Yield the claims that hold a device in the input, exclusively or in shares."""
         for key, allocation in self._claims.allocations.items():
             for result in allocation.results:
-                share = bool(result.share) and self._devices.sharing_enabled
-                if tuple(result.id) == id_ and not result.admin and share == shares:
+                is_share = bool(result.share) and self._devices.sharing_enabled
+                if tuple(result.id) == id_ and not result.admin and is_share == shares:
                     yield key, result
 
     def _add_exclusive_rows(self, id_: Id, users: list[tuple[ClaimVariables, str]]) -> None:
         """Allocate an exclusive device to at most one claim."""
         model = self._booleans.model
-        for claim in {id(claim): claim for claim, _ in users}.values():
+        distinct_claims = dict.fromkeys(claim for claim, _ in users)
+        for claim in distinct_claims:
             model.add(sum(claim.uses[name, id_] for name in claim.choices_for(id_)) <= 1)
         uses = [claim.uses[name, id_] for claim, name in users if not claim.choices[name].admin]
         if uses:
@@ -211,10 +219,11 @@ class _DeviceRows:
         for capacity_name, capacity in capacities(published.device, published.driver).items():
             consumed = [(dict(result.consumed).get(capacity_name), key) for key, result in existing_shares]
             retained = [(amount, 1 - self._released[key]) for amount, key in consumed if amount]
-            terms: list[tuple[Fraction | int, Linear]] = [*retained]
-            terms += [(choice.amounts[id_][capacity_name], n_uses) for n_uses, choice in uses]
-            if len(terms) > len(retained):
-                booleans.at_most(terms, max(capacity.value, sum(amount for amount, _ in retained)))
+            new = [(choice.amounts[id_][capacity_name], n_uses) for n_uses, choice in uses]
+            if new:
+                # The existing allocations may exceed the capacity already, and stay valid.
+                limit = max(capacity.value, sum(amount for amount, _ in retained))
+                booleans.at_most([*retained, *new], limit)
 
     def _add_counter_rows(self, claims: list[ClaimVariables]) -> None:
         """Limit the consumption of shared counters, counting each used device once.
@@ -265,11 +274,10 @@ def _counters_of(
         spec = item.spec
         pool = (spec.driver, spec.pool.name, str(spec.pool.generation))
         # Counters are local to a slice that has both devices and counters, and otherwise shared by its pool.
-        scope = (*pool, item.name) if spec.devices else pool
+        scope = (*pool, item.name) if spec.devices and spec.shared_counters else pool
         for counter_set in spec.shared_counters:
             for name, value in counter_set.counters.items():
                 totals[*scope, counter_set.name, name] = value.value
-        scope = (*pool, item.name) if spec.shared_counters else pool
         for device in spec.devices:
             for consumed in device.consumes_counters:
                 for name, value in consumed.counters.items():

@@ -100,11 +100,20 @@ class BooleanModel:
         row = sum(number // divisor * term for number, (_, term) in zip(coefficients, terms, strict=True))
         self.model.add(row <= int(limit * scale) // divisor)
 
-    def solve(self, *, counts: Sequence[Linear]) -> cp_model.CpSolver | Literal[False] | None:
-        """Minimise the sum of `counts`; return the solver, False if infeasible, or None if undecided."""
+    def solve(self, *, minimise: Sequence[Linear]) -> cp_model.CpSolver | Literal[False] | None:
+        """Solve the model, with the sum of the expressions in `minimise` as its objective.
+
+        Only feasibility matters for the check. The objective selects a simple solution, which the caller is
+        more likely to turn into a valid plan.
+
+        Returns
+        -------
+        CpSolver, False or None
+            The solver that holds a solution; False if there is no solution; None if time ran out first.
+        """
         from ....solver.backends.cpsat import cp_solver
 
-        self.model.minimize(sum(counts))
+        self.model.minimize(sum(minimise))
         solver = cp_solver()
         solver.parameters.max_deterministic_time = _MAX_DETERMINISTIC_TIME
         status = solver.solve(self.model)
@@ -139,10 +148,8 @@ class BooleanModel:
         passing = [n for n in all_nodes if cycle.excluded_nodes is None or not cycle.excluded_nodes[n]]
         for plugin, data in cycle.active_filters:
             if plugin.name not in skipped:
-                # `check_exactly` returns a verdict, which is 0 if the node passes.
-                passing = [
-                    n for n in passing if not plugin.check_exactly(plugin.fork(data, self.emptied, i, n))
-                ]
+                verdicts = {n: plugin.check_exactly(plugin.fork(data, self.emptied, i, n)) for n in passing}
+                passing = [n for n, rejection_reason in verdicts.items() if not rejection_reason]
         return passing
 
     def _non_monotone_filters(self, i: int) -> frozenset[str]:

@@ -37,22 +37,25 @@ def _checks_resources(cluster: Cluster, i: int) -> bool:
 def _capacity_rows(booleans: BooleanModel) -> None:
     """Limit the requests of each node's new pods to its free capacity after evictions.
 
-    An overcommitted node has no free capacity. Only resources that every scheduler checks, and that no device
-    serves, have rows.
+    An overcommitted node has no free capacity. Extended resources such as `nvidia.com/gpu` get no rows,
+    because a scheduler profile may ignore them and DRA devices may provide them.
     """
     cluster = booleans.cluster
     for r, name in enumerate(cluster.resources):
-        if "/" in name:  # an extended resource
+        is_extended_resource = "/" in name
+        if is_extended_resource:
             continue
+        # The filter checks a pod's request, but later pods see its usage. The two differ during an in-place
+        # resize, and the smaller one keeps the model a relaxation.
+        demand = {i: min(int(cluster.usage[i][r]), cluster.pods[i].request[r]) for i in cluster.pending}
         for n in range(cluster.n_nodes):
             running = {
                 v: int(cluster.usage[v][r]) for v in cluster.bound if cluster.pods[v].initial_node == n
             }
             incoming = [
                 (amount, booleans.placement[i, n])
-                for i in cluster.pending
-                if (i, n) in booleans.placement
-                and (amount := min(int(cluster.usage[i][r]), cluster.pods[i].request[r])) > 0
+                for i, amount in demand.items()
+                if amount > 0 and (i, n) in booleans.placement
             ]
             if incoming:
                 outgoing = [
@@ -114,7 +117,7 @@ def _is_evicted(booleans: BooleanModel, v: int) -> Linear:
 def _budget_rows(booleans: BooleanModel) -> None:
     """Limit evictions to each PodDisruptionBudget, except for those that count as violations.
 
-    A victim with a guard may be a violation only if its preemptor has at least that priority.
+    A victim may require a minimum priority of any preemptor that violates its PDB (KEP-4664).
     """
     cluster, violating = booleans.cluster, {}
     covering = {
@@ -126,10 +129,12 @@ def _budget_rows(booleans: BooleanModel) -> None:
     for v in {v for victims in covering.values() for v in victims}:
         violates = violating[v] = booleans.model.new_bool_var(f"{v} violates")
         booleans.model.add(violates <= booleans.evicted[v])
-        guard = cluster.pods[v].min_priority_to_violate_pdb
-        if guard is not None:
+        min_priority = cluster.pods[v].min_priority_to_violate_pdb
+        if min_priority is not None:
             preemptors = [
-                i for i in cluster.pending if may_preempt(cluster, i, v) and cluster.pods[i].priority >= guard
+                i
+                for i in cluster.pending
+                if may_preempt(cluster, i, v) and cluster.pods[i].priority >= min_priority
             ]
             booleans.model.add(violates <= booleans.placed(preemptors, preemptor_nodes(cluster, v)))
     for budget, victims in covering.items():
@@ -158,7 +163,9 @@ def _group_rows(booleans: BooleanModel, group: Group) -> None:
         for i in group.pending:
             for n in booleans.nodes_of(i):
                 model.add(booleans.placement[i, n] <= (0 if ids[n] == NO_DOMAIN else chosen[int(ids[n])]))
-        for v, stay in stays.items():
+        # If a member is placed and a running member stays, the latter must be in the chosen domain.
+        for v, running_stays in stays.items():
             domain_id = int(ids[cluster.pods[v].initial_node])
+            in_chosen_domain = 0 if domain_id == NO_DOMAIN else chosen[domain_id]
             for member_placed in is_placed.values():
-                model.add(member_placed + stay <= 1 + (0 if domain_id == NO_DOMAIN else chosen[domain_id]))
+                model.add(member_placed + running_stays <= 1 + in_chosen_domain)

@@ -48,11 +48,16 @@ def is_queried_pod_placeable(cluster: Cluster) -> bool | None:
     targets = [i for i in cluster.pending if i in cluster.queried_pods]
     booleans.model.add(booleans.placed(targets) >= 1)
     others = [i for i in cluster.pending if i not in cluster.queried_pods]
-    solution = booleans.solve(counts=[booleans.placed(others), *booleans.evicted.values()])
-    if solution is None or solution is False:
-        return solution
+    # A solution with few other placements and few evictions is the most likely to pass the replay.
+    solution = booleans.solve(minimise=[booleans.placed(others), *booleans.evicted.values()])
+    if solution is False:  # the model is infeasible
+        return False
+    if solution is None:  # time ran out
+        return None
     outcome = _outcome(booleans, claims, solution)
-    return True if any(_is_plan(cluster, outcome, order) for order in _orders(cluster, outcome)) else None
+    if any(_is_plan(cluster, outcome, order) for order in _orders(cluster, outcome)):
+        return True
+    return None  # this solution of the relaxation is not a plan, but another one might be
 
 
 def _outcome(
@@ -66,7 +71,7 @@ def _outcome(
         for n, on_node in claim.on_node.items():
             if solution.value(on_node):
                 allocations[claim.key] = _allocation(booleans.cluster, claim, n, solution)
-    return Outcome((), placed, {}, victims, allocations, admissible=True)
+    return Outcome(placed=placed, victims=victims, allocations=allocations, admissible=True)
 
 
 def _allocation(cluster: Cluster, claim: ClaimVariables, n: int, solution: cp_model.CpSolver) -> Allocation:
@@ -89,22 +94,22 @@ def _allocation(cluster: Cluster, claim: ClaimVariables, n: int, solution: cp_mo
 
 
 def _orders(cluster: Cluster, outcome: Outcome) -> Iterator[tuple[Move, ...]]:
-    """Yield the steps in a few orders, with the pods in question last or first."""
+    """Yield the steps in two orders: with the queried pods bound last, and with them bound first.
+
+    Both begin by releasing the idle claims that get new devices, and by evicting the victims.
+    """
     keys, claims = claim_keys(cluster), State.initial(cluster).claims
-    idle = (
-        []
-        if claims is None
-        else [key for key in outcome.allocations if key in claims.allocations and claims.is_idle(key)]
-    )
-    prefix: list[Move] = [Deallocate(keys.index(key)) for key in idle]
+    prefix: list[Move] = []
+    if claims is not None:
+        idle = [key for key in outcome.allocations if key in claims.allocations and claims.is_idle(key)]
+        prefix += [Deallocate(keys.index(key)) for key in idle]
     for v in outcome.victims:
         prefix += [Leave(v)] if cluster.pods[v].terminating else [Mark(v), Leave(v)]
-    for targets_last in (True, False):
-        incoming = sorted(
-            (i for i in cluster.pending if i in outcome.placed),
-            key=lambda i: (i in cluster.queried_pods) == targets_last,
-        )
-        yield *prefix, *(Bind(i, outcome.placed[i]) for i in incoming)
+    bindings = [Bind(i, outcome.placed[i]) for i in cluster.pending if i in outcome.placed]
+    queried = [binding for binding in bindings if binding.pod in cluster.queried_pods]
+    others = [binding for binding in bindings if binding.pod not in cluster.queried_pods]
+    yield *prefix, *others, *queried
+    yield *prefix, *queried, *others
 
 
 def _is_plan(cluster: Cluster, outcome: Outcome, moves: tuple[Move, ...]) -> bool:
