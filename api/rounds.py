@@ -17,7 +17,7 @@ from ..models.errors import KubestowError
 from ..models.eviction_limits import PodSelector
 from ..models.moves import MoveOptions
 from ..planners.certificates.certifier import certify
-from ..planners.comparison.sparing import time_to_spare_victims
+from ..planners.comparison.sparing import sparing_time_factor
 from ..planners.comparison.without_violations import with_alternative
 from ..planners.diagnosis.pending.summary import pending_causes, pending_summary
 from ..solver.failures import collecting_errors
@@ -91,7 +91,7 @@ def solve(
     elif export_tier is not None:
         raise KubestowError("export_tier: requires export_model")
     solved = solve_round(
-        cluster.snapshot, options, progress, follow_up=time_to_spare_victims, **progress_arguments(progress)
+        cluster.snapshot, options, progress, follow_up=sparing_time_factor, **progress_arguments(progress)
     )
     if export_model is not None and not solved.plan.stats.interrupted:
         content = exported(solved, options, export_tier, str(export_model))

@@ -1,7 +1,8 @@
 """Determine which victims must terminate before each pod of a plan can be bound.
 
-A round is instantaneous, but in a simulation pods take time to terminate. If greedy places a pod and evicts
-it again in the same round, that pod never runs, so its victims are attributed to its own preemptor.
+A round is instantaneous, but in a simulation pods take time to terminate. A pod that fits only after an
+eviction is *nominated*, and has to wait. If greedy (kubestow's model of kube-scheduler) places a pod and
+evicts it again in the same round, that pod never runs, so its victims are attributed to its own preemptor.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ if TYPE_CHECKING:
 
     from ...framework.index.cluster import Cluster
     from ...framework.state.moves import Move
-    from ...solver.plans.outcome import SolvedRound
+    from ...solver.plans.outcome import Outcome, SolvedRound
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,51 +30,69 @@ class AwaitedVictims:
     ----------
     preempted_by_pod : mapping
         For each pod, the victims that it preempts, whether or not it needs their capacity.
-    needed : mapping
+    awaited_by_pod : mapping
         For each pod that has to wait, the victims that must be gone before it is bound.
     """
 
     preempted_by_pod: Mapping[str, tuple[str, ...]]
-    needed: Mapping[str, tuple[str, ...]]
+    awaited_by_pod: Mapping[str, tuple[str, ...]]
 
 
 def awaited_victims(solved: SolvedRound) -> AwaitedVictims:
     """Return the victims of each pod that a plan places."""
     cluster, outcome = solved.cluster, solved.outcome
-    pods, preemptor_of = cluster.pods, outcome.victims
-    if solved.plan.stats.admissible:
-        nominated = outcome.nominations
-    else:  # greedy's log lists the nominations of every pass, so derive the final ones
-        final_moves = [move for move in outcome.moves if not _is_undone(move, outcome.placed, cluster)]
-        initial = State.initial(cluster)
-        nominated = derive_nominations(cluster, initial, final_moves, outcome.allocations).nominations
-    # Follow each chain of preemptors to the pod that is placed in the end; None if there is none.
-    served: dict[int | None, list[int]] = {}
-    for victim in preemptor_of:
-        preemptor = preemptor_of[victim]
-        while preemptor is not None and preemptor not in outcome.placed:
-            preemptor = preemptor_of.get(preemptor)
-        if pods[victim].initial_node >= 0:
-            served.setdefault(preemptor, []).append(victim)
-    # A nominated pod waits for its own victims, and for those on its node that have no preemptor. If there
-    # are none, it waits for the pods that left its node earlier, or else for all that left earlier.
-    needed: dict[int, list[int]] = {}
-    departed: list[int] = []
+    pods, nominated = cluster.pods, _nominated_pods(solved)
+    victims_by_preemptor = _victims_by_final_preemptor(cluster, outcome)
+    without_preemptor = victims_by_preemptor.get(None, [])
+    awaited_by_pod: dict[int, list[int]] = {}
+    departed: list[int] = []  # the running pods that have left so far
     for move in outcome.moves:
         if isinstance(move, Leave) and pods[move.pod].initial_node >= 0:
             departed.append(move.pod)
         elif isinstance(move, Bind) and move.pod in nominated:
-            on_node = [victim for victim in departed if pods[victim].initial_node == move.node]
-            attributed = [*served.get(move.pod, ()), *(v for v in on_node if v in served.get(None, ()))]
-            needed[move.pod] = attributed or on_node or departed[:]
+            departed_from_node = [victim for victim in departed if pods[victim].initial_node == move.node]
+            own_victims = [
+                *victims_by_preemptor.get(move.pod, ()),
+                *(victim for victim in departed_from_node if victim in without_preemptor),
+            ]
+            # A nominated pod without victims of its own depends on those of another pod. It uses capacity
+            # that they leave over on its node, or else they blocked it from afar, as by anti-affinity.
+            awaited_by_pod[move.pod] = own_victims or departed_from_node or list(departed)
 
     def by_key(victims_by_pod: Mapping[int, list[int]]) -> dict[str, tuple[str, ...]]:
         return {pods[i].key: tuple(pods[v].key for v in victims) for i, victims in victims_by_pod.items()}
 
     return AwaitedVictims(
-        by_key({i: victims for i, victims in served.items() if i is not None}),
-        by_key({i: victims for i, victims in needed.items() if i in outcome.placed}),
+        preempted_by_pod=by_key({i: victims for i, victims in victims_by_preemptor.items() if i is not None}),
+        awaited_by_pod=by_key({i: victims for i, victims in awaited_by_pod.items() if i in outcome.placed}),
     )
+
+
+def _nominated_pods(solved: SolvedRound) -> set[int]:
+    """Return the placed pods that fit only after an eviction."""
+    cluster, outcome = solved.cluster, solved.outcome
+    if solved.plan.stats.admissible:
+        return set(outcome.nominations)
+    # Greedy's log lists the nominations of every pass, so derive the final ones.
+    final_moves = [move for move in outcome.moves if not _is_undone(move, outcome.placed, cluster)]
+    final = derive_nominations(cluster, State.initial(cluster), final_moves, outcome.allocations)
+    return set(final.nominations)
+
+
+def _victims_by_final_preemptor(cluster: Cluster, outcome: Outcome) -> dict[int | None, list[int]]:
+    """Group the evicted running pods by the preemptor that is placed in the end; None if there is none.
+
+    If A preempts V, and B then preempts A, the final preemptor of V is B.
+    """
+    preemptor_by_victim = outcome.victims
+    victims_by_preemptor: dict[int | None, list[int]] = {}
+    for victim in preemptor_by_victim:
+        preemptor = preemptor_by_victim[victim]
+        while preemptor is not None and preemptor not in outcome.placed:
+            preemptor = preemptor_by_victim.get(preemptor)
+        if cluster.pods[victim].initial_node >= 0:
+            victims_by_preemptor.setdefault(preemptor, []).append(victim)
+    return victims_by_preemptor
 
 
 def _is_undone(move: Move, placed: Collection[int], cluster: Cluster) -> bool:

@@ -14,7 +14,7 @@ from ...models.progress import ignore_progress
 from ...models.tiers import importance
 from ...solver.api import SolveOptions, solve, solve_both_rounds
 from .given import score_given
-from .sparing import time_to_spare_victims
+from .sparing import sparing_time_factor
 from .without_violations import with_alternative
 
 if TYPE_CHECKING:
@@ -58,7 +58,7 @@ def compare(
     given_round = None if given is None else score_given(snapshot, given, options)
     start_outcome = given_round.outcome if given_round and given_round.outcome.admissible else None
     # `follow_up` tells the search how much time to leave for the alternative without violations.
-    follow_up = time_to_spare_victims if without_violations else None
+    follow_up = sparing_time_factor if without_violations else None
     best, baseline = solve_both_rounds(
         snapshot, options, progress, watch=watch, waited=waited, known=start_outcome, follow_up=follow_up
     )

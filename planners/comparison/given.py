@@ -31,7 +31,7 @@ from ...solver.plans.replay import ReplayFailure, inadmissible, moves_of, replay
 from .given_order import GivenOrder
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Collection, Mapping
 
     from ...framework.dra.allocation import Allocation
     from ...framework.index.cluster import Cluster
@@ -63,10 +63,8 @@ def score_given(snapshot: Snapshot, given: Placements | Plan, options: SolveOpti
         raise ReplayFailure("; ".join([f"{source}: no valid order found: {run.error}", *notes]))
     outcome = derive_nominations(cluster, initial, moves, new_allocations(initial, run.end))
     outcome = replace(outcome, placed={i: n for i, n in outcome.placed.items() if i not in evicted})
-    # Victims are ignored here, because kube-scheduler itself evicts members of gangs.
-    for broken in group_violation_messages(cluster, outcome.placed, ()):
-        if broken_groups(cluster, outcome.placed, evicted):
-            raise ReplayFailure(f"{source}: {broken}")
+    if violation := _group_violation(cluster, outcome.placed, evicted):
+        raise ReplayFailure(f"{source}: {violation}")
     value = evaluate_outcome(cluster, outcome, options.prefer, end=run.end)
     broken_rule = next(
         inadmissible(cluster, moves), "" if value.within_limits else "a guarded victim violates its PDB"
@@ -79,6 +77,15 @@ def score_given(snapshot: Snapshot, given: Placements | Plan, options: SolveOpti
     )
     plan = plan.model_copy(update={"notes": (*plan.notes, *notes)})
     return SolvedRound(plan, outcome, cluster, replay(cluster, plan, options.prefer))
+
+
+def _group_violation(cluster: Cluster, placed: Mapping[int, int], evicted: Collection[int]) -> str:
+    """Return a message if the placements break a rule of a pod group both with and without the evictions."""
+    # A rule that only the evictions break is tolerated, because kube-scheduler itself evicts gang members.
+    violation_without_evictions = next(group_violation_messages(cluster, placed, victims=()), "")
+    # The evictions may also repair a group, for example by removing a member from another topology domain.
+    is_broken_with_evictions = bool(broken_groups(cluster, placed, evicted))
+    return violation_without_evictions if is_broken_with_evictions else ""
 
 
 def _steps(

@@ -14,7 +14,7 @@ from ...solver.plans.apply import apply_moves, deallocate, fits
 from ...solver.plans.preemptors import may_preempt
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping
+    from collections.abc import Collection, Iterable, Mapping
 
     from ...framework.dra.allocation import Allocation
     from ...framework.index.cluster import Cluster
@@ -42,27 +42,30 @@ class GivenOrder:
         self.state = State.initial(cluster)
         self.moves = self._evict(self.state, victims)
         self.unbound_placements = dict(placed)
-        self._bind()
+        self._bind_all_possible()
         if self.unbound_placements:
-            self.moves += self._release(self.state)
-            self._bind()
+            self.moves += self._release_idle_claims(self.state)
+            self._bind_all_possible()
 
     def preempt(self, *, may_evict_running: bool) -> set[int]:
-        """Bind stuck pods by evicting terminating pods, and running ones if allowed; return the victims."""
+        """Evict pods so that the unbound pods can be bound, and return those victims.
+
+        Terminating pods are always candidates, and running ones only if `may_evict_running`.
+        """
         victims: set[int] = set()
         for pod in sorted(self.unbound_placements, key=lambda i: -self._cluster.pods[i].priority):
-            if pod in self.unbound_placements and (needed := self._victims(pod, victims, may_evict_running)):
+            if needed := self._victims(pod, victims, may_evict_running=may_evict_running):
                 victims.update(needed)
-                self.moves += self._evict(self.state, needed) + self._release(self.state)
-                self._try(pod)
-            elif pod in self.unbound_placements:
-                self._try(pod)
+                self.moves += self._evict(self.state, needed) + self._release_idle_claims(self.state)
+            # Try it even without victims of its own, because those of an earlier pod may suffice.
+            self._try_to_bind(pod)
         return victims
 
-    def _victims(self, pod: int, earlier_victims: set[int], may_evict_running: bool) -> set[int]:
+    def _victims(self, pod: int, earlier_victims: set[int], *, may_evict_running: bool) -> set[int]:
         """Return the victims that kube-scheduler would choose for a pod on its given node.
 
         All candidates are removed, and then reprieved one by one, starting with those that violate a PDB.
+        The result is empty if the pod needs no victims, and also if it does not fit even without them all.
         """
         cluster, pods, node = self._cluster, self._cluster.pods, self.unbound_placements[pod]
         never_evict = never_evict_mask(cluster)
@@ -73,38 +76,48 @@ class GivenOrder:
             if pods[v].terminating or (may_evict_running and (never_evict is None or not never_evict[v]))
         ]
         candidates.sort(key=lambda v: (-pods[v].priority, pods[v].start))
-        disruptions_left: dict[int, int] = {}
-        violating = set()
-        for v in (*earlier_victims, *candidates):
-            for budget in budgets_of(cluster, v):
-                disruptions_left.setdefault(budget.index, budget.allowed)
-                disruptions_left[budget.index] -= budget.charges(cluster, v)
-                if disruptions_left[budget.index] < 0:
-                    violating.add(v)
+        violating = self._pdb_violations((*earlier_victims, *candidates))
         # Victims whose PDB this pod lacks the priority to violate (KEP-4664) are reprieved first.
-        guarded = {
+        protected = {
             v
             for v in violating
-            if (guard := pods[v].min_priority_to_violate_pdb) is not None and guard > pods[pod].priority
+            if (minimum := pods[v].min_priority_to_violate_pdb) is not None and minimum > pods[pod].priority
         }
-        candidates.sort(key=lambda v: (pods[v].terminating, v not in guarded, v not in violating))
-        groups = {v: unit_group(cluster, v) if cluster.release.whole_groups else None for v in candidates}
-        # The sets of pods that are evicted together: single pods, or groups that are evicted whole.
-        units = [{v} if group is None else set(group.evicted_together) for v, group in groups.items()]
+        candidates.sort(key=lambda v: (pods[v].terminating, v not in protected, v not in violating))
+        eviction_sets = [self._evicted_with(v) for v in candidates]
 
         def suffice(victims: set[int]) -> bool:
             state = self.state.copy()
             self._evict(state, victims)
-            self._release(state)
+            self._release_idle_claims(state)
             return fits(cluster, state, pod, node, self._devices)
 
-        needed = set[int]().union(*units)
+        needed = set[int]().union(*eviction_sets)
         if not needed or not suffice(needed):
             return set()
-        for unit in units:
-            if suffice(needed - unit):
-                needed -= unit
+        for reprieved in eviction_sets:
+            if suffice(needed - reprieved):
+                needed -= reprieved
         return needed
+
+    def _pdb_violations(self, victims: Iterable[int]) -> set[int]:
+        """Return the victims that violate a PodDisruptionBudget (PDB) if they are evicted in this order."""
+        disruptions_left: dict[int, int] = {}
+        violating = set()
+        for v in victims:
+            for budget in budgets_of(self._cluster, v):
+                disruptions_left.setdefault(budget.index, budget.allowed)
+                if budget.charges(self._cluster, v):
+                    disruptions_left[budget.index] -= 1
+                if disruptions_left[budget.index] < 0:
+                    violating.add(v)
+        return violating
+
+    def _evicted_with(self, victim: int) -> set[int]:
+        """Return the victim, or all running members of its pod group if that can only be evicted whole."""
+        release_evicts_whole_groups = self._cluster.release.whole_groups
+        group = unit_group(self._cluster, victim) if release_evicts_whole_groups else None
+        return {victim} if group is None else set(group.evicted_together)
 
     def _evict(self, state: State, victims: Collection[int]) -> list[Move]:
         present = sorted(v for v in victims if state.node_of[v] >= 0)
@@ -112,17 +125,19 @@ class GivenOrder:
         apply_moves(self._cluster, state, moves)
         return moves
 
-    def _release(self, state: State) -> list[Move]:
+    def _release_idle_claims(self, state: State) -> list[Move]:
         """Deallocate all idle ResourceClaims."""
         return deallocate(self._cluster, state, range(len(claim_keys(self._cluster))))
 
-    def _bind(self) -> None:
-        """Bind stuck pods until a whole pass binds none."""
-        while sum(self._try(pod) for pod in list(self.unbound_placements)):
-            pass
+    def _bind_all_possible(self) -> None:
+        """Try all unbound pods, again and again, until a whole pass binds none."""
+        while True:
+            newly_bound = [pod for pod in list(self.unbound_placements) if self._try_to_bind(pod)]
+            if not newly_bound:
+                return
 
-    def _try(self, pod: int) -> bool:
-        """Bind a stuck pod if its node accepts it now; return whether it was bound."""
+    def _try_to_bind(self, pod: int) -> bool:
+        """Bind a pod if its node accepts it now; return whether it was bound."""
         if not fits(self._cluster, self.state, pod, self.unbound_placements[pod], self._devices):
             return False
         self.moves.append(Bind(pod, self.unbound_placements.pop(pod)))

@@ -29,8 +29,9 @@ from .compare import compare
 from .given_order import GivenOrder
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection
+    from collections.abc import Callable, Collection, Mapping
 
+    from ...framework.index.cluster import Cluster
     from ...models.kubernetes.pod import Pod
     from ...models.snapshot import Snapshot
     from ...solver.options import ProgressCallback, SolveOptions
@@ -51,8 +52,8 @@ def compare_rescheduled(
     Other running pods stay on their nodes, and none is evicted.
     """
     deadline, cluster = Deadline.after(options.time_limit), build_cluster(snapshot, watch)
-    running, pods = movable(cluster, moves), cluster.pods
-    selected = {pods[i].key for i in running.pods if selects(pods[i].pod)}
+    movability, pods = movable(cluster, moves), cluster.pods
+    selected = {pods[i].key for i in movability.pods if selects(pods[i].pod)}
     pending_snapshot, current = _with_pods_pending(snapshot, selected)
     # The first search gets 60 % of the time, and scores the current placement as the given one.
     first_options = replace(
@@ -60,10 +61,11 @@ def compare_rescheduled(
     )
     comparison = compare(pending_snapshot, first_options, progress, watch=watch, waited=waited, given=current)
     best = comparison.optimal.placed()
+    # DaemonSet pods and others that are deleted with their node do not keep that node in use.
     initial_nodes = {
         pods[i].key: cluster.node_names[pods[i].initial_node]
         for i in cluster.bound
-        if running.unmovable_reasons.get(i) not in DELETED_WITH_NODE
+        if movability.unmovable_reasons.get(i) not in DELETED_WITH_NODE
     }
     # Collect the placements in which all running pods still run: the current one, the best plan if it
     # schedules them all, and the result of packing. The one with the fewest nodes is reported.
@@ -105,26 +107,33 @@ def _with_pods_pending(snapshot: Snapshot, selected: Collection[str]) -> tuple[S
     """
     rescheduled, retried = set(selected), False
     while rescheduled:
-        pending_snapshot = without_pods(snapshot, (), rescheduled)
+        pending_snapshot = without_pods(snapshot, removed=(), recreated=rescheduled)
         current, cluster = observed_placements(pending_snapshot, snapshot), build_cluster(pending_snapshot)
-        pending, pods = set(cluster.pending), cluster.pods
+        pods = cluster.pods
         placed = {cluster.pod_index[key]: cluster.node_index[node] for key, node in current.nodes.items()}
-        # A pod is stuck if it is not in the round, if no binding order returns it to its node, or if its pod
-        # group would break a rule.
-        stuck = placed.keys() - pending or set(
-            GivenOrder(cluster, placed, (), read_allocations(cluster, current.allocations)).unbound_placements
-        )
-        stuck = stuck or {
-            i for group in broken_groups(cluster, placed, frozenset()) for i in group.pending if i in placed
-        }
+        stuck = _cannot_return(cluster, placed, current)
         if not stuck:
             return pending_snapshot, replace(current, source="today's placement", evicted=frozenset())
         # Keeping one replica in place can block the next, so from the second attempt on keep whole workloads.
         workload = {i: (pods[i].namespace, frozenset(pods[i].labels.items())) for i in {*placed, *stuck}}
-        blocked = {workload[i] for i in stuck if retried}
+        blocked = {workload[i] for i in stuck} if retried else set()
         rescheduled -= {pods[i].key for i in placed if i in stuck or workload[i] in blocked}
         retried = True
     return snapshot, Placements("today's placement", {})
+
+
+def _cannot_return(cluster: Cluster, placed: Mapping[int, int], current: Placements) -> set[int]:
+    """Return pods that cannot be bound to their own nodes again: those that fail the first failing test.
+
+    `placed` has the pods and nodes of `current`, by index.
+    """
+    if outside_the_round := placed.keys() - set(cluster.pending):
+        return outside_the_round
+    devices = read_allocations(cluster, current.allocations)
+    if rejected_by_node := GivenOrder(cluster, placed, victims=(), devices=devices).unbound_placements:
+        return set(rejected_by_node)
+    groups_breaking_a_rule = broken_groups(cluster, placed, victims=())
+    return {i for group in groups_breaking_a_rule for i in group.pending if i in placed}
 
 
 def _free_to_move(snapshot: Snapshot, keys: Collection[str]) -> Snapshot:

@@ -61,35 +61,47 @@ def with_rollouts(changed: ChangedCluster) -> tuple[ChangedCluster, tuple[Rollou
     ]
     simulator = _RolloutSimulator(snapshot, states)
     results = tuple(map(simulator.play, states))
-    before = {pod.key: pod for pod in snapshot.pods}
-    # A deleted pod is recreated if its replacement has the same name, as in a StatefulSet. Otherwise it is
-    # removed, and its replacement is a new pod.
-    recreated_keys = {key for state in states for key in state.recreated(simulator.created)}
-    removed = [key for key in simulator.deleted if key not in recreated_keys]
-    created = [
+    return _with_pod_changes(changed, simulator, states), results
+
+
+def _with_pod_changes(
+    changed: ChangedCluster, simulator: _RolloutSimulator, states: Sequence[_RolloutState]
+) -> ChangedCluster:
+    """Apply the simulated creations and deletions to the snapshot, and add them to the lists of changes."""
+    # A deleted pod is *recreated* if its replacement has the same name, as in a StatefulSet. Otherwise it is
+    # *removed*, and its replacement is *added*.
+    recreated = {key for state in states for key in state.recreated(simulator.created)}
+    removed = [key for key in simulator.deleted if key not in recreated]
+    added = [
         key for state in states if not state.keeps_names for key in state.new if key in simulator.created
     ]
     factory = PodFactory(simulator.snapshot)
-    for key in created:
+    for key in added:
         factory.quotas.charge(simulator.objects[key])
         factory.store(simulator.objects[key])
-    after = with_recounted_budgets(snapshot, without_pods(factory.result(), {*removed}, recreated_keys))
-    recreated = {key: node for key in sorted(recreated_keys) if (node := before[key].spec.node_name)}
-    # Pods that an earlier change created and the rollout deleted are reported as neither new nor removed.
+    after = without_pods(factory.result(), removed=set(removed), recreated=recreated)
+    after = with_recounted_budgets(changed.snapshot, after)
+    return replace(_with_reported_pods(changed, added, removed, recreated), snapshot=after)
+
+
+def _with_reported_pods(
+    changed: ChangedCluster, added: Sequence[str], removed: Sequence[str], recreated: Collection[str]
+) -> ChangedCluster:
+    """Merge the pods that the rollouts changed into those that the scenario's earlier changes report."""
+    # A pod that an earlier change added and a rollout removed is reported as neither.
     short_lived = set(changed.new_pods).intersection(removed)
-    all_recreated = {
-        key: node
-        for key, node in {**changed.recreated, **recreated}.items()
-        if key not in simulator.deleted or key in recreated_keys
-    }
-    changed = replace(
+    # `changed.recreated` has the former node of each recreated pod.
+    node_of = {pod.key: pod.spec.node_name for pod in changed.snapshot.pods}
+    former_nodes = dict(changed.recreated)
+    former_nodes.update((key, node) for key in sorted(recreated) if (node := node_of[key]))
+    for key in removed:
+        former_nodes.pop(key, None)
+    return replace(
         changed,
-        snapshot=after,
         removed=(*changed.removed, *(key for key in removed if key not in short_lived)),
-        new_pods=(*(key for key in changed.new_pods if key not in short_lived), *created),
-        recreated=all_recreated,
+        new_pods=(*(key for key in changed.new_pods if key not in short_lived), *added),
+        recreated=former_nodes,
     )
-    return changed, results
 
 
 @dataclass
@@ -167,7 +179,7 @@ class _RolloutSimulator:
         self._cluster = cluster = build_cluster(self._factory.result())
         self._state, self._pdb_tracker = State.initial(cluster), PdbTracker(cluster)
         self._queue = [i for i in cluster.pending if cluster.pods[i].key not in self.objects]
-        self._failures: dict[str, str] = {}  # by pod: why it is not bound, as the end of a sentence
+        self._failures: dict[str, str] = {}  # by unbound pod: why it is not bound, as the end of a sentence
         self._schedule()
 
     def _prepare(self, rollout: _RolloutState) -> None:
@@ -195,8 +207,10 @@ class _RolloutSimulator:
         elif isinstance(item, StatefulSet):
             for old in sorted(rollout.old, key=ordinal_of, reverse=True):
                 if updates_pod(item, old):
+                    # Both pods are in the simulated cluster, so the replacement needs a temporary name. The
+                    # result has it under the old one.
                     add([factory.replacement(old)], f"{old.name}-new", old)
-        else:
+        else:  # a DaemonSet
             by_node = {target_node(pod): pod for pod in rollout.old}
             updated = set(map(target_node, rollout.current))
             for node in (node for node in snapshot.nodes if node.name not in updated):
@@ -321,6 +335,7 @@ class _RolloutSimulator:
                 return False
             self._factory.quotas.charge(self.objects[key])
             self.created[key] = None
+            # This reason remains only if the pod is never queued. `_schedule` overwrites it after a failure.
             self._failures[key] = "is gated, or belongs to another scheduler"
             index = self._cluster.pod_index[key]
             if index not in (*self._cluster.gated, *self._cluster.untried):

@@ -27,7 +27,7 @@ from ...solver.options import SolveOptions
 from .awaited_victims import awaited_victims
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Collection, Mapping
 
     from ...framework.dra.allocation import Allocation
     from ...framework.index.group_names import UnitName
@@ -67,7 +67,8 @@ class OptimalScheduler:
         if self._round_scheduled or not (lengths["active"] or lengths["backoff"]):
             return
         self._round_scheduled = True
-        now, interval = self._world.clock.now, self._world.delays.optimal
+        now = self._world.clock.now
+        interval = self._world.delays.optimal  # the scenario's time between two optimal rounds
         # A round at this instant has found the pods in backoff unavailable, so another would be empty too.
         would_be_empty = now == self._last_empty_round and not lengths["active"]
         at_round_limit = now == self._last_round_time and self._rounds_at_this_time >= _MAX_ROUNDS
@@ -154,7 +155,8 @@ class OptimalScheduler:
             elif pod.spec.scheduling_gates and self._groups.name(pod) is not None:
                 pods.append(pod)  # A gated pod still counts as a member of its group.
         snapshot = replace(base, pods=tuple(pods))
-        options = SolveOptions(time_limit=world.delays.budget, workers=1, seed=world.scenario.seed)
+        seconds_per_round = world.delays.budget
+        options = SolveOptions(time_limit=seconds_per_round, workers=1, seed=world.scenario.seed)
         solved = solve_round(snapshot, options, after=self._previous_round)
         self._previous_round = solved if self._warm else None
         if world.record.rounds % _ROUNDS_PER_COLLECTION == 0:
@@ -165,7 +167,7 @@ class OptimalScheduler:
 
     def _apply(self, solved: SolvedRound, items: dict[str, QueuedPod]) -> None:
         """Apply a plan: evictions and nominations first, so that no other pod is given their capacity."""
-        world, plan, awaited = self._world, solved.plan, awaited_victims(solved)
+        world, plan, plan_victims = self._world, solved.plan, awaited_victims(solved)
         world.record.write(
             "Round",
             pods=len(items),
@@ -177,22 +179,38 @@ class OptimalScheduler:
         groups = self._groups_of(items)
         targets = {binding.pod: binding.node for binding in plan.bindings}
         targets |= {nomination.pod: nomination.node for nomination in plan.nominations}
-        delayed_groups = self._preempt_for_groups(targets, awaited, items, groups)
-        # `awaited.needed` has the victims that a pod waits for, and `awaited.preempted_by_pod` those that it
-        # preempts.
-        waiting = [key for key in targets if key in awaited.needed and groups.get(key) not in delayed_groups]
+        delayed_groups = self._preempt_for_groups(targets, plan_victims, items, groups)
+        # The members of delayed groups are nominated by now, so the next steps skip them.
+        remaining = {key: node for key, node in targets.items() if groups.get(key) not in delayed_groups}
+        self._nominate_waiting_pods(remaining, plan_victims, items)
+        self._bind_pods(solved, remaining.keys() - plan_victims.awaited_by_pod.keys(), items)
+        self._reject_unscheduled(plan, items)
+        self._write_group_conditions(plan, items, groups, delayed_groups)
+
+    def _nominate_waiting_pods(
+        self, targets: Mapping[str, str], plan_victims: AwaitedVictims, items: Mapping[str, QueuedPod]
+    ) -> None:
+        """Nominate the pods that must wait for victims to their `targets` nodes, and evict the victims."""
+        waiting = [key for key in targets if key in plan_victims.awaited_by_pod]
         # Preemptors come first, since the other pods wait for victims that are terminating by then.
-        for key in sorted(waiting, key=lambda key: key not in awaited.preempted_by_pod):
-            victims = [pod for each in awaited.needed[key] if (pod := world.pod(each)) is not None]
-            world.record.metrics.preemption_attempts += 1
-            is_preemptor = key in awaited.preempted_by_pod
+        preemptors = [key for key in waiting if key in plan_victims.preempted_by_pod]
+        others = [key for key in waiting if key not in plan_victims.preempted_by_pod]
+        for key in (*preemptors, *others):
+            victims = [
+                pod for each in plan_victims.awaited_by_pod[key] if (pod := self._world.pod(each)) is not None
+            ]
+            self._world.record.metrics.preemption_attempts += 1
+            is_preemptor = key in plan_victims.preempted_by_pod
             reason = "the round preempts pods for it" if is_preemptor else "preemption for it is in progress"
             self._effects.nominate(items[key], targets[key], victims, _REJECTING_PLUGINS, reason)
-        for step in plan.steps:
+
+    def _bind_pods(self, solved: SolvedRound, keys: Collection[str], items: Mapping[str, QueuedPod]) -> None:
+        """Release the ResourceClaims that the plan deallocates, then apply its bindings of the given pods."""
+        for step in solved.plan.steps:
             if step.deallocate is not None:
                 self._effects.claims.deallocate(step.deallocate)
-        for binding in plan.bindings:
-            if groups.get(binding.pod) in delayed_groups or binding.pod in awaited.needed:
+        for binding in solved.plan.bindings:
+            if binding.pod not in keys:
                 continue
             item = items[binding.pod]
             pod_claims = {claim.key for claim in self._effects.claims.of(item.pod)}
@@ -200,8 +218,6 @@ class OptimalScheduler:
                 key: allocation for key, allocation in solved.outcome.allocations.items() if key in pod_claims
             }
             self._bind(item, binding.node, allocations)
-        self._reject_unscheduled(plan, items)
-        self._write_group_conditions(plan, items, groups, delayed_groups)
 
     def _reject_unscheduled(self, plan: Plan, items: Mapping[str, QueuedPod]) -> None:
         """Return the pods that a plan leaves unscheduled to the queue."""
@@ -238,7 +254,7 @@ class OptimalScheduler:
     def _preempt_for_groups(
         self,
         targets: Mapping[str, str],
-        awaited: AwaitedVictims,
+        plan_victims: AwaitedVictims,
         items: Mapping[str, QueuedPod],
         groups: Mapping[str, UnitName],
     ) -> set[UnitName]:
@@ -249,7 +265,10 @@ class OptimalScheduler:
             preemptor_of = {
                 victim: key
                 for key in member_nodes
-                for victim in (*awaited.needed.get(key, ()), *awaited.preempted_by_pod.get(key, ()))
+                for victim in (
+                    *plan_victims.awaited_by_pod.get(key, ()),
+                    *plan_victims.preempted_by_pod.get(key, ()),
+                )
             }
             victims = [
                 (pod, items[preemptor].pod)

@@ -1,6 +1,7 @@
 """Derive a plan without PodDisruptionBudget (PDB) violations from one that has some, by dropping steps.
 
-`without_violations` uses this if there is no time to solve the round again.
+The module `without_violations` uses this if there is no time to solve the round again. To *spare* a victim is
+to leave it running.
 """
 
 from __future__ import annotations
@@ -28,13 +29,16 @@ if TYPE_CHECKING:
     from ...solver.plans.objective import ObjectiveVector
     from ...solver.plans.outcome import SolvedRound
 
-_RELATIVE_TIME: Final = 1.5
-"""The time reserved for up to three passes over the plan, relative to building and replaying it."""
+_TIME_FACTOR: Final = 1.5
+"""The time for up to three passes over the plan, as a multiple of the time to build and replay it."""
 
 
-def time_to_spare_victims(cluster: Cluster) -> float:
-    """Return the relative time to reserve for `spare_violating_victims`; 0 if no PDB can be violated."""
-    return _RELATIVE_TIME if _may_violate_a_budget(cluster) else 0.0
+def sparing_time_factor(cluster: Cluster) -> float:
+    """Return the time to reserve for `spare_violating_victims`, as a multiple of the time to build a plan.
+
+    It is 0 if no PDB can be violated.
+    """
+    return _TIME_FACTOR if _may_violate_a_budget(cluster) else 0.0
 
 
 def _may_violate_a_budget(cluster: Cluster) -> bool:
@@ -56,23 +60,35 @@ def _may_violate_a_budget(cluster: Cluster) -> bool:
 def spare_violating_victims(solved: SolvedRound) -> tuple[Outcome, ObjectiveVector]:
     """Return the plan without its violating evictions and the steps that depend on them, and its value.
 
+    Dropping a step can invalidate others: a spared victim blocks its preemptor, whose other victims then lack
+    a preemptor, and so on. Steps are therefore dropped until the plan is admissible and violates no PDB.
     Every remaining binding passes the filters at its step. Dropped pods are not tried on other nodes.
     """
     cluster, moves = solved.cluster, list(solved.outcome.moves)
-    dropped = {cluster.pod_index[each.pod] for each in solved.plan.evictions if each.violates}
-    dropped |= pods_leaving(moves).intersection(cluster.pending)  # greedy may evict a pod that it bound
+    violating = {cluster.pod_index[each.pod] for each in solved.plan.evictions if each.violates}
+    bound_and_evicted = pods_leaving(moves).intersection(cluster.pending)  # only greedy's plans have any
+    moves = _without_steps_of(moves, violating | bound_and_evicted)
     while True:
-        moves = [move for move in moves if isinstance(move, Deallocate) or move.pod not in dropped]
         moves, end = _possible_moves(solved, moves)
-        victims = preemptor_by_victim(cluster, moves)
-        if dropped := _inadmissible_pods(cluster, moves, victims):
+        preemptor_of = preemptor_by_victim(cluster, moves)
+        if inadmissible := _inadmissible_pods(cluster, moves, preemptor_of):
+            moves = _without_steps_of(moves, inadmissible)
             continue
-        allocations = new_allocations(State.initial(cluster), end)
-        outcome = Outcome(tuple(moves), bound_nodes(moves), {}, victims, allocations)
+        outcome = Outcome(
+            moves=tuple(moves),
+            placed=bound_nodes(moves),
+            victims=preemptor_of,
+            allocations=new_allocations(State.initial(cluster), end),
+        )
         value = evaluate_outcome(cluster, outcome, end=end)
-        dropped = set(value.violates)
-        if not dropped:
+        if not value.violates:
             return outcome, value
+        moves = _without_steps_of(moves, set(value.violates))
+
+
+def _without_steps_of(moves: Sequence[Move], pods: set[int]) -> list[Move]:
+    """Drop the bindings and evictions of some pods."""
+    return [move for move in moves if isinstance(move, Deallocate) or move.pod not in pods]
 
 
 def _possible_moves(solved: SolvedRound, moves: Sequence[Move]) -> tuple[list[Move], State]:
@@ -93,11 +109,13 @@ def _possible_moves(solved: SolvedRound, moves: Sequence[Move]) -> tuple[list[Mo
     return applied, state
 
 
-def _inadmissible_pods(cluster: Cluster, moves: Sequence[Move], victims: dict[int, int | None]) -> set[int]:
+def _inadmissible_pods(
+    cluster: Cluster, moves: Sequence[Move], preemptor_of: dict[int, int | None]
+) -> set[int]:
     """Return the victims without a preemptor, and the pods of groups that are placed or evicted in part."""
-    placed = bound_nodes(moves)
+    placed, victims = bound_nodes(moves), preemptor_of.keys()
     return {
-        *(victim for victim, preemptor in victims.items() if preemptor is None),
+        *(victim for victim, preemptor in preemptor_of.items() if preemptor is None),
         *(i for group in broken_groups(cluster, placed, victims) for i in group.members if i in placed),
         *(i for group in partly_evicted(cluster, victims) for i in group.evicted_together if i in victims),
     }

@@ -67,7 +67,7 @@ def _tiers(before: Plan, after: Plan) -> tuple[ChangedTier, ...]:
 
 
 def _changed_pods(before: Plan, after: Plan) -> list[ChangedPod]:
-    """List the pods whose outcome differs, sorted by name."""
+    """List the pods whose placement differs, then those whose eviction differs; each part sorted by name."""
     old, new = before.placed(), after.placed()
     evicted_before, evicted_after = ({item.pod for item in plan.evictions} for plan in (before, after))
     nodes = {pod: (old.get(pod), new.get(pod)) for pod in sorted(old.keys() | new.keys())}
