@@ -1,12 +1,13 @@
 """Find the pods that exclude each other through anti-affinity or host ports, to limit the pods per node.
 
-A *count class* is a set of pods that selectors and ports cannot tell apart; `Cluster.count_class_of` gives
-each pod's. A *fixed* pod is a running pod that no plan evicts or moves.
+Pods are grouped in two ways. A *pod class* is a set of equivalent pods to place. A *count class* is a set of
+pods, running or not, that selectors and ports cannot tell apart. A *fixed* pod is a running pod that no plan
+evicts or moves.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
@@ -24,25 +25,39 @@ if TYPE_CHECKING:
     from ...framework.definitions.arrays import Bools, Ints
 
 
-def exclusive_classes(problem: Problem) -> Iterator[tuple[list[PodClass], Bools, Bools]]:
-    """Yield, for each anti-affinity term or host port, the pods that exclude each other.
+class Exclusion(NamedTuple):
+    """Pods of which at most one can run in each domain of a topology key.
 
-    Each result has their pod classes, a mask of their count classes, and a mask of the nodes that have the
-    topology key.
+    Attributes
+    ----------
+    classes : list of PodClass
+        The pod classes among them.
+    members : bool array
+        For each count class, whether its pods are among them.
+    has_topology_key : bool[N]
+        The nodes on which the exclusion holds.
     """
-    # Only classes whose scheduler profile runs both filters.
-    classes = problem.classes_filtered_by(
-        names.NODE_PORTS, problem.classes_filtered_by(names.INTER_POD_AFFINITY, problem.classes)
-    )
-    count_classes = problem.cluster.count_class_of[[cls.pod for cls in classes]]
-    for _, domains, carriers, matching in conflicts(problem):
-        members = carriers & matching
-        if exclusive := [classes[k] for k in np.flatnonzero(members[count_classes])]:
-            yield exclusive, members, domains >= 0
+
+    classes: list[PodClass]
+    members: Bools
+    has_topology_key: Bools
+
+
+def exclusive_classes(problem: Problem) -> Iterator[Exclusion]:
+    """Yield, for each anti-affinity term or host port, the pods that exclude each other."""
+    # A scheduler profile may disable either filter. Ignoring its classes only loosens the limits.
+    with_affinity_filter = problem.classes_filtered_by(names.INTER_POD_AFFINITY, problem.classes)
+    classes = problem.classes_filtered_by(names.NODE_PORTS, with_affinity_filter)
+    count_class_by_class = problem.cluster.count_class_of[[cls.pod for cls in classes]]
+    for _, domains, has_rule, is_repelled in conflicts(problem):
+        members = has_rule & is_repelled  # by count class: pods that repel their own kind
+        is_member_class = members[count_class_by_class]
+        if member_classes := [classes[k] for k in np.flatnonzero(is_member_class)]:
+            yield Exclusion(member_classes, members, has_topology_key=domains >= 0)
 
 
 def occupied_nodes(problem: Problem, members: Bools) -> Bools:
-    """Return the nodes that hold a fixed pod of some count classes."""
+    """Return the nodes that hold a fixed pod of `members`, a mask over the count classes."""
     fixed = problem.memo("fixed pods", lambda: np.array(problem.fixed_pods, dtype=np.int64))
     occupied = np.zeros(problem.cluster.n_nodes, dtype=np.bool_)
     fixed_members = fixed[members[problem.cluster.count_class_of[fixed]]]
@@ -56,10 +71,10 @@ def pod_limits(problem: Problem) -> Ints:
     def build() -> Ints:
         rows = [np.where(cls.mask, np.minimum(cls.limit, cls.size), 0) for cls in problem.classes]
         limits = np.array(rows, dtype=np.int64).reshape(len(rows), problem.cluster.n_nodes)
-        for classes, members, in_domain in exclusive_classes(problem):
-            vacant = ~occupied_nodes(problem, members)
+        for classes, members, has_topology_key in exclusive_classes(problem):
+            one_if_vacant = np.where(occupied_nodes(problem, members), 0, 1)
             for cls in classes:
-                np.minimum(limits[cls.index], vacant, out=limits[cls.index], where=in_domain)
+                np.minimum(limits[cls.index], one_if_vacant, out=limits[cls.index], where=has_topology_key)
         return limits
 
     return problem.memo("pod limits", build)
@@ -74,15 +89,13 @@ def conflicts(problem: Problem) -> Iterator[tuple[str, NDArray[np.int32], Bools,
     cluster = problem.cluster
     for group in term_groups(cluster, "required_anti_affinity"):
         if (matcher := term_matcher(cluster, group.term)) is not None:
-            yield (
-                group.term.topology_key,
-                cluster.domains(group.term.topology_key).ids,
-                group.carriers.weights > 0,
-                matcher.weights > 0,
-            )
-    used = [cluster.pods[i].ports for i in cluster.count_class_representatives]
+            key = group.term.topology_key
+            # `weights` has an entry for each count class, which is positive if the class is included.
+            has_term, matches_term = group.carriers.weights > 0, matcher.weights > 0
+            yield key, cluster.domains(key).ids, has_term, matches_term
+    ports_by_count_class = [cluster.pods[i].ports for i in cluster.count_class_representatives]
     for ports in dict.fromkeys(cluster.pods[c.pod].ports for c in problem.classes):
         if ports:
-            same = [ports == other for other in used]
-            clashing = [conflict(ports, other) for other in used]
+            same = [ports == other for other in ports_by_count_class]
+            clashing = [conflict(ports, other) for other in ports_by_count_class]
             yield HOSTNAME, np.arange(cluster.n_nodes, dtype=np.int32), np.array(same), np.array(clashing)

@@ -28,6 +28,8 @@ if TYPE_CHECKING:
 
 # Failures after which an exchange is no longer proposed.
 _MAX_FAILURES: Final = 8
+# Failures charged to each exchange behind a rejected packing. Few may be at fault, so none is banned at once.
+_FAILURES_PER_REJECTION: Final = _MAX_FAILURES // 2
 # Exchanges that are compared before one is tried, and the draws in which they must be found.
 _CANDIDATES: Final = 8
 _DRAWS: Final = 400
@@ -37,14 +39,15 @@ _SMALL_EXCHANGE: Final = 4
 _WITHIN_ZONE: Final = 0.9
 # Share of the draws that replace many nodes by copies of one.
 _REPLACING_MANY: Final = 0.1
-# Powers of the closing weights, of which a draw at equal price takes one. A higher power is greedier.
+# Once the price is optimal, each draw raises the closing weights to one of these powers. A higher power
+# favours the nodes with the highest weights more strongly.
 _GREEDINESS: Final = (1, 3, 8)
 
 # Chances that a small exchange stops growing once it is valid: before and after it has opened a node.
 _STOP_WITHOUT_OPENING: Final = 0.5
 _STOP_AFTER_OPENING: Final = 0.8
-# Chance of opening a node that completes a small exchange, if there is one.
-_COMPLETING: Final = 0.7
+# Chance of opening a node that alone restores enough capacity and still leaves a saving, if there is one.
+_OPEN_SUFFICIENT_NODE: Final = 0.7
 
 _FailureKey = tuple[tuple[int, ...], ...]
 
@@ -100,7 +103,9 @@ class NodeExchange(ABC):
         self.has_zonal_rules = not all(map(model.keys.is_per_node, keys))
         self._failures: Counter[_FailureKey] = Counter()
         self._successes: set[_FailureKey] = set()
-        self._batch_size = 1  # how many of the emptiest nodes to close at once; doubles with each success
+        # How many of the emptiest nodes to close at once. It doubles with each success and halves with each
+        # failure. Below 2, no such batch is proposed; `_next_exchange` lifts 0 to 1, so it can grow again.
+        self._batch_size = 1
 
     @property
     @abstractmethod
@@ -122,13 +127,14 @@ class NodeExchange(ABC):
         An exchange that has had more `failures` deserves more effort.
         """
 
-    def exchange_nodes(self, floor: tuple[int, int], deadline: Deadline) -> bool:
-        """Try exchanges until `node_costs` reach the lower bound `floor`; return False if none is left."""
+    def exchange_nodes(self, lower_bound: tuple[int, int], deadline: Deadline) -> bool:
+        """Try exchanges until `node_costs` reach `lower_bound`; return False if none is left."""
         proposals = None
-        while not deadline.expired and self.node_costs > floor:
+        while not deadline.expired and self.node_costs > lower_bound:
             proposals = proposals or _Proposals(self, self.layout())
             layout = proposals.layout
-            exchange = self._next_exchange(proposals, max_saving=self.node_costs[0] - floor[0])
+            (price, _), (min_price, _) = self.node_costs, lower_bound
+            exchange = self._next_exchange(proposals, max_saving=price - min_price)
             if exchange is None:
                 return False
             key = _failure_key(layout, exchange)
@@ -143,7 +149,7 @@ class NodeExchange(ABC):
 
     def count_successes_as_failures(self) -> None:
         """Count the successful exchanges as failures, because the scheduler's filters rejected the result."""
-        self._failures.update(dict.fromkeys(self._successes, _MAX_FAILURES // 2))
+        self._failures.update(dict.fromkeys(self._successes, _FAILURES_PER_REJECTION))
         self._successes.clear()
         self._batch_size = 0
 
@@ -169,7 +175,10 @@ class NodeExchange(ABC):
 
 
 def _failure_key(layout: Layout, exchange: Exchange) -> _FailureKey:
-    """Identify an exchange by its nodes. Large ones of similar size and with the same nodes count as one."""
+    """Identify an exchange by its nodes of the problem.
+
+    Large exchanges rarely repeat exactly, so only their distinct nodes and their size to a power of 2 count.
+    """
     closed, opened = sorted(layout.nodes[exchange.closing].tolist()), sorted(exchange.opening)
     if len(closed) <= _SMALL_EXCHANGE:
         return tuple(closed), tuple(opened)
@@ -200,20 +209,22 @@ class _Proposals:
         utilisation = total_load / np.maximum(self._capacity.sum(axis=0), 1)
         size = self._model.capacity @ (utilisation**4 / total_load)
         self._price_per_size = (self._prices + 1e-9) / (size + 1e-12)
-        self._closing_weights = self._rate_closable()
+        self._closing_weights = self._weigh_closable()
         self.downsizing = self._downsizing()
 
-    def _rate_closable(self) -> Floats:
-        """Rate the closable nodes: low use, a high price per size and a high tie cost favour closing."""
+    def _weigh_closable(self) -> Floats:
+        """Weight the closable nodes: low use, a high price per size and a high tie cost favour closing."""
         nodes = self.layout.nodes[self._closable]
         utilisation = (self._load / np.maximum(self._capacity, 1)).max(axis=1, initial=0)
         waste = 1 - utilisation[self._closable]
         # Adding part of the mean gives full nodes a chance too.
         waste = np.maximum(waste + 0.3 * waste.sum() / max(len(waste), 1), 1e-9)
         ties = self.layout.tie_costs[nodes]
-        return np.asarray(waste * self._price_per_size[nodes] / (1 + ties.max(initial=0) - ties))
+        # The divisor is smallest for the highest tie cost: costs of 3, 2 and 0 give divisors of 1, 2 and 4.
+        tie_divisor = 1 + ties.max(initial=0) - ties
+        return np.asarray(waste * self._price_per_size[nodes] / tie_divisor)
 
-    def _region(self, pod_class: int) -> Bools:
+    def _feasible_nodes(self, pod_class: int) -> Bools:
         """Return the problem's nodes that are feasible for a class."""
         return self._model.node_masks[int(self._model.mask_of_class[pod_class])]
 
@@ -231,7 +242,7 @@ class _Proposals:
             suitable &= (capacity >= self._load[position]).all(axis=1)
             if suitable.any():
                 for pod_class in np.unique(self._classes_on[position]):
-                    suitable &= self._region(pod_class)[offers]
+                    suitable &= self._feasible_nodes(pod_class)[offers]
             if suitable.any():
                 cheapest = int(offers[suitable][prices[suitable].argmin()])
                 exchange.closing.append(position)
@@ -250,7 +261,8 @@ class _Proposals:
         charge(2 * MOVE)
         random, nodes = self._random, self.layout.nodes
         power = 1 if max_saving else _GREEDINESS[random.integers(len(_GREEDINESS))]
-        # Sorting by these keys gives a random order in which nodes with high weights tend to come first.
+        # Sorting by exponential / weight**power draws the nodes one by one, with chances proportional to
+        # weight**power. These keys are the `power`-th roots of those, so they sort the same way.
         keys = random.exponential(size=len(self._closable)) ** (1 / power) / self._closing_weights
         positions = self._closable[np.argsort(keys)]
         nearby = self._nearby_nodes(positions[0])
@@ -267,46 +279,56 @@ class _Proposals:
         search, node = self._search, self.layout.nodes[position]
         nearby = np.ones(len(self._prices), dtype=np.bool_)
         if len(classes := self._classes_on[position]):
-            nearby &= self._region(self._random.choice(classes))
+            nearby &= self._feasible_nodes(self._random.choice(classes))
         if search.has_zonal_rules and self._random.random() < _WITHIN_ZONE:
             nearby &= search.zones == search.zones[node]
         nearby[node] = True  # a running pod may be on a node that it could not enter now
         return nearby
 
     def _replace_few(self, closing: Ints, offers: Ints, slack: Floats, max_saving: int) -> Exchange | None:
-        """Close some nodes, and open random `offers` until the capacity suffices.
+        """Close some nodes, and open random `offers` one by one until the exchange is valid.
+
+        It is valid if it saves price, or else tie cost, and leaves enough capacity in total. A valid exchange
+        sometimes opens a further node, because total capacity may not suffice to pack the pods.
 
         `slack` is the total free capacity of the nearby nodes in use, by dimension.
         """
         random, prices, capacity = self._random, self._prices, self._model.capacity
-        layout, ties = self.layout, self.layout.tie_costs
+        layout, tie_costs = self.layout, self.layout.tie_costs
         opening: list[int] = []
-        saving = int(prices[layout.nodes[closing]].sum())
-        tie_saving = int(ties[layout.nodes[closing]].sum())
+        # The balance of the exchange so far. Each opened node lowers the savings and raises the slack.
+        price_saving = int(prices[layout.nodes[closing]].sum())
+        tie_saving = int(tie_costs[layout.nodes[closing]].sum())
         slack = slack - self._capacity[closing].sum(axis=0)
         for _ in range(_SMALL_EXCHANGE + 1):
-            is_valid = (saving, tie_saving) > (0, 0) and saving <= max_saving and (slack >= 0).all()
+            is_improvement = (price_saving, tie_saving) > (0, 0)
+            is_valid = is_improvement and price_saving <= max_saving and (slack >= 0).all()
             if is_valid and random.random() < (_STOP_AFTER_OPENING if opening else _STOP_WITHOUT_OPENING):
                 return Exchange(closing.tolist(), opening)
-            offers = offers[prices[offers] <= saving]
+            offers = offers[prices[offers] <= price_saving]
             if not len(offers):
                 break
-            gains = (prices[offers] < saving) | (ties[offers] < tie_saving)
-            sufficient = offers[gains & (capacity[offers] + slack >= 0).all(axis=1)]
-            if len(sufficient) and random.random() < _COMPLETING:
-                node = self._best_of_sample(sufficient, ties)
+            leaves_saving = (prices[offers] < price_saving) | (tie_costs[offers] < tie_saving)
+            restores_capacity = (capacity[offers] + slack >= 0).all(axis=1)
+            sufficient = offers[leaves_saving & restores_capacity]
+            if len(sufficient) and random.random() < _OPEN_SUFFICIENT_NODE:
+                node = self._best_of_sample(sufficient, tie_costs)
             else:
                 node = self._best_of_sample(offers, self._price_per_size)
             opening.append(node)
-            saving -= int(prices[node])
-            tie_saving -= int(ties[node])
+            price_saving -= int(prices[node])
+            tie_saving -= int(tie_costs[node])
             slack = slack + capacity[node]
             if opening.count(node) == layout.stock[node]:
                 offers = offers[offers != node]
         return None
 
     def _best_of_sample(self, nodes: Ints, costs: Ints | Floats) -> int:
-        """Return the node with the lowest cost in a random sample, which is usually small."""
+        """Return the node with the lowest cost in a random sample.
+
+        The sample's size runs from 1 (a random node) to twice the nodes (probably the best), and is usually
+        small. For 50 nodes, it is at most 3 in about half of the calls, and at least 10 in three of ten.
+        """
         exponent = self._random.random() ** 2
         size = int((2 * len(nodes)) ** exponent)
         sample = nodes[self._random.integers(len(nodes), size=size)]

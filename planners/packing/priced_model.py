@@ -1,15 +1,18 @@
-"""The choice of nodes as an array model, so that the engines of `solve` can search and bound it.
+"""Model the choice of the cheapest nodes as a scheduling round, so that the solver can search and bound it.
 
-A node that is not used holds a *placeholder*: a pending pod that takes its whole capacity, and whose absence
-costs the node's price. A move is an eviction, and a row requires a replacement for each evicted pod.
+The solver's *engines* (local search and the node relaxation) know only how to place and evict pods. So:
 
-The *base model* is the array model of the problem, which has N nodes. The priced model has N' nodes, since it
-may hold several copies of a node that can be bought. `OUT` as a node means that a pod is absent.
+- A node that is not in use holds a *placeholder*: an artificial pending pod that takes its whole capacity.
+  To use the node, a solution must leave the placeholder unplaced, which costs the node's price.
+- A move is an eviction, together with a constraint that a replacement pod is placed.
 
-An *array model* (`solver.arrays.model`) is the input of the solver's *engines*: local search and the node
-relaxation. It numbers *classes* of equivalent pods, first the pending ones and then the *victims*, the
-running pods that may be evicted. Its *items* are the single pods, in the same order. A *tier* is one term of
-the lexicographic objective, and a *counter* represents one spread, affinity or port constraint.
+The engines read an *array model* (`solver.arrays.model`). It numbers *classes* of equivalent pods: first the
+pods to place, then the *victims*, which are running pods that may be evicted. Its *items* are the single
+pods, in the same order. An unplaced or evicted item is *absent*, and has the node `OUT`. A *tier* is one term
+of the lexicographic objective, and a *counter* represents one spread, affinity or port constraint.
+
+The *base model* is the array model of the unchanged problem, with the N *nodes of the problem*. The priced
+model has N' *nodes of the model*, since it may hold several copies of a node that can be bought.
 """
 
 from __future__ import annotations
@@ -33,39 +36,51 @@ from ...solver.arrays.model import OUT, Assignment, Regions, build_model
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 
-    from ...encoders.problem import PodClass, Problem
+    from ...encoders.problem import PodClass, Problem, VictimClass
     from ...framework.definitions.arrays import Bools, Ints
     from ...solver.arrays.costs import Cost
     from ...solver.arrays.counters import DomainCounter
     from ...solver.arrays.model import ArrayModel
+    from ...solver.arrays.shares import Shares
 
 NEW_NODES_TIER: Final = "nodes"
-"""The tier that counts new nodes. The tier "pack" counts all nodes in use."""
+"""The tier that counts the nodes bought."""
+
+NODES_IN_USE_TIER: Final = "pack"
+"""The tier of `--prefer pack`, which counts all nodes in use. `tiers.FREE_NODES` counts the other nodes."""
 
 # The engines' tolerances suit costs up to about this; finer prices are rounded down.
 _PRICE_STEPS: Final = 2_000
 # Amounts must be exact as floats.
 _MAX_AMOUNT: Final = 2**52
+# Stands for a placeholder in lists of the cluster's pods.
+_NO_POD: Final = -1
 
 Limit = tuple["Mapping[int, int]", int]
-"""Weights by node of the problem, and the most that the nodes in use may weigh together."""
+"""Weights by node of the problem, and the most that the nodes in use may weigh together.
+
+A minimum has negative weights: "at least 2 copies of node 7" is `({7: -1}, -2)`.
+"""
+
+# A constraint on placed pods and evicted victims: a coefficient by class, and an upper limit on the sum.
+_Row = tuple[dict[int, int], int]
 
 
 @dataclass(frozen=True, kw_only=True)
 class OptionalNodes:
-    """Which nodes may be left unused, and at what gain.
+    """The choice to make: which nodes may be left unused, and what each node costs.
 
     Attributes
     ----------
     names : sequence of str
         The tiers: any of `scheduled[...]`, `price`, one that counts nodes, and `moves`.
     nodes : int64[N']
-        The problem's node behind each node of the model. Without `twins`, these are all nodes in order.
-    kept : bool[N']
+        The problem's node behind each node of the model. Without `second_copy_of`, all nodes in order.
+    always_in_use : bool[N']
         Nodes that are in use in every plan.
     prices : int64[N]
         The price of each node of the problem.
-    twins : mapping
+    second_copy_of : mapping
         For each node that exists only if it is bought, a second node of the problem from the same template.
         Comparing the two shows which topology domains all copies share, and which are per node.
     limits : sequence of Limit
@@ -76,7 +91,7 @@ class OptionalNodes:
     nodes: Ints
     always_in_use: Bools
     prices: Ints
-    twins: Mapping[int, int] = field(default_factory=dict)
+    second_copy_of: Mapping[int, int] = field(default_factory=dict)
     limits: Sequence[Limit] = ()
 
 
@@ -102,29 +117,32 @@ class PricedModel:
 
     Attributes
     ----------
-    groups : list of int64[K]
-        The nodes of each placeholder class.
+    groups : list of int arrays
+        For each placeholder class, the equivalent nodes of the model that its placeholders may occupy.
     price_unit : int
         The price that one unit of cost represents.
     model : ArrayModel
+        The input for the engines. Its `n_pod_classes` includes the placeholder classes.
     """
 
     def __init__(self, problem: Problem, choice: OptionalNodes) -> None:
         self.problem = problem
         self.choice = choice
         self._base = base_model(problem)
-        self._is_purchasable = np.isin(choice.nodes, list(choice.twins))
-        self._is_optional = self._is_purchasable & ~choice.always_in_use  # nodes that some plans do not buy
-        # By topology key: the number of domains that exist in every plan.
-        self._certain_domains: dict[int, int] = {}
+        self._is_purchasable = np.isin(choice.nodes, list(choice.second_copy_of))
+        self._may_not_exist = self._is_purchasable & ~choice.always_in_use  # some plans do not buy these
+        self._certain_domains: dict[int, int] = {}  # the cache of `_n_certain_domains`
         self._demand, self._capacity = self._demands_and_capacities()
         self.groups = self._group_nodes()
-        self._group_node = [int(choice.nodes[nodes[0]]) for nodes in self.groups]  # one node of the problem
+        # For each group, a node of the problem that represents it.
+        self._group_node = [int(choice.nodes[nodes[0]]) for nodes in self.groups]
         prices = choice.prices[self._group_node].tolist()
         min_unit = -(-max(prices, default=0) // _PRICE_STEPS)  # rounded up
         self.price_unit = max(gcd(*prices), min_unit, 1)
-        self._n_pod_classes = len(problem.classes)  # they precede the placeholders
-        self._position = np.full(problem.cluster.n_nodes, OUT)  # node of the problem -> node of the model
+        self._n_real_classes = len(problem.classes)  # the placeholder classes follow these
+        # Node of the problem -> node of the model. Of several copies the last wins, which is harmless: only
+        # the nodes of victims are looked up, and those are existing nodes, with one copy.
+        self._position = np.full(problem.cluster.n_nodes, OUT)
         self._position[choice.nodes] = np.arange(len(choice.nodes))
         self.model = self._build()
 
@@ -149,7 +167,7 @@ class PricedModel:
             return -1, int((~choice.always_in_use).sum()), 1
         if name == NEW_NODES_TIER:
             return 1, int((choice.always_in_use & self._is_purchasable).sum()), 1
-        if name == "pack":
+        if name == NODES_IN_USE_TIER:
             return 1, int(choice.always_in_use.sum()), 1
         if name == tiers.MOVES:
             return 1, 0, 1
@@ -161,37 +179,57 @@ class PricedModel:
     def assignment(
         self, nodes: Ints, in_use: Bools, evicted: Iterable[int] | None = None, cards: Ints | None = None
     ) -> Assignment:
-        """Return the assignment with the pending pods on `nodes`, and placeholders on the nodes not `in_use`.
+        """Return the assignment of all items: pending pods, placeholders and victims.
 
-        By default all victims are `evicted`. `cards` gives the shared devices of the pending pods.
+        Parameters
+        ----------
+        nodes : int array
+            For each pod to place, its node of the model, or `OUT`.
+        in_use : bool[N']
+            The nodes that get no placeholder.
+        evicted : iterable of int, optional
+            The running pods that leave; by default all victims.
+        cards : int array, optional
+            For each pod to place, a bit mask of the shared devices that it uses on its node.
         """
         model = self.model
-        victims = slice(model.first_item[model.n_pod_classes], None)
-        is_evicted = True if evicted is None else np.isin(model.pods[victims], list(evicted))
-        placeholders = (np.where(in_use[group], OUT, group) for group in self.groups)
-        homes = np.where(is_evicted, OUT, model.victim_node[model.item_class[victims]])
-        result = Assignment(np.concatenate((nodes, *placeholders, homes)), np.zeros_like(model.item_class))
-        result.cards[: len(nodes)] = 0 if cards is None else cards
-        return result
+        placeholder_nodes = (np.where(in_use[group], OUT, group) for group in self.groups)
+        victim_items = slice(model.first_item[model.n_pod_classes], None)
+        victim_nodes = model.victim_node[model.item_class[victim_items]]
+        if evicted is None:
+            victim_nodes = np.full_like(victim_nodes, OUT)
+        else:
+            victim_nodes = np.where(np.isin(model.pods[victim_items], list(evicted)), OUT, victim_nodes)
+        item_cards = np.zeros_like(model.item_class)
+        if cards is not None:
+            item_cards[: len(nodes)] = cards
+        return Assignment(np.concatenate((nodes, *placeholder_nodes, victim_nodes)), item_cards)
 
     def in_use(self, assignment: Assignment) -> Bools:
         """Return the nodes that hold no placeholder."""
-        first = self.model.first_item
+        first_item = self.model.first_item
+        first_placeholder = first_item[self._n_real_classes]
+        first_victim = first_item[self.model.n_pod_classes]
+        placeholder_nodes = assignment.nodes[first_placeholder:first_victim]
         used = np.ones(len(self.choice.nodes), dtype=np.bool_)
-        nodes = assignment.nodes[first[self._n_pod_classes] : first[self.model.n_pod_classes]]
-        used[nodes[nodes != OUT]] = False
+        used[placeholder_nodes[placeholder_nodes != OUT]] = False
         return used
 
     def evictions(self, assignment: Assignment) -> list[int]:
         """Return the running pods that leave."""
-        first = self.model.first_item[self.model.n_pod_classes]
-        evicted: list[int] = self.model.pods[first:][assignment.nodes[first:] == OUT].tolist()
+        first_victim = self.model.first_item[self.model.n_pod_classes]
+        is_evicted = assignment.nodes[first_victim:] == OUT
+        evicted: list[int] = self.model.pods[first_victim:][is_evicted].tolist()
         return evicted
 
     # -- construction --
 
     def _demands_and_capacities(self) -> tuple[Ints, Ints]:
-        """Return demands and capacities. One more dimension keeps pods without requests off unused nodes."""
+        """Return the demand of each base class, and the capacity of each node of the model.
+
+        A pod without requests would fit beside a placeholder. Such pods therefore demand 1 of an extra
+        dimension, of which each node has enough for all of them, unless a placeholder takes it.
+        """
         demand, capacity = self._base.demand, self._base.capacity[self.choice.nodes]
         requests_nothing = ~demand.any(axis=1)
         if requests_nothing.any():
@@ -200,14 +238,17 @@ class PricedModel:
         return demand, capacity
 
     def _group_nodes(self) -> list[Ints]:
-        """Group the optional nodes by offer, price, capacity and weight in each limit."""
+        """Group the nodes that may be unused by price, capacity and weight in each limit.
+
+        A node that can be bought shares a group only with its own copies.
+        """
         choice = self.choice
         groups: dict[Hashable, list[int]] = defaultdict(list)
         keys: dict[int, Hashable] = {}
         for position in np.flatnonzero(~choice.always_in_use).tolist():
             if (node := int(choice.nodes[position])) not in keys:
-                weights = (each.get(node, 0) for each, _ in choice.limits)
-                offer = node if node in choice.twins else OUT
+                weights = (weight_by_node.get(node, 0) for weight_by_node, _ in choice.limits)
+                offer = node if self._is_purchasable[position] else None
                 keys[node] = offer, int(choice.prices[node]), self._capacity[position].tobytes(), *weights
             groups[keys[node]].append(position)
         return [np.array(nodes) for nodes in groups.values()]
@@ -217,6 +258,7 @@ class PricedModel:
         """The classes that have a pod that is pending in the input, and whose placements a tier counts."""
         problem = self.problem
         movable = movable_by_class(problem)
+        # A class's size includes one replacement for each of its movable pods.
         return [
             c
             for c in problem.classes
@@ -226,122 +268,156 @@ class PricedModel:
 
     def _renumber_classes(self, classes: Iterable[int]) -> list[int]:
         """Renumber classes of the base model: the victims now follow the placeholders."""
-        return [k if k < self._n_pod_classes else k + len(self.groups) for k in classes]
+        return [k if k < self._n_real_classes else k + len(self.groups) for k in classes]
 
     def _build(self) -> ArrayModel:
-        """Copy the base model onto the nodes of the choice, and insert the placeholder classes."""
-        base, problem = self._base, self.problem
-        nodes, n_pod_classes = self.choice.nodes, self._n_pod_classes
-        # Classes share their arrays of limits, so each array is copied only once.
-        limits = {id(c.limit): c.limit for c in problem.classes}
-        limits = {key: limit[nodes] for key, limit in limits.items()}
-        classes = [replace(c, limit=limits[id(c.limit)]) for c in problem.classes]
-        # A class's *region* is the mask of its feasible nodes. A placeholder class may use only its group.
-        regions = Regions()
-        renumbered = [regions.number(mask[nodes]) for mask in base.node_masks]
-        region = [renumbered[k] for k in base.mask_of_class.tolist()]
-        for group in self.groups:
-            mask = np.zeros(len(nodes), dtype=np.bool_)
-            mask[group] = True
-            region.append(regions.number(mask))
-            pods, limit = (OUT,) * len(group), mask.astype(np.int64)
-            classes.append(replace(classes[0], index=len(classes), pods=pods, preempts=False, limit=limit))
-
-        def with_placeholders(by_class: Ints, placeholders: Ints) -> Ints:
-            return np.concatenate((by_class[:n_pod_classes], placeholders, by_class[n_pod_classes:]))
-
-        sizes = np.array([len(group) for group in self.groups], dtype=np.int64)
+        """Copy the base model onto the nodes of the model, and insert the placeholder classes."""
+        base = self._base
+        group_sizes = np.array([len(group) for group in self.groups], dtype=np.int64)
         first_nodes = np.array([group[0] for group in self.groups], dtype=np.int64)
-        # Only a victim that is not `free` needs a preemptor, and a move has none.
-        victims = (
-            problem.victims
-            if problem.mobility is None
-            else tuple(replace(v, terminating=True) for v in problem.victims)
-        )
+        mask_of_class, node_masks = self._feasible_nodes()
         keys, key_of = self._topology_keys()
-        home = np.where(base.victim_node == OUT, OUT, self._position[base.victim_node])
+        victim_node = np.where(base.victim_node == OUT, OUT, self._position[base.victim_node])
+        # The extra dimension of `_demands_and_capacities`, if there is one, is never overcommitted.
         overcommitted = np.zeros(self._capacity.shape, dtype=np.bool_)
-        overcommitted[:, : base.overcommitted.shape[1]] = base.overcommitted[nodes]
-        shares = base.shares  # the devices that pods share; placeholders use none
-        zeros = np.zeros(len(self.groups), dtype=np.int64)
+        overcommitted[:, : base.overcommitted.shape[1]] = base.overcommitted[self.choice.nodes]
         return replace(
             base,
-            problem=replace(problem, classes=tuple(classes), victims=victims),
-            class_size=with_placeholders(base.class_size, sizes),
-            victim_node=with_placeholders(home, zeros + OUT),
-            demand=with_placeholders(self._demand, self._capacity[first_nodes]),
+            problem=replace(self.problem, classes=self._classes(), victims=self._victims()),
+            class_size=self._with_placeholders(base.class_size, group_sizes),
+            victim_node=self._with_placeholders(victim_node, np.full_like(group_sizes, OUT)),
+            demand=self._with_placeholders(self._demand, self._capacity[first_nodes]),
             capacity=self._capacity,
             overcommitted=overcommitted,
-            mask_of_class=np.array(region, dtype=np.int64),
-            node_masks=regions.masks,
-            shares=replace(
-                shares,
-                cards={k: shares.cards[n] for k, n in enumerate(nodes.tolist()) if n in shares.cards},
-                free=shares.free[nodes],
-                size=np.append(shares.size, zeros),
-                count=np.append(shares.count, zeros),
-            ),
+            mask_of_class=mask_of_class,
+            node_masks=node_masks,
+            shares=self._shared_devices(),
             keys=keys,
             counters=[self._copy_counter(counter, keys, key_of) for counter in base.counters],
             gangs=self._copy_gangs(keys, key_of),
             costs=self._costs(),
         )
 
+    def _with_placeholders(self, by_base_class: Ints, by_group: Ints) -> Ints:
+        """Insert the entries of the placeholder classes between those of the pods and of the victims."""
+        pods, victims = by_base_class[: self._n_real_classes], by_base_class[self._n_real_classes :]
+        return np.concatenate((pods, by_group, victims))
+
+    def _mask_of(self, group: Ints) -> Bools:
+        mask = np.zeros(len(self.choice.nodes), dtype=np.bool_)
+        mask[group] = True
+        return mask
+
+    def _classes(self) -> tuple[PodClass, ...]:
+        """Return the pod classes and the placeholder classes, with a pod limit for each node of the model."""
+        # Classes share their arrays of limits, so each array is copied only once.
+        distinct_limits = {id(cls.limit): cls.limit for cls in self.problem.classes}
+        copied_limits = {key: limit[self.choice.nodes] for key, limit in distinct_limits.items()}
+        classes = [replace(cls, limit=copied_limits[id(cls.limit)]) for cls in self.problem.classes]
+        for group in self.groups:
+            # Any class serves as the template: demands, feasible nodes and costs come from the array model.
+            placeholders = replace(
+                classes[0],
+                index=len(classes),
+                pods=(_NO_POD,) * len(group),
+                preempts=False,
+                limit=self._mask_of(group).astype(np.int64),  # one on each node of the group
+            )
+            classes.append(placeholders)
+        return tuple(classes)
+
+    def _victims(self) -> tuple[VictimClass, ...]:
+        """Return the victims. Movable pods are marked as terminating, so that they need no preemptor."""
+        if self.problem.mobility is None:
+            return self.problem.victims
+        return tuple(replace(victim, terminating=True) for victim in self.problem.victims)
+
+    def _feasible_nodes(self) -> tuple[Ints, list[Bools]]:
+        """Return each class's index into a list of distinct masks of feasible nodes, and that list."""
+        distinct = Regions()
+        new_index = [distinct.number(mask[self.choice.nodes]) for mask in self._base.node_masks]
+        of_pods = [new_index[index] for index in self._base.mask_of_class.tolist()]
+        of_placeholders = [distinct.number(self._mask_of(group)) for group in self.groups]
+        return np.array(of_pods + of_placeholders, dtype=np.int64), distinct.masks
+
+    def _shared_devices(self) -> Shares:
+        """Copy the devices that pods share (*cards*) onto the nodes of the model. Placeholders use none."""
+        shares, nodes = self._base.shares, self.choice.nodes
+        zeros = np.zeros(len(self.groups), dtype=np.int64)
+        return replace(
+            shares,
+            cards={k: shares.cards[n] for k, n in enumerate(nodes.tolist()) if n in shares.cards},
+            free=shares.free[nodes],
+            size=np.append(shares.size, zeros),
+            count=np.append(shares.count, zeros),
+        )
+
     def _topology_keys(self) -> tuple[TopologyKeys, list[int]]:
         """Return the model's topology keys, and the new number of each key of the base model.
 
-        If a node and its twin differ in a key, as in the hostname, each copy gets a domain of its own.
+        If a node and its second copy differ in a key, as in the hostname, each copy gets its own domain.
         """
-        if not self.choice.twins:
+        if not self.choice.second_copy_of:
             return self._base.keys, list(range(len(self._base.keys.domains)))
         nodes = self.choice.nodes
         keys = TopologyKeys(len(nodes))
         numbers = []
-        twin = np.arange(self.problem.cluster.n_nodes)
-        twin[list(self.choice.twins)] = list(self.choice.twins.values())
+        second_copy = np.arange(self.problem.cluster.n_nodes)
+        second_copy[list(self.choice.second_copy_of)] = list(self.choice.second_copy_of.values())
         for domains in self._base.keys.domains:
-            is_per_node = (domains != domains[twin])[nodes]
-            unique_domains = len(twin) + np.arange(len(nodes))
+            is_per_node = (domains != domains[second_copy])[nodes]
+            unique_domains = len(second_copy) + np.arange(len(nodes))  # beyond all existing domain numbers
             numbers.append(keys.number(np.where(is_per_node, unique_domains, domains[nodes])))
         return keys, numbers
 
     def _copy_counter(
         self, counter: DomainCounter, keys: TopologyKeys, key_of: Sequence[int]
     ) -> DomainCounter:
-        """Copy the counter of a topology constraint onto the nodes of the choice.
+        """Copy the counter of a topology constraint onto the nodes of the model.
 
-        Bounds use only `necessary` counters. A counter remains so only if its rule holds for every selection
-        of the optional nodes.
+        A counter is `necessary` if every valid plan satisfies it, and bounds use only such counters. The copy
+        treats all nodes as present, so it stays necessary only if unbought nodes cannot make it stricter.
         """
-        if not self.choice.twins:
-            return (
-                replace(counter, matching=self._renumber_classes(counter.matching))
-                if self.groups
-                else counter
-            )
-        key = key_of[counter.key]
-        fixed = counter.nodes_of_fixed_pods  # the node of each matching pod that stays in every plan
-        rule, necessary = counter.rule, counter.necessary
-        if len(fixed):  # each copy of a node gets that node's fixed pods
-            counts = np.bincount(fixed, minlength=len(self._position))[self.choice.nodes]
-            fixed = np.repeat(np.arange(len(counts)), counts)
-            # The DaemonSet pods of a node that is not bought must not count against other nodes.
-            necessary &= keys.is_per_node(key) or not self._is_optional[fixed].any()
-        if isinstance(counter.source, SpreadConstraint):
-            pods = len(fixed) + int(self._base.class_size[list(counter.matching)].sum())
-            domains = keys.sizes[key]
-            too_few = domains < counter.source.min_domains
-            # In both cases the minimum over the domains stays 0, so maxSkew is a constant ceiling.
-            rule = Rule.CEILING if too_few or pods < domains else Rule.SPREAD
-            if key not in self._certain_domains:
-                certain = keys.domains[key][~self._is_optional]
-                self._certain_domains[key] = len(np.unique(certain[certain >= 0]))
-            # Domains of unbought nodes must not lower the minimum: there are none, or it is 0 anyway.
-            necessary &= too_few or self._certain_domains[key] > min(pods, domains - 1)
         matching = self._renumber_classes(counter.matching) if self.groups else counter.matching
+        if not self.choice.second_copy_of:  # nothing can be bought, so the nodes are those of the problem
+            return replace(counter, matching=matching) if self.groups else counter
+        key = key_of[counter.key]
+        rule, necessary = counter.rule, counter.necessary
+        # A *fixed* pod matches and stays in every plan. On a node that can be bought, it is a DaemonSet pod.
+        fixed_nodes = counter.nodes_of_fixed_pods
+        if len(fixed_nodes):  # each copy of a node gets that node's fixed pods
+            fixed_by_node = np.bincount(fixed_nodes, minlength=len(self._position))[self.choice.nodes]
+            fixed_nodes = np.repeat(np.arange(len(fixed_by_node)), fixed_by_node)
+            # Those of an unbought node would wrongly count against the other nodes of its domain.
+            necessary &= keys.is_per_node(key) or not self._may_not_exist[fixed_nodes].any()
+        if isinstance(counter.source, SpreadConstraint):
+            n_pods = len(fixed_nodes) + int(self._base.class_size[list(counter.matching)].sum())
+            n_domains = keys.sizes[key]
+            # Skew is measured from the minimum count of a domain. If that is always 0, maxSkew is a ceiling.
+            is_below_min_domains = n_domains < counter.source.min_domains
+            some_domain_stays_empty = n_pods < n_domains
+            rule = Rule.CEILING if is_below_min_domains or some_domain_stays_empty else Rule.SPREAD
+            # A domain of unbought nodes is empty, and would wrongly lower the minimum to 0. That is harmless
+            # if there is no such domain, or if the true minimum is 0 too.
+            n_certain = self._n_certain_domains(keys, key)
+            all_domains_exist = n_certain >= n_domains
+            certain_domain_stays_empty = n_pods < n_certain
+            necessary &= all_domains_exist or is_below_min_domains or certain_domain_stays_empty
         return replace(
-            counter, rule=rule, key=key, matching=matching, nodes_of_fixed_pods=fixed, necessary=necessary
+            counter,
+            rule=rule,
+            key=key,
+            matching=matching,
+            nodes_of_fixed_pods=fixed_nodes,
+            necessary=necessary,
         )
+
+    def _n_certain_domains(self, keys: TopologyKeys, key: int) -> int:
+        """Count the domains of a topology key that exist in every plan, whatever it buys."""
+        if key not in self._certain_domains:
+            domains = keys.domains[key][~self._may_not_exist]
+            self._certain_domains[key] = len(np.unique(domains[domains >= 0]))
+        return self._certain_domains[key]
 
     def _copy_gangs(self, keys: TopologyKeys, key_of: Sequence[int]) -> Gangs:
         """Copy the gangs, with the new numbers of their classes, topology keys and nodes."""
@@ -367,48 +443,65 @@ class PricedModel:
     def _costs(self) -> Costs:
         """Return the costs of an absent pod, placeholder or victim, each as pairs of a tier and an amount."""
         problem, names = self.problem, self.choice.names
-        position = {name: t for t, name in enumerate(names, start=1)}
-        absence: list[Cost] = [()] * len(problem.classes)
+        # `Costs` numbers the tiers from 1, because 0 is its implicit tier for breaches of hard limits.
+        tier_number = {name: number for number, name in enumerate(names, start=1)}
+        pod_costs: list[Cost] = [()] * len(problem.classes)
         for cls in self._pending_classes:
-            absence[cls.index] = ((position[tiers.scheduled(cls.priority)], 1),)
+            pod_costs[cls.index] = ((tier_number[tiers.scheduled(cls.priority)], 1),)
+        placeholder_costs: list[Cost] = []
         for node in self._group_node:
-            amounts = dict.fromkeys((NEW_NODES_TIER, tiers.FREE_NODES, "pack"), 1)
+            # An absent placeholder is a node in use, which costs 1 in any tier that counts nodes.
+            amounts = dict.fromkeys((NEW_NODES_TIER, tiers.FREE_NODES, NODES_IN_USE_TIER), 1)
             amounts[tiers.PRICE] = int(self.choice.prices[node]) // self.price_unit
-            absence.append(tuple((t, amounts[name]) for name, t in position.items() if amounts.get(name)))
-        evictions: list[Cost] = [()] * len(problem.victims)
-        moves = ((position[tiers.MOVES], 1),) if tiers.MOVES in position else ()
+            placeholder_costs.append(
+                tuple((number, amounts[name]) for name, number in tier_number.items() if amounts.get(name))
+            )
+        victim_costs: list[Cost] = [()] * len(problem.victims)
+        move_cost = ((tier_number[tiers.MOVES], 1),) if tiers.MOVES in tier_number else ()
         for index, victims in movable_by_class(problem).items():
-            for v in victims:
-                evictions[v.index] = (*absence[index], *moves)
-        # The engines reserve the last tier for soft constraints.
-        names = [*names, tiers.FALLBACK]
-        return Costs(names, [0] * len(names), absence + evictions, {}, [], [], None, [], list(self._rows()))
+            for victim in victims:
+                # Placing the replacement saves the cost of one absent pod. The eviction charges that cost
+                # again, so that a move does not count as scheduling a pending pod.
+                victim_costs[victim.index] = (*pod_costs[index], *move_cost)
+        all_names = [*names, tiers.FALLBACK]  # the engines reserve the last tier for soft constraints
+        return Costs(
+            names=all_names,
+            ideal=[0] * len(all_names),
+            absence_cost=pod_costs + placeholder_costs + victim_costs,
+            violation={},
+            budgets=[],
+            limits=[],
+            max_violations=None,
+            gang_tiers=[],
+            rows=[*self._node_limit_rows(), *self._move_rows()],
+        )
 
-    def _rows(self) -> Iterator[tuple[dict[int, int], int]]:
-        """Yield the limits on nodes, a replacement for each evicted pod, and the limit on moves.
+    def _node_limit_rows(self) -> Iterator[_Row]:
+        """Yield a row for each of the user's limits that some choice of nodes could break."""
+        for weights, limit in self.choice.limits:
+            # The weight of the nodes in use is that of all nodes, less that of the nodes with a placeholder.
+            total = sum(weights.get(node, 0) for node in self.choice.nodes.tolist())
+            placeholder_classes = enumerate(self._group_node, start=self._n_real_classes)
+            coefficients = {index: -weights.get(node, 0) for index, node in placeholder_classes}
+            is_minimum = min(weights.values(), default=0) < 0
+            if total > limit or is_minimum:
+                divisor = gcd(*coefficients.values()) or 1
+                reduced = {index: value // divisor for index, value in coefficients.items() if value}
+                yield reduced, (limit - total) // divisor
 
-        A row has a coefficient by class and an upper limit. It counts placed pods and evicted victims.
-        """
-        problem, choice = self.problem, self.choice
-        offset = self._n_pod_classes + len(self.groups)  # the first victim class
-        # The weight of the nodes in use is that of all nodes, less that of the nodes with a placeholder.
-        for weights, limit in choice.limits:
-            total = sum(weights.get(node, 0) for node in choice.nodes.tolist())
-            terms = {
-                k: -weights.get(node, 0) for k, node in enumerate(self._group_node, start=self._n_pod_classes)
-            }
-            if total > limit or min(weights.values(), default=0) < 0:
-                unit = gcd(*terms.values()) or 1
-                yield {k: a // unit for k, a in terms.items() if a}, (limit - total) // unit
+    def _move_rows(self) -> Iterator[_Row]:
+        """Yield the rows that pair each eviction with a replacement, and the limit on moves."""
+        problem = self.problem
         if (mobility := problem.mobility) is None:
             return
-        admitted = {cls.index for cls in self._pending_classes}
+        first_victim = self._n_real_classes + len(self.groups)
+        with_pending_pods = {cls.index for cls in self._pending_classes}
         for index, victims in movable_by_class(problem).items():
             # evicted - placed <= 0: each evicted pod is replaced.
-            yield {index: -1, **{offset + v.index: 1 for v in victims}}, 0
-            if index in admitted:
+            yield {index: -1, **{first_victim + v.index: 1 for v in victims}}, 0
+            if index in with_pending_pods:
                 # placed - evicted <= pending: only pending pods are placed besides the replacements.
                 pending = problem.classes[index].size - sum(v.size for v in victims)
-                yield {index: 1, **{offset + v.index: -1 for v in victims}}, pending
+                yield {index: 1, **{first_victim + v.index: -1 for v in victims}}, pending
         if mobility.requested_max_moves is not None:
-            yield {offset + v.index: 1 for v in problem.victims}, mobility.requested_max_moves
+            yield {first_victim + v.index: 1 for v in problem.victims}, mobility.requested_max_moves

@@ -28,7 +28,11 @@ _WEIGHTS_WITH_MOVES: Final = 1.0, 0.2, 0.15
 
 
 class PricedSearch(RelaxedProblem):
-    """A planner's problem as one `PricedModel`, or one for each price limit."""
+    """Runs the node relaxation on a choice among nodes that each have a price, in money.
+
+    A subclass may return different models over time, for example with fewer nodes for sale once a cheap plan
+    is known. Each model gets its own relaxation.
+    """
 
     def __init__(self, state: SearchState) -> None:
         super().__init__(state)
@@ -45,32 +49,36 @@ class PricedSearch(RelaxedProblem):
 
     def start_relaxation(self, tier: int) -> NodeRelaxation | None:
         """Return a tier's relaxation, creating it if needed; None if the kernel is unavailable."""
-        model = self.model(tier)
-        if model not in self._relaxations and (kernel := load_kernel(relaxation_kernel, self.state.deadline)):
-            self._relaxations[model] = NodeRelaxation(model.model, kernel, self.state.options.seed)
-        return self._relaxations.get(model)
+        priced = self.model(tier)
+        if priced not in self._relaxations and (
+            kernel := load_kernel(relaxation_kernel, self.state.deadline)
+        ):
+            array_model = priced.model
+            self._relaxations[priced] = NodeRelaxation(array_model, kernel, self.state.options.seed)
+        return self._relaxations.get(priced)
 
     def relaxation(self, tier: int) -> NodeRelaxation | None:
         """Return a tier's relaxation if it has been created."""
-        return (
-            self._relaxations.get(self.model(tier))
-            if self._relaxations and self.has_model_for(tier)
-            else None
-        )
+        if not self._relaxations or not self.has_model_for(tier):
+            return None
+        return self._relaxations.get(self.model(tier))
 
     def costs(self, tier: int) -> tuple[int, ...]:
         """Return the best plan's costs in the model's tiers, down to and including `tier`."""
-        model = self.model(tier)
+        priced = self.model(tier)
+        modelled_tiers = priced.choice.names
         values = self.state.values_above(tier + 1)
         return tuple(
-            model.max_cost_of_value(name, value) for name, value in values if name in model.choice.names
+            priced.max_cost_of_value(name, value) for name, value in values if name in modelled_tiers
         )
 
     def add_bound(self, tier: int, cost: int) -> None:
         """Record a lower bound on a tier's cost as a bound on its value."""
         state, name = self.state, self.state.names[tier]
-        # The best costs may be those of a candidate that is not a plan yet. The model may exclude that
-        # candidate, so do not let the bound pass its cost.
-        if state.costs != state.incumbent.valuation.costs:
+        # `state.costs` may be those of a *candidate*: a solution of local search that has not been replayed.
+        # If it is invalid, it can cost less than a true bound, which would make the tier's gap negative.
+        # Lowering the bound to its cost avoids that, and a lower bound that is lowered stays valid.
+        has_candidate = state.costs != state.incumbent.valuation.costs
+        if has_candidate:
             cost = min(cost, self.costs(tier)[-1])
         state.add_bound(name, self.model(tier).bound(name, cost), state.values_above(tier))

@@ -43,8 +43,10 @@ _CANDIDATE_UNITS: Final = 64
 class _RunningPods(NamedTuple):
     """A number of movable pods that end in a region.
 
-    They come from the victim classes `victims`, and each is counted with the smallest usage among those. A
-    negative number of `pods` removes pods that another entry counts in a smaller region.
+    They come from the victim classes `victims`, and each is counted with the smallest usage among those.
+
+    `pods` can be negative, so that no pod counts twice. If 6 pods may end anywhere, but topology spread keeps
+    2 of them in zone A, the entries are (anywhere, 6), (zone A, 2) and (anywhere, -2).
     """
 
     region: Bools
@@ -85,9 +87,10 @@ class Coverage:
     def add_rows(self, dimension: Dimension) -> None:
         """Add a dimension's rows."""
         variables = self._variables
+        # The smallest usage among the victim classes of each running group.
         usage = np.minimum.reduceat(dimension.usage[self._victims], self._first_victim)
         amounts = np.append(dimension.demand[self._pending], usage)
-        groups = np.flatnonzero(amounts)
+        groups = np.flatnonzero(amounts)  # those that consume this dimension
         for nodes in with_checkpoints(self._node_sets(groups)):
             nodes_outside = self._bits[self._region[groups]] & ~np.packbits(nodes)
             confined = groups[~nodes_outside.any(axis=1)]
@@ -102,7 +105,7 @@ class Coverage:
 
     def _node_sets(self, groups: Ints) -> list[Bools]:
         """Return the union of some groups' regions, and the regions with the most pods."""
-        pods = np.bincount(self._region[groups], np.maximum(self._pods[groups], 0))
+        pods = np.bincount(self._region[groups], weights=np.maximum(self._pods[groups], 0))
         regions = np.flatnonzero(pods)
         masks = self._masks[regions[np.argsort(-pods[regions], kind="stable")]]
         sets = np.vstack((masks.any(axis=0), masks[:_MAX_SETS]))
@@ -118,14 +121,16 @@ def _running_groups(problem: Problem, existing: Bools, *, within_domains: bool) 
         region = cls.mask.copy()
         region[[victim.node for victim in victims]] = True
         keys = [c.topology_key for c in hard_constraints(cluster, cls.pod) if c.topology_key != HOSTNAME]
+        # `within_domains` only guides a proposal, so one topology key is enough if there are several.
         domains = cluster.domains(keys[0]).ids if keys and within_domains else None
         for victim in victims:
             nodes = region if domains is None else region & (domains == domains[victim.node])
             yield _RunningPods(nodes, [victim.index], victim.size)
+        # Transfer the pods that a domain must hold from the whole region, counted above, to that domain.
         indices = [victim.index for victim in victims]
         for domain, pods in floors.get(index, ()):
             yield _RunningPods(region & domain, indices, pods)
-            yield _RunningPods(region, indices, -pods)  # the loop over victims has counted them already
+            yield _RunningPods(region, indices, -pods)
 
 
 def _rounding_units(supply: Ints, demand: Ints, pods: Ints) -> list[int]:

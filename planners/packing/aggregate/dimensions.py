@@ -2,6 +2,9 @@
 
 A *capacity* dimension is a resource, or a number of volumes or devices. A *counting* dimension limits how
 many pods of some classes a node holds, for example one if they exclude each other.
+
+A *class* is a set of equivalent pods to place, and a *victim* is a set of equivalent running pods on one node
+that may leave it. Array shapes use N for nodes, C for classes, V for victims and D for dimensions.
 """
 
 from __future__ import annotations
@@ -84,7 +87,7 @@ def counting_dimensions(problem: Problem, existing: Bools) -> Iterator[Dimension
     Nodes that are not `existing` may be absent, or be bought many times.
     """
     cluster, movable = problem.cluster, movable_by_class(problem)
-    homes = np.array([victim.node for victim in problem.victims], dtype=np.int64)
+    victim_nodes = np.array([victim.node for victim in problem.victims], dtype=np.int64)
     sizes = np.array([victim.size for victim in problem.victims], dtype=np.int64)
 
     def dimension(limits: Ints, classes: list[int], victims: list[int]) -> Dimension:
@@ -94,18 +97,26 @@ def counting_dimensions(problem: Problem, existing: Bools) -> Iterator[Dimension
         """
         demand, usage = np.zeros(len(problem.classes), dtype=np.int64), np.zeros_like(sizes)
         demand[classes], usage[victims] = 1, 1
-        running = np.bincount(homes[victims], sizes[victims], len(limits)).astype(np.int64)
+        running = np.bincount(victim_nodes[victims], weights=sizes[victims], minlength=len(limits)).astype(
+            np.int64
+        )
         return Dimension(np.maximum(limits, running), demand, usage)
 
-    total = np.full(cluster.n_nodes, sum(cls.size for cls in problem.classes))
+    # This limit never binds on a node in use. But an unused node supplies nothing, so it ensures that even
+    # pods without requests need some node in use.
+    all_pods = np.full(cluster.n_nodes, sum(cls.size for cls in problem.classes))
     all_movable = [victim.index for victims in movable.values() for victim in victims]
-    yield dimension(total, [cls.index for cls in problem.classes], all_movable)
-    for classes, members, in_domain in exclusive_classes(problem):
-        # On a node without the topology key, the pods do not exclude each other.
-        if in_domain.all() or not any((cls.mask & ~in_domain).any() for cls in classes):
-            victims = (victim for cls in classes for victim in movable.get(cls.index, ()))
-            counted = [v.index for v in victims if members[cluster.count_class_of[v.pod]]]
-            one_if_vacant = np.where(occupied_nodes(problem, members), 0, 1)
-            yield dimension(one_if_vacant, [cls.index for cls in classes], counted)
-    for cls, limits, counted in host_ceilings(problem, existing):
-        yield dimension(limits, [cls.index], counted)
+    yield dimension(all_pods, [cls.index for cls in problem.classes], all_movable)
+
+    for exclusion in exclusive_classes(problem):
+        classes, lacks_key = exclusion.classes, ~exclusion.has_topology_key
+        if lacks_key.any() and any((cls.mask & lacks_key).any() for cls in classes):
+            continue  # the pods can use a node without the topology key, where they do not exclude each other
+        # `members` is indexed by count class: a set of pods that selectors and ports cannot tell apart.
+        victims = (victim for cls in classes for victim in movable.get(cls.index, ()))
+        counted_victims = [v.index for v in victims if exclusion.members[cluster.count_class_of[v.pod]]]
+        one_if_vacant = np.where(occupied_nodes(problem, exclusion.members), 0, 1)
+        yield dimension(one_if_vacant, [cls.index for cls in classes], counted_victims)
+
+    for cls, limits, counted_victims in host_ceilings(problem, existing):
+        yield dimension(limits, [cls.index], counted_victims)

@@ -9,19 +9,21 @@ each dimension and each rounding unit a (1, or the request of a large pod):
 Unlike covering rows, these keep one pool's spare memory from making up for another's spare CPU.
 
 A *class* is a set of equivalent pods, and a *dimension* is a resource or another countable capacity.
-limit(c, n) is the most pods of class c that node n accepts, and used(n) the number of copies of n in use. A
-*kept* node is in use in every plan, and any other is *optional*. Capacity is *stranded* if no pod can use it.
+limit(c, n) is the most pods of class c that node n accepts. A node that can be bought stands for any number
+of equal nodes, its *copies*; an existing node has one copy. used(n) is the number of copies in use. A node is
+*optional* if some plan leaves it unused. Capacity is *stranded* if no pod can use it.
 """
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
 from ....encoders.terms import Terms
 from ....encoders.topology_spread import spread_groups
+from ....framework.definitions.resources import CPU, MEMORY
 from ....framework.rules.spread import hard_constraints
 from ....models.checkpoints import with_checkpoints
 from ..exclusion import pod_limits
@@ -41,52 +43,87 @@ _MAX_POOLS: Final = 48
 _MAX_UNITS: Final = 4
 
 
+class _ClassGroups(NamedTuple):
+    """Groups of classes that share their variables z. There are G groups and D dimensions.
+
+    Attributes
+    ----------
+    demand : int[G, D]
+        The demand of one pod.
+    max_placed : int64[G]
+        The most pods that a plan places.
+    unassigned : list of Terms
+        The placed pods, minus the variables z of the pools that have been added so far.
+    """
+
+    demand: Ints
+    max_placed: Ints
+    unassigned: list[Terms]
+
+
 def add_pool_rows(problem: Problem, variables: Variables) -> None:
-    """Assign the placed pods to pools. Each optional node is a pool of its own."""
+    """Assign the placed pods to pools. Each optional node, with its copies, is a pool of its own."""
     supply, demand = capacity_tables(problem)
-    limits = pod_limits(problem)
+    node_limits = pod_limits(problem)
     # Pods can use only multiples of the greatest common divisor of their demands.
     divisors = np.maximum(np.gcd.reduce(demand, axis=0, initial=0), 1)
     supply = supply - supply % divisors[:, None]
-    pools = [*variables.optional[:, None], *_kept_pools(problem, variables, limits)]
-    # The most pods of each class in one copy of each pool, with shape (C, pools).
-    per_copy = np.array([limits[:, nodes].sum(axis=1) for nodes in pools], dtype=np.int64)
-    per_copy = per_copy.reshape(len(pools), len(problem.classes)).T
-    groups = _class_groups(variables, demand, per_copy)
-    group_demand = demand[[classes[0] for classes in groups]]
-    group_limits = np.array([per_copy[classes].sum(axis=0) for classes in groups], dtype=np.int64)
-    # For each group of classes: its placed pods, minus those that the loop below assigns to pools.
-    unassigned = [variables.placed_terms(classes, np.ones_like(classes)) for classes in groups]
-    sizes = np.array([terms.high for terms in unassigned], dtype=np.int64)
-    for nodes, pool_limits in with_checkpoints(zip(pools, group_limits.T, strict=False)):
-        accepted = np.flatnonzero(pool_limits)
-        copies_in_use = variables.used.get(int(nodes[0]))  # None if the pool is in use in every plan
-        copies = int(variables.copies[nodes[0]])
-        upper_bounds = np.minimum(sizes[accepted], pool_limits[accepted] * copies)
-        assigned = [variables.model.new_int_var(0, upper, "") for upper in upper_bounds.tolist()]
-        rows = []  # a load, and the capacity of one copy of the pool
-        for group, variable, upper in zip(accepted.tolist(), assigned, upper_bounds.tolist(), strict=True):
-            unassigned[group].add(variable, upper, -1)
-            rows.append((Terms([variable], [1], [upper]), int(pool_limits[group])))
-        for free, amounts in zip(supply[:, nodes], group_demand[accepted].T, strict=True):
-            for unit in 1, *_stranding_units(free, amounts, upper_bounds):
-                load = Terms(list(assigned), (amounts // unit).tolist(), upper_bounds.tolist())
-                rows.append((load, int((free // unit).sum())))
-        for load, capacity in rows:
-            if copies_in_use is None:
-                variables.add_at_most(load, capacity)
-            else:
-                variables.add_at_most(load.add(copies_in_use, copies, -capacity), 0)
-    for terms in unassigned:
-        variables.add_at_most(terms, 0)
+    pools = [*variables.optional[:, None], *_permanent_pools(problem, variables, node_limits)]
+    # The most pods of each class in each pool, for one copy of its nodes; shape (C, pools).
+    class_limits = np.array([node_limits[:, nodes].sum(axis=1) for nodes in pools], dtype=np.int64)
+    class_limits = class_limits.reshape(len(pools), len(problem.classes)).T
+    members = _group_classes(variables, demand, class_limits)
+    placed = [variables.placed_terms(classes, weights=np.ones_like(classes)) for classes in members]
+    groups = _ClassGroups(
+        demand=demand[[classes[0] for classes in members]],
+        max_placed=np.array([terms.high for terms in placed], dtype=np.int64),
+        unassigned=placed,
+    )
+    group_limits = np.array([class_limits[classes].sum(axis=0) for classes in members], dtype=np.int64)
+    for nodes, limits in with_checkpoints(zip(pools, group_limits.T, strict=False)):
+        _add_pool(variables, groups, nodes, supply[:, nodes], limits)
+    for unassigned in groups.unassigned:  # every placed pod is in some pool
+        variables.add_at_most(unassigned, 0)
 
 
-def _kept_pools(problem: Problem, variables: Variables, limits: Ints) -> list[Ints]:
+def _add_pool(variables: Variables, groups: _ClassGroups, nodes: Ints, supply: Ints, limits: Ints) -> None:
+    """Add one pool's variables z and its rows, and subtract those variables from `groups.unassigned`.
+
+    `supply` has shape (D, len(nodes)). `limits` has the most pods of each group. Both are for one copy.
+    """
+    # A pool is one optional node, or nodes that are always in use, once each. So any node describes it.
+    node = int(nodes[0])
+    copies_in_use = variables.used.get(node)  # None if the pool is always in use
+    max_copies = int(variables.copies[node])
+    accepted = np.flatnonzero(limits)
+    upper_bounds = np.minimum(groups.max_placed[accepted], limits[accepted] * max_copies)
+    assigned = [variables.model.new_int_var(0, upper, "") for upper in upper_bounds.tolist()]
+
+    def add_row(load: Terms, capacity_per_copy: int) -> None:
+        if copies_in_use is None:
+            variables.add_at_most(load, capacity_per_copy)
+        else:
+            variables.add_at_most(
+                load.add(copies_in_use, upper=max_copies, coefficient=-capacity_per_copy), 0
+            )
+
+    for group, variable, upper in zip(accepted.tolist(), assigned, upper_bounds.tolist(), strict=True):
+        groups.unassigned[group].add(variable, upper=upper, coefficient=-1)
+        add_row(Terms().add(variable, upper=upper), int(limits[group]))
+    for free, amounts in zip(supply, groups.demand[accepted].T, strict=True):
+        for unit in 1, *_stranding_units(free, amounts, upper_bounds):
+            load = Terms(
+                list(assigned), coefficients=(amounts // unit).tolist(), uppers=upper_bounds.tolist()
+            )
+            add_row(load, int((free // unit).sum()))
+
+
+def _permanent_pools(problem: Problem, variables: Variables, limits: Ints) -> list[Ints]:
     """Pool the nodes that are in use in every plan.
 
     Nodes share a pool if they accept the same classes. If that gives too many pools, they are coarser.
     """
-    nodes = np.flatnonzero(variables.kept & limits.any(axis=0))
+    nodes = np.flatnonzero(variables.always_in_use & limits.any(axis=0))
     keys: list[Hashable] = [column.tobytes() for column in (limits[:, nodes] > 0).T]
     if len(set(keys)) * len(limits) > _MAX_PAIRS:
         keys = _coarse_pools(problem)[nodes].tolist()
@@ -96,14 +133,16 @@ def _kept_pools(problem: Problem, variables: Variables, limits: Ints) -> list[In
     return [np.array(members) for members in pools.values()]
 
 
-def _class_groups(variables: Variables, demand: Ints, limits: Ints) -> list[Ints]:
-    """Group the classes with equal demands and pools. `limits` has shape (C, pools)."""
+def _group_classes(variables: Variables, demand: Ints, limits: Ints) -> list[Ints]:
+    """In a large model, group the classes with equal demands and pools. `limits` has shape (C, pools)."""
     groups: dict[Hashable, list[int]] = defaultdict(list)
-    optional, kept = np.split(limits, [len(variables.optional)], axis=1)
+    optional_limits, permanent_limits = np.split(limits, [len(variables.optional)], axis=1)
     for c in variables.placed:
-        # Merging would hide that a class needs a new node for each further pod.
-        needs_nodes = variables.max_placed[c] > kept[c].sum() + 1 and optional[c].max(initial=0) <= 1
-        is_separate = needs_nodes or limits.size <= _MAX_PAIRS
+        # A group's limit is the sum over its classes, so merging would hide that a class needs a node for
+        # each pod. That matters only if two or more of its pods need optional nodes.
+        pods_on_optional_nodes = variables.max_placed[c] - permanent_limits[c].sum()
+        needs_node_per_pod = pods_on_optional_nodes >= 2 and optional_limits[c].max(initial=0) <= 1
+        is_separate = needs_node_per_pod or limits.size <= _MAX_PAIRS
         usable_pools = (limits[c] > 0).tobytes()
         groups[c if is_separate else None, usable_pools, *demand[c].tolist()].append(c)
     return [np.array(classes) for classes in groups.values()]
@@ -142,6 +181,7 @@ def _coarse_pools(problem: Problem) -> Ints:
     pools = np.zeros(problem.cluster.n_nodes, dtype=np.int64)
     for division, _ in pods_by_division.most_common():
         labels = np.frombuffer(division, dtype=np.int32).astype(np.int64)
+        # Number the distinct pairs of a label and a pool.
         distinct, finer = np.unique(labels * _MAX_POOLS + pools, return_inverse=True)
         if len(distinct) <= _MAX_POOLS:
             pools = finer.astype(np.int64)
@@ -162,8 +202,9 @@ def _has_stranded_capacity(problem: Problem) -> Bools:
 
     On such a node, the other resource suffices for less than a third of what is free of the scarcer one.
     """
-    usage = problem.cluster.usage[list(problem.cluster.pending), :2].sum(axis=0, dtype=float)
-    # Multiplying each resource by the total demand for the other makes the two comparable.
-    cpu, memory = np.maximum(problem.initial_free[:2], 0) * usage[::-1, None]
+    total_demand = problem.cluster.usage[list(problem.cluster.pending)].sum(axis=0, dtype=float)
+    free = np.maximum(problem.initial_free, 0)
+    # Compare each free amount as a share of its total demand, cross-multiplied to avoid dividing by 0.
+    cpu, memory = free[CPU] * total_demand[MEMORY], free[MEMORY] * total_demand[CPU]
     scarce, other = (cpu, memory) if cpu.sum() < memory.sum() else (memory, cpu)
     return np.asarray(3 * other < scarce)

@@ -3,7 +3,7 @@
 Its rows are sums of the rows of single nodes, so its optimum bounds every plan. It ignores pod affinity,
 groups and the order of steps.
 
-A `OptionalNodes` states the decision: which *optional* nodes to use, and the tiers that judge the result.
+`OptionalNodes` states the decision: which *optional* nodes to use, and the tiers that judge the result.
 An existing node is used or not. An *offer* is a node that can be bought several times, each time one *copy*.
 """
 
@@ -21,7 +21,7 @@ from ....solver.backends.lp import solve_rows
 from ....solver.backends.sparse_rows import rows_of
 from ....solver.bounds.lp_relaxation import linearise
 from ....solver.bounds.safe_bounds import safe_bound
-from ..priced_model import NEW_NODES_TIER
+from ..priced_model import NEW_NODES_TIER, NODES_IN_USE_TIER
 from .coverage import Coverage
 from .dimensions import capacity_dimensions, counting_dimensions
 from .pools import add_pool_rows
@@ -41,11 +41,11 @@ if TYPE_CHECKING:
 
     TierValues = Iterable[tuple[str, int]]
 
-# The tier of `--prefer pack`, which counts existing and new nodes.
-_NODES_IN_USE: Final = "pack"
 # Seconds that the linear relaxation gets even after the deadline: a base, and more for each variable.
 _LP_SECONDS: Final = 1.0
 _LP_SECONDS_PER_VARIABLE: Final = 1e-4
+# A value this little above an integer is numerical noise, and is not rounded up.
+_LP_TOLERANCE: Final = 1e-6
 
 
 class Optimum(NamedTuple):
@@ -67,7 +67,7 @@ class Optimum(NamedTuple):
 
 
 class AggregateRelaxation:
-    """Bounds the tiers of a `OptionalNodes`, and proposes the nodes to use.
+    """Bounds the tiers of a choice of nodes, and proposes the nodes to use.
 
     Parameters
     ----------
@@ -99,6 +99,7 @@ class AggregateRelaxation:
         # Assign pending pods to pools of similar nodes. With moves, running pods would need variables too.
         if problem.mobility is None:
             add_pool_rows(problem, variables)
+        # Each of the user's limits, such as a group's size or a budget, caps a weighted sum of nodes in use.
         for weights, limit in choice.limits:
             by_node = np.zeros(len(variables.copies), dtype=np.int64)
             by_node[list(weights)] = list(weights.values())
@@ -109,19 +110,20 @@ class AggregateRelaxation:
         variables, problem = self.variables, self.problem
         if name == tiers.PRICE:
             terms = variables.node_terms(self.choice.prices)
-        elif name == NEW_NODES_TIER:  # only the new nodes
+        elif name == NEW_NODES_TIER:
             terms = variables.node_terms((~variables.existing).astype(np.int64))
-        elif name == _NODES_IN_USE:
+        elif name == NODES_IN_USE_TIER:
             terms = variables.node_terms(np.ones(len(variables.copies), dtype=np.int64))
         elif name == tiers.FREE_NODES:
             terms = self._unused_terms(np.ones_like(variables.copies))
-        elif name == tiers.MOVES:  # at least the pods of the unused nodes move
-            homes = [victim.node for victim in problem.victims for _ in victim.pods]
-            terms = self._unused_terms(np.bincount(homes, minlength=len(variables.copies)))
+        elif name == tiers.MOVES:
+            # At least the pods of the unused nodes move. With moves, the victims are the movable pods.
+            node_of_each_pod = [victim.node for victim in problem.victims for _ in victim.pods]
+            terms = self._unused_terms(np.bincount(node_of_each_pod, minlength=len(variables.copies)))
         else:
             classes = [c for c in variables.placed if tiers.scheduled(problem.classes[c].priority) == name]
             terms = variables.placed_terms(np.array(classes, dtype=np.int64), np.ones(len(classes), np.int64))
-        is_cost = name in (tiers.PRICE, NEW_NODES_TIER, _NODES_IN_USE, tiers.MOVES)
+        is_cost = name in (tiers.PRICE, NEW_NODES_TIER, NODES_IN_USE_TIER, tiers.MOVES)
         return Goal(name, "min" if is_cost else "max", terms, terms.low, terms.high)
 
     def _unused_terms(self, weights: Ints) -> Terms:
@@ -132,7 +134,8 @@ class AggregateRelaxation:
     def solve(self, name: str, above: TierValues, options: SolveOptions, deadline: Deadline) -> Optimum:
         """Optimise a tier over the plans that are no worse than the values `above` in the higher tiers.
 
-        The linear relaxation comes first, since CP-SAT may find nothing in time. Its solution is rounded up.
+        The linear relaxation comes first, since CP-SAT may find nothing in time. Its solution is rounded up,
+        and may then break a limit, so the returned nodes are only a proposal.
         """
         if (goal := self.goals.get(name)) is None:
             return Optimum()
@@ -141,9 +144,10 @@ class AggregateRelaxation:
         sign = 1 if goal.sense == "min" else -1  # `cost` and `bounds` are in terms of minimisation
         cost = self.cost_vector(goal.terms, len(rows.variable_lower)) * sign
         min_seconds = _LP_SECONDS + _LP_SECONDS_PER_VARIABLE * len(cost)
-        duals, values = solve_rows(rows, cost, max(deadline.remaining, min_seconds))
+        duals, lp_values = solve_rows(rows, cost, max(deadline.remaining, min_seconds))
         bounds = [] if duals is None else [safe_bound(rows, cost, duals) + sign * goal.terms.constant]
-        values = None if values is None else np.ceil(values - 1e-6)
+        proposal = None if lp_values is None else np.ceil(lp_values - _LP_TOLERANCE)
+
         result = solve_lexicographic(model, [goal], options, deadline)
         if result.interrupted:
             raise KeyboardInterrupt
@@ -151,10 +155,15 @@ class AggregateRelaxation:
             return Optimum(is_exact=True)
         if result.solution is not None:
             bounds.append(sign * result.bounds[name])
-            if values is None or result.optimal or cost @ np.array(result.solution, float) <= cost @ values:
-                values = np.array(result.solution, dtype=float)
-        used = None if values is None else {n: int(count) for n, count in self.used(values).items()}
-        return Optimum(sign * max(bounds) if bounds else None, used, result.optimal)
+            integer_values = np.array(result.solution, dtype=float)
+            # If CP-SAT ran out of time, its solution may be much worse than the rounded one.
+            if proposal is None or result.optimal or cost @ integer_values <= cost @ proposal:
+                proposal = integer_values
+
+        copies = None if proposal is None else {n: int(count) for n, count in self.used(proposal).items()}
+        return Optimum(
+            bound=sign * max(bounds) if bounds else None, copies_in_use=copies, is_exact=result.optimal
+        )
 
     def restricted(self, model: cp_model.CpModel, values: TierValues) -> cp_model.CpModel:
         """Return a copy of a model in which tiers are no worse than `values`; unknown tiers are ignored."""
@@ -182,5 +191,5 @@ def _max_placed(problem: Problem, index: int, offers: Mapping[int, int] | None) 
     cls = problem.classes[index]
     pods = n_pending(problem, cls)
     if pods and offers and cls.mask[list(offers)].any():
-        return pods  # `placeable` counts only one copy of each offer
+        return pods  # `cls.placeable` would be too low: it counts only one copy of each offer
     return min(pods, cls.placeable)

@@ -1,8 +1,9 @@
 """The limits that topology spread sets on the pods in each domain.
 
-With at most T matching pods in D domains, a binding sees a minimum of at most (T − 1) // D. So no domain
-grows beyond that plus maxSkew, which is its *ceiling*. Each domain must also hold the pods that the others
-cannot, which is its *floor*. The aggregate relaxation uses ceilings for nodes, and floors for zones.
+Suppose that at most T pods match a constraint with D domains. When a pod is bound, at most T − 1 others run,
+so the emptiest domain has at most (T − 1) // D. No domain grows beyond that plus maxSkew, which is its
+*ceiling*. Each domain must also hold the pods that the others cannot, which is its *floor*. The aggregate
+relaxation uses ceilings for nodes, and floors for zones.
 
 A *class* is a set of equivalent pods. A *victim* is a set of equivalent movable pods on one node. A
 `SpreadGroup` is one constraint, with its domains and the pods that it matches.
@@ -34,7 +35,7 @@ class _Ceiling(NamedTuple):
 
     Attributes
     ----------
-    domain_of : int64[N]
+    counted_domain_of : int64[N]
         Each node's domain; -1 if the constraint does not count the node.
     victims : list of VictimClass
         The class's movable pods that the constraint counts.
@@ -42,7 +43,7 @@ class _Ceiling(NamedTuple):
 
     group: SpreadGroup
     cls: PodClass
-    domain_of: Ints
+    counted_domain_of: Ints
     victims: list[VictimClass]
     ceiling: int
 
@@ -53,22 +54,25 @@ def spread_floors(problem: Problem, existing: Bools) -> dict[int, list[tuple[Boo
     Nodes that are not `existing` may be absent, or be bought many times.
     """
     floors: dict[int, list[tuple[Bools, int]]] = {}
-    for group, cls, domain_of, victims, ceiling in _ceilings(problem, existing):
+    for group, cls, counted_domain_of, victims, ceiling in _ceilings(problem, existing):
         if group.constraint.topology_key != HOSTNAME:
-            running = Counter(domain_of[victim.node] for victim in victims for _ in victim.pods)
+            running = Counter(counted_domain_of[victim.node] for victim in victims for _ in victim.pods)
             limits = {domain: max(ceiling, running[domain]) for domain in group.domains}
             # If all other domains are full, a domain still holds its own limit less the spare capacity.
             spare = sum(limits.values()) - running.total()
-            if minima := [(domain_of == d, limit - spare) for d, limit in limits.items() if limit > spare]:
+            if minima := [
+                (counted_domain_of == d, limit - spare) for d, limit in limits.items() if limit > spare
+            ]:
                 floors[cls.index] = minima
     return floors
 
 
 def host_ceilings(problem: Problem, existing: Bools) -> Iterator[tuple[PodClass, Ints, list[int]]]:
     """Yield each class that spreads over nodes, its limit on each node, and the victims that count."""
-    for group, cls, domain_of, victims, ceiling in _ceilings(problem, existing):
+    for group, cls, counted_domain_of, victims, ceiling in _ceilings(problem, existing):
         if group.constraint.topology_key == HOSTNAME:
-            yield cls, ceiling * (cls.mask & (domain_of >= 0)), [victim.index for victim in victims]
+            limits = np.where(cls.mask & (counted_domain_of >= 0), ceiling, 0)
+            yield cls, limits, [victim.index for victim in victims]
 
 
 def _ceilings(problem: Problem, existing: Bools) -> Iterator[_Ceiling]:
@@ -76,18 +80,25 @@ def _ceilings(problem: Problem, existing: Bools) -> Iterator[_Ceiling]:
     movable = movable_by_class(problem)
     for group in spread_groups(problem, hard_constraints):
         matching = group.matching
-        domain_of = np.where(group.eligible, group.domain_of, -1).astype(np.int64)
-        domains = len(np.unique(domain_of[existing & (domain_of >= 0)]))
-        if not domains or matching.fixed[~existing].any():
+        counted_domain_of = np.where(group.eligible, group.domain_of, -1).astype(np.int64)
+        n_domains = len(np.unique(counted_domain_of[existing & (counted_domain_of >= 0)]))
+        if not n_domains or matching.fixed[~existing].any():
             continue  # if new nodes bring matching DaemonSet pods, the total is unknown
         counted = {v.index for v in matching.victims}
         replaced = {v.index for cls in matching.classes for v in movable.get(cls.index, ())}
         # A class's size includes the replacements of its movable pods, so those victims are not added again.
         total = int(matching.fixed.sum()) + sum(cls.size for cls in matching.classes)
         total += sum(problem.victims[v].size for v in counted - replaced)
-        ceiling = (total - 1) // domains + group.constraint.max_skew
-        for cls in problem.classes_filtered_by(names.POD_TOPOLOGY_SPREAD, group.self_matching_carriers):
-            victims = [v for v in movable.get(cls.index, ()) if v.index in counted and domain_of[v.node] >= 0]
-            uncounted_nodes = cls.mask & (domain_of < 0) & (group.domain_of >= 0)
-            if not uncounted_nodes.any():
-                yield _Ceiling(group, cls, domain_of, victims, ceiling)
+        ceiling = (total - 1) // n_domains + group.constraint.max_skew
+        # The ceiling limits the classes that have the constraint, match its selector, and run its filter.
+        limited_classes = problem.classes_filtered_by(names.POD_TOPOLOGY_SPREAD, group.self_matching_carriers)
+        for cls in limited_classes:
+            # A node can have the topology label, yet be excluded from the count by the inclusion policies.
+            # Pods that go there raise no count, so any number of them can enter its domain.
+            uncounted_nodes = cls.mask & (counted_domain_of < 0) & (group.domain_of >= 0)
+            if uncounted_nodes.any():
+                continue
+            victims = [
+                v for v in movable.get(cls.index, ()) if v.index in counted and counted_domain_of[v.node] >= 0
+            ]
+            yield _Ceiling(group, cls, counted_domain_of, victims, ceiling)

@@ -1,4 +1,8 @@
-"""The variables of the aggregate relaxation: the nodes in use, and the placed pods of each class."""
+"""The variables of the aggregate relaxation: the nodes in use, and the placed pods of each class.
+
+That relaxation is an integer program that compares total capacity with total demand, instead of assigning
+pods to nodes. Array shapes use N for the nodes of the problem and C for classes of equivalent pods.
+"""
 
 from __future__ import annotations
 
@@ -21,15 +25,22 @@ if TYPE_CHECKING:
 class Variables:
     """A CP-SAT model with its variables.
 
+    Parameters
+    ----------
+    choice : OptionalNodes
+        The nodes of the problem that plans may use (`choice.nodes`), and those that every plan uses.
+    offers : mapping
+        Node that can be bought -> the most copies of it.
+
     Attributes
     ----------
     copies : int64[N]
         How many equal nodes each node of the problem represents; 0 if it is not part of the choice.
     existing : bool[N]
         The nodes of the choice that need not be bought.
-    kept : bool[N]
+    always_in_use : bool[N]
         The nodes that are in use in every plan.
-    optional : int64[K]
+    optional : int array
         The nodes of the choice that a plan may leave unused.
     used : dict
         Optional node -> the variable for the number of its copies in use.
@@ -42,13 +53,14 @@ class Variables:
     def __init__(self, choice: OptionalNodes, offers: Mapping[int, int], max_placed: Ints) -> None:
         self.model = cp_model.CpModel()
         self.max_placed = max_placed
-        self.kept = np.zeros(len(choice.prices), dtype=np.bool_)
-        self.kept[choice.nodes] = choice.always_in_use
+        n_nodes = len(choice.prices)
+        self.always_in_use = np.zeros(n_nodes, dtype=np.bool_)
+        self.always_in_use[choice.nodes] = choice.always_in_use  # which is parallel to `choice.nodes`
         self.copies = np.zeros_like(choice.prices)
         self.copies[choice.nodes] = 1
         self.copies[list(offers)] = list(offers.values())
-        self.existing = (self.copies > 0) & ~np.isin(np.arange(len(self.copies)), list(offers))
-        self.optional = np.flatnonzero((self.copies > 0) & ~self.kept)
+        self.existing = (self.copies > 0) & ~np.isin(np.arange(n_nodes), list(offers))
+        self.optional = np.flatnonzero((self.copies > 0) & ~self.always_in_use)
         self.used = {
             n: self.model.new_int_var(0, int(self.copies[n]), f"used[{n}]") for n in self.optional.tolist()
         }
@@ -67,7 +79,7 @@ class Variables:
     def node_terms(self, weights: Ints) -> Terms:
         """Return the total weight of the nodes in use, given the weight of each node."""
         nodes = self.optional[weights[self.optional] != 0]
-        constant = int(weights[self.kept] @ self.copies[self.kept])
+        constant = int(weights[self.always_in_use] @ self.copies[self.always_in_use])
         variables = [self.used[n] for n in nodes.tolist()]
         return Terms(variables, weights[nodes].tolist(), self.copies[nodes].tolist(), constant)
 
@@ -77,8 +89,11 @@ class Variables:
         return Terms(variables, weights.tolist(), self.max_placed[classes].tolist())
 
     def add_covering_row(self, load: Terms, supply: Ints) -> None:
-        """Require the nodes in use to supply `load`, unless the nodes that are always in use suffice."""
-        if load.high > int(supply[self.kept].sum()):
+        """Add the row: load <= Σ_n supply[n]·(copies of node n in use).
+
+        It is omitted if the nodes that are always in use supply the highest possible load.
+        """
+        if load.high > int(supply[self.always_in_use].sum()):
             self.add_at_most(self.node_terms(-supply).extend(load), 0)
 
     def add_at_most(self, terms: Terms, limit: int) -> None:
