@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...framework.build import build_cluster
 from ...framework.runs.quota_causes import quotas_after
@@ -26,6 +26,8 @@ from ..assumptions import of_fit
 from .fit_gangs import can_ungroup, solve_ungrouped
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from ...models.eviction_limits import EvictionLimits
     from ...models.inputs.template import RoundWithCopies, Template
     from ...models.plan import Plan
@@ -40,11 +42,12 @@ FIRST_COPIES: Final = 16
 #: The most pods that all copies together may have: the supported size of a Kubernetes cluster.
 MAX_PODS: Final = 150_000
 
-# The share of the time for the first count of gang pods. A bound that allows only part of one more gang is
-# already a proof, but the search would continue to close the gap.
+# A round with gangs first gets only this share of the time, and the rest only if that proves nothing. The
+# solver counts pods, not gangs: with gangs of 4 and 8 pods placed, a bound of 11 already proves that 2 gangs
+# are the most, but the solver would spend all its time on lowering that bound to 8.
 _GANG_SHARE: Final = 0.1
 
-# The share of the time that is left for ungrouped pods in place of gangs.
+# The search with ungrouped pods gets this share of the remaining time.
 _UNGROUPED_SHARE: Final = 0.5
 
 # The copies are doubled up to this many pods, however short the time limit is.
@@ -75,6 +78,16 @@ class FitOptions:
     most: int | None = None
     evict: bool = False
     ignore_pending: bool = False
+
+
+class _SolvedCopies(NamedTuple):
+    """A round with copies, the optimal and greedy plans for it, and a summary of the optimal one."""
+
+    round_: RoundWithCopies
+    optimal: Plan
+    greedy: Plan
+    fitting: Fitting
+    interrupted: bool
 
 
 def fit(
@@ -111,49 +124,35 @@ def fit(
     search = replace(search, limits=eviction_limits)
     max_copies = MAX_PODS // template.size if request.most is None else request.most
     max_copies = min(max_copies, admitted)
-    number = _beyond_greedy(snapshot, template, max_copies, eviction_limits, watch, deadline)
-    share = _GANG_SHARE if template.size > 1 else 1.0
-    ungrouped: UngroupedResult | None = None
-    round_: RoundWithCopies | None = None  # the last round that was solved
+    n_copies = _beyond_greedy(snapshot, template, max_copies, eviction_limits, watch, deadline)
 
     def with_time_share(share: float) -> SolveOptions:
         remaining = search.time_limit - (monotonic() - start)
         return replace(search, time_limit=max(share * remaining, _INSTANT))
 
-    # Solve with `number` copies. If all fit, double them; else give an unproven round more time.
-    while True:
-        round_start = monotonic()
-        try:
-            next_round = template.add_copies(snapshot, number)
-            if ungrouped is None and can_ungroup(template, search):
-                ungrouped = solve_ungrouped(
-                    snapshot, template, next_round, with_time_share(_UNGROUPED_SHARE), progress, watch
-                )
-            warm_start = None if ungrouped is None else ungrouped.gang_outcome
-            stopped = ungrouped is not None and ungrouped.plan.stats.interrupted
-            round_options = with_time_share(0 if stopped else share)
-            optimal, greedy = solve_both(
-                next_round.snapshot, round_options, progress, watch=watch, known=warm_start
+    ungrouped_by_copies: dict[int, UngroupedResult] = {}  # reused if a round is solved again
+
+    def solve_copies(n_copies: int, share: float) -> _SolvedCopies:
+        """Solve the round with some copies, in a share of the remaining time."""
+        round_ = template.add_copies(snapshot, n_copies)
+        if n_copies not in ungrouped_by_copies and can_ungroup(template, search):
+            ungrouped_by_copies[n_copies] = solve_ungrouped(
+                snapshot, template, round_, with_time_share(_UNGROUPED_SHARE), progress, watch
             )
-        except BaseException as error:
-            if round_ is None or isinstance(error, Unreplayed) or not is_interrupt(error):
-                raise
-            interrupted = True
-            break
-        round_ = next_round
-        fitting = _fitting(
-            optimal, round_, template, ungrouped, open_ended=number not in (request.most, admitted)
-        )
-        interrupted = stopped or optimal.stats.interrupted
-        if interrupted or fitting.proven:
-            break
-        needs_more_copies = fitting.copies >= number and number != max_copies
-        if needs_more_copies and deadline.remaining >= 2 * (monotonic() - round_start):
-            number, ungrouped = min(max_copies, 2 * number), None
-        elif not needs_more_copies and share < 1.0:
-            share = 1.0  # solve the same round again, with all the remaining time
-        else:
-            break  # no time is left for another round
+        ungrouped = ungrouped_by_copies.get(n_copies)
+        warm_start = None if ungrouped is None else ungrouped.gang_outcome
+        # After Ctrl-C the gangs get no time to search, but their warm start must still become a plan.
+        was_interrupted = ungrouped is not None and ungrouped.plan.stats.interrupted
+        options = with_time_share(0 if was_interrupted else share)
+        optimal, greedy = solve_both(round_.snapshot, options, progress, watch=watch, known=warm_start)
+        # `MAX_PODS` only limits the search, so unlike these two limits, reaching it proves no maximum.
+        is_at_real_limit = n_copies in (request.most, admitted)
+        fitting = _fitting(optimal, round_, template, ungrouped, open_ended=not is_at_real_limit)
+        return _SolvedCopies(round_, optimal, greedy, fitting, was_interrupted or optimal.stats.interrupted)
+
+    first_share = _GANG_SHARE if template.size > 1 else 1.0
+    solved = _solve_until_proven(solve_copies, n_copies, max_copies, first_share, deadline)
+    round_, optimal, greedy, fitting, interrupted = solved
     stats = optimal.stats.model_copy(
         update={
             "wall_seconds": round(waited + monotonic() - start, 3),
@@ -178,6 +177,39 @@ def fit(
     )
 
 
+def _solve_until_proven(
+    solve_copies: Callable[[int, float], _SolvedCopies],
+    n_copies: int,
+    max_copies: int,
+    share: float,
+    deadline: Deadline,
+) -> _SolvedCopies:
+    """Solve rounds until the maximum is proven or the time is up; return the last that was solved.
+
+    If all copies fit, they are doubled. If an unproven round had only a `share` of the time, it gets all.
+    """
+    solved: _SolvedCopies | None = None
+    while True:
+        round_start = monotonic()
+        try:
+            solved = solve_copies(n_copies, share)
+        except BaseException as error:
+            # After Ctrl-C the previous round is the answer. `Unreplayed` is a second Ctrl-C, which aborts.
+            if solved is None or isinstance(error, Unreplayed) or not is_interrupt(error):
+                raise
+            return solved._replace(interrupted=True)
+        if solved.interrupted or solved.fitting.proven:
+            return solved
+        needs_more_copies = solved.fitting.copies >= n_copies and n_copies != max_copies
+        # Twice the copies are expected to take twice as long.
+        if needs_more_copies and deadline.remaining >= 2 * (monotonic() - round_start):
+            n_copies = min(max_copies, 2 * n_copies)
+        elif not needs_more_copies and share < 1.0:
+            share = 1.0
+        else:
+            return solved  # no time is left for another round
+
+
 def _quotas(plan: Plan, round_: RoundWithCopies, fitting: Fitting) -> tuple[str, ...]:
     """Describe the queue quotas that keep the next copy pending."""
     if fitting.next is None or not round_.snapshot.quotas:
@@ -196,17 +228,17 @@ def _beyond_greedy(
     deadline: Deadline,
 ) -> int:
     """Return a number of copies that greedy cannot place in full, unless `max_copies` or time ends first."""
-    number = min(max_copies, FIRST_COPIES)
-    while number < max_copies:
+    n_copies = min(max_copies, FIRST_COPIES)
+    while n_copies < max_copies:
         round_start = monotonic()
-        round_ = template.add_copies(replace(snapshot, limits=eviction_limits), number)
-        if _copies(solve_greedy_round(round_.snapshot, watch=listener).plan, round_) < number:
+        round_ = template.add_copies(replace(snapshot, limits=eviction_limits), n_copies)
+        if _copies(solve_greedy_round(round_.snapshot, watch=listener).plan, round_) < n_copies:
             break
-        may_stop = number * template.size >= _MIN_PODS
+        may_stop = n_copies * template.size >= _MIN_PODS
         if may_stop and deadline.remaining < _DOUBLING_COST * (monotonic() - round_start):
             break
-        number = min(max_copies, 2 * number)
-    return number
+        n_copies = min(max_copies, 2 * n_copies)
+    return n_copies
 
 
 def _copies(plan: Plan, round_: RoundWithCopies) -> int:

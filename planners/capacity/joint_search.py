@@ -89,7 +89,7 @@ class BuyingState(SearchState, ABC):
 
 
 class JointModel(Method):
-    """The master problem proposes a purchase. Solving its round confirms it, or adds a no-good cut."""
+    """The master problem proposes a purchase. Solving its round confirms it or rules it out."""
 
     name = "CP-SAT"
     state: BuyingState
@@ -137,12 +137,17 @@ class JointModel(Method):
                 if state.best_purchase in master.excluded:
                     self._record_bounds(state.incumbent.valuation.by_name())
                 break
-            if self._record_bounds(result.bounds) or counts is None or counts in master.excluded:
+            all_closed = self._record_bounds(result.bounds)
+            if all_closed or counts is None or counts in master.excluded:
                 break
-            turn_seconds = monotonic() - start + deadline.remaining
-            seconds = min(turn_seconds, state.deadline.remaining) / 2
-            is_solved = state.solve_purchase(counts, seconds)
-            if self._record_bounds(result.bounds) or not (result.optimal and is_solved):
+            # The check gets half the turn's full length, even if less is left of the turn, since a proposal
+            # is useless unchecked. It never gets more than half of what is left of the whole search.
+            turn_length = monotonic() - start + deadline.remaining
+            is_solved = state.solve_purchase(counts, min(turn_length, state.deadline.remaining) / 2)
+            # The best plan may have improved, so the same bounds may now close more tiers.
+            all_closed = self._record_bounds(result.bounds)
+            is_unproven = not (result.optimal and is_solved)  # the proposal, or the result of its check
+            if all_closed or is_unproven:
                 break
             if counts not in state.solved_purchases:
                 state.solved_purchases.append(counts)
@@ -167,10 +172,13 @@ def bounds_of_all_purchases(best: Sequence[TierValue], master_bounds: Mapping[st
     for tier in best:
         if tier.name not in master_bounds:
             break
+        master_bound = master_bounds[tier.name]
         better = max if tier.sense == "max" else min
-        bounds[tier.name] = better(master_bounds[tier.name], tier.value)
-        if bounds[tier.name] != tier.value:
+        bounds[tier.name] = better(master_bound, tier.value)
+        others_may_be_better = bounds[tier.name] != tier.value
+        if others_may_be_better:
             break
-        if master_bounds[tier.name] != tier.value:  # no other purchase reaches the best plan in this tier
+        others_are_worse = master_bound != tier.value
+        if others_are_worse:  # they lose in this tier, so the best plan is optimal in all tiers
             return {each.name: each.value for each in best}
     return bounds

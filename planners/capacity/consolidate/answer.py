@@ -56,7 +56,7 @@ def consolidate(
     group_label: str = "",
     options: SolveOptions | None = None,
     *,
-    begin: Callable[[str], None] = lambda words: None,
+    begin: Callable[[str], None] = lambda description: None,
     watch: ProgressListener = ignore_progress,
     waited: float = 0.0,
 ) -> Consolidation:
@@ -93,21 +93,24 @@ def consolidate(
     move_round = purchase_round.move_round
     batched = in_batches(purchase_round.problem, best.outcome)
     polishing_deadline = Deadline.after(_POLISHING_SHARE * options.time_limit)
-    polished = with_soft_constraints(purchase_round.problem, batched, "none", polishing_deadline)
+    polished = with_soft_constraints(
+        purchase_round.problem, batched, prefer="none", deadline=polishing_deadline
+    )
     best = replace(best, outcome=polished)
     plan = _plan_document(request, best, {name: state.bound(name) for name in state.names}, watch)
     placed = {binding.pod for binding in plan.bindings}
     cluster = move_round.cluster
     input_pods = {pod.key for pod in snapshot.pods}  # without the DaemonSet pods of new nodes
+    # Pods that never enter the queue: they have scheduling gates, or no profile has their schedulerName.
     unqueued = input_pods.intersection(cluster.pods[i].key for i in (*cluster.gated, *cluster.untried))
     names = cluster.node_names
 
     def solve_variant(variant: Snapshot, variant_options: SolveOptions) -> tuple[PurchaseTier, ...]:
         """Return the tiers of the same request for a cluster that lacks some PodDisruptionBudgets."""
-        second = consolidate(variant, catalogue, change, moves, group_label, variant_options)
-        if second.interrupted:
+        variant_result = consolidate(variant, catalogue, change, moves, group_label, variant_options)
+        if variant_result.interrupted:
             raise KeyboardInterrupt
-        return second.optimal.tiers
+        return variant_result.optimal.tiers
 
     conditions, interrupted = operator_conditions(
         snapshot, move_round, plan.tiers, None if state.interrupted else solve_variant, options, start
@@ -119,7 +122,7 @@ def consolidate(
         price_now=request.current_price / PRICE_SCALE,
         priced=len(request.owned),
         optimal=plan,
-        heuristic=_plan_document(request, baseline, None, watch),
+        heuristic=_plan_document(request, baseline, bounds=None, listener=watch),
         waiting=tuple(sorted(pod for pod in {*request.provisioning.pending, *unqueued} if pod not in placed)),
         unmovable=tuple(
             Unmovable(pod=cluster.pods[i].key, node=names[cluster.pods[i].initial_node], reason=reason)
@@ -129,6 +132,7 @@ def consolidate(
         changes=_changes(request, best, plan),
         assumptions=(
             *purchase_assumptions(snapshot, catalogue, request.owned),
+            # `admit`: this plan schedules the pending pods too, so nothing is assumed about them.
             *move_assumptions(snapshot, move_round.moving, admit=True),
         ),
         methods=state.statistics(),
@@ -150,6 +154,7 @@ def build_request(
     pods = tuple(pod for pod in snapshot.pods if pod.spec.node_name or not is_daemon(pod))
     owned = owned_nodes(snapshot, catalogue, group_label)
     remaining = remaining_offers(catalogue, owned)
+    # `probes` is how many nodes of each offer are built to test whether their DaemonSet pods fit.
     provisioning = ProvisioningProblem(
         replace(snapshot, pods=pods), remaining, options, change, listener=listener, probes=1
     )
@@ -164,12 +169,13 @@ def _plan_document(
     listener: ProgressListener,
 ) -> ConsolidationPlan:
     """Replay a plan and build its document. `bounds` is by tier name, and None for the baseline."""
-    round_, offers = plan.purchase_round, request.provisioning.catalogue.offers
-    cluster = round_.move_round.cluster
-    reported = replay_to_document(round_.move_round, plan.outcome, (), listener)
-    _, end = outcome_of(round_.problem, plan.outcome.moves)
-    is_removed = freed_nodes(cluster, round_.move_round.mobility, end)
-    new_pods = _new_pods_by_node(round_.move_round.state, end)
+    purchase_round, offers = plan.purchase_round, request.provisioning.catalogue.offers
+    cluster = purchase_round.move_round.cluster
+    # Only the moves and steps of this document are used, so it needs no tiers.
+    reported = replay_to_document(purchase_round.move_round, plan.outcome, tiers=(), listener=listener)
+    _, end = outcome_of(purchase_round.problem, plan.outcome.moves)
+    is_removed = freed_nodes(cluster, purchase_round.move_round.mobility, end)
+    new_pods = _new_pods_by_node(purchase_round.move_round.state, end)
     return ConsolidationPlan(
         bought=tuple(
             BoughtNodes(
@@ -183,7 +189,9 @@ def _plan_document(
                     for name in names
                 },
             )
-            for offer, n, names in zip(offers, round_.counts, round_.expanded.nodes, strict=True)
+            for offer, n, names in zip(
+                offers, purchase_round.counts, purchase_round.expanded.nodes, strict=True
+            )
             if n
         ),
         returned=tuple(
@@ -206,16 +214,18 @@ def _plan_document(
 
 
 def _protected(
-    request: ConsolidationRequest, round_: PurchaseRound, plan: ConsolidationPlan
+    request: ConsolidationRequest, purchase_round: PurchaseRound, plan: ConsolidationPlan
 ) -> Iterator[Protected]:
     """Return the existing nodes that may not be removed, each with the reason."""
-    reasons = dict(round_.move_round.protected)
+    reasons = dict(purchase_round.move_round.protected)
     returned = {item.node for item in plan.returned}
-    for group, members in request.members(round_.expanded).items():
+    for group, members in request.members(purchase_round.expanded).items():
         remaining = [name for name in members if name not in returned]
-        if len(remaining) <= request.minimum[group]:
+        if len(remaining) <= request.min_group_size[group]:
             for name in remaining:
-                reasons.setdefault(name, f"node group {group} is at its min of {request.minimum[group]}")
+                reasons.setdefault(
+                    name, f"node group {group} is at its min of {request.min_group_size[group]}"
+                )
     return (
         Protected(node=node.name, reason=reasons[node.name])
         for node in request.provisioning.snapshot.nodes

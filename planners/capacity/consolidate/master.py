@@ -11,13 +11,13 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ....encoders.build import build_problem
-from ....encoders.terms import Goal, Terms
+from ....encoders.terms import Terms
 from ....models import tiers
 from ....solver.backends.lexicographic import solve_lexicographic
 from ....solver.model.round_model import RoundModel
 from ...disruption.rebalance.spread_rows import add_final_spread_rows
 from ...packing.priced_model import NEW_NODES_TIER
-from ..provision.master import add_purchase_rows, relax_daemon_pod_rules
+from ..provision.master import add_purchase_rows, cost_goal, goal_of, purchase_in, relax_daemon_pod_rules
 
 if TYPE_CHECKING:
     from ....models.progress import ProgressListener
@@ -44,9 +44,12 @@ class ConsolidationMaster:
     def __init__(self, request: ConsolidationRequest, max_nodes: Counts, listener: ProgressListener) -> None:
         self._provisioning = request.provisioning
         expanded = request.provisioning.expand_with_fitting_daemons(max_nodes)
-        movers = {pod.key for pod in expanded.snapshot.pods if pod.spec.node_name}
-        cluster = relax_daemon_pod_rules(expanded, movers)
-        round_ = request.round_on(cluster.snapshot, expanded, listener, paid=False)
+        # The DaemonSet pods of unbought nodes must not restrict other pods, so the spread and affinity rules
+        # that involve them are dropped. Which pods may move is not known yet, so all running pods count.
+        running_pods = {pod.key for pod in expanded.snapshot.pods if pod.spec.node_name}
+        relaxed_snapshot = relax_daemon_pod_rules(expanded, movable_pods=running_pods).snapshot
+        # `expanded` still supplies the names of the new nodes. Each costs its price only if it is used.
+        round_ = request.round_on(relaxed_snapshot, expanded, listener, prepaid=False)
         index = round_.cluster.node_index
         self._nodes = tuple(tuple(index[name] for name in names) for names in expanded.nodes)
         optional = frozenset(n for nodes in self._nodes for n in nodes)
@@ -58,17 +61,16 @@ class ConsolidationMaster:
         """Find the best purchase that is not excluded, with bounds of the tiers."""
         model = RoundModel(self.problem, replace(self._provisioning.options, prefer="none"))
         add_final_spread_rows(model.context)
-        placed = [tiers.scheduled(level) for level in self._provisioning.levels]
-        # The model lacks a tier that no variable affects; its value is 0.
-        goals = [model.goals.get(name) or Goal(name, "max", Terms(), 0, 0) for name in placed]
-        for name in (tiers.PRICE, tiers.MOVES):
-            goals.append(model.goals.get(name) or Goal(name, "min", Terms(), 0, 0))
-        bought = add_purchase_rows(model.context, self._nodes, self._provisioning.catalogue, self.excluded)
-        nodes = Terms()
-        for terms in bought:
-            nodes.extend(terms)
-        goals.append(Goal(NEW_NODES_TIER, "min", nodes, 0, nodes.high))
+        goals = [goal_of(model, tiers.scheduled(level), "max") for level in self._provisioning.levels]
+        goals += [goal_of(model, tiers.PRICE, "min"), goal_of(model, tiers.MOVES, "min")]
+        nodes_by_offer = add_purchase_rows(
+            model.context, self._nodes, self._provisioning.catalogue, self.excluded
+        )
+        all_new_nodes = Terms()
+        for nodes_of_offer in nodes_by_offer:
+            all_new_nodes.extend(nodes_of_offer)
+        goals.append(cost_goal(NEW_NODES_TIER, all_new_nodes))
         result = solve_lexicographic(model.context.model, goals, self._provisioning.options, deadline)
         if result.solution is None:
             return result, None
-        return result, tuple(result.value(Goal("", "min", terms, 0, terms.high)) for terms in bought)
+        return result, purchase_in(result, nodes_by_offer)

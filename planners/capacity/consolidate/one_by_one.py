@@ -48,39 +48,42 @@ def _plan_after(purchase: PurchaseRound, moves: list[Move]) -> _PartialPlan:
 
 
 def one_by_one(
-    request: ConsolidationRequest, round_: PurchaseRound, listener: ProgressListener, deadline: Deadline
+    request: ConsolidationRequest,
+    purchase_round: PurchaseRound,
+    listener: ProgressListener,
+    deadline: Deadline,
 ) -> tuple[PurchaseRound, list[Move]]:
     """Visit each node once; return the purchase and its moves. Replacements stop at the deadline."""
     catalogue = request.provisioning.catalogue
-    # Each replacement changes the numbers of pods and nodes, so they are carried over by name.
-    first_cluster = round_.move_round.cluster
-    plan = _plan_after(round_, list(round_.greedy))
-    receiving_nodes = {node for _, _, node in round_.moves_by_name(plan.moves)}
+    # Buying a node changes the indices of pods and nodes, so they pass from round to round by name.
+    first_cluster = purchase_round.move_round.cluster
+    plan = _plan_after(purchase_round, list(purchase_round.greedy_moves))
+    receiving_nodes = {node for _, _, node in purchase_round.moves_by_name(plan.moves)}
     round_after = lru_cache(maxsize=_CACHED_ROUNDS)(lambda counts: PurchaseRound(request, counts, listener))
+    cheapest_first = sorted(enumerate(catalogue.offers), key=lambda item: item[1].price)
 
     def alternatives(current: _PartialPlan, name: str) -> Iterator[_PartialPlan]:
         """Yield the plans in which to try emptying a node: the current one, then each with a cheaper node."""
         yield current
         counts = current.purchase.counts
-        for k, offer in sorted(enumerate(catalogue.offers), key=lambda item: item[1].price):
+        for k, offer in cheapest_first:
             counts_with_offer = (*counts[:k], counts[k] + 1, *counts[k + 1 :])
             if offer.price >= request.price_of(name) or deadline.expired:
                 return
             if catalogue.allows(counts_with_offer):
                 larger = round_after(counts_with_offer)
-                yield _plan_after(
-                    larger, larger.moves_by_index(current.purchase.moves_by_name(current.moves))
-                )
+                named_moves = current.purchase.moves_by_name(current.moves)
+                yield _plan_after(larger, larger.moves_by_index(named_moves))
 
-    for number, pods in candidates(round_.problem):
-        name = first_cluster.node_names[number]
+    for node_index, pods in candidates(purchase_round.problem):
+        name = first_cluster.node_names[node_index]
         if name in receiving_nodes:
-            continue
+            continue  # emptying it would move a pod that this plan has just placed
         for purchase, moves, before, in_use in alternatives(plan, name):
             cluster = purchase.move_round.cluster
             destinations = in_use.copy()
             if purchase.move_round.mobility.is_group_at_min_size(cluster.node_index[name], destinations):
-                continue  # its node group is at the minimum size
+                continue
             destinations[cluster.node_index[name]] = False
             evicted = [cluster.pod_index[first_cluster.pods[i].key] for i in pods]
             after, steps = try_moving(purchase.problem, before, evicted, destinations, first_node)

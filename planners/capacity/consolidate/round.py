@@ -43,14 +43,14 @@ class ConsolidationRequest:
         The offers, with their limits reduced by the existing nodes.
     owned : mapping
         Node that has a price -> the index of its offer.
-    minimum : mapping
+    min_group_size : mapping
         Group -> its minimum size, existing nodes included.
     moves : MoveOptions
     """
 
     provisioning: ProvisioningProblem
     owned: Mapping[str, int]
-    minimum: Mapping[str, int]
+    min_group_size: Mapping[str, int]
     moves: MoveOptions
 
     def price_of(self, name: str) -> int:
@@ -65,7 +65,7 @@ class ConsolidationRequest:
     def members(self, expanded: ExpandedCluster) -> dict[str, list[str]]:
         """Return the existing and new nodes of each group."""
         offers = self.provisioning.catalogue.offers
-        members: dict[str, list[str]] = {group: [] for group in self.minimum}
+        members: dict[str, list[str]] = {group: [] for group in self.min_group_size}
         for name, k in self.owned.items():
             members[offers[k].group].append(name)
         for offer, names in zip(offers, expanded.nodes, strict=True):
@@ -73,13 +73,13 @@ class ConsolidationRequest:
         return members
 
     def round_on(
-        self, snapshot: Snapshot, expanded: ExpandedCluster, listener: ProgressListener, *, paid: bool
+        self, snapshot: Snapshot, expanded: ExpandedCluster, listener: ProgressListener, *, prepaid: bool
     ) -> MoveRound:
         """Return the round of moves on a cluster with nodes bought.
 
         Parameters
         ----------
-        paid : bool
+        prepaid : bool
             Whether new nodes are paid for even if they end up empty.
         """
         request = MoveRequest(goal="cheapest", options=self.moves, waiting=True)
@@ -92,19 +92,19 @@ class ConsolidationRequest:
         prices = [new_prices.get(name, self.price_of(name)) for name in names]
         # An existing node stays if it is protected or has no price. A new one stays if it is paid for.
         stays = [
-            paid if name in new_prices else is_protected or name not in self.owned
+            prepaid if name in new_prices else is_protected or name not in self.owned
             for name, is_protected in zip(names, round_.mobility.has_unmovable_pod.tolist(), strict=True)
         ]
-        floors = []  # the nodes of each group with a minimum size, and how many of them may be removed
+        max_emptied = []  # the nodes of each group with a minimum size, and how many of them may be removed
         for group, members in self.members(expanded).items():
-            if self.minimum[group]:
+            if self.min_group_size[group]:
                 nodes = tuple(round_.cluster.node_index[name] for name in members)
-                floors.append((nodes, max(len(members) - self.minimum[group], 0)))
+                max_emptied.append((nodes, max(len(members) - self.min_group_size[group], 0)))
         mobility = replace(
             round_.mobility,
             prices=np.array(prices, dtype=np.int64),
             has_unmovable_pod=np.array(stays, dtype=np.bool_),
-            max_emptied_by_group=tuple(floors),
+            max_emptied_by_group=tuple(max_emptied),
         )
         return replace(round_, mobility=mobility)
 
@@ -125,7 +125,7 @@ class PurchaseRound:
     def __init__(self, request: ConsolidationRequest, counts: Counts, listener: ProgressListener) -> None:
         self.counts = counts
         self.expanded = request.provisioning.expand_with_fitting_daemons(counts)
-        self.move_round = request.round_on(self.expanded.snapshot, self.expanded, listener, paid=True)
+        self.move_round = request.round_on(self.expanded.snapshot, self.expanded, listener, prepaid=True)
         self._listener = listener
 
     @cached_property
@@ -134,13 +134,13 @@ class PurchaseRound:
         return build_problem(self.move_round.cluster, self._listener, self.move_round.mobility)
 
     @cached_property
-    def greedy(self) -> tuple[Move, ...]:
+    def greedy_moves(self) -> tuple[Move, ...]:
         """The bindings that kube-scheduler makes for the pending pods."""
         outcome, _ = greedy_outcome(self.move_round.input_cluster, listener=self._listener)
         return tuple(outcome.moves) if outcome.admissible else ()
 
     def moves_by_name(self, moves: Iterable[Move]) -> list[Named]:
-        """Return moves with names in place of numbers, which change from one purchase to the next."""
+        """Return moves with names in place of indices, which change from one purchase to the next."""
         cluster = self.move_round.cluster
         named_moves: list[Named] = []
         for move in moves:
@@ -154,15 +154,15 @@ class PurchaseRound:
         return named_moves
 
     def moves_by_index(self, moves: Iterable[Named]) -> list[Move]:
-        """Convert the result of `moves_by_name`, possibly from another purchase, to this round's numbers."""
+        """Convert the result of `moves_by_name`, possibly from another purchase, to this round's indices."""
         cluster = self.move_round.cluster
-        numbered_moves: list[Move] = []
+        indexed_moves: list[Move] = []
         for kind, key, node in moves:
             if kind is Deallocate:
-                numbered_moves.append(Deallocate(claim_keys(cluster).index(key)))
+                indexed_moves.append(Deallocate(claim_keys(cluster).index(key)))
             elif kind is Bind:
-                numbered_moves.append(Bind(cluster.pod_index[key], cluster.node_index[node]))
+                indexed_moves.append(Bind(cluster.pod_index[key], cluster.node_index[node]))
             else:
                 i = cluster.pod_index[key]
-                numbered_moves.append(Mark(i) if kind is Mark else Leave(i))
-        return numbered_moves
+                indexed_moves.append(Mark(i) if kind is Mark else Leave(i))
+        return indexed_moves

@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 _BASELINE_SHARE: Final = 0.1
 _PURCHASE_SHARE: Final = 0.4  # for one of several purchases
 _RELAXATION_SHARE: Final = 0.05
-# Multiples of the *setup* time, which is the time to build the round after one purchase.
+# Multiples of the *setup* time (`state.trial_seconds`): the time to build the round after one purchase.
 _SETUPS_PER_PURCHASE: Final = 3  # the minimum for searching one purchase
 _SETUPS_FOR_ANSWER: Final = 4  # reserved for building the result document
 
@@ -53,37 +53,49 @@ def search(
     begin: Callable[[str], None],
     listener: ProgressListener,
 ) -> tuple[ConsolidationState, PurchasePlan]:
-    """Return the final state of the search, and the baseline's plan."""
+    """Return the final state of the search, and the baseline's plan.
+
+    `begin` is called with each step's description.
+    """
     provisioning = request.provisioning
     limits = PurchaseLimits(provisioning.catalogue, budget=None)
     begin("one node at a time")
-    estimate = limits.minimum
+    # The nodes that the cluster autoscaler would buy for the pending pods.
+    autoscaler_purchase = limits.minimum
     if provisioning.pending and provisioning.catalogue.offers:
-        estimate, _ = Estimator(provisioning, sample_offers(provisioning), limits).choose_purchase("price")
+        estimator = Estimator(provisioning, sample_offers(provisioning), limits)
+        autoscaler_purchase, _ = estimator.choose_purchase("price")
+
+    # The fallback plan buys only what the groups' minimum sizes require, and moves nothing.
     start = monotonic()
-    unchanged = PurchasePlan.of(PurchaseRound(request, limits.minimum, listener), ())
-    setup = monotonic() - start
-    deadline = deadline.reserving(min(_SETUPS_FOR_ANSWER * setup, deadline.remaining / 4))
-    round_ = (
-        unchanged.purchase_round if estimate == limits.minimum else PurchaseRound(request, estimate, listener)
-    )
-    baseline_deadline = deadline.fraction(_BASELINE_SHARE).reserving(setup)
-    baseline = PurchasePlan.of(*one_by_one(request, round_, listener, baseline_deadline))
+    unchanged = PurchasePlan.of(PurchaseRound(request, limits.minimum, listener), moves=())
+    setup_seconds = monotonic() - start
+    deadline = deadline.reserving(min(_SETUPS_FOR_ANSWER * setup_seconds, deadline.remaining / 4))
+
+    # The baseline starts from the autoscaler's purchase.
+    if autoscaler_purchase == limits.minimum:
+        autoscaler_round = unchanged.purchase_round
+    else:
+        autoscaler_round = PurchaseRound(request, autoscaler_purchase, listener)
+    baseline_deadline = deadline.fraction(_BASELINE_SHARE).reserving(setup_seconds)
+    baseline = PurchasePlan.of(*one_by_one(request, autoscaler_round, listener, baseline_deadline))
+
     state = ConsolidationState(
         unchanged.purchase_round.problem,
         replace(provisioning.options, time_limit=max(deadline.remaining, 1e-6), tiers=None),
         params=DEFAULT,
         progress=None,
         start=monotonic(),
-        trial_seconds=setup,
+        trial_seconds=setup_seconds,
         announce_step=begin,
         request=request,
         best=min(unchanged, baseline, key=lambda plan: plan.costs),
         listener=listener,
         starts={plan.purchase_round.counts: plan for plan in (unchanged, baseline)},
     )
+    purchases_to_try = list(dict.fromkeys([autoscaler_purchase, *state.starts]))  # without duplicates
     try:
-        schedule(state, methods(state, list(dict.fromkeys([estimate, *state.starts]))))
+        schedule(state, methods(state, purchases_to_try))
     except BaseException as error:
         if not is_interrupt(error):
             raise
@@ -111,20 +123,27 @@ class AggregateBounds(Method):
 
     @cached_property
     def _relaxation(self) -> tuple[MoveRelaxation, list[list[int]]]:
-        """The relaxation, and each offer's nodes in it. The first of them stands for all further copies."""
+        """The relaxation, and each offer's nodes in it."""
+        state = self.state
+        problem, nodes_by_offer = state.problem_with_sample_nodes
+        # The problem has only a few nodes of each offer, so the first may be bought repeatedly. If an offer
+        # has 3 nodes and 10 can be useful, they get 8, 1 and 1 copies.
+        copies = {}
+        for (first, *others), max_nodes in zip(nodes_by_offer, state.useful_nodes(), strict=True):
+            copies[first] = max_nodes - len(others)
+            copies.update(dict.fromkeys(others, 1))
+        return MoveRelaxation(problem, state.names, copies), nodes_by_offer
+
+    def _bound_placements(self) -> None:
+        """Bound the placed pods of each priority by those that an existing node or an offer accepts."""
         state, provisioning = self.state, self.state.request.provisioning
-        problem, nodes = state.problem_with_sample_nodes
-        cluster = problem.cluster
-        # Only pods with a feasible node can be placed, which tightens the bounds of the placement tiers.
+        problem, _ = state.problem_with_sample_nodes
+        pods = problem.cluster.pods
         provisioning.set_placeable_pods(
-            cluster.pods[i].key for c in problem.classes if c.mask.any() for i in c.pods
+            pods[i].key for cls in problem.classes if cls.mask.any() for i in cls.pods
         )
         for name in map(tiers.scheduled, provisioning.levels):
-            state.add_bound(name, state.trivial_bound(name), ())
-        copies = {node: 1 for offer_nodes in nodes for node in offer_nodes}
-        for offer_nodes, max_nodes in zip(nodes, state.useful_nodes(), strict=True):
-            copies[offer_nodes[0]] = max_nodes - len(offer_nodes) + 1
-        return MoveRelaxation(problem, state.names, copies), nodes
+            state.add_bound(name, state.trivial_bound(name), above=())
 
     def applies(self, tier: int) -> bool:
         """Whether the tier is not the last, and has no bound yet for the current values above it."""
@@ -138,12 +157,15 @@ class AggregateBounds(Method):
         """Bound a tier; return False, since it is bounded only once for the same values above it."""
         state = self.state
         state.announce_step("aggregate relaxation bound")
+        is_first_turn = not self._bounded
+        if is_first_turn:
+            self._bound_placements()  # first, because tighter bounds can make the relaxation smaller
         relaxation, _ = self._relaxation
         name = state.names[tier]
         seconds = max(_RELAXATION_SHARE * state.deadline.remaining, 1.0)
-        if not self._bounded:
+        if is_first_turn:
             proposals = self._propose(Deadline.after(seconds))
-            # They are tried after the autoscaler's estimate, which is the first purchase.
+            # They are tried after the autoscaler's purchase, which comes first.
             self._purchases[1:1] = [counts for counts in proposals if counts not in self._purchases]
         self._bounded.add(state.costs[:tier])
         bound = relaxation.solve(name, state.values_above(tier), state.options, Deadline.after(seconds)).bound
@@ -167,6 +189,7 @@ class AggregateBounds(Method):
             equivalent[offer.group, offer.price].append(k)
         rounded_down = rounded_up = limits.minimum
         for offers in equivalent.values():
+            # The fractional number of nodes beyond the minimum purchase, from which both results start.
             count = sum(sum(used.get(node, 0) for node in nodes[k]) - limits.minimum[k] for k in offers)
             for _ in range(math.floor(count)):
                 rounded_down = limits.with_one_node(offers, rounded_down)
@@ -202,13 +225,15 @@ class PurchaseMoves(Method):
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Search the moves after one purchase."""
-        state, setup = self.state, self.state.trial_seconds
+        state, setup_seconds = self.state, self.state.trial_seconds
         counts = self._purchases.pop(0) if self._purchases else state.best_purchase
-        remaining = state.deadline.remaining - (0 if counts in state.starts else setup)
+        is_round_built = counts in state.starts
+        remaining = state.deadline.remaining - (0 if is_round_built else setup_seconds)
+        # If no other purchase or method is left, this search gets all the time.
         is_last = (
             not self._purchases and counts == state.best_purchase and not self._joint_model.applies(tier)
         )
-        if remaining > setup:
-            share = max(_PURCHASE_SHARE * remaining, _SETUPS_PER_PURCHASE * setup)
-            state.solve_purchase(counts, remaining if is_last else min(share, remaining))
+        if remaining > setup_seconds:
+            seconds = max(_PURCHASE_SHARE * remaining, _SETUPS_PER_PURCHASE * setup_seconds)
+            state.solve_purchase(counts, remaining if is_last else min(seconds, remaining))
         return True

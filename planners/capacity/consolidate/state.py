@@ -74,8 +74,11 @@ class ConsolidationState(BuyingState):
     ----------
     listener : ProgressListener
         Receives the progress of building rounds.
+    best : PurchasePlan
+        The best plan, with its purchase.
     starts : dict
-        A plan for each purchase whose round is built.
+        By purchase: the initial plans, and each later one that was the best when it was found. The rounds of
+        other purchases are not kept.
     """
 
     request: ConsolidationRequest
@@ -85,7 +88,11 @@ class ConsolidationState(BuyingState):
     _searches: int = field(default=0, init=False)
 
     def evaluate(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
-        """Return the tiers of the best plan. An outcome means nothing without its purchase."""
+        """Return the tiers of `best`, and ignore the arguments.
+
+        An `Outcome` cannot describe a purchase, so the real plan is `best`. The inherited `incumbent` holds
+        an empty placeholder, and only tracks the tiers and bounds.
+        """
         return ObjectiveVector(self.best.tiers, {}, within_limits=True)
 
     def trivial_bound(self, name: str) -> int:
@@ -99,20 +106,27 @@ class ConsolidationState(BuyingState):
         """The purchase of the best plan."""
         return self.best.purchase_round.counts
 
+    @property
+    def _min_purchase(self) -> Counts:
+        """The new nodes that the groups need, besides their existing ones, to reach their minimum sizes."""
+        return PurchaseLimits(self.request.provisioning.catalogue, budget=None).minimum
+
     @cached_property
     def problem_with_sample_nodes(self) -> tuple[Problem, list[list[int]]]:
         """The problem with at least one optional new node of each offer, and those nodes by offer."""
         provisioning = self.request.provisioning
-        minimum = PurchaseLimits(provisioning.catalogue, None).minimum
-        expanded = provisioning.expand_with_fitting_daemons(tuple(max(count, 1) for count in minimum))
-        round_ = self.request.round_on(expanded.snapshot, expanded, self.listener, paid=False)
+        counts = tuple(max(count, 1) for count in self._min_purchase)
+        expanded = provisioning.expand_with_fitting_daemons(counts)
+        # The new nodes are not prepaid: each costs its price only if it is used.
+        round_ = self.request.round_on(expanded.snapshot, expanded, self.listener, prepaid=False)
         nodes = [[round_.cluster.node_index[name] for name in names] for names in expanded.nodes]
         return build_problem(round_.cluster, self.listener, round_.mobility), nodes
 
     @cached_property
     def _nodes_for_daemons(self) -> Counts:
         problem, nodes = self.problem_with_sample_nodes
-        return nodes_for_daemons(problem, [each[0] for each in nodes], sum(self.request.minimum.values()))
+        one_node_per_offer = [offer_nodes[0] for offer_nodes in nodes]
+        return nodes_for_daemons(problem, one_node_per_offer, sum(self.request.min_group_size.values()))
 
     def useful_nodes(self) -> Counts:
         """Return the most nodes of each offer that a plan as good as the best can use.
@@ -124,17 +138,16 @@ class ConsolidationState(BuyingState):
         catalogue = provisioning.catalogue
         movable_pods = len(self.best.purchase_round.move_round.mobility.replacement_by_pod)
         pods = len(provisioning.pending) + movable_pods
-        is_complete = not any(self.gaps()[: len(provisioning.levels)])
+        places_max_pods = not any(self.gaps()[: len(provisioning.levels)])
         group_limits = {item.name: item.maximum for item in catalogue.limits}
         max_nodes = []
-        minima = PurchaseLimits(catalogue, None).minimum
-        for offer, minimum, for_daemons in zip(
-            catalogue.offers, minima, self._nodes_for_daemons, strict=True
+        for offer, min_bought, for_daemons in zip(
+            catalogue.offers, self._min_purchase, self._nodes_for_daemons, strict=True
         ):
-            limits = [max(pods, for_daemons, self.request.minimum[offer.group])]
+            limits = [max(pods, for_daemons, self.request.min_group_size[offer.group])]
             limits += [limit for limit in (offer.stock, group_limits[offer.group]) if limit is not None]
-            if is_complete and offer.price:
-                limits.append(max(self.value(tiers.PRICE) // offer.price, minimum))
+            if places_max_pods and offer.price:
+                limits.append(max(self.value(tiers.PRICE) // offer.price, min_bought))
             max_nodes.append(min(limits))
         return tuple(max_nodes)
 
@@ -150,7 +163,8 @@ class ConsolidationState(BuyingState):
     def solve_purchase(self, counts: Counts, seconds: float) -> bool:
         """Search the moves after a purchase, and keep a better plan; return whether the result is proven.
 
-        A repeated search continues from the purchase's plan, with another seed.
+        Each search has another seed. It continues from the purchase's plan in `starts` if there is one, and
+        otherwise builds the round again and starts from kube-scheduler's bindings.
         """
         if counts in self.solved_purchases:
             return True
@@ -163,7 +177,7 @@ class ConsolidationState(BuyingState):
             seed = (self.options.seed + self._searches) % 2**31
             options = replace(self.options, time_limit=max(seconds, 1e-6), prefer="none", seed=seed)
             search = MoveSearch(round_.problem, options, None, self.listener)
-            moves = start.outcome.moves if start is not None and start.outcome.moves else round_.greedy
+            moves = start.outcome.moves if start is not None and start.outcome.moves else round_.greedy_moves
             outcome, _ = outcome_of(round_.problem, moves)
             search.run([outcome])
         self._searches += 1
@@ -174,8 +188,8 @@ class ConsolidationState(BuyingState):
             self.record_improvement(improved=True)
             self.best = plan
             self.starts[counts] = plan
-            # The incumbent only tracks the tiers; see `evaluate`.
-            self.incumbent.offer(Outcome(), self.evaluate(Outcome()))
+            placeholder = Outcome()  # see `evaluate`
+            self.incumbent.offer(placeholder, self.evaluate(placeholder))
         if all(map(search.state.closed, search.state.names)):
             self.solved_purchases.append(counts)
         return counts in self.solved_purchases

@@ -6,7 +6,7 @@
 - A *purchase* (`Counts`) is a number of new nodes for each offer.
 - The *sample* is the cluster with two new nodes of each offer. Its pod classes describe every purchase.
 - A *packing* is a purchase with a node for each pod, which has not been replayed.
-- A *trial* (`PurchaseEvaluation`) is a purchase with a replayed plan.
+- An *evaluation* (`PurchaseEvaluation`) is a purchase with a replayed plan.
 
 Array shapes use K for offers, C for pod classes, P for pending pods and D for capacity dimensions.
 """

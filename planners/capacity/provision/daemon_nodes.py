@@ -55,32 +55,38 @@ def _nodes_for_spread(
 ) -> list[int]:
     """Return the nodes of each offer whose daemons suffice to raise an empty domain to the fullest one."""
     cluster = problem.cluster
-    # A count class, or unit, is a set of pods that selectors cannot tell apart.
-    pods_by_unit = np.bincount(cluster.count_class_of)
-    units_by_offer = [cluster.count_class_of[daemons].tolist() for daemons in daemons_by_offer]
+    # A count class is a set of pods that selectors cannot tell apart.
+    pods_by_count_class = np.bincount(cluster.count_class_of)
+    count_classes_by_offer = [cluster.count_class_of[daemons].tolist() for daemons in daemons_by_offer]
     # New nodes that host a pod or that a group must have. Their daemons raise the count to be matched.
     other_nodes = sum(len(cls.pods) for cls in problem.classes) + minimum_nodes
-    copies = [0] * len(daemons_by_offer)
+    max_nodes = [0] * len(daemons_by_offer)
     multi_node_constraints: set[Hashable] = set()  # those that count a daemon in domains of several nodes
     for cls in problem.classes:
         for constraint in hard_constraints(cluster, cls.pod):
             matcher = count_matcher(cluster, constraint)
             if matcher is None:
                 continue
+            # For each offer, the daemons on one of its nodes that the constraint counts.
             counted_daemons = [
-                sum(unit in matcher.weight_by_count_class for unit in units) for units in units_by_offer
+                sum(each in matcher.weight_by_count_class for each in count_classes)
+                for count_classes in count_classes_by_offer
             ]
             if not any(counted_daemons):
                 continue
-            needed = int(pods_by_unit[matcher.units].sum()) + max(counted_daemons) * other_nodes
+            # The fullest domain holds at most all matching pods, plus the daemons of the other new nodes.
+            # Each node that is bought for its daemons adds at least one, so this many fill an empty domain.
+            matching_count_classes = matcher.units
+            matching_pods = int(pods_by_count_class[matching_count_classes].sum())
+            needed = matching_pods + max(counted_daemons) * other_nodes
             if constraint.topology_key == HOSTNAME:
                 needed = max(needed, constraint.min_domains)  # each new node is one more domain
             else:
                 multi_node_constraints.add(group_key(cluster, cls.pod, constraint))
             for offer in np.flatnonzero(counted_daemons):
-                copies[offer] = max(copies[offer], needed)
+                max_nodes[offer] = max(max_nodes[offer], needed)
     if len(multi_node_constraints) > 1:
         # Nodes that fill a domain of one constraint can raise the fullest domain of another, which then needs
         # further nodes, and so on. No bound is known for that.
-        return [_UNLIMITED if count else 0 for count in copies]
-    return copies
+        return [_UNLIMITED if count else 0 for count in max_nodes]
+    return max_nodes

@@ -2,7 +2,7 @@
 
 Pods that fit on existing nodes are placed there. For the rest, each offer is tried: its nodes are added one
 by one, and each takes the remaining pods that fit (`FirstFitPacker`), largest first. The expander, which is
-the autoscaler's selection strategy, chooses one offer, and its nodes are ordered. The process repeats for the
+the autoscaler's selection strategy, chooses one offer, and its nodes are bought. The process repeats for the
 remaining pods.
 
 Of a large catalogue the most promising offers are tried, and the others only if none of these helps.
@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Final, Literal
 
 import numpy as np
 
+from ....framework.definitions.resources import CPU, MEMORY
 from .tally import FirstFitPacker
 
 if TYPE_CHECKING:
@@ -35,7 +36,10 @@ OFFERS_PER_STEP: Final = 8
 
 
 class Estimator:
-    """Computes the purchase that the autoscaler would make, within the user's limits."""
+    """Computes the purchase that the autoscaler would make, within the user's limits.
+
+    `sample` is the cluster with template nodes for each offer: `sample.nodes[k]` is a node of offer k.
+    """
 
     def __init__(
         self, provisioning: ProvisioningProblem, sample: OfferSample, limits: PurchaseLimits
@@ -43,7 +47,7 @@ class Estimator:
         self._provisioning, self._sample, self._limits = provisioning, sample, limits
 
     def choose_purchase(self, expander: Expander) -> tuple[Counts, dict[str, str]]:
-        """Order nodes until no offer helps; return the purchase, and the node that it meant for each pod."""
+        """Add nodes until no offer helps; return the purchase, and the node that it meant for each pod."""
         provisioning, counts = self._provisioning, self._limits.minimum
         packer = FirstFitPacker(provisioning, self._sample, self._limits)
         placed, pods = packer.place_on_nodes(counts, {})
@@ -52,7 +56,7 @@ class Estimator:
             for rank, offer in enumerate(self._ranked_offers(pods, expander), 1):
                 if option := packer.expansion_option(offer, counts, placed):
                     options.append(option)
-                if options and rank % OFFERS_PER_STEP == 0:
+                if options and rank % OFFERS_PER_STEP == 0:  # a further batch is tried only if none helped
                     break
             if not options:
                 break
@@ -74,13 +78,14 @@ class Estimator:
         """
         sample, offers = self._sample, self._provisioning.catalogue.offers
         problem, pod_keys = sample.problem, {*pods}
+        # Shapes: C pod classes, K offers, R resources.
         pending = [sum(problem.cluster.pods[i].key in pod_keys for i in cls.pods) for cls in problem.classes]
-        pod_limits = np.minimum(sample.pod_limits(sample.nodes), np.array(pending)[:, None])
-        capacity = np.maximum(np.asarray(problem.initial_free[:, sample.nodes], dtype=float), 0)
-        requests = np.array([cls.request for cls in problem.classes], dtype=float)
+        accepts_class = sample.pod_limits(sample.nodes) > 0  # (C, K)
+        capacity = np.maximum(np.asarray(problem.initial_free[:, sample.nodes], dtype=float), 0)  # (R, K)
+        requests = np.array([cls.request for cls in problem.classes], dtype=float)  # (C, R)
         ranked = []
         for k, offer in enumerate(offers):
-            accepted = np.where(pod_limits[:, k] > 0, pending, 0)
+            accepted = np.where(accepts_class[:, k], pending, 0)  # pods by class
             demand = accepted @ requests
             if not accepted.any():
                 continue
@@ -88,7 +93,7 @@ class Estimator:
             needed = np.divide(demand, capacity[:, k], out=np.zeros(len(capacity)), where=capacity[:, k] > 0)
             slots = accepted.sum() / max(1, int(problem.initial_slots[sample.nodes[k]]))
             nodes = max(1.0, np.ceil(max(slots, *needed)))
-            wasted = 2 - needed[:2].sum() / nodes  # the unused share of CPU plus that of memory
+            wasted = 2 - (needed[CPU] + needed[MEMORY]) / nodes  # the sum of the two unused shares
             score = nodes * offer.price / accepted.sum() if expander == "price" else wasted
             ranked.append((score, -int(accepted.sum()), offer.name, k))
         by_zone: dict[str, list[int]] = {}

@@ -1,11 +1,21 @@
 """Local search over purchases: add nodes until the pods fit, then exchange nodes for cheaper ones.
 
-A `Packing` is a set of new nodes with a node for each pod; a pod without one is *absent*. Each candidate is
-packed by the local search of `solve`. A *level* is the tier of the placed pods of one priority.
+An *offer* is a kind of node that can be bought. A `Packing` is a set of new nodes with a node for each pod,
+or `OUT` if the pod is unplaced. The local search of `solve` packs the pods onto each set of nodes.
 
-An *offer* is a kind of node that can be bought. `start_from` adds the nodes that `Covering` chooses for the
-absent pods. The base class `NodeExchange` then proposes exchanges, which *close* (drop) some new nodes and
-*open* (add) others. It reads the best packing through `layout`, and tries a proposal through `attempt`.
+`start_from` adds the nodes that `Covering` chooses for the unplaced pods. The base class `NodeExchange` then
+proposes exchanges, which *close* (drop) some new nodes and *open* (add) others. It reads the best packing
+through `layout`, and tries a proposal through `attempt`.
+
+The *sample* is the cluster with template nodes for each offer, so there are three kinds of index:
+
+- An offer: `Packing.offers` has one for each new node.
+- A node of the sample: `supply.sample.nodes` maps an offer to it, and `supply.offer_of` maps it back. The
+  base class knows only these, in `model`, `prices`, `zones` and `Exchange.opening`.
+- A *position* among a packing's nodes, with the existing nodes first: `Packing.nodes`, `Exchange.closing`.
+
+A packing's *costs* are compared in order: for each *level*, or priority, the negated number of placed pods;
+then the price; then the number of new nodes.
 """
 
 from __future__ import annotations
@@ -34,10 +44,10 @@ if TYPE_CHECKING:
 _FIRST_ATTEMPT: Final = 0.02
 _ATTEMPT_PER_POD: Final = 2e-5
 # A pod that no offer can run may fit on an existing node if other pending pods, which *block* it, go to new
-# nodes instead. New nodes are added for this many blocking pods per absent pod.
+# nodes instead. New nodes are added for this many blocking pods per unplaced pod.
 _BLOCKING_PER_POD: Final = 4
-# The search of a tier stops at its *floor*, a target cost. This one exceeds every cost, so it skips the tier.
-_NO_GOAL: Final = 2**62
+# The search of a tier stops at a target cost. This target exceeds every cost, so it skips the tier.
+_NO_TARGET: Final = 2**62
 # The share of the remaining time for improving a level that is not the last.
 _LEVEL_SHARE: Final = 0.7
 
@@ -55,9 +65,9 @@ class PurchaseSearch(NodeExchange):
         self.costs = supply.costs(start)
         self._n_levels = len(supply.level_tiers)
         self._all_placed = tuple(-n for n in supply.provisioning.max_placed)  # as costs of the levels
-        self._attempt_seconds = _FIRST_ATTEMPT + _ATTEMPT_PER_POD * len(supply.pod_class)
+        self._attempt_seconds = _FIRST_ATTEMPT + _ATTEMPT_PER_POD * supply.n_pods
 
-    def offer(self, packing: Packing) -> bool:
+    def keep_if_best(self, packing: Packing) -> bool:
         """Keep a packing if it is the best so far; return whether it is."""
         costs = self._supply.costs(packing)
         is_best = costs < self.costs and self._supply.limits.permit(self._supply.counts(packing.offers))
@@ -68,60 +78,76 @@ class PurchaseSearch(NodeExchange):
     def restart(self, packing: Packing) -> None:
         """Return to a worse packing, because the filters rejected the best."""
         self.best, self.costs = packing, self._supply.costs(packing)
-        self.count_successes_as_failures()
+        self.count_successes_as_failures()  # or the same exchanges would lead back to the rejected packing
+
+    def _level_costs(self, packing: Packing) -> tuple[int, ...]:
+        return self._supply.costs(packing)[: self._n_levels]
 
     # -- placing more pods --
 
     def start_from(self, hint: Packing, deadline: Deadline) -> bool:
         """Pack a purchase, and add nodes while that places more pods; return whether that is the best.
 
-        If the new nodes of a zone leave most absent pods of a class absent, that class tries other zones. If
-        no offer is left for the absent pods, nodes are added once for the pods that block or support them.
+        The work is done in passes. Each starts from the best packing of the last, without its empty nodes.
+        They end when one places no further pod, or does so only after the deadline.
         """
-        supply, covering = self._supply, self._covering
         current = self._pack(hint, self._all_placed, deadline.remaining / 2)
         best = current
-        zones = self.zones[supply.sample.nodes]  # by offer
+        while True:
+            best, is_worth_repeating = self._add_nodes(current, best, deadline)
+            if not is_worth_repeating:
+                return self._keep_and_trim(best)
+            current = self._supply.without_empty_nodes(best)
+
+    def _add_nodes(self, current: Packing, best: Packing, deadline: Deadline) -> tuple[Packing, bool]:
+        """Run one pass of `start_from`; return the packing with the most pods, and whether to run another.
+
+        Each step adds nodes and packs again. A class of which at least half the unplaced pods are then placed
+        may go on, and any other is barred from the zones of those nodes. So the pass runs out of unplaced
+        pods or of offers. If it has gained nothing by then, it adds nodes once for *other* pods: those that
+        block or support the unplaced ones.
+        """
+        supply, covering = self._supply, self._covering
+        zone_of_offer = self.zones[supply.sample.nodes]
         allowed = np.ones(covering.pod_limits.shape, dtype=np.bool_)  # by class and offer
-        has_gained = False  # whether more pods were placed since `allowed` was last reset
-        has_unblocked = False  # whether nodes were added for blocking and supporting pods since then
-        while (absent := supply.unplaced_by_class(current)).any() and not self._is_too_expensive(current):
+        gained_in_time = False
+        has_added_for_others = False
+        while (unplaced := supply.unplaced_by_class(current)).any() and not self._is_too_expensive(current):
             counts = supply.counts(current.offers)
-            added = covering.additional_nodes(counts, absent, allowed)
-            if not added and has_gained:  # drop the useless nodes, and give every zone another chance
-                current = supply.without_empty_nodes(best)
-                has_gained = has_unblocked = False
-                allowed[:] = True
-                continue
-            if not added and not has_unblocked:
-                added = covering.additional_nodes(counts, self._blocking_pods(current, absent))
-                added += self._nodes_for_supporters(supply.with_nodes_exchanged(current, (), added), absent)
-                has_unblocked = True
+            added = covering.additional_nodes(counts, unplaced, allowed)
+            if not added and gained_in_time:
+                return best, True
+            if not added and not has_added_for_others:
+                added = covering.additional_nodes(counts, self._blocking_pods(current, unplaced))
+                added += self._nodes_for_supporters(self._with_nodes(current, added), unplaced)
+                has_added_for_others = True
             if not added:
                 break
-            current = self._pack(
-                supply.with_nodes_exchanged(current, (), added), self._all_placed, self._attempt_seconds
-            )
-            mostly_absent = 2 * supply.unplaced_by_class(current) > absent
-            allowed[np.ix_(mostly_absent, np.isin(zones, zones[added]))] = False
-            if supply.costs(current)[: self._n_levels] < supply.costs(best)[: self._n_levels]:
+            current = self._pack(self._with_nodes(current, added), self._all_placed, self._attempt_seconds)
+            is_mostly_unplaced = 2 * supply.unplaced_by_class(current) > unplaced  # by class
+            is_in_tried_zone = np.isin(zone_of_offer, zone_of_offer[added])  # by offer
+            allowed[np.ix_(is_mostly_unplaced, is_in_tried_zone)] = False
+            if self._level_costs(current) < self._level_costs(best):
                 best = current
-                has_gained = not deadline.expired
-        return self._offer_trimmed(best)
+                gained_in_time = not deadline.expired  # a pass is always finished, but a late one is the last
+        return best, False
 
-    def _blocking_pods(self, packing: Packing, absent: Ints) -> Ints:
-        """Count, by class, some pods that could leave an existing node which an absent pod may use."""
+    def _with_nodes(self, packing: Packing, offers: Sequence[int]) -> Packing:
+        return self._supply.with_nodes_exchanged(packing, closing=(), opening=offers)
+
+    def _blocking_pods(self, packing: Packing, unplaced: Ints) -> Ints:
+        """Count, by class, some pods that could leave an existing node which an unplaced pod may use."""
         supply, model = self._supply, self.model
-        usable = np.logical_or.reduce(
-            [model.node_masks[k] for k in np.unique(model.mask_of_class[absent > 0])]
-        )
-        blocking = np.isin(packing.nodes, np.flatnonzero(usable[supply.existing]))
-        pods = np.flatnonzero(blocking & self._covering.pod_limits[supply.pod_class].any(axis=1))
-        chosen = self.random.permutation(pods)[: _BLOCKING_PER_POD * absent.sum()]
-        return np.bincount(supply.pod_class[chosen], minlength=len(absent))
+        masks = [model.node_masks[k] for k in np.unique(model.mask_of_class[unplaced > 0])]
+        is_usable = np.logical_or.reduce(masks)  # by node of the sample: whether an unplaced pod may use it
+        is_blocking = np.isin(packing.nodes, np.flatnonzero(is_usable[supply.existing]))  # by pod
+        fits_an_offer = self._covering.pod_limits[supply.pod_class].any(axis=1)  # by pod
+        pods = np.flatnonzero(is_blocking & fits_an_offer)
+        chosen = self.random.permutation(pods)[: _BLOCKING_PER_POD * unplaced.sum()]
+        return np.bincount(supply.pod_class[chosen], minlength=len(unplaced))
 
-    def _nodes_for_supporters(self, packing: Packing, absent: Ints) -> list[int]:
-        """Return offers that hold, in each zone, an absent pod of each class with its supporters.
+    def _nodes_for_supporters(self, packing: Packing, unplaced: Ints) -> list[int]:
+        """Return offers that hold, in each zone, an unplaced pod of each class with its supporters.
 
         A supporter is a pending pod that satisfies the required affinity of that pod, or of a supporter.
         """
@@ -129,14 +155,13 @@ class PurchaseSearch(NodeExchange):
         supporters_of: dict[int, list[int]] = defaultdict(list)
         for counter in self.model.counters:
             if counter.rule == Rule.AFFINITY:
-                # Carriers have the affinity term. Class numbers beyond `absent` are running pods.
-                purchasable = [
-                    k for k in counter.matching if k < len(absent) and covering.pod_limits[k].any()
-                ]
-                for carrier in counter.carriers:
-                    supporters_of[carrier] += purchasable[:1]
-        pods = np.zeros_like(absent)
-        unvisited = [k for k in np.flatnonzero(absent).tolist() if supporters_of[k]]
+                # `matching` also has classes of running pods, which are numbered after the pending ones.
+                matching = (k for k in counter.matching if k < len(unplaced))
+                fitting_an_offer = [k for k in matching if covering.pod_limits[k].any()]
+                for carrier in counter.carriers:  # the classes that have the affinity term
+                    supporters_of[carrier] += fitting_an_offer[:1]  # one supporter satisfies the term
+        pods = np.zeros_like(unplaced)  # by class: 1 if the nodes must hold one of its pods
+        unvisited = [k for k in np.flatnonzero(unplaced).tolist() if supporters_of[k]]
         while unvisited:
             cls = unvisited.pop()
             if not pods[cls]:
@@ -145,85 +170,97 @@ class PurchaseSearch(NodeExchange):
         zones = self.zones[supply.sample.nodes]
         added: list[int] = []
         for zone in np.unique(zones):
-            counts = supply.counts(supply.with_nodes_exchanged(packing, (), added).offers)
+            counts = supply.counts(self._with_nodes(packing, added).offers)
             added += covering.additional_nodes(counts, pods, (zones == zone)[None, :])
         return added
 
     def _is_too_expensive(self, packing: Packing) -> bool:
         """Whether the best packing places all pods, and costs no more than the used nodes of this one."""
-        price = self._supply.costs(self._supply.without_empty_nodes(packing))[self._n_levels]
-        return self.costs[: self._n_levels] == self._all_placed and price >= self.node_costs[0]
+        *_, price, _ = self._supply.costs(self._supply.without_empty_nodes(packing))
+        best_price, _ = self.node_costs
+        return self.costs[: self._n_levels] == self._all_placed and price >= best_price
 
     # -- exchanging nodes --
 
     @property
     def node_costs(self) -> tuple[int, int]:
         """The price and the number of the new nodes in the best packing."""
-        return self.costs[-2], self.costs[-1]
+        price, n_new_nodes = self.costs[self._n_levels :]
+        return price, n_new_nodes
 
     def layout(self) -> Layout:
         """Describe the best packing. The existing nodes come first."""
         supply, best = self._supply, self.best
         nodes = supply.sample_nodes(best.offers)
         is_placed = best.nodes != OUT
+        is_offer = supply.offer_of >= 0  # by node of the sample
         return Layout(
             nodes=nodes,
             closable=np.arange(len(nodes)) >= len(supply.existing),
             pod_class=supply.pod_class[is_placed],
             pod_position=best.nodes[is_placed],
-            stock=np.where(supply.offer_of == OUT, 0, len(supply.pod_class)),
-            tie_costs=np.ones_like(self.prices),
+            # One node for each pod is as good as unlimited. `permits` checks the real limits.
+            stock=np.where(is_offer, supply.n_pods, 0),
+            tie_costs=np.ones_like(self.prices),  # at equal price, fewer nodes win
         )
 
     def permits(self, layout: Layout, exchange: Exchange) -> bool:
         """Whether the purchase after an exchange is within the user's limits."""
-        closing, opening = self._in_offers(exchange)
+        closing, opening = self._closing_and_opening(exchange)
         offers = np.append(np.delete(self.best.offers, closing), opening)
         return self._supply.limits.permit(self._supply.counts(offers))
 
     def attempt(self, layout: Layout, exchange: Exchange, failures: int, deadline: Deadline) -> bool:
         """Pack the pods after an exchange; keep the result and return True if it is better."""
         seconds = min(self._attempt_seconds * 2**failures, max(deadline.remaining, self._attempt_seconds))
-        hint = self._supply.with_nodes_exchanged(self.best, *self._in_offers(exchange))
-        return self._offer_trimmed(self._pack(hint, self.costs[: self._n_levels], seconds))
+        hint = self._supply.with_nodes_exchanged(self.best, *self._closing_and_opening(exchange))
+        return self._keep_and_trim(self._pack(hint, self.costs[: self._n_levels], seconds))
 
-    def _in_offers(self, exchange: Exchange) -> tuple[Ints, Ints]:
+    def _closing_and_opening(self, exchange: Exchange) -> tuple[Ints, Ints]:
         """Return the positions among the new nodes that an exchange closes, and the offers that it opens."""
         closing = np.array(exchange.closing, dtype=np.int64) - len(self._supply.existing)
         return closing, self._supply.offer_of[exchange.opening]
 
     # -- packing --
 
-    def _offer_trimmed(self, packing: Packing) -> bool:
-        """Offer a packing, then repack it without its empty nodes; return whether the best improved.
+    def _keep_and_trim(self, packing: Packing) -> bool:
+        """Try a packing as it is, and repacked without its empty nodes; return whether the best improved.
 
         Empty nodes can matter as topology domains, or through their DaemonSet pods.
         """
         trimmed = self._supply.without_empty_nodes(packing)
-        gained = self.offer(packing)
+        gained = self.keep_if_best(packing)
         if len(trimmed.offers) < len(packing.offers):
-            gained |= self.offer(self._pack(trimmed, self._supply.costs(packing)[: self._n_levels], 0))
+            gained |= self.keep_if_best(self._pack(trimmed, self._level_costs(packing), seconds=0))
         return gained
 
-    def _pack(self, hint: Packing, goal: Sequence[int], seconds: float) -> Packing:
-        """Place pods on the nodes of a hint, until each level's cost reaches `goal` or the time is up."""
+    def _pack(self, hint: Packing, level_costs: Sequence[int], seconds: float) -> Packing:
+        """Place pods on the nodes of a hint, until it reaches `level_costs` or the time is up."""
         supply = self._supply
         if not len(supply.existing) + len(hint.offers):
             return hint
         priced = supply.fixed_model(hint.offers)
-        floors = [
-            priced.max_cost_of_value(name, -cost) for name, cost in zip(supply.level_tiers, goal, strict=True)
+        # Our cost of a level is minus its placed pods, whereas the model's cost is its unplaced pods.
+        min_placed = [-cost for cost in level_costs]
+        targets = [
+            priced.max_cost_of_value(name, placed)
+            for name, placed in zip(supply.level_tiers, min_placed, strict=True)
         ]
-        local = LocalSearch(priced.model, self.kernel, int(self.random.integers(2**24)))
-        # `given` has the costs above a tier, so its length is the tier's index.
-        local.lower_bound = lambda given: floors[len(given)] if len(given) < len(floors) else _NO_GOAL
+
+        def target_of_tier(costs_above: Sequence[int]) -> int:
+            index = len(costs_above)
+            return targets[index] if index < len(targets) else _NO_TARGET
+
+        local = LocalSearch(priced.model, self.kernel, seed=int(self.random.integers(2**24)))
+        local.lower_bound = target_of_tier  # it stops searching a tier at this cost
         deadline = Deadline.after(seconds)
-        local.construct(
-            priced.assignment(hint.nodes, priced.choice.always_in_use, cards=hint.cards), deadline
-        )
-        for tier, floor in enumerate(floors, start=1):
-            if local.best is not None and local.best.costs[tier - 1] > floor and not deadline.expired:
-                local.improve(tier, deadline if tier == len(floors) else deadline.fraction(_LEVEL_SHARE))
+        all_nodes = priced.choice.always_in_use  # the purchase is fixed, so this mask is all true
+        shared_devices = hint.cards
+        local.construct(priced.assignment(hint.nodes, in_use=all_nodes, cards=shared_devices), deadline)
+        for index, target in enumerate(targets):
+            if local.best is not None and local.best.costs[index] > target and not deadline.expired:
+                tier = index + 1  # `LocalSearch` numbers the tiers from 1
+                local.improve(tier, deadline if tier == len(targets) else deadline.fraction(_LEVEL_SHARE))
         if local.best is None:
             return supply.packing_without_pods(supply.counts(hint.offers))
         return supply.from_assignment(priced, local.best.assignment)

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from itertools import pairwise
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Literal
 
 from ....encoders.build import build_problem
 from ....encoders.terms import Goal, Terms
@@ -75,10 +75,7 @@ class PurchaseMaster:
     def search(self, deadline: Deadline) -> tuple[LexicographicResult, Counts | None]:
         """Find the best purchase that is not excluded, with bounds of the tiers."""
         model = RoundModel(self.problem, replace(self._provisioning.options, prefer="none"))
-        levels = [
-            model.goals.get(tiers.scheduled(level)) or _empty_goal(tiers.scheduled(level))
-            for level in self._provisioning.levels
-        ]
+        levels = [goal_of(model, tiers.scheduled(level), "max") for level in self._provisioning.levels]
         bought = add_purchase_rows(model.context, self._nodes, self._provisioning.catalogue, self.excluded)
         price, nodes = Terms(), Terms()
         for terms, offer in zip(bought, self._provisioning.catalogue.offers, strict=True):
@@ -86,11 +83,11 @@ class PurchaseMaster:
             nodes.extend(terms)
         if self._budget is not None:
             model.context.model.add(price.expression() <= self._budget)
-        goals = [*levels, _cost_goal(PRICE, price), _cost_goal(NEW_NODES_TIER, nodes)]
+        goals = [*levels, cost_goal(PRICE, price), cost_goal(NEW_NODES_TIER, nodes)]
         result = solve_lexicographic(model.context.model, goals, self._provisioning.options, deadline)
         if result.solution is None:
             return result, None
-        return result, tuple(result.value(_cost_goal("", terms)) for terms in bought)
+        return result, purchase_in(result, bought)
 
 
 def add_purchase_rows(
@@ -111,7 +108,7 @@ def add_purchase_rows(
         literals = [context.bought[n] for n in copies]
         for first, second in pairwise(literals):
             model.add_implication(second, first)
-        bought.append(Terms(literals, [1] * len(literals), [1] * len(literals)))
+        bought.append(Terms(literals, coefficients=[1] * len(literals), uppers=[1] * len(literals)))
     for limits in catalogue.limits:
         total = Terms()
         for k in catalogue.of_group(limits.name):
@@ -136,36 +133,47 @@ def add_purchase_rows(
     return bought
 
 
-def _cost_goal(name: str, terms: Terms) -> Goal:
+def cost_goal(name: str, terms: Terms) -> Goal:
+    """Return the goal of minimising an expression."""
     return Goal(name, "min", terms, terms.low, terms.high)
 
 
-def _empty_goal(name: str) -> Goal:
-    return Goal(name, "max", Terms(), 0, 0)
+def goal_of(model: RoundModel, name: str, sense: Literal["max", "min"]) -> Goal:
+    """Return a tier's goal. The model lacks a tier that no variable affects, whose value is always 0."""
+    return model.goals.get(name) or Goal(name, sense, Terms(), low=0, high=0)
 
 
-def relax_daemon_pod_rules(expanded: ExpandedCluster, movers: Container[str] = frozenset()) -> Cluster:
-    """Return the cluster, relaxed if the DaemonSet pods of new nodes affect other nodes.
+def purchase_in(result: LexicographicResult, nodes_bought: Iterable[Terms]) -> Counts:
+    """Return a solution's purchase, given the expressions that `add_purchase_rows` returned."""
+    return tuple(result.value(cost_goal("nodes of one offer", terms)) for terms in nodes_bought)
 
-    They do so through spread or affinity over multi-node domains, for which the model cannot make them depend
-    on the purchase. A pod with fewer constraints keeps every feasible node.
+
+def relax_daemon_pod_rules(expanded: ExpandedCluster, movable_pods: Container[str] = frozenset()) -> Cluster:
+    """Index the cluster, without the inter-pod constraints that involve the DaemonSet pods of new nodes.
+
+    The model treats those *daemons* as running even if their node is not bought. Through spread or affinity
+    over zones, they could then wrongly keep a pod off other nodes. So each pod that a daemon can affect loses
+    all its spread, affinity and anti-affinity constraints, and so do the daemons. That only adds solutions,
+    so the model's optimum remains a bound.
 
     Parameters
     ----------
-    movers : container of str
+    movable_pods : container of str
         The keys of the running pods that may move.
     """
     cluster = build_cluster(expanded.snapshot)
     new = {name for names in expanded.nodes for name in names}
     on_new_nodes = {i for i in cluster.bound if cluster.node_names[cluster.pods[i].initial_node] in new}
-    # One pod represents all that selectors cannot tell apart, and one represents each class.
+    # One daemon stands for its count class: all pods that selectors cannot tell apart.
     daemons = tuple({cluster.pods[i].count_class: i for i in on_new_nodes}.values())
-    incoming = [*cluster.pending, *(i for i in cluster.bound if cluster.pods[i].key in movers)]
-    classes = {cluster.pods[i].cls: i for i in incoming}
-    relaxed = {cls for cls, i in classes.items() if _depends_on_daemons(cluster, i, daemons)}
-    if not relaxed:
+    incoming = [*cluster.pending, *(i for i in cluster.bound if cluster.pods[i].key in movable_pods)]
+    one_pod_by_class = {cluster.pods[i].cls: i for i in incoming}
+    affected_classes = {
+        cls for cls, i in one_pod_by_class.items() if _depends_on_daemons(cluster, i, daemons)
+    }
+    if not affected_classes:
         return cluster
-    keys = {cluster.pods[i].key for i in incoming if cluster.pods[i].cls in relaxed}
+    keys = {cluster.pods[i].key for i in incoming if cluster.pods[i].cls in affected_classes}
     keys |= {cluster.pods[i].key for i in on_new_nodes}
     pods = (_without_pod_constraints(pod) if pod.key in keys else pod for pod in expanded.snapshot.pods)
     return build_cluster(replace(expanded.snapshot, pods=tuple(pods)))

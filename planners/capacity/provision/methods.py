@@ -10,6 +10,9 @@ difference.
 
 A *packing* is a purchase of new nodes with a node for each pod. The best one becomes a plan once its round
 has been replayed; until then it is the state's *candidate*.
+
+A tier's *cost* is its value, negated for a level, so that less is always better. Each `run` returns whether
+a further turn could help. If it returns True, `applies` still decides whether there is one.
 """
 
 from __future__ import annotations
@@ -35,9 +38,10 @@ if TYPE_CHECKING:
     from .state import PurchaseState
     from .supply import Packing
 
-# Candidate nodes up to which the node relaxation is built.
-_LARGEST_SUPPLY: Final = 50_000
-# Pods up to which the first packing does not wait for the compiled kernel.
+# The node relaxation is not built if it would have more new nodes to choose from.
+_MAX_NODES_FOR_SALE: Final = 50_000
+# With at most this many pods, the first turn of local search runs in Python, and does not wait for its
+# compiled form, the *kernel*.
 _FEW_PODS: Final = 30
 # The aggregate relaxation's first turn, as a share of the time limit, and its minimum for any turn.
 _FIRST_BOUND_SHARE: Final = 0.15
@@ -46,6 +50,12 @@ _MIN_SECONDS: Final = 0.5
 _LEVEL_SHARE: Final = 0.4  # for bounding the placed pods of one priority
 _NODES_SHARE: Final = 0.25  # for bounding `NEW_NODES_TIER` in the turn of a higher tier
 _PLACING_SHARE: Final = 0.6  # for local search to place more pods, before it lowers the price
+# The first turn of local search: a base time, and more for each pod.
+_LOCAL_SEARCH_SECONDS: Final = 0.2
+_LOCAL_SEARCH_SECONDS_PER_POD: Final = 2e-4
+# The first turn of `BestRound`: time to search, plus time to set up and replay, in units of `trial_seconds`.
+_ROUND_SEARCH_SECONDS: Final = 1
+_ROUND_TRIALS: Final = 4
 # A model that was built for a price limit is reused while that limit is within this factor of the best price.
 _REUSE_FACTOR: Final = 1.3
 
@@ -54,12 +64,18 @@ class _PurchaseMethod(Method):
     state: PurchaseState
 
     def _is_first_open(self, tier: int) -> bool:
-        """Whether all tiers above this one are proven."""
+        """Whether all tiers above this one are closed."""
         return not any(self.state.gaps()[:tier])
 
 
 class AggregateBounds(_PurchaseMethod):
-    """The aggregate relaxation. Its first solution is where local search starts."""
+    """Bounds the tiers with the aggregate relaxation, whose solutions also give purchases to `starts`.
+
+    A price bound holds only for plans that place some number of pods, so a turn does one of two jobs:
+
+    - `_bound_all_tiers` bounds the placed pods, and the price and the nodes of placing that many.
+    - `_bound_price_of_best` bounds the price of placing as many pods as the best plan, if that is fewer.
+    """
 
     name = "aggregate relaxation"
     share = 0.5
@@ -67,73 +83,91 @@ class AggregateBounds(_PurchaseMethod):
     def __init__(self, state: PurchaseState, starts: list[Packing]) -> None:
         super().__init__(state)
         self._starts = starts
-        self._turns = 0
-        self._solved: set[str] = set()  # the tiers whose relaxation is solved exactly
-        self._priced: set[tuple[int, ...]] = set()  # the costs of the levels for which the price is bounded
+        self._has_run = False
+        # Of `PRICE` and `NEW_NODES_TIER`, those that `_bound_all_tiers` has solved to optimality.
+        self._solved_tiers: set[str] = set()
+        # The costs of the levels at each call of `_bound_price_of_best`.
+        self._bounded_placements: set[tuple[int, ...]] = set()
 
     @cached_property
     def _relaxation(self) -> PurchaseRelaxation:
         return PurchaseRelaxation(self.state.supply, self.state.max_nodes)
 
-    def _needs_price_bound(self, tier: int) -> bool:
-        """Whether the best plan may place too few pods, and the price of placing that many has no bound."""
+    def _best_needs_price_bound(self, tier: int) -> bool:
+        """Whether `_bound_price_of_best` has work to do on a tier."""
         state = self.state
-        return (
-            state.names[tier] == PRICE
-            and not state.places_max_pods
-            and state.costs[:tier] not in self._priced
-        )
+        if state.names[tier] != PRICE or state.places_max_pods:
+            return False
+        level_costs = state.costs[:tier]
+        return level_costs not in self._bounded_placements
 
     def applies(self, tier: int) -> bool:
-        """Whether the relaxation is unsolved, or the price of an incomplete placement has no bound."""
-        goal = NEW_NODES_TIER if self.state.names[tier] == NEW_NODES_TIER else PRICE
-        return (goal not in self._solved and self._is_first_open(tier)) or self._needs_price_bound(tier)
+        """Whether one of the two jobs has work to do."""
+        # The levels are bounded on the way to the price, so they are done once the price is.
+        final_tier = NEW_NODES_TIER if self.state.names[tier] == NEW_NODES_TIER else PRICE
+        is_unsolved = final_tier not in self._solved_tiers
+        return (is_unsolved and self._is_first_open(tier)) or self._best_needs_price_bound(tier)
 
     def is_urgent(self, tier: int) -> bool:
         """Whether it has had no turn."""
-        return not self._turns
+        return not self._has_run
 
     def first_budget(self, tier: int) -> float:
         """Return a long first turn, because a turn does not continue the previous one."""
         return max(_MIN_SECONDS, _FIRST_BOUND_SHARE * self.state.options.time_limit)
 
     def run(self, tier: int, deadline: Deadline) -> bool:
-        """Bound all tiers, or the price of the best placement."""
+        """Do one of the two jobs. The first turn always bounds all tiers."""
         state, seconds = self.state, deadline.remaining
         state.announce_step("aggregate relaxation bound")
-        relaxation = self._relaxation  # building it does not count against the turn
+        _ = self._relaxation  # build it now, so that this does not count against the turn
         deadline = Deadline.after(max(min(seconds, state.deadline.remaining), _MIN_SECONDS))
-        if self._turns and self._needs_price_bound(tier):
-            self._priced.add(state.costs[:tier])
-            self._solve(PRICE, state.values_above(tier), deadline)
-            return True
-        # Bound the price of placing all pods, and then the number of nodes at that price.
-        placed = [(name, state.trivial_bound(name)) for name in state.supply.level_tiers]
-        price = self._solve(PRICE, placed, deadline)
-        if price.copies_in_use is None:  # not all pods fit
-            placed = self._bound_placements(deadline)
-            price = self._solve(PRICE, placed, deadline)
-        used = price.copies_in_use  # the copies of each node in the solution
-        if price.is_exact and price.bound is not None:
-            share = 1.0 if state.names[tier] == NEW_NODES_TIER else _NODES_SHARE
-            nodes = self._solve(NEW_NODES_TIER, [*placed, (PRICE, price.bound)], deadline.fraction(share))
-            self._solved |= {PRICE, NEW_NODES_TIER} if nodes.is_exact else {PRICE}
-            if nodes.is_exact and nodes.copies_in_use is not None:
-                used = nodes.copies_in_use
-        elif price.is_exact:  # infeasible
-            self._solved |= {PRICE, NEW_NODES_TIER}
-        if used is not None and (price.is_exact or not self._turns):
-            self._starts.append(state.supply.packing_without_pods(relaxation.purchase(used)))
-        self._turns += 1
+        if self._has_run and self._best_needs_price_bound(tier):
+            self._bound_price_of_best(tier, deadline)
+        else:
+            self._bound_all_tiers(tier, deadline)
+        self._has_run = True
         return True
 
+    def _bound_price_of_best(self, price_tier: int, deadline: Deadline) -> None:
+        """Bound the price of placing as many pods as the best plan does."""
+        self._bounded_placements.add(self.state.costs[:price_tier])
+        self._solve(PRICE, self.state.values_above(price_tier), deadline)
+
+    def _bound_all_tiers(self, tier: int, deadline: Deadline) -> None:
+        """Bound the price of placing the most pods, and the nodes at that price. Queue the purchase."""
+        state = self.state
+        placed = [(name, state.trivial_bound(name)) for name in state.supply.level_tiers]  # all pods
+        cheapest = self._solve(PRICE, placed, deadline)
+        if cheapest.copies_in_use is None:  # no solution: not all pods fit, or the time ran out
+            placed = self._bound_placements(deadline)
+            cheapest = self._solve(PRICE, placed, deadline)
+        copies_in_use = cheapest.copies_in_use
+
+        is_infeasible = cheapest.is_exact and cheapest.bound is None
+        if is_infeasible:  # another turn would find the same
+            self._solved_tiers |= {PRICE, NEW_NODES_TIER}
+        elif cheapest.is_exact and cheapest.bound is not None:
+            share = 1.0 if state.names[tier] == NEW_NODES_TIER else _NODES_SHARE
+            fewest = self._solve(NEW_NODES_TIER, [*placed, (PRICE, cheapest.bound)], deadline.fraction(share))
+            self._solved_tiers.add(PRICE)
+            if fewest.is_exact:
+                self._solved_tiers.add(NEW_NODES_TIER)
+                if fewest.copies_in_use is not None:
+                    copies_in_use = fewest.copies_in_use
+
+        # Local search needs a first purchase, however rough. Later, only an optimal one is worth packing.
+        if copies_in_use is not None and (cheapest.is_exact or not self._has_run):
+            self._starts.append(state.supply.packing_without_pods(self._relaxation.purchase(copies_in_use)))
+
     def _bound_placements(self, deadline: Deadline) -> list[tuple[str, int]]:
-        """Bound the placed pods of each priority, given the bounds above it."""
+        """Return each level's name and its most placed pods, if the levels above attain their bounds."""
         state = self.state
         bounds: list[tuple[str, int]] = []
         for tier, name in enumerate(state.supply.level_tiers):
-            bound = state.bound(name, [-value for _, value in bounds])
-            if any(state.gaps()[: tier + 1]):
+            costs_above = [-placed for _, placed in bounds]
+            bound = state.bound(name, costs_above)
+            if any(state.gaps()[: tier + 1]):  # otherwise the best plan attains this bound, so it is tight
                 optimum = self._solve(name, bounds, deadline.fraction(_LEVEL_SHARE))
                 bound = bound if optimum.bound is None else min(bound, optimum.bound)
             bounds.append((name, bound))
@@ -156,7 +190,7 @@ class PurchaseLocalSearch(_PurchaseMethod):
     def __init__(self, state: PurchaseState, starts: list[Packing]) -> None:
         super().__init__(state)
         self._starts = starts
-        self._turns = 0
+        self._has_run = False
         self._stalled_at: tuple[int, ...] = ()  # the costs at which no exchange was left to try
 
     def applies(self, tier: int) -> bool:
@@ -171,7 +205,7 @@ class PurchaseLocalSearch(_PurchaseMethod):
 
     def first_budget(self, tier: int) -> float:
         """Return a time that grows with the round."""
-        return 0.2 + 2e-4 * len(self.state.supply.pod_class)
+        return _LOCAL_SEARCH_SECONDS + _LOCAL_SEARCH_SECONDS_PER_POD * self.state.supply.n_pods
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Pack the starting purchases, or place more pods in the best and lower its price."""
@@ -179,20 +213,23 @@ class PurchaseLocalSearch(_PurchaseMethod):
         budget = deadline.remaining  # loading the kernel does not count against the turn
         assert local is not None
         state.announce_step("local search")
-        if self._turns or len(state.supply.pod_class) > _FEW_PODS:
+        if self._has_run or state.supply.n_pods > _FEW_PODS:
             local.kernel = load_kernel(search_kernel, state.deadline) or local.kernel
-        self._turns += 1
-        before = local.costs
+        self._has_run = True
+        costs_before = local.costs
         if self._starts:
             local.start_from(self._starts.pop(), Deadline.after(min(budget, self.first_budget(tier))))
         else:
             deadline = min(Deadline.after(budget), state.deadline)
             if not state.places_max_pods:
                 local.start_from(local.best, deadline.fraction(_PLACING_SHARE))
+            # `bound` reads only the costs of the tiers above the one that it is asked for.
             lower_bounds = state.bound(PRICE, state.costs), state.bound(NEW_NODES_TIER, state.costs)
-            if not local.exchange_nodes(lower_bounds, deadline):
+            has_exchanges_left = local.exchange_nodes(lower_bounds, deadline)
+            if not has_exchanges_left:
+                # `state.costs` does not include this turn's gains yet, but will when `applies` compares them.
                 self._stalled_at = min(local.costs, state.costs)
-        state.record_improvement(local.costs < before)
+        state.record_improvement(local.costs < costs_before)
         return True
 
 
@@ -208,7 +245,7 @@ class BestRound(_PurchaseMethod):
 
     def first_budget(self, tier: int) -> float:
         """Return the time for a round with a short search."""
-        return 1 + 4 * self.state.trial_seconds
+        return _ROUND_SEARCH_SECONDS + _ROUND_TRIALS * self.state.trial_seconds
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Search the round from the best plan; return whether another turn could help."""
@@ -221,10 +258,11 @@ class BestRound(_PurchaseMethod):
 
 
 class PricedPurchases(PricedSearch):
-    """The node relaxation's view of provisioning: one array model with every node that could be bought.
+    """Connects provisioning to the *node relaxation*, the solver's column generation over single nodes.
 
-    For `PRICE` and `NEW_NODES_TIER`, the model has only as many copies of each offer as the best price could
-    buy.
+    Its model has every node that could be bought, each with its price. For `PRICE` and `NEW_NODES_TIER`, it
+    has only as many copies of each offer as a *price limit* can buy, since no better plan costs more than the
+    best one.
     """
 
     state: PurchaseState
@@ -235,10 +273,10 @@ class PricedPurchases(PricedSearch):
 
     def _max_price(self, tier: int) -> int | None:
         """Return the price limit of a tier's model, or None. An earlier limit is reused if it is close."""
-        levels = len(self.state.supply.level_tiers)
-        if tier < levels:
+        price_tier = len(self.state.supply.level_tiers)
+        if tier < price_tier:
             return None
-        price = self.state.costs[levels]
+        price = self.state.costs[price_tier]
         earlier_limits = (limit for limit in self._models if limit is not None)
         return next((limit for limit in earlier_limits if price <= limit <= _REUSE_FACTOR * price), price)
 
@@ -247,7 +285,7 @@ class PricedPurchases(PricedSearch):
         state = self.state
         if state.local is None or (state.names[tier] == NEW_NODES_TIER and any(state.gaps()[:tier])):
             return False
-        return 0 < sum(state.nodes_within(self._max_price(tier))) <= _LARGEST_SUPPLY
+        return 0 < sum(state.nodes_within(self._max_price(tier))) <= _MAX_NODES_FOR_SALE
 
     def model(self, tier: int) -> PricedModel:
         """Return a tier's model, building it if needed. It includes the nodes of the best packing."""

@@ -1,6 +1,8 @@
-"""The user's limits on a purchase, and the expansion options and pod order of the autoscaler's estimator.
+"""The parts from which an order of new nodes, a *purchase*, is put together.
 
-A purchase (`Counts`) is a number of new nodes for each offer.
+An *offer* is a kind of node that can be bought, and a purchase (`Counts`) is a number of nodes for each
+offer. Every purchase must respect the user's `PurchaseLimits`. The autoscaler's estimator (`estimate`) builds
+one in steps: it sorts the pods with `decreasing`, and chooses one `ExpansionOption` in each step.
 """
 
 from __future__ import annotations
@@ -25,7 +27,12 @@ if TYPE_CHECKING:
     Floats = npt.NDArray[np.float64]
 
 Placed = Mapping[str, tuple[int, int]]
-"""Placements of pending pods: pod -> a node of the sample, and which copy of it."""
+"""Placements of pending pods: pod key -> (node, copy).
+
+`node` is an index into the `OfferSample`, which has the existing nodes and template nodes for each offer.
+`copy` tells apart the nodes that are bought from one template, counting from 0. It is 0 for an
+existing node.
+"""
 
 # Decimal places to which pod sizes are compared.
 _DECIMALS: Final = 12
@@ -121,12 +128,12 @@ class PurchaseLimits:
 
 
 def decreasing(pods: Ints, priorities: Ints, usage: Floats, total_capacity: Floats) -> Ints:
-    """Order pods by decreasing priority, then by decreasing sum of their requested resource shares.
+    """Sort pods by decreasing priority, then by decreasing sum of their requested resource shares.
 
     Parameters
     ----------
     pods : int array (P,)
-        The pods' numbers, which also break ties.
+        The pods' indices, which also break ties.
     priorities : int array (P,)
     usage : float array (P, R)
     total_capacity : float array (R,)

@@ -32,11 +32,12 @@ _COMMON: Final = frozenset(
 def owned_nodes(snapshot: Snapshot, catalogue: Catalogue, group_label: str = "") -> dict[str, int]:
     """Return the index of each existing node's offer, by node name.
 
-    A worker node matches an offer if it is in the offer's zone, and:
+    Control plane nodes match no offer. An offer that was derived from existing nodes matches exactly those.
+    Any other offer matches a node that is in the offer's zone, if it has one, and:
 
     - with `group_label`, that label's value is the name of the offer's group;
-    - otherwise, if the template has an instance type, the node has the same one, and the same capacity type
-      if it has any;
+    - otherwise, if the template has an instance type, the node has the same one. Karpenter's capacity type
+      and NodePool must agree too, if both the node and the template have that label;
     - otherwise, the node has all labels of the template, and one is more specific than location and platform.
 
     If several offers match, the one with the most labels wins, and then the first.
@@ -57,16 +58,16 @@ def _labels(offer: Offer) -> dict[str, str]:
 
 
 def _matches_offer(node: Node, offer: Offer, group_label: str) -> bool:
-    if offer.copies:  # the offer was derived from these existing nodes
-        return node.name in offer.copies
+    if source_nodes := offer.copies:  # the names of the nodes from which the offer was derived
+        return node.name in source_nodes
     labels, template = node.metadata.labels, _labels(offer)
     if offer.zone and labels.get(ZONE) != offer.zone:
         return False
     if group_label:
         return labels.get(group_label) == offer.group
     if INSTANCE_TYPE in template:
-        capacity = {_CAPACITY_TYPE, NODE_POOL} & labels.keys() & template.keys()
-        return all(labels.get(key) == template[key] for key in (INSTANCE_TYPE, *capacity))
+        karpenter_keys = {_CAPACITY_TYPE, NODE_POOL} & labels.keys() & template.keys()
+        return all(labels.get(key) == template[key] for key in (INSTANCE_TYPE, *karpenter_keys))
     keys = template.keys() - {_HOST}
     return bool(keys - _COMMON) and all(labels.get(key) == template[key] for key in keys)
 

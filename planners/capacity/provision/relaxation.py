@@ -50,6 +50,7 @@ class _NodeType:
 
     def dominates(self, other: _NodeType, sizes: Ints) -> bool:
         """Whether it can replace every node of a type that costs no less, given the classes' sizes."""
+        # It cannot run out if it has a node for each pod that it accepts.
         is_unlimited = self.max_nodes >= sizes[self.pod_limits > 0].sum()
         return bool(
             is_unlimited
@@ -66,6 +67,7 @@ class PurchaseRelaxation(AggregateRelaxation):
         self._types = _node_types(supply, max_nodes)
         sample = supply.sample
         max_copies = {node_type.node: node_type.max_nodes for node_type in self._types}
+        price_by_node = {node_type.node: node_type.price for node_type in self._types}
         budget = supply.limits.budget
         nodes = np.array([*sample.existing, *max_copies], dtype=np.int64)
         choice = OptionalNodes(
@@ -73,27 +75,37 @@ class PurchaseRelaxation(AggregateRelaxation):
             nodes=nodes,
             always_in_use=np.isin(nodes, sample.existing),
             prices=supply.node_prices,
-            limits=[] if budget is None else [({each.node: each.price for each in self._types}, budget)],
+            limits=[] if budget is None else [(price_by_node, budget)],  # one row: total price <= budget
         )
         placeable = np.array([len(pods) for pods in sample.placeable], dtype=np.int64)
         super().__init__(sample.problem, choice, max_copies, placeable)
 
-    def purchase(self, used: Mapping[int, int]) -> Counts:
-        """Return the nodes to buy of each offer, given the `used` copies of each type's node.
+    def purchase(self, copies_in_use: Mapping[int, int]) -> Counts:
+        """Return the nodes to buy of each offer, given the copies of each type's node in a solution.
 
-        The nodes of a type are spread evenly over its offers, unless they take gangs that need one domain.
+        The offers of a type are typically its zones, and its nodes are spread evenly over them. But if it
+        accepts a gang that must share one domain, its offers are filled one after the other.
         """
         groups = (group_of(self.problem.cluster, cls.pod) for cls in self.problem.classes)
-        colocated = [c for c, group in enumerate(groups) if group and group.topology_keys]
+        colocated_classes = [c for c, group in enumerate(groups) if group and group.topology_keys]
         limits = self._supply.limits
         counts = limits.minimum
         for node_type in self._types:
-            offers = node_type.offers
-            # Each node goes to the first set of offers that has room for it.
-            offer_sets = [[k] for k in offers] if node_type.pod_limits[colocated].any() else [offers]
-            for _ in range(used.get(node_type.node, 0) - sum(limits.minimum[k] for k in offers)):
-                extended = (limits.with_one_node(offer_set, counts) for offer_set in offer_sets)
-                counts = next((purchase for purchase in extended if purchase != counts), counts)
+            is_colocated = node_type.pod_limits[colocated_classes].any()
+            already_counted = sum(limits.minimum[k] for k in node_type.offers)
+            for _ in range(copies_in_use.get(node_type.node, 0) - already_counted):
+                if is_colocated:
+                    counts = self._with_node_of_first_offer(node_type.offers, counts)
+                else:
+                    counts = limits.with_one_node(node_type.offers, counts)  # of the least bought offer
+        return counts
+
+    def _with_node_of_first_offer(self, offers: list[int], counts: Counts) -> Counts:
+        """Add a node of the first offer that the limits allow; return `counts` if they allow none."""
+        for offer in offers:
+            larger = self._supply.limits.with_one_node([offer], counts)
+            if larger != counts:
+                return larger
         return counts
 
 

@@ -1,7 +1,7 @@
 """The *sample*: the cluster with two new nodes of each offer, which stand for any number of them.
 
-Running the filters on it once tells which pods each offer accepts, and how many. The second node, the *twin*,
-shows which topology domains the nodes of an offer share. Array shapes use K for offers and C for pod classes.
+Running the filters on it once tells which pods each offer accepts, and how many. The second node shows
+which topology domains the nodes of an offer share. Array shapes use K for offers and C for pod classes.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ class OfferSample:
 
     Attributes
     ----------
-    nodes, twins : int array (K,)
+    nodes, second_copies : int array (K,)
         The two nodes of each offer in the problem.
     existing : int array
         The nodes of the cluster.
@@ -40,7 +40,7 @@ class OfferSample:
 
     problem: Problem
     nodes: Ints
-    node_pairs: Ints
+    second_copies: Ints
     existing: Ints
 
     def pod_limits(self, nodes: Ints) -> Ints:
@@ -63,7 +63,7 @@ class OfferSample:
         is_new = ~np.isin(np.arange(problem.cluster.n_nodes), self.existing)
         for group in spread_groups(problem, hard_constraints):
             if group.constraint.topology_key == HOSTNAME:
-                continue
+                continue  # each node bought is a further domain, so the sample's domains give no limit
             max_pods = _max_new_pods(group, is_new)
             if max_pods is None:
                 continue
@@ -79,29 +79,33 @@ class OfferSample:
 
         `minimum_nodes` is the sum of the groups' minimum sizes.
         """
-        pods = ((self.pod_limits(self.nodes) > 0) * self.sizes[:, None]).sum(axis=0)
-        return tuple(
-            map(max, pods.tolist(), nodes_for_daemons(self.problem, self.nodes.tolist(), minimum_nodes))
-        )
+        # Each node needs a pod of its own, so an offer needs at most one node for each pod that it accepts.
+        accepts_class = self.pod_limits(self.nodes) > 0
+        for_pods = self.sizes @ accepts_class
+        for_daemons = nodes_for_daemons(self.problem, self.nodes.tolist(), minimum_nodes)
+        return tuple(map(max, for_pods.tolist(), for_daemons))
 
 
 def _max_new_pods(group: SpreadGroup, is_new: Bools) -> int | None:
     """Return the most pods that a spread constraint admits after any purchase; None if there is no limit.
 
-    A domain without a new node cannot grow. It caps the minimum, and so every other domain too.
+    A domain in which nothing is offered cannot gain capacity. If it can hold 3 matching pods and maxSkew is
+    1, then the minimum over the domains is at most 3, and no domain can have more than 4.
     """
     domains = [list(group.members(d)) for d in group.domains]  # the nodes of each
-    # By node: the matching pods that run now, and the most that it could hold.
-    running = group.matching.fixed * ~is_new
-    reachable = sum((cls.limit for cls in group.matching.classes), running)
-    caps_on_minimum = [reachable[nodes].sum() for nodes in domains if not is_new[nodes].any()]
+    # By node: the matching pods that run now. A new node's DaemonSet pods exist only if it is bought, and
+    # omitting them can only raise the result.
+    running = np.where(is_new, 0, group.matching.fixed)
+    max_matching = sum((cls.limit for cls in group.matching.classes), start=running)  # once the node is full
+    caps_on_minimum = [max_matching[nodes].sum() for nodes in domains if not is_new[nodes].any()]
     if not caps_on_minimum and not group.minimum_is_zero:
         return None
+    # With fewer domains than minDomains, Kubernetes takes the minimum to be 0.
     highest_minimum = 0 if group.minimum_is_zero else min(caps_on_minimum)
     ceiling = highest_minimum + group.constraint.max_skew
     max_pods = 0
     for nodes in domains:
-        limit = ceiling if is_new[nodes].any() else min(ceiling, reachable[nodes].sum())
+        limit = ceiling if is_new[nodes].any() else min(ceiling, max_matching[nodes].sum())
         max_pods += max(limit - running[nodes].sum(), 0)
     return max_pods
 
@@ -113,4 +117,4 @@ def sample_offers(provisioning: ProvisioningProblem) -> OfferSample:
     problem = build_problem(cluster)
     pairs = np.array([cluster.node_index[n] for names in expanded.nodes for n in names], dtype=np.int64)
     existing = np.setdiff1d(np.arange(cluster.n_nodes), pairs)
-    return OfferSample(problem, nodes=pairs[::2], node_pairs=pairs[1::2], existing=existing)
+    return OfferSample(problem, nodes=pairs[::2], second_copies=pairs[1::2], existing=existing)

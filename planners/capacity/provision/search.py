@@ -1,9 +1,11 @@
 """Search for the cheapest purchase, that is, the number of new nodes of each offer.
 
-The cluster autoscaler's estimates give the first purchases. The `methods` then take turns under the solver's
-scheduler. Finally, `UnsteeredSearch` looks for a purchase that works without steering pods to planned nodes.
+The cluster autoscaler's estimator gives a first purchase for each of its *expanders*, or selection
+strategies. The `methods` then take turns under the solver's scheduler. Finally, `UnsteeredSearch` looks for a
+purchase that works without steering pods to planned nodes.
 
-The incumbent is always a purchase whose round has been solved and replayed (`ProvisioningProblem.evaluate`).
+The best purchase is always an *evaluation*: its round has been solved and replayed. Local search works on
+*packings*, which give each pod a node without a replay.
 """
 
 from __future__ import annotations
@@ -40,12 +42,13 @@ if TYPE_CHECKING:
     from .trial import ProvisioningProblem, PurchaseEvaluation
 
 # The second expander is skipped if the first took more than both these seconds and this share of the time.
-_QUICK_TRIAL: Final = 2.0
-_SHARE_OF_TRIAL: Final = 0.25
-# The time for a purchase that needs no steering: that of some greedy rounds, within a share of the limit.
-_GREEDY_ROUNDS: Final = 12
-_SHARE_OF_GREEDY: Final = 0.15
-_MIN_GREEDY_SECONDS: Final = 1.0
+_SLOW_EXPANDER_SECONDS: Final = 2.0
+_SLOW_EXPANDER_SHARE: Final = 0.25
+# `UnsteeredSearch` gets the time for this many evaluations, but at most this share of the remaining time. If
+# the deadline has passed, it still gets the minimum.
+_UNSTEERED_EVALUATIONS: Final = 12
+_MAX_UNSTEERED_SHARE: Final = 0.15
+_MIN_UNSTEERED_SECONDS: Final = 1.0
 # The time that local search may take after the deadline.
 _EXTRA_SECONDS: Final = 2.0
 
@@ -59,7 +62,7 @@ class PurchaseResult:
     bounds : dict
         By tier, each given the best values above it; `price` is in millionths.
     heuristics : dict
-        Each expander's order, with kube-scheduler's plan.
+        Each expander's purchase, with kube-scheduler's plan.
     unsteered : PurchaseEvaluation or None
         If kube-scheduler places fewer pods on the best purchase: one on which it places as many.
     """
@@ -99,8 +102,13 @@ def search(
     supply = Supply(provisioning, sample_offers(provisioning), limits)
     pods = supply.sample.problem.cluster.pods
     provisioning.set_placeable_pods(pods[i].key for placeable in supply.sample.placeable for i in placeable)
-    orders, starts, trial_seconds = _autoscaler_orders(supply, deadline, begin)
-    reserve = trial_seconds / 2 + min(_GREEDY_ROUNDS * trial_seconds, _SHARE_OF_GREEDY * deadline.remaining)
+    autoscaler_purchases, starts, evaluation_seconds = _autoscaler_purchases(supply, deadline, begin)
+    # Keep time after the methods, for `UnsteeredSearch` and then for building the result document.
+    answer_seconds = evaluation_seconds / 2
+    unsteered_seconds = min(
+        _UNSTEERED_EVALUATIONS * evaluation_seconds, _MAX_UNSTEERED_SHARE * deadline.remaining
+    )
+    reserve = answer_seconds + unsteered_seconds
     state = PurchaseState(
         supply.sample.problem,
         replace(provisioning.options, time_limit=max(deadline.remaining - reserve, 1e-6)),
@@ -108,8 +116,8 @@ def search(
         progress=None,
         start=monotonic(),
         supply=supply,
-        best=min(orders.values(), key=lambda trial: trial.objective),
-        trial_seconds=trial_seconds,
+        best=min(autoscaler_purchases.values(), key=lambda evaluation: evaluation.objective),
+        trial_seconds=evaluation_seconds,
         announce_step=begin,
     )
     unsteered = None
@@ -117,9 +125,11 @@ def search(
         _improve(state, starts)
         if state.best.greedy_placed < state.best.placed and not state.interrupted:
             begin("a purchase for kube-scheduler")
-            greedy_deadline = max(deadline.reserving(trial_seconds / 2), Deadline.after(_MIN_GREEDY_SECONDS))
+            unsteered_deadline = max(
+                deadline.reserving(answer_seconds), Deadline.after(_MIN_UNSTEERED_SECONDS)
+            )
             unsteered = UnsteeredSearch(
-                supply, state.covering, state.best, greedy_deadline, trial_seconds
+                supply, state.covering, state.best, unsteered_deadline, evaluation_seconds
             ).run()
     except BaseException as error:
         if not is_interrupt(error):
@@ -127,13 +137,16 @@ def search(
         state.interrupted = True
     if unsteered is not None and unsteered.objective <= state.best.objective:
         # It is as good as the best purchase, so it replaces that one.
-        state.offer_trial(provisioning.evaluations[unsteered.counts])
+        state.keep_unless_worse(provisioning.evaluations[unsteered.counts])
         unsteered = None
     bounds = {name: state.bound(name) for name in state.names}
+    # Spending the lower bound of the price takes at least this many of the most expensive nodes.
     if highest_price := max(offer.price for offer in provisioning.catalogue.offers):
         nodes_for_price = -(-bounds[PRICE] // highest_price)  # rounded up
         bounds[NEW_NODES_TIER] = max(bounds[NEW_NODES_TIER], nodes_for_price)
-    return PurchaseResult(state.best, bounds, orders, unsteered, state.statistics(), state.interrupted)
+    return PurchaseResult(
+        state.best, bounds, autoscaler_purchases, unsteered, state.statistics(), state.interrupted
+    )
 
 
 def methods(state: PurchaseState, starts: list[Packing]) -> list[Method]:
@@ -147,7 +160,7 @@ def methods(state: PurchaseState, starts: list[Packing]) -> list[Method]:
     ]
 
 
-def _autoscaler_orders(
+def _autoscaler_purchases(
     supply: Supply, deadline: Deadline, begin: Callable[[str], None]
 ) -> tuple[dict[Expander, PurchaseEvaluation], list[Packing], float]:
     """Run the autoscaler's estimator with each expander.
@@ -155,22 +168,21 @@ def _autoscaler_orders(
     Return each expander's purchase with kube-scheduler's plan, a list with the estimator's best packing, and
     the seconds that evaluating one purchase takes.
     """
-    orders = {}
+    autoscaler_purchases = {}
     packings = []
     seconds = 0.0
     for expander in EXPANDERS:
         begin(f"autoscaler scale-up ({expander})")
         start = monotonic()
-        counts, placed = Estimator(supply.provisioning, supply.sample, supply.limits).choose_purchase(
-            expander
-        )
-        packings.append(supply.packing(counts, placed))
-        ordered = monotonic()
-        orders[expander] = supply.provisioning.evaluate(counts, seconds=0)
-        seconds = max(seconds, monotonic() - ordered)
-        if monotonic() - start > max(_QUICK_TRIAL, _SHARE_OF_TRIAL * deadline.remaining):
+        estimator = Estimator(supply.provisioning, supply.sample, supply.limits)
+        counts, placed = estimator.choose_purchase(expander)
+        packings.append(supply.packing_of_plan(counts, placed))
+        evaluation_start = monotonic()
+        autoscaler_purchases[expander] = supply.provisioning.evaluate(counts, seconds=0)
+        seconds = max(seconds, monotonic() - evaluation_start)
+        if monotonic() - start > max(_SLOW_EXPANDER_SECONDS, _SLOW_EXPANDER_SHARE * deadline.remaining):
             break
-    return orders, [min(packings, key=supply.costs)], seconds
+    return autoscaler_purchases, [min(packings, key=supply.costs)], seconds
 
 
 def _improve(state: PurchaseState, starts: list[Packing]) -> None:
@@ -179,11 +191,14 @@ def _improve(state: PurchaseState, starts: list[Packing]) -> None:
         schedule(state, methods(state, starts))
     except KeyboardInterrupt:
         state.interrupted = True
+    # Local search takes packings from the end of `starts`. If it never reached the first, that is the
+    # estimator's packing, which may place more pods than kube-scheduler did on the same purchase.
     if starts and state.local is not None and not state.places_max_pods:
-        state.local.offer(starts[0])
-    state.commit_candidate()
+        state.local.keep_if_best(starts[0])
+    state.commit_candidate()  # evaluate the best packing, so that it can become `state.best`
+    # Each of these steps may place the remaining pods, so the condition is checked again.
     if not state.places_max_pods:
-        state.top_up(state.best)
+        state.top_up(state.best)  # add nodes greedily for the pods that are still pending
     if not state.places_max_pods and not state.interrupted:
         _place_with_supporters(state)
 
@@ -197,8 +212,8 @@ def _place_with_supporters(state: PurchaseState) -> None:
     if local is None or state.tally(PurchaseLocalSearch.name).seconds >= _EXTRA_SECONDS:
         return
     supply, cluster = state.supply, state.problem.cluster
-    absent = supply.unplaced_by_class(state.packing())
-    if any(absent[cls.index] and required_affinity(cluster, cls.pod) for cls in state.problem.classes):
+    unplaced = supply.unplaced_by_class(state.packing())
+    if any(unplaced[cls.index] and required_affinity(cluster, cls.pod) for cls in state.problem.classes):
         local.kernel = load_kernel(search_kernel, Deadline.after(_EXTRA_SECONDS)) or local.kernel
         local.start_from(state.packing(), Deadline.after(_EXTRA_SECONDS))
         state.commit_candidate()

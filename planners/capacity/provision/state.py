@@ -1,12 +1,12 @@
 """The state of the search for the cheapest new nodes: the best purchase, a candidate, and the bounds.
 
-The tiers are the placed pods of each priority, then `price` and `nodes`. A *purchase* (`Counts`) is a number
-of new nodes for each offer. A *trial* is a purchase whose round has been solved and replayed. That is slow,
-so the best packing of local search is first only a *candidate*, and is evaluated from time to time.
+An *offer* is a kind of node that can be bought, and a *purchase* (`Counts`) is a number of new nodes for each
+offer. The tiers are the placed pods of each priority, then `price` and `nodes`.
 
-A *packing* gives each pod a node without replaying the round. An *offer* is a kind of node that can be
-bought, and the *sample* is the cluster with two new nodes of each offer. `refresh_costs` and
-`commit_candidate` are the hooks through which the solver's scheduler has a candidate evaluated.
+An *evaluation* is a purchase whose round has been solved and replayed. That takes at least `trial_seconds`,
+which is slow. Local search therefore works on *packings*, which give each pod a node without a replay. Its
+best packing is only a *candidate* until the solver's scheduler has it evaluated, through the hooks
+`refresh_costs` and `commit_candidate`.
 """
 
 from __future__ import annotations
@@ -28,6 +28,7 @@ from ..joint_search import BuyingState
 from .covering import Covering
 from .local_search import PurchaseSearch
 from .master import PurchaseMaster
+from .supply import offer_of_each_node
 from .unhelped import accepting_offers
 
 if TYPE_CHECKING:
@@ -40,39 +41,48 @@ if TYPE_CHECKING:
 
 # A candidate waits this many times the duration of one evaluation before it is evaluated. Whenever the replay
 # confirms a candidate, the wait grows by the same factor.
-_TRIAL_INTERVAL: Final = 6
+_EVALUATION_INTERVAL: Final = 6
 # The least time for the search of a round.
 _ROUND_SECONDS: Final = 0.3
 
 
 @dataclass(kw_only=True)
 class PurchaseState(BuyingState):
-    """The best purchase and the bounds. The inherited `problem` is that of the `OfferSample`.
+    """The best purchase and the bounds.
+
+    The inherited `problem` is that of the *sample*: the cluster with two new nodes of each offer.
 
     Attributes
     ----------
     best : PurchaseEvaluation
-        The best trial.
+        The best evaluation.
+    covering : Covering
+        The greedy heuristic that chooses further nodes for unplaced pods.
     local : PurchaseSearch or None
         The local search, which holds the candidate; None if the problem has no array model.
     """
 
     supply: Supply
     best: PurchaseEvaluation
-    _evaluated: Packing | None = field(default=None, init=False)
+    _evaluated_packing: Packing | None = field(default=None, init=False)
 
     def __post_init__(self) -> None:
         super().__post_init__()
-        self._end = self.deadline  # `deadline` is shortened to leave time for evaluating a candidate
+        # While a candidate waits, `deadline` is earlier than this, to leave time for evaluating it.
+        self._final_deadline = self.deadline
         self._evaluated_at = monotonic()
-        self._interval = _TRIAL_INTERVAL
+        self._interval = _EVALUATION_INTERVAL
         self.covering = Covering(self.supply.sample, self.supply.limits)
         self.local: PurchaseSearch | None = None
         if has_array_model(self.problem):
             self.local = PurchaseSearch(self.supply, self.covering, self.packing(), search_kernel.run_task)
 
     def evaluate(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
-        """Return the tiers of the best purchase. Outcomes of the sample mean nothing here."""
+        """Return the tiers of `best`, and ignore the arguments.
+
+        An `Outcome` cannot describe a purchase. So the inherited `incumbent` holds an empty placeholder, and
+        only tracks the tiers and bounds.
+        """
         best = self.best
         placed = (
             TierValue(name, "max", n) for name, n in zip(self.supply.level_tiers, best.placed, strict=True)
@@ -82,9 +92,8 @@ class PurchaseState(BuyingState):
 
     def trivial_bound(self, name: str) -> int:
         """Return the number of pods that have a feasible node for a placement tier, and 0 for a cost."""
-        return dict(zip(self.supply.level_tiers, self.supply.provisioning.max_placed, strict=True)).get(
-            name, 0
-        )
+        max_placed = dict(zip(self.supply.level_tiers, self.supply.provisioning.max_placed, strict=True))
+        return max_placed.get(name, 0)
 
     @property
     def places_max_pods(self) -> bool:
@@ -93,7 +102,10 @@ class PurchaseState(BuyingState):
 
     def packing(self) -> Packing:
         """Return the best plan or candidate."""
-        return self._candidate() or self.supply.packing(self.best.counts, self.best.plan.placed())
+        return self._candidate() or self._packing_of(self.best)
+
+    def _packing_of(self, evaluation: PurchaseEvaluation) -> Packing:
+        return self.supply.packing_of_plan(evaluation.counts, evaluation.plan.placed())
 
     # -- limits on new nodes --
 
@@ -152,63 +164,76 @@ class PurchaseState(BuyingState):
         too_expensive = (
             self.places_max_pods and self.supply.provisioning.catalogue.price(counts) > self.best.price
         )
-        return not too_expensive and self.try_purchase(counts, None, seconds).proven
+        return not too_expensive and self.try_purchase(counts, seconds=seconds).proven
 
-    def offer_trial(self, trial: PurchaseEvaluation) -> None:
+    def keep_unless_worse(self, evaluation: PurchaseEvaluation) -> None:
         """Keep a purchase with its round, unless it is worse than the best."""
-        self.interrupted |= trial.plan.stats.interrupted
-        if trial.objective <= self.best.objective:
-            self.record_improvement(trial.objective < self.best.objective)
-            self.best = trial
-            self.incumbent.offer(Outcome(), self.evaluate(Outcome()))
+        self.interrupted |= evaluation.plan.stats.interrupted
+        if evaluation.objective <= self.best.objective:
+            self.record_improvement(evaluation.objective < self.best.objective)
+            self.best = evaluation
+            placeholder = Outcome()  # see `evaluate`
+            self.incumbent.offer(placeholder, self.evaluate(placeholder))
             if self.local is not None:
-                self.local.offer(self.supply.packing(trial.counts, trial.plan.placed()))
+                self.local.keep_if_best(self._packing_of(evaluation))
 
     def try_purchase(
         self, counts: Counts, hint: Mapping[str, str] | None = None, seconds: float = 0
     ) -> PurchaseEvaluation:
-        """Solve the round after a purchase, with some seconds for its search, and offer the result."""
+        """Solve the round after a purchase, with some seconds for its search, and keep it unless worse."""
         with uninterrupted():
-            trial = self.supply.provisioning.evaluate(
+            evaluation = self.supply.provisioning.evaluate(
                 counts, max(seconds, _ROUND_SECONDS) + self.trial_seconds, hint
             )
-        self.offer_trial(trial)
-        return trial
+        self.keep_unless_worse(evaluation)
+        return evaluation
 
-    def top_up(self, trial: PurchaseEvaluation) -> None:
+    def top_up(self, evaluation: PurchaseEvaluation) -> None:
         """Buy nodes for the pods that a plan leaves pending, while the filters accept them on some offer."""
         supply = self.supply
-        while trial.placed != supply.provisioning.max_placed and not self.interrupted:
-            absent = supply.unplaced_by_class(supply.packing(trial.counts, trial.plan.placed()))
-            if not self.covering.additional_nodes(trial.counts, absent):
+        while evaluation.placed != supply.provisioning.max_placed and not self.interrupted:
+            unplaced = supply.unplaced_by_class(self._packing_of(evaluation))
+            # Check by capacity alone first, because `accepting_offers` runs the filters, which is slow.
+            if not self.covering.additional_nodes(evaluation.counts, unplaced):
                 return
-            allowed = accepting_offers(supply.provisioning, supply.sample, trial)
-            if not (added := self.covering.additional_nodes(trial.counts, absent, allowed)):
+            allowed = accepting_offers(supply.provisioning, supply.sample, evaluation)
+            added_offers = self.covering.additional_nodes(evaluation.counts, unplaced, allowed)
+            if not added_offers:
                 return
-            before = trial
-            counts = supply.counts(np.append(supply.packing_without_pods(trial.counts).offers, added))
-            trial = self.try_purchase(counts, trial.plan.placed())
-            if trial.placed <= before.placed:
+            counts = supply.counts(np.append(offer_of_each_node(evaluation.counts), added_offers))
+            larger = self.try_purchase(counts, hint=evaluation.plan.placed())
+            if larger.placed <= evaluation.placed:
                 return
-            # Try again without the new nodes that stayed empty.
-            trimmed = supply.without_empty_nodes(supply.packing(counts, trial.plan.placed()))
-            if len(trimmed.offers) < sum(counts):
-                smaller = self.try_purchase(supply.counts(trimmed.offers), supply.placed(trimmed))
-                trial = smaller if smaller.placed >= trial.placed else trial
+            evaluation = self._try_without_empty_nodes(larger)
+
+    def _try_without_empty_nodes(self, evaluation: PurchaseEvaluation) -> PurchaseEvaluation:
+        """Evaluate a purchase without its empty nodes; return the original if that places fewer pods."""
+        supply = self.supply
+        trimmed = supply.without_empty_nodes(self._packing_of(evaluation))
+        counts = supply.counts(trimmed.offers)
+        if counts == evaluation.counts:
+            return evaluation
+        smaller = self.try_purchase(counts, hint=supply.node_name_by_pod(trimmed))
+        return smaller if smaller.placed >= evaluation.placed else evaluation
 
     def _candidate(self) -> Packing | None:
-        """Return the best packing of local search if it beats the best trial and has not been evaluated."""
+        """Return the best packing of local search if it beats `best` and has not been evaluated."""
         local = self.local
-        if local is None or local.best is self._evaluated or local.costs >= self.incumbent.valuation.costs:
+        if (
+            local is None
+            or local.best is self._evaluated_packing
+            or local.costs >= self.incumbent.valuation.costs
+        ):
             return None
         return local.best
 
     def refresh_costs(self) -> tuple[int, ...]:
         """Return the costs of the best plan or candidate. A candidate is evaluated now and then."""
         if self.local is not None and self._candidate() is not None:
-            self.costs = self.local.costs
+            self.costs = self.local.costs  # `gaps` reads these, so it now measures the candidate
+            # A candidate without gaps would end the search, so it is evaluated at once. Others wait.
             if any(self.gaps()) and monotonic() - self._evaluated_at < self._interval * self.trial_seconds:
-                self.deadline = self._end.reserving(2 * self.trial_seconds)
+                self.deadline = self._final_deadline.reserving(2 * self.trial_seconds)
                 return self.costs
         self.commit_candidate()
         return self.costs
@@ -216,15 +241,17 @@ class PurchaseState(BuyingState):
     def commit_candidate(self) -> None:
         """Solve the candidate's round. If the filters reject pods, local search returns to the best plan."""
         if self.local is not None and (packing := self._candidate()) is not None:
-            self._evaluated = packing
+            self._evaluated_packing = packing
             start = monotonic()
-            trial = self.try_purchase(self.supply.counts(packing.offers), self.supply.placed(packing))
+            evaluation = self.try_purchase(
+                self.supply.counts(packing.offers), self.supply.node_name_by_pod(packing)
+            )
             is_rejected = self.local.costs < self.incumbent.valuation.costs  # the plan is worse than promised
             if is_rejected:
-                self.top_up(trial)
+                self.top_up(evaluation)
                 self.local.restart(self.packing())
             else:
-                self._interval *= _TRIAL_INTERVAL
+                self._interval *= _EVALUATION_INTERVAL
             # The next evaluation is delayed by as long as this one took.
             self._evaluated_at = monotonic() + (monotonic() - start)
         self.costs = self.incumbent.valuation.costs

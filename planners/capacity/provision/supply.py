@@ -1,8 +1,11 @@
 """Represent purchases and their placements as arrays, for local search and the node relaxation.
 
-The nodes of a purchase are the existing nodes, followed by the new ones. Each new node is a copy of its
-offer's node in the `OfferSample`. Array shapes use K for offers, P for pending pods, B for new nodes, E for
-existing nodes and N for the nodes of the sample.
+The nodes of a purchase are the existing nodes, followed by the new ones. An *offer* is a kind of node that
+can be bought, and the *sample* (`OfferSample`) is the cluster with template nodes for each offer. Each new
+node is a copy of its offer's node in the sample.
+
+Array shapes use K for offers, P for pending pods, B for new nodes, E for existing nodes and N for the nodes
+of the sample.
 """
 
 from __future__ import annotations
@@ -38,7 +41,7 @@ class Packing:
     nodes : int64[P]
         Each pod's node, with the existing nodes numbered first; `OUT` if it stays pending.
     cards : int64[P]
-        Each pod's shared devices on that node, as in `Assignment`.
+        For each pod, a bit mask of the shared devices, such as GPUs, that it uses on that node.
     """
 
     offers: Ints
@@ -76,10 +79,15 @@ class Supply:
         self.node_prices = np.zeros_like(self.offer_of)
         self.node_prices[sample.nodes] = self.prices
         self.level_tiers = [tiers.scheduled(level) for level in provisioning.levels]
-        self._keys = [problem.cluster.pods[i].key for cls in problem.classes for i in cls.pods]
-        self._level = np.array(
+        self._pod_keys = [problem.cluster.pods[i].key for cls in problem.classes for i in cls.pods]
+        self._level_of_class = np.array(
             [provisioning.levels.index(c.priority) for c in problem.classes], dtype=np.int64
         )
+
+    @property
+    def n_pods(self) -> int:
+        """The number of pending pods, P."""
+        return len(self.pod_class)
 
     def counts(self, offers: Ints) -> Counts:
         """Count the new nodes of each offer, given the offer of each new node."""
@@ -88,13 +96,13 @@ class Supply:
     def costs(self, packing: Packing) -> tuple[int, ...]:
         """Return the negated placed pods of each level, the price, and the number of new nodes."""
         placed = np.bincount(
-            self._level[self.pod_class[packing.nodes != OUT]], minlength=len(self.level_tiers)
+            self._level_of_class[self.pod_class[packing.nodes != OUT]], minlength=len(self.level_tiers)
         )
         return *(-placed).tolist(), int(self.prices[packing.offers].sum()), len(packing.offers)
 
     def unplaced_by_class(self, packing: Packing) -> Ints:
         """Count the pods of each class that stay pending, although some purchase may place them."""
-        placed = np.bincount(self.pod_class[packing.nodes != OUT], minlength=len(self._level))
+        placed = np.bincount(self.pod_class[packing.nodes != OUT], minlength=len(self._level_of_class))
         return np.asarray(np.maximum(self._placeable - placed, 0))
 
     @cached_property
@@ -109,7 +117,7 @@ class Supply:
 
     def packing_without_pods(self, counts: Counts) -> Packing:
         """Return a purchase on which no pod is placed."""
-        nodes = np.full(len(self._keys), OUT)
+        nodes = np.full(self.n_pods, OUT)
         return Packing(offer_of_each_node(counts), nodes, np.zeros_like(nodes))
 
     def with_nodes_exchanged(
@@ -128,9 +136,11 @@ class Supply:
 
     def without_empty_nodes(self, packing: Packing) -> Packing:
         """Remove the empty new nodes, as far as the groups' minimum sizes allow."""
-        first = len(self.existing)
+        first_new = len(self.existing)
         counts = list(self.counts(packing.offers))
-        pods = np.bincount(packing.nodes[packing.nodes >= first] - first, minlength=len(packing.offers))
+        pods = np.bincount(
+            packing.nodes[packing.nodes >= first_new] - first_new, minlength=len(packing.offers)
+        )
         empty = np.flatnonzero(pods == 0)
         closing = []
         for node in empty[np.argsort(-self.prices[packing.offers[empty]], kind="stable")].tolist():
@@ -141,18 +151,19 @@ class Supply:
                 counts[packing.offers[node]] += 1
         return self.with_nodes_exchanged(packing, closing, ())
 
-    def packing(self, counts: Counts, placed: Mapping[str, str]) -> Packing:
+    def packing_of_plan(self, counts: Counts, placed: Mapping[str, str]) -> Packing:
         """Return the packing of a plan, given the node names of its pods."""
         offers = offer_of_each_node(counts)
         position = {name: k for k, name in enumerate(self._names(offers))}
-        nodes = np.array([position.get(placed.get(key, ""), OUT) for key in self._keys], dtype=np.int64)
+        nodes = np.array([position.get(placed.get(key, ""), OUT) for key in self._pod_keys], dtype=np.int64)
         return Packing(offers, nodes, np.zeros_like(nodes))
 
-    def placed(self, packing: Packing) -> dict[str, str]:
+    def node_name_by_pod(self, packing: Packing) -> dict[str, str]:
         """Return the node name of each placed pod. As in any plan, the first pods of a class are placed."""
         names = self._names(packing.offers)
+        # Pods of a class are interchangeable. Within each class, move the placed entries to the front.
         order = np.lexsort((packing.nodes == OUT, self.pod_class))
-        pairs = zip(self._keys, packing.nodes[order].tolist(), strict=True)
+        pairs = zip(self._pod_keys, packing.nodes[order].tolist(), strict=True)
         return {key: names[node] for key, node in pairs if node != OUT}
 
     def _names(self, offers: Ints) -> list[str]:
@@ -178,16 +189,23 @@ class Supply:
         self, names: Sequence[str], offers: Ints, *, is_fixed: bool, limits: Sequence[Limit]
     ) -> PricedModel:
         sample, nodes = self.sample, self.sample_nodes(offers)
-        # Whether each node is in use in every plan.
-        kept = (np.arange(len(nodes)) < len(self.existing)) | is_fixed
-        twins = dict(zip(sample.nodes.tolist(), sample.node_pairs.tolist(), strict=True))
+        always_in_use = (np.arange(len(nodes)) < len(self.existing)) | is_fixed
         choice = OptionalNodes(
-            names=names, nodes=nodes, always_in_use=kept, prices=self.node_prices, twins=twins, limits=limits
+            names=names,
+            nodes=nodes,
+            always_in_use=always_in_use,
+            prices=self.node_prices,
+            # From two nodes of an offer, the model learns which topology domains all its copies share.
+            second_copy_of=dict(zip(sample.nodes.tolist(), sample.second_copies.tolist(), strict=True)),
+            limits=limits,
         )
         return PricedModel(sample.problem, choice)
 
     def _limit_rows(self) -> Iterator[Limit]:
-        """Yield the user's limits: group sizes, limits that groups share, and the maximum price."""
+        """Yield the user's limits: group sizes, limits that groups share, and the maximum price.
+
+        Each is a weight by node, and an upper limit on the total weight in use. A minimum is negated.
+        """
         catalogue, nodes = self.provisioning.catalogue, self.sample.nodes.tolist()
         for group in catalogue.limits:
             members = [nodes[k] for k in catalogue.of_group(group.name)]
@@ -212,10 +230,12 @@ class Supply:
 
     def from_assignment(self, model: PricedModel, assignment: Assignment) -> Packing:
         """Return the packing of an assignment."""
-        first, count = len(self.existing), len(self._keys)
-        offers = self.offer_of[model.choice.nodes[first:]]
-        packing = Packing(offers, assignment.nodes[:count], assignment.cards[:count])
-        return self.with_nodes_exchanged(packing, np.flatnonzero(~model.in_use(assignment)[first:]), ())
+        first_new = len(self.existing)
+        offers = self.offer_of[model.choice.nodes[first_new:]]
+        # The pending pods are the first items of an assignment.
+        with_all_nodes = Packing(offers, assignment.nodes[: self.n_pods], assignment.cards[: self.n_pods])
+        unbought = np.flatnonzero(~model.in_use(assignment)[first_new:])
+        return self.with_nodes_exchanged(with_all_nodes, closing=unbought, opening=())
 
 
 def offer_of_each_node(counts: Counts) -> Ints:

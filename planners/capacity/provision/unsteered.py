@@ -3,8 +3,8 @@
 The best plan may need *steering*: its pods must go to the planned nodes. kube-scheduler ("greedy") places one
 pod at a time and prefers empty nodes, so left to itself it may need more nodes.
 
-A *purchase* (`Counts`) is a number of new nodes for each offer, and a *trial* is a purchase with its plan. A
-pod is *absent* if that plan leaves it pending, although some purchase may place it.
+A *purchase* (`Counts`) is a number of new nodes for each offer, and a *trial* is a purchase with greedy's
+plan. Only pods that some purchase may place count as *unplaced*.
 """
 
 from __future__ import annotations
@@ -77,21 +77,23 @@ class UnsteeredSearch:
     def _add_nodes(self) -> None:
         """Add nodes until greedy places enough pods.
 
-        Greedy gives new nodes to other pods too, so each step buys for a growing multiple of the absent pods.
+        Greedy also puts other pods on new nodes, so each step buys for a growing multiple of the unplaced.
         """
         supply = self._supply
         trial = self._best.with_greedy_plan
-        idle = 0  # steps in a row that placed no further pod
+        idle_steps = 0  # steps in a row that placed no further pod
         factor = 1
         allowed = np.ones(self._covering.pod_limits.shape, dtype=np.bool_)
-        while idle < _PATIENCE and self._has_time():
+        while idle_steps < _PATIENCE and self._has_time():
             if (cheapest := self._cheapest()) is not None and cheapest.price <= trial.price:
                 return
-            absent = supply.unplaced_by_class(supply.packing(trial.counts, trial.plan.placed()))
+            unplaced_by_class = supply.unplaced_by_class(
+                supply.packing_of_plan(trial.counts, trial.plan.placed())
+            )
             hurried = self._deadline.remaining < _MANY_TRIALS * self._seconds
             factor *= 4 if hurried else 2
-            max_factor = 1 + len(supply.pod_class) // max(absent.sum(), 1)  # enough for all pending pods
-            pods = absent * min(factor, max_factor)
+            max_factor = 1 + supply.n_pods // max(unplaced_by_class.sum(), 1)  # enough for all pending pods
+            pods = unplaced_by_class * min(factor, max_factor)
             added = self._covering.additional_nodes(trial.counts, pods, allowed)
             if not added:
                 added = self._covering.additional_nodes(trial.counts, pods)
@@ -99,18 +101,19 @@ class UnsteeredSearch:
                 return
             before = trial
             trial = self._greedy(supply.counts(np.append(offer_of_each_node(trial.counts), added)))
-            idle = 0 if trial.placed > before.placed else idle + 1
-            allowed[:, added] = idle == 0  # the next step avoids offers that did not help
+            idle_steps = 0 if trial.placed > before.placed else idle_steps + 1
+            allowed[:, added] = idle_steps == 0  # the next step avoids offers that did not help
 
     def _multiply_purchase(self) -> None:
         """If no purchase suffices yet, double the best one until greedy places enough pods.
 
-        That keeps its mix of offers, and gives room to pods that must follow others.
+        That keeps its mix of offers, and adds capacity for pods that need the domain of other pods.
         """
         counts = self._best.counts
         for _ in range(_DOUBLINGS):
             if self._cheapest() is not None or not self._has_time():
                 return
+            # Add one node for each node of the purchase, as far as the limits allow.
             for offer in offer_of_each_node(counts).tolist():
                 counts = self._supply.limits.with_one_node([offer], counts)
             self._greedy(counts)
@@ -124,15 +127,16 @@ class UnsteeredSearch:
             steps = np.minimum(steps, cheapest.counts)
             # Try the largest saving first, and strongly prefer offers with more nodes than the best purchase.
             has_extra_nodes = np.greater(cheapest.counts, best.counts)
-            savings = steps * (supply.prices + 1) * np.where(has_extra_nodes, _EXTRA_NODE_WEIGHT, 1)
+            node_savings = supply.prices + 1  # so that a node without a price is still worth removing
+            savings = steps * node_savings * np.where(has_extra_nodes, _EXTRA_NODE_WEIGHT, 1)
             if not savings.any():
                 break
             k = int(savings.argmax())
             counts = (*cheapest.counts[:k], cheapest.counts[k] - int(steps[k]), *cheapest.counts[k + 1 :])
-            possible = (
-                supply.limits.permit(counts) and supply.provisioning.catalogue.price(counts) >= best.price
-            )
-            if possible and (trial := self._greedy(counts)).placed >= best.placed:
+            # Greedy is not expected to succeed for less than the best plan's price.
+            price = supply.provisioning.catalogue.price(counts)
+            is_worth_trying = supply.limits.permit(counts) and price >= best.price
+            if is_worth_trying and (trial := self._greedy(counts)).placed >= best.placed:
                 cheapest = trial
             else:
                 steps[k] //= 2

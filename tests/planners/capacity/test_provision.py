@@ -322,7 +322,7 @@ def test_counter_estimate_respects_anti_affinity(monkeypatch):
 
 @pytest.mark.parametrize("quick, compared", [(600, 2), (-1, 1)])
 def test_without_time_only_a_quick_comparison_is_complete(quick, compared, monkeypatch):
-    monkeypatch.setattr(search_module, "_QUICK_TRIAL", quick)
+    monkeypatch.setattr(search_module, "_SLOW_EXPANDER_SECONDS", quick)
     problem = ProvisioningProblem(cluster(HALF.times(104)), groups(SMALL, LARGE), OPTIONS, apply_changes)
     answer = search(problem, None, Deadline.after(0), lambda message: None)
     assert [trial.placed for trial in answer.heuristics.values()] == [(104,)] * compared
