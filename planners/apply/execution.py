@@ -4,8 +4,8 @@ It has everything that `apply-plan` needs besides the steps: the pods' identitie
 nodes, and which pods must be *steered*. To steer a recreated pod is to make kube-scheduler bind it to its
 planned node, with a scheduling gate or with cordons. `Execution` and `InvolvedPod` document the fields.
 
-MoveAnswer `MoveCluster` is the indexed cluster with a pending *replacement* for each pod that the steps
-evict. Its `original_by_replacement` maps the index of each replacement to that of the evicted pod.
+`moving`, a `MoveCluster`, is the indexed cluster with a pending *replacement* for each pod that the steps
+evict. A *rolling* drain empties a few nodes at a time, and uncordons them again after their maintenance.
 """
 
 from __future__ import annotations
@@ -46,8 +46,9 @@ def with_execution(answer: MoveAnswer, snapshot: Snapshot) -> MoveAnswer:
     """Return the answer with its `execution`, if it has anything to apply."""
     execution = _build_execution(answer, snapshot)
     answer = answer.model_copy(update={"execution": execution})
+    # Read the answer as `apply-plan` would, only to record now why that would refuse it.
     try:
-        moves_of("", answer, "gates", {})  # record now why `apply-plan` would refuse the answer
+        moves_of(file="", answer=answer, steering="gates", names={})
     except InputError as error:
         update = {"command": "", "refusal": f"{error.object}: {error.field}: {error.message}".strip(": ")}
         return answer.model_copy(update={"execution": execution and execution.model_copy(update=update)})
@@ -65,20 +66,24 @@ def _build_execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapsh
         snapshot = with_purchases(snapshot, answer)
     moving = move_cluster_for_steps(snapshot, steps, drain=isinstance(answer, Drain))
     cluster = moving.cluster
-    maintained = {step.uncordon for step in steps if step.uncordon}  # the nodes of a rolling drain
-    cordoned = {node.name for node in snapshot.nodes if node.name in maintained and node.spec.unschedulable}
-    pods, contested = _involved_pods(moving, steps)
+    # `emptied` nodes stay cordoned in the end. Those of a rolling drain are `maintained` instead.
+    maintained = {step.uncordon for step in steps if step.uncordon}
+    drained = {*emptied, *maintained}
+    already_cordoned = {n.name for n in snapshot.nodes if n.name in maintained and n.spec.unschedulable}
+    cordoned_from_start = {*emptied, *already_cordoned}
+    pods, has_ungated_competitors = _involved_pods(moving, steps)
     by_name = pods_by_step_name(pods)
     # Predict what kube-scheduler would do if the pods were only evicted, without steering.
     placement_is_goal = isinstance(answer, Rebalance) and answer.goal in ("spread", "pack", "skew")
     exact = bool(maintained) or placement_is_goal  # whether each pod must reach its planned node
-    mismatch = deviation(moving, steps, {*emptied, *cordoned}, exact=exact)
+    mismatch = deviation(moving, steps, cordoned_from_start, exact=exact)
     new_nodes = set(cluster.node_names) - existing
-    nodes = preconditions(cluster.snapshot, steps, drained={*emptied, *maintained}, new=new_nodes)
+    nodes = preconditions(cluster.snapshot, steps, drained=drained, new=new_nodes)
     changes = changes_of(moving, steps)
     workload_by_pod = {cluster.pod_index[s.bind]: workload_of(by_name[s.bind]) for s in steps if s.bind}
     unsteered = unsteered_workloads(moving, changes, emptied, workload_by_pod)
-    if not mismatch and unsteered and unsteered.keys() == set(workload_by_pod.values()):
+    any_node_will_do = bool(unsteered) and unsteered.keys() == set(workload_by_pod.values())
+    if not mismatch and any_node_will_do:
         outcome = "places every pod, whichever nodes it chooses"
     else:
         outcome = mismatch or "places every pod, but it breaks ties at random"
@@ -86,15 +91,16 @@ def _build_execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapsh
         needs_steering=bool(mismatch),
         reason=f"by itself, kube-scheduler {outcome}",
         command="kubestow apply-plan ANSWER.json -o script",
-        cordons_suffice=_cordons_suffice(moving, steps, pods, cordoned),
-        contested=contested,
+        cordons_suffice=_cordons_suffice(moving, steps, pods, already_cordoned),
+        contested=has_ungated_competitors,
         emptied=emptied,
         pods=tuple(pods),
         nodes=tuple(
-            node.model_copy(update={"cordoned": True}) if node.node in cordoned else node for node in nodes
+            node.model_copy(update={"cordoned": True}) if node.node in already_cordoned else node
+            for node in nodes
         ),
         outages=tuple(sorted(moving.rules.allowances.replicas.outages(changes))),
-        stopped=_pods_stopping_with(moving, (*emptied, *maintained)),
+        stopped=_pods_stopping_with(moving, drained),
         unsteered=unsteered,
         node_count=cluster.n_nodes,
         related=related_workloads(cluster, workload_by_pod),
@@ -111,10 +117,12 @@ def _involved_pods(moving: MoveCluster, steps: Sequence[MoveStep]) -> tuple[list
     pending = list(
         _describe_pods(moving, (i for i in cluster.pending if i not in moving.original_by_replacement))
     )
-    # A scheduling gate applies to a whole workload, so the other pending pods of a gated one are involved.
+    # The script recreates a pending pod that it binds, to give it a scheduling gate. A gate applies to a
+    # whole workload, so the other pending pods of that workload are involved too.
     gated_workloads = {workload_of(pod) for pod in in_steps if can_recreate_with_gate(pod)}
     gated_pending = [pod for pod in pending if workload_of(pod) in gated_workloads]
-    return list(dict.fromkeys((*in_steps, *gated_pending))), len(gated_pending) < len(pending)
+    has_ungated_competitors = len(gated_pending) < len(pending)
+    return list(dict.fromkeys((*in_steps, *gated_pending))), has_ungated_competitors
 
 
 def _pods_stopping_with(moving: MoveCluster, node_names: Iterable[str]) -> tuple[InvolvedPod, ...]:
@@ -172,9 +180,10 @@ def _cordons_suffice(
 
     That requires that cordons keep every placed pod pending, and that the moves are valid one at a time.
     """
-    cluster, pod_lookup = moving.cluster, pods_by_step_name(pods)
-    deferred = {pod.pod for pod in pods if pod.needs_admission and not pod.node}
-    steps = [step for step in steps if step.bind not in deferred]
+    cluster, by_name = moving.cluster, pods_by_step_name(pods)
+    # The script leaves these pending pods to their queue (Kueue or Volcano), so it need not steer them.
+    awaiting_admission = {pod.pod for pod in pods if pod.needs_admission and not pod.node}
+    steps = [step for step in steps if step.bind not in awaiting_admission]
     for key in filter(None, (step.bind for step in steps)):
         spec = cluster.pods[cluster.pod_index[key]].pod.spec
         ignores_cordons = tolerates_cordons(cluster, cluster.pod_index[key])
@@ -183,7 +192,7 @@ def _cordons_suffice(
             item.min_domains and item.node_taints_policy == "Honor"
             for item in spec.topology_spread_constraints
         )
-        if pod_lookup[key].grouped or ignores_cordons or loses_domains:
+        if by_name[key].grouped or ignores_cordons or loses_domains:
             return False
     changes = changes_of(moving, list(one_at_a_time(steps, pods)))
     replay = replay_changes(moving, changes, [cluster.node_index[name] for name in cordoned], admit=True)

@@ -2,6 +2,10 @@
 
 Such a result is a *move answer*. Its `execution` describes the pods and nodes that its steps refer to. The
 document may have been edited, so everything that goes into a script is validated here.
+
+*Steering* is how the script makes kube-scheduler bind a recreated pod to its planned node: with scheduling
+gates, or by cordoning the other nodes. `execution.unsteered` lists the workloads that may go to any node.
+In a step, `mark` starts a pod's eviction, `leave` waits until it is gone, and `bind` places a pod.
 """
 
 from __future__ import annotations
@@ -72,35 +76,45 @@ def moves_of(
         if steps or emptied_nodes(answer):
             raise InputError(file, "", "execution", "is missing; compute the answer again with this release")
         return Moves(answer.instance, (), _EMPTY_EXECUTION)
-    pods, placed = answer.execution.pods, {step.bind for step in steps}
+    pods = answer.execution.pods
+    pods_to_bind = {step.bind for step in steps}
     for pod in pods:
-        if pod.needs_admission and pod.node and pod.replacement in placed:
+        if pod.needs_admission and pod.node and pod.replacement in pods_to_bind:
             message = "only Kueue can assign this pod to another domain; plan again with --never-move"
             raise InputError(file, f"Pod {pod.pod}", "needsAdmission", message)
     # The script does not bind pending pods that a queue has yet to admit, so their steps are dropped.
-    deferred = {pod.pod for pod in pods if pod.needs_admission and not pod.node}
-    steps = tuple(step for step in steps if step.bind not in deferred)
-    execution = answer.execution.model_copy(update={"pods": tuple(p for p in pods if p.pod not in deferred)})
+    awaiting_admission = {pod.pod for pod in pods if pod.needs_admission and not pod.node}
+    steps = tuple(step for step in steps if step.bind not in awaiting_admission)
+    execution = answer.execution.model_copy(
+        update={"pods": tuple(p for p in pods if p.pod not in awaiting_admission)}
+    )
     if steering == "cordons":
+        if not execution.cordons_suffice:
+            message = "is false: pods have to move together, or tolerate cordons; use --steering gates"
+            raise InputError(file, "", "execution.cordonsSuffice", message)
+        # Cordons stop the pods of every workload, so none can be left to choose its own node.
         execution = execution.model_copy(update={"unsteered": {}})
-    if steering == "cordons" and not execution.cordons_suffice:
-        message = "is false: pods have to move together, or tolerate cordons; use --steering gates"
-        raise InputError(file, "", "execution.cordonsSuffice", message)
-    # If no node is emptied, the placement itself is the goal.
-    exact = not emptied_nodes(answer) and not isinstance(answer, Drain)
-    moves = Moves(answer.instance, steps, execution, steering, frozenset(deferred & placed), exact)
-    moves = _renamed(file, moves, names)
-    _refuse_objects(file, moves.execution)
-    _refuse_steps(file, moves)
+    placement_is_goal = not emptied_nodes(answer) and not isinstance(answer, Drain)
+    moves = Moves(
+        instance=answer.instance,
+        steps=steps,
+        execution=execution,
+        steering=steering,
+        deferred=frozenset(awaiting_admission & pods_to_bind),
+        exact=placement_is_goal,
+    )
+    moves = _with_real_node_names(file, moves, names)
+    _require_safe_strings(file, moves.execution)
+    _require_valid_steps(file, moves)
     return moves
 
 
-def _renamed(file: str, moves: Moves, names: Mapping[str, str]) -> Moves:
+def _with_real_node_names(file: str, moves: Moves, names: Mapping[str, str]) -> Moves:
     """Replace the planned names of new nodes by their real names, as given with `--node`."""
     new = [node.node for node in moves.execution.nodes if node.new]
-    for name in sorted(names.keys() - new):
+    if unknown := names.keys() - new:
         raise InputError(
-            file, "", "--node", f"{name!r} is not a new target node ({', '.join(new) or 'none'})"
+            file, "", "--node", f"{min(unknown)!r} is not a new target node ({', '.join(new) or 'none'})"
         )
     nodes = tuple(n.model_copy(update={"node": names.get(n.node, n.node)}) for n in moves.execution.nodes)
     if len({node.node for node in nodes}) < len(nodes):
@@ -117,7 +131,7 @@ def _renamed(file: str, moves: Moves, names: Mapping[str, str]) -> Moves:
     return replace(moves, steps=steps, execution=execution.model_copy(update=update))
 
 
-def _refuse_objects(file: str, execution: Execution) -> None:
+def _require_safe_strings(file: str, execution: Execution) -> None:
     """Raise if a name, UID or other string of the execution cannot safely be put into a script."""
     require_valid_nodes(file, execution.nodes)
     for node in (
@@ -138,7 +152,7 @@ def _refuse_objects(file: str, execution: Execution) -> None:
             )
 
 
-def _refuse_steps(file: str, moves: Moves) -> None:
+def _require_valid_steps(file: str, moves: Moves) -> None:
     """Raise unless each step has one action, refers to described objects, and no pod is left evicted."""
     pods, nodes = pods_by_step_name(moves.execution.pods), {node.node for node in moves.execution.nodes}
     evicted = set()
@@ -147,20 +161,23 @@ def _refuse_steps(file: str, moves: Moves) -> None:
         if step.deallocate:
             require_valid_name(file, "ResourceClaim", step.deallocate)
             valid = True
-        elif pod is None:
+        elif pod is None:  # a step on a node, or on an unknown pod
             valid = (step.cordon or step.uncordon) in nodes
         elif step.mark:
             valid = bool(pod.replacement)
             evicted.add(pod.pod)
         elif step.bind:
-            valid = step.node in nodes and (pod.pod in evicted or not pod.node)
+            is_pending = pod.pod in evicted or not pod.node
+            valid = step.node in nodes and is_pending
             evicted.discard(pod.pod)
-        else:
+        else:  # `leave`
             valid = True
+        n_fields_set = len(step.model_dump())  # the serialiser of a step omits the fields that are None
         expected_fields = 2 if step.bind else 1  # a binding also names its node
-        if not valid or len(step.model_dump()) != expected_fields:
+        if not valid or n_fields_set != expected_fields:
             raise InputError(
                 file, "", f"steps[{number}]", "does not match `execution`; compute the answer again"
             )
-    for key in sorted(evicted):
+    if evicted:
+        key = min(evicted)
         raise InputError(file, f"Pod {key}", "steps", "evict it and never place it; compute the answer again")

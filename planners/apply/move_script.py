@@ -2,7 +2,11 @@
 
 The script is a dry run unless APPLY=1. It calls the functions in this package's `.sh` files.
 
-To *steer* a recreated pod is to make kube-scheduler bind it to its planned node; `operations` describes how.
+To *steer* a recreated pod is to make kube-scheduler bind it to its planned node. The script does that with
+an admission policy that adds a scheduling gate to the new pods of the *gated* workloads, or else with
+cordons. The pods of an *unsteered* workload may go to any node.
+
+A rolling drain *maintains* nodes: it empties one, runs the user's command $MAINTAIN on it, and uncordons it.
 """
 
 from __future__ import annotations
@@ -28,7 +32,9 @@ def move_script(moves: Moves) -> str:
 
 
 def _lines(moves: Moves) -> Iterator[str]:
-    execution, workloads, translation = moves.execution, gated_workloads(moves), Translation(moves)
+    execution = moves.execution
+    gated = gated_workloads(moves)
+    translation = Translation(moves)
     maintained = [step.uncordon for step in moves.steps if step.uncordon]
     # What the script expects of the cluster; it refuses to run if the cluster differs.
     facts = [
@@ -37,13 +43,14 @@ def _lines(moves: Moves) -> Iterator[str]:
         *(("moved", key) for key in sorted({workload_of(pod) for pod in execution.pods if pod.replacement})),
         *(("stopped", workload_of(pod)) for pod in execution.stopped),
         *(("unsteered", workload, " ".join(nodes)) for workload, nodes in execution.unsteered.items()),
-        *translation.steps,
+        *translation.step_records,  # the planned evictions and bindings, which must still fit
     ]
-    yield header(moves.instance, _summary(moves, maintained, workloads, translation))
+    yield header(moves.instance, _summary(moves, maintained, gated, translation))
     yield guarded_library("moves", "advance")
     yield assignment("EXPECTED", *map("|".join, facts))
     yield assignment("SLOTS", *_slots(moves))
-    yield f"EXACT={int(moves.exact)} USES_GATES={int(bool(workloads))}"
+    # With EXACT=1, the script fails if a pod lands on another node than planned.
+    yield f"EXACT={int(moves.exact)} USES_GATES={int(bool(gated))}"
     yield join(["begin", f"plan of {moves.instance}"])
     if maintained:
         yield "warn_without_maintain"
@@ -67,16 +74,22 @@ def _lines(moves: Moves) -> Iterator[str]:
 
 
 def _body(moves: Moves, translation: Translation) -> Iterator[str]:
-    """Yield the checks of steering, and the operations."""
-    execution, workloads = moves.execution, gated_workloads(moves)
+    """Yield the checks that the server allows the steering, and then a line for each operation."""
+    execution = moves.execution
+    gated = gated_workloads(moves)
     by_name = pods_by_step_name(execution.pods)
     placed = {workload_of(by_name[step.bind]) for step in moves.steps if step.bind}
     if steered := placed - execution.unsteered.keys():
-        for namespace in sorted({key.partition("/")[0] for key in (steered if workloads else placed)}):
+        # The script patches the pods that it steers, to nominate their nodes and to remove their gates.
+        # Without gates, the check covers every placed workload.
+        patched = steered if gated else placed
+        for namespace in sorted({workload.partition("/")[0] for workload in patched}):
             for flags in ((), ("--subresource=status",)):
                 yield join(["check_permission", "patch", "pods", *flags, f"--namespace={namespace}"])
-    if workloads or execution.unsteered:
-        yield join(["check_policy", str(int(execution.cordons_suffice)), *workloads])
+    if gated or execution.unsteered:
+        # Check that the server supports the admission policy; with no gated workload, its lack is only a
+        # note. The first argument decides whether the error recommends `--steering cordons`.
+        yield join(["check_policy", str(int(execution.cordons_suffice)), *gated])
     yield "lock"
     for operation in translation.operations:
         runner = "queue" if operation.action in BATCH_ACTIONS else "step"
@@ -84,7 +97,7 @@ def _body(moves: Moves, translation: Translation) -> Iterator[str]:
 
 
 def _slots(moves: Moves) -> Iterator[str]:
-    """Yield the initial journal record of each involved pod; see `operations` for slots."""
+    """Yield the first record of each *slot*, in which the script tracks a pod and its replacements."""
     execution = moves.execution
     by_name = pods_by_step_name(execution.pods)
     targets = {by_name[step.bind]: step.node for step in moves.steps if step.bind and step.node}
@@ -127,6 +140,7 @@ def _summary(
         if step.bind and step.node:
             is_unsteered = workload_of(by_name[step.bind]) in execution.unsteered
             routes[by_name[step.bind]].append("any node" if is_unsteered else step.node)
+    # The operation `hold` closes the given nodes to kube-scheduler, or all nodes if none is given.
     closes_all = any(item.action == "hold" and not item.arguments for item in translation.operations)
     unknown = ["unknown; compute the answer again with this release"]
     return {

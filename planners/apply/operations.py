@@ -7,8 +7,23 @@ A replacement is *steered* to its planned node, either with a scheduling gate or
 (*holding*) nodes to kube-scheduler.
 
 Pods move in *batches*: a run of evictions, and the bindings that follow it. In a `MoveStep`, `mark` starts a
-pod's eviction, `leave` means that it is gone, and `bind` places a pod. `moves.sh` defines the function behind
-each operation. MAINTAIN is the user's command that services an emptied node.
+pod's eviction, `leave` means that it is gone, and `bind` places a pod. A binding's *blockers* are the evicted
+pods that must be gone before it. MAINTAIN is the user's command that services an emptied node.
+
+Each operation calls a function of this package's `.sh` files, with these arguments:
+
+    evict SLOT NODE gate|hold|none DELAYED   DELAYED=1: the pod runs until its own blockers are gone
+    place SLOT NODE HELD BLOCKER_SLOT...     bind a replacement; HELD=1: reopen the held node for it
+    admit SLOT NODE HELD BLOCKER_SLOT...     the same for a pending pod that has no gate
+    await_gone SLOT UID                      wait for a pod that is already terminating
+    settle NAMESPACE...                      run the batch, which the four above only fill
+    check_nodes BATCH NODE...                check that the steps from this batch on still fit
+    gate WORKLOAD...                         gate the new pods of these workloads, and of no others
+    hold NODE..., unhold NODE...             close or reopen nodes; all nodes if none is given
+    cordon, uncordon, retire, maintain       each takes nodes
+    stop_pod NAMESPACE/NAME UID              evict a pod that gets no replacement
+    deallocate NAMESPACE CLAIM               release the devices of a ResourceClaim
+    defer                                    only report the pods that are left to their queue
 """
 
 from __future__ import annotations
@@ -37,8 +52,12 @@ BATCH_ACTIONS: Final = frozenset(("evict", "place", "admit", "await_gone", "sett
 class Moves:
     """The part of a drain, rebalance or consolidation answer that is applied.
 
-    `deferred` has the pods that stay pending until Kueue or Volcano admits them. `exact` is true if the goal
-    is the placement itself, so that a pod on another node is a failure.
+    Attributes
+    ----------
+    deferred : frozenset of str
+        The pods that stay pending until Kueue or Volcano admits them.
+    exact : bool
+        Whether the script fails if a pod lands on another node than planned. `move_script` passes it on.
     """
 
     instance: str
@@ -92,7 +111,7 @@ class Translation:
     Attributes
     ----------
     operations : list of Operation
-    steps : list of tuple
+    step_records : list of tuple
         The records from which the script checks that the remaining batches fit (`stale.awk`). Each has one of
         the forms `step|BATCH|leave|SLOT`, `step|BATCH|bind|SLOT|NODE` and `step|BATCH|clear|NODE`.
     """
@@ -107,15 +126,15 @@ class Translation:
         self._location = {pod: pod.node for pod in pods}
         # For each binding, as (pod, node): the pods that must be gone first.
         self._blockers: dict[tuple[str, str], set[str]] = defaultdict(set)
-        for item in execution.blocked or ():
-            self._blockers[item.pod, item.node].update(item.by)
+        for binding in execution.blocked or ():
+            self._blockers[binding.pod, binding.node].update(binding.by)
         self._draining = set(execution.emptied)
         self._held: set[str] = set()  # Nodes that are closed to keep pending pods off their freed capacity.
         self._in_transit: set[InvolvedPod] = set()  # Pods that are evicted and not yet placed.
-        self._namespaces: set[str] = set()  # The namespaces of the pods in the current batch.
-        self._batch = 0
+        self._batch_pods: list[InvolvedPod] = []  # The pods with an operation in the current batch.
+        self._batch_number = 0  # Batch 0 is that of `_prepare`.
         self.operations: list[Operation] = []
-        self.steps: list[tuple[str, ...]] = []
+        self.step_records: list[tuple[str, ...]] = []
         self._translate(moves)
 
     def _translate(self, moves: Moves) -> None:
@@ -125,11 +144,10 @@ class Translation:
         self._add_for_names("cordon", "cordon {}", execution.emptied)
         self._prepare()
         steps = one_at_a_time(moves.steps, pods) if self._holds_all else moves.steps
-        # `_prepare` has already waited for the pods that leave without a replacement.
-        steps = (
-            s for s in in_creation_order(steps, pods) if not s.leave or self._by_name[s.leave].replacement
-        )
-        vacating: list[MoveStep] = []
+        # `_prepare` has already waited for these pods. Their steps would only split a run of bindings.
+        terminating = {pod.pod for pod in pods if not pod.replacement}
+        steps = (step for step in in_creation_order(steps, pods) if step.leave not in terminating)
+        vacating: list[MoveStep] = []  # the steps since the last binding
         for is_binding, run in groupby(steps, lambda step: bool(step.bind)):
             if is_binding:
                 self._translate_run(vacating, list(run))
@@ -145,7 +163,9 @@ class Translation:
     def _add(self, action: str, about: str, *arguments: str) -> None:
         self.operations.append(Operation(action, about, arguments))
 
-    def _add_for_names(self, action: str, about: str, names: Iterable[str | None], *leading: str) -> None:
+    def _add_for_names(
+        self, action: str, about: str, names: Iterable[str | None], *, leading: Sequence[str] = ()
+    ) -> None:
         """Add one operation on some nodes or workloads, unless there are none.
 
         Its arguments are `leading` and then the names, which also replace `{}` in the description `about`.
@@ -153,14 +173,14 @@ class Translation:
         if distinct := sorted(set(filter(None, names))):
             self._add(action, about.format(", ".join(distinct)), *leading, *distinct)
 
-    def _add_for_pod(self, action: str, about: str, pod: InvolvedPod, *more: str) -> None:
+    def _add_to_batch(self, action: str, about: str, pod: InvolvedPod, *more: str) -> None:
         """Add an operation on a pod's slot to the current batch."""
-        self._namespaces.add(pod.pod.partition("/")[0])
+        self._batch_pods.append(pod)
         self._add(action, about, self._slots[pod], *more)
 
     def _record_step(self, *fields: str) -> None:
-        """Add a record to `steps`."""
-        self.steps.append(("step", str(self._batch), *fields))
+        """Add a record to `step_records`."""
+        self.step_records.append(("step", str(self._batch_number), *fields))
 
     def _steering(self, pod: InvolvedPod) -> str:
         """Return how the script steers a pod's replacement: "hold", "gate" or "none"."""
@@ -169,35 +189,39 @@ class Translation:
         return "gate" if workload_of(pod) in self._gated else "none"
 
     def _prepare(self) -> None:
-        """Wait for terminating pods, and recreate pending pods with a gate."""
-        disposable = [pod for pod in self._execution.pods if can_recreate_with_gate(pod) and self._gated]
-        self._gate(disposable)
-        for pod in disposable:
+        """Add batch 0, which recreates pending pods with a gate and waits for terminating pods."""
+        # With gates, the workload of such a pod is always gated: an answer that binds a pending pod has no
+        # unsteered workloads (`free_moves.unsteered_workloads`).
+        to_recreate = [
+            pod
+            for pod in self._execution.pods
+            if can_recreate_with_gate(pod) and self._steering(pod) == "gate"
+        ]
+        self._gate(to_recreate)
+        for pod in to_recreate:
             self._in_transit.add(pod)
             about = f"evict pending pod {pod.pod}, so that it is recreated gated"
-            self._add_for_pod("evict", about, pod, "", "gate", "0")  # no node, steered by a gate, not delayed
+            self._add_to_batch("evict", about, pod, "", "gate", "0")  # no node, not delayed
         for pod in self._execution.pods:
             if pod.node and not pod.replacement:
                 self._record_step("leave", self._slots[pod])
-                self._add_for_pod("await_gone", f"wait until {pod.pod} is gone", pod, pod.uid)
+                self._add_to_batch("await_gone", f"wait until {pod.pod} is gone", pod, pod.uid)
         self._settle()
 
     def _gate(self, pods: Iterable[InvolvedPod]) -> None:
         """Add the operation that gives the new pods of these pods' workloads a scheduling gate."""
         if workloads := self._gated.intersection(map(workload_of, pods)):
-            # A StatefulSet may not have created the replacement of an earlier batch yet.
+            # This operation replaces the previous `gate`. A StatefulSet that creates its pods in order (they
+            # have an `ordinal`) may not have replaced a pod of an earlier batch yet, so it must stay gated.
             workloads |= {workload_of(pod) for pod in self._in_transit if pod.ordinal is not None}
             self._add_for_names("gate", "gate the new pods of {}", workloads & self._gated)
 
     def _settle(self) -> None:
         """End the current batch, unless it is empty."""
-        if self._namespaces:
-            self._add(
-                "settle",
-                "wait until these pods are gone and the placed ones are ready",
-                *sorted(self._namespaces),
-            )
-            self._namespaces.clear()
+        if self._batch_pods:
+            namespaces = sorted({pod.pod.partition("/")[0] for pod in self._batch_pods})
+            self._add("settle", "wait until these pods are gone and the placed ones are ready", *namespaces)
+            self._batch_pods.clear()
 
     def _translate_run(self, vacating: Sequence[MoveStep], bindings: Sequence[MoveStep]) -> None:
         """Translate a run of steps without bindings, and the bindings that follow."""
@@ -208,8 +232,8 @@ class Translation:
             elif step.cordon and step.cordon not in self._draining:
                 self._draining.add(step.cordon)
                 self._add_for_names("cordon", "cordon {}", [step.cordon])
-            elif step.uncordon or step.deallocate:
-                self._add_batch(evicted, [])
+            elif step.uncordon or step.deallocate:  # both need the evicted pods to be gone
+                self._translate_batch(evicted, [])
                 evicted = []
                 if step.uncordon:
                     self._maintain(step.uncordon)
@@ -219,7 +243,7 @@ class Translation:
                         f"deallocate ResourceClaim {step.deallocate}",
                         *step.deallocate.split("/"),
                     )
-        self._add_batch(evicted, bindings)
+        self._translate_batch(evicted, bindings)
 
     def _stop_pods_on(self, nodes: Collection[str]) -> None:
         """Evict the pods that serve only one of these nodes, and so get no replacement."""
@@ -241,11 +265,11 @@ class Translation:
             self._held.remove(node)
             self._add_for_names("unhold", "reopen {}", [node])
 
-    def _add_batch(self, evicted: Sequence[InvolvedPod], bindings: Sequence[MoveStep]) -> None:
+    def _translate_batch(self, evicted: Sequence[InvolvedPod], bindings: Sequence[MoveStep]) -> None:
         """Add the operations of one batch: check, hold nodes, gate workloads, evict, place and settle."""
         if not evicted and not bindings:
             return
-        self._batch += 1
+        self._batch_number += 1
         targets = {self._by_name[step.bind]: step.node for step in bindings if step.bind and step.node}
         leaving = set(evicted)
         blockers = {
@@ -256,11 +280,11 @@ class Translation:
                 "check_nodes",
                 "check {} again, and that the remaining steps fit",
                 targets.values(),
-                str(self._batch),
+                leading=[str(self._batch_number)],
             )
         if self._holds_all:
             self._add("hold", "close every node to kube-scheduler")
-        elif self._execution.contested:
+        elif self._execution.contested:  # pending pods without a gate would take the freed capacity
             sources = {self._location[pod] for pod in evicted} - self._draining - self._held
             self._held |= sources
             self._add_for_names("hold", "close {} to keep pending pods away", sources)
@@ -268,7 +292,7 @@ class Translation:
         self._add_evictions(self._in_binding_order(evicted, targets), self._delayable_pods(blockers))
         self._add_placements(targets, blockers)
         self._in_transit -= targets.keys()
-        self._held.difference_update(targets.values())
+        self._held.difference_update(targets.values())  # `place` and `admit` reopen their node
         self._location.update(targets)
         self._settle()
 
@@ -278,7 +302,7 @@ class Translation:
             source = self._location[pod]
             self._in_transit.add(pod)
             self._record_step("leave", self._slots[pod])
-            self._add_for_pod(
+            self._add_to_batch(
                 "evict",
                 f"evict {pod.pod} from {source}",
                 pod,
@@ -305,11 +329,11 @@ class Translation:
             is_held = self._holds_all or node in self._held
             blocker_slots = sorted((self._slots[other] for other in blockers[pod]), key=int)
             action = "place" if pod in self._in_transit else "admit"
-            self._add_for_pod(action, about, pod, node, _shell_flag(is_held), *blocker_slots)
+            self._add_to_batch(action, about, pod, node, _shell_flag(is_held), *blocker_slots)
 
     def _blockers_of(self, binding: MoveStep, evicted: set[InvolvedPod]) -> set[InvolvedPod]:
         """Return the evicted pods that must be gone before a binding; all, if the answer does not say."""
-        if self._execution.blocked is None:
+        if self._execution.blocked is None:  # an answer of an earlier release
             return evicted
         keys = self._blockers[binding.bind or "", binding.node or ""]
         return {self._by_name[key] for key in keys if key in self._by_name} & evicted

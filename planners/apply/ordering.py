@@ -2,6 +2,8 @@
 
 A StatefulSet recreates its pods in the order of their ordinals. If cordons instead of scheduling gates direct
 the recreated pods to their nodes, only one pod can move at a time.
+
+In a step, `mark` starts a pod's eviction, `leave` waits until it is gone, and `bind` places its replacement.
 """
 
 from __future__ import annotations
@@ -57,22 +59,25 @@ def one_at_a_time(steps: Sequence[MoveStep], pods: Iterable[InvolvedPod]) -> Ite
     may be invalid, so the caller must replay it.
     """
     by_name = pods_by_step_name(pods)
-    location = {pod: pod.node for pod in by_name.values()}
-    delayed: dict[InvolvedPod, str] = {}
+    node_of = {pod: pod.node for pod in by_name.values()}
+    delayed: dict[InvolvedPod, str] = {}  # pods whose eviction is held back, with their names in the steps
+
+    def eviction_of(pod: InvolvedPod) -> tuple[MoveStep, MoveStep]:
+        name = delayed.pop(pod)
+        return MoveStep(mark=name), MoveStep(leave=name)
+
     for step in steps:
         if step.mark:
             delayed[by_name[step.mark]] = step.mark
-        elif not (step.leave and by_name[step.leave] in delayed):
-            bound = by_name.get(step.bind or "")
-            if bound and bound in delayed:
-                due = [bound]
-            elif step.uncordon:
-                due = [pod for pod in delayed if location[pod] == step.uncordon]
-            else:
-                due = []
-            for pod in due:
-                key = delayed.pop(pod)
-                yield from (MoveStep(mark=key), MoveStep(leave=key))
-            if bound and step.node:
-                location[bound] = step.node
-            yield step
+            continue
+        if step.leave and by_name[step.leave] in delayed:
+            continue  # `eviction_of` yields it later, together with its mark
+        if step.bind and step.node:
+            pod = by_name[step.bind]
+            if pod in delayed:
+                yield from eviction_of(pod)
+            node_of[pod] = step.node  # a rolling drain may evict it again from there
+        elif step.uncordon:
+            for pod in [pod for pod in delayed if node_of[pod] == step.uncordon]:
+                yield from eviction_of(pod)
+        yield step

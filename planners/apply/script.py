@@ -4,6 +4,8 @@ The script is POSIX sh. Every string of the plan is quoted with `shlex`, so no n
 
 Each request becomes one line, which calls a function of `requests.sh`. If the plan has preconditions on its
 nodes, the script is *guarded*: it first checks that the nodes are still as planned (`guard.sh`).
+
+Requests that belong to no step of the plan are *preliminary checks*, which run before anything is changed.
 """
 
 from __future__ import annotations
@@ -24,7 +26,8 @@ _PATCH_TYPES: Final = {
     "application/json-patch+json": "json",
 }
 
-# For each kind of wait: the JSONPath to poll, and whether its value is or is not the text to compare with.
+# For each kind of wait: the JSONPath to poll, and whether its value must become equal to a text ("is") or
+# differ from it ("not"). `_arguments` supplies the text.
 _WAIT_CONDITIONS: Final[dict[Until, tuple[str, str]]] = {
     "gone": ("{.metadata.uid}", "not"),
     "deallocated": ("{.status.allocation}", "is"),
@@ -41,16 +44,26 @@ def script_of(name: str, requests: Sequence[Request]) -> str:
         The name of the plan's instance.
     requests : sequence of Request
     """
-    if any(request.precondition for request in requests):
-        return "\n".join(_guarded_script(name, requests)) + "\n"
-    nothing_to_clean = '[ "${CLEANUP:-0}" != 1 ] || exit 0'
-    lines = [header(name, _summary(requests)), library("common", "requests"), nothing_to_clean]
-    lines.append(f"printf '%s\\n' {quote(f'plan of {name}')}")
-    lines += (_line(request) for request in requests if request.step is None)
-    lines.append("connected=1")
-    lines += _step_lines(requests)
-    lines.append(_epilogue(requests))
+    is_guarded = any(request.precondition for request in requests)
+    lines = _guarded_script(name, requests) if is_guarded else _plain_script(name, requests)
     return "\n".join(lines) + "\n"
+
+
+def _is_preliminary_check(request: Request) -> bool:
+    return request.step is None
+
+
+def _plain_script(name: str, requests: Sequence[Request]) -> Iterator[str]:
+    """Yield the lines of a script that only makes the requests."""
+    yield header(name, _summary(requests))
+    yield library("common", "requests")
+    # CLEANUP=1 asks to remove what a killed run left behind. This script leaves nothing, so it just exits.
+    yield '[ "${CLEANUP:-0}" != 1 ] || exit 0'
+    yield f"printf '%s\\n' {quote(f'plan of {name}')}"
+    yield from map(_line, filter(_is_preliminary_check, requests))
+    yield "connected=1"  # from here on, requests are retried while the API server is unavailable
+    yield from _step_lines(requests)
+    yield _epilogue(requests)
 
 
 def _guarded_script(name: str, requests: Sequence[Request]) -> Iterator[str]:
@@ -61,9 +74,10 @@ def _guarded_script(name: str, requests: Sequence[Request]) -> Iterator[str]:
     yield guarded_library("requests")
     yield assignment("EXPECTED", *map("|".join, (*node_facts(nodes.values()), *steps)))
     yield assignment("SLOTS", *slots)
-    yield "USES_GATES=0"
+    yield "USES_GATES=0"  # so the cleanup needs no permission to delete the policy that adds scheduling gates
     yield "check_pods() {"
-    yield from (f"  {_line(item)}" for item in requests if item.step is None and not item.precondition)
+    # Checks with a precondition concern nodes, and `check_cluster` makes those.
+    yield from (f"  {_line(r)}" for r in requests if _is_preliminary_check(r) and not r.precondition)
     yield "}"
     yield join(["begin", f"plan of {name}"])
     yield "check_pods"
@@ -79,7 +93,7 @@ def _step_lines(requests: Sequence[Request]) -> Iterator[str]:
         if result := _success_condition(request):
             place = request.place
             yield f"{join(['unless_done', place.namespace, place.argument, *result])} {_line(request)}"
-        elif request.step is not None:
+        elif not _is_preliminary_check(request):
             yield _line(request)
 
 

@@ -41,6 +41,13 @@ def deviation(
 ) -> str:
     """Describe the first difference from the plan if the pods are only evicted; empty if there is none.
 
+    The evictions follow the plan, and kube-scheduler tries a pending pod at these moments:
+
+    - A replacement as soon as it is created, which is while the evicted pod still terminates.
+    - All pending pods after a run of evictions, which is where the plan has its next run of bindings.
+    - A pod that is still pending once more at its planned binding, since a pod that was bound after its last
+      attempt may satisfy its affinity or spread.
+
     Parameters
     ----------
     cordoned : collection of str
@@ -64,8 +71,8 @@ def deviation(
                 state.place(pod, cycle.node, cycle.allocations)
                 del queue[pod]
 
-    for binding, run in groupby(changes, key=lambda change: isinstance(change, Bind)):
-        if binding:
+    for is_binding, run in groupby(changes, key=lambda change: isinstance(change, Bind)):
+        if is_binding:
             schedule(queue)
         for change in run:
             match change:
@@ -73,15 +80,19 @@ def deviation(
                     schedulable[node] = isinstance(change, Uncordon)
                 case Mark(pod):
                     state.mark_terminating(pod)
-                    new, owner = moving.replacement_of(pod), cluster.pods[pod].pod.metadata.controller
-                    queue[new] = None
-                    # Only a StatefulSet waits for the old pod to terminate.
-                    if new != pod and owner and owner.kind != "StatefulSet":
-                        schedule([new])
+                    replacement = moving.replacement_of(pod)
+                    queue[replacement] = None
+                    # A replacement that moves again is replaced under its own index, so it must leave first.
+                    reuses_index = replacement == pod
+                    # A StatefulSet creates the replacement only once the old pod is gone.
+                    owner = cluster.pods[pod].pod.metadata.controller
+                    if not reuses_index and owner and owner.kind != "StatefulSet":
+                        schedule([replacement])
                 case Leave(pod):
                     state.remove(pod)
                 case Bind(pod, node):
-                    schedule(queue.keys() & {pod})
+                    if pod in queue:
+                        schedule([pod])
                     key = cluster.pods[moving.original_by_replacement.get(pod, pod)].key
                     actual_node = int(state.node_of[pod])
                     if actual_node < 0:
@@ -102,6 +113,7 @@ def cascade_notes(solved: SolvedRound) -> tuple[str, ...]:
     lowest = min((before.pods[i].priority for i in np.flatnonzero(solved.end.node_of >= 0)), default=0)
     victims = (before.pods[before.pod_index[eviction.pod]] for eviction in plan.evictions)
     owners = Owners(before.snapshot)
+    # The fate "again" means that the pod's controller recreates it.
     keys = [info.key for info in victims if info.priority > lowest and fate_of(info.pod, owners) == "again"]
     if not keys:
         return ()
@@ -110,8 +122,8 @@ def cascade_notes(solved: SolvedRound) -> tuple[str, ...]:
     cluster = build_cluster(recreated.snapshot, like=before)
     state, pdb_tracker = State.initial(cluster), PdbTracker(cluster)
     apply_moves(cluster, state, moves_of(cluster, plan), chosen_devices(cluster, plan))
-    queue = {cluster.pod_index[new]: old for old, new in recreated.replacement.items()}
-    for pod in sorted(queue, key=lambda i: -cluster.pods[i].priority):
+    victim_of = {cluster.pod_index[new]: old for old, new in recreated.replacement.items()}
+    for pod in sorted(victim_of, key=lambda i: -cluster.pods[i].priority):
         if cluster.pods[pod].scheduler not in cluster.profiles:
             continue
         cycle = schedule_one(framework_for(cluster, pod), state, pod, pdb_tracker)
@@ -119,7 +131,7 @@ def cascade_notes(solved: SolvedRound) -> tuple[str, ...]:
             others = listed(sorted(cluster.pods[i].key for i in cycle.victims))
             budget = ", violating a PodDisruptionBudget" if cycle.violations else ""
             return (
-                f"once recreated, victim {queue[pod]} would preempt {others} in turn{budget}; "
+                f"once recreated, victim {victim_of[pod]} would preempt {others} in turn{budget}; "
                 "the plan does not count such evictions",
             )
         apply(state, cycle, pdb_tracker)
