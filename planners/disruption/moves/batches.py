@@ -64,17 +64,15 @@ class Batches:
             allowed = self._allowances.evictable_together(self.state, waiting)
             moved = self._move_batch(allowed)
             if stop_if_stuck and len(moved) < len(allowed):
-                # Try again, now that the others have moved.
-                first_moved = frozenset(moved)
-                moved = [*moved, *self._move_batch([pod for pod in allowed if pod not in first_moved])]
+                # The pods that found no node get a second chance, now that the others have moved.
+                moved = [*moved, *self._move_batch(_without(allowed, moved))]
                 if len(moved) < len(allowed):
-                    moved_set = frozenset(moved)
-                    return [pod for pod in waiting if pod not in moved_set]
-            moved = moved or self._move_first_possible(waiting)
+                    return _without(waiting, moved)
+            if not moved:
+                moved = self._move_first_possible(waiting)
             if not moved:
                 break
-            moved_set = frozenset(moved)
-            waiting = [pod for pod in waiting if pod not in moved_set]
+            waiting = _without(waiting, moved)
         return waiting
 
     def run_without_retries(self, pods: Iterable[int]) -> bool:
@@ -84,8 +82,7 @@ class Batches:
             batch = self._allowances.evictable_together(self.state, waiting)
             if not batch or len(self._try_batch(batch)) < len(batch):
                 return False
-            moved_set = frozenset(batch)
-            waiting = [pod for pod in waiting if pod not in moved_set]
+            waiting = _without(waiting, batch)
         return True
 
     def undo(self) -> State:
@@ -107,13 +104,14 @@ class Batches:
             bound = self._try_batch(batch)
             if len(bound) == len(batch):
                 break
-            batch = [
-                pod for pod in batch if bound.keys() >= {*self._allowances.evicted_with(self.state, pod)}
-            ]
+            # Keep a pod only if it found a node, and so did all pods that its eviction restarts. That drops
+            # at least one pod, so the loop ends.
+            evicted_with = self._allowances.evicted_with
+            batch = [pod for pod in batch if all(i in bound for i in evicted_with(self.state, pod))]
         return batch
 
     def _move_first_possible(self, waiting: Sequence[int]) -> Sequence[int]:
-        """Move the first pod that can move alone, or with the pods that it takes along; return them."""
+        """Move the first pod that can move, with any pods that its eviction restarts; return them."""
         batches = (self._allowances.evictable_together(self.state, [pod]) for pod in waiting)
         return next((batch for batch in batches if batch and len(self._try_batch(batch)) == len(batch)), [])
 
@@ -149,6 +147,11 @@ class Batches:
             for pod, source in sources.items():
                 state.place(pod, source)
         return bound
+
+
+def _without(pods: Iterable[int], excluded: Iterable[int]) -> list[int]:
+    excluded_set = frozenset(excluded)
+    return [pod for pod in pods if pod not in excluded_set]
 
 
 def remove_pod(state: State, pod: int) -> list[Change]:

@@ -6,9 +6,10 @@
 4. If a workload with several replicas has none ready at some step, look for an order that avoids this.
 
 The *baseline* drains the nodes in name order, as `kubectl drain` would. A *rolling* drain empties a few nodes
-at a time and uncordons them again. A `Change` is one step, such as a cordon, an eviction or a binding.
+at a time and uncordons them again. The `closed` nodes are those that take no replacements.
+A `Change` is one step, such as a cordon, an eviction or a binding.
 
-Every reported order has been replayed. See docs/model.md, "Moves", and docs/drain.md.
+`check_drained` replays every order before it is reported. See docs/model.md, "Moves", and docs/drain.md.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ from ....solver.options import SolveOptions
 from . import in_name_order
 from .assumptions import of_drain
 from .drain_steps import check_drained, drain_errors, stages_of
-from .emptying import NodeEmptier
+from .emptying import EmptyingResult, NodeEmptier
 from .proofs import certain_obstacles, search_all_orders, searched_obstacles
 from .replay import replay_changes
 from .steps import steps_of
@@ -58,6 +59,9 @@ _MIN_SECONDS: Final = 1e-6
 
 # The maximum number of movable pods for an exhaustive search over orders.
 _MAX_EXHAUSTIVE_PODS: Final = 12
+
+# How many gangs are tried one at a time, with their members on other nodes moving too.
+_MAX_SINGLE_GANGS: Final = 12
 
 
 def drain(
@@ -136,7 +140,9 @@ def drain(
         staying=staying,
         obstacles=drain_search.obstacles,
         once_open=once_open,
-        uncordoned=tuple(map(task.name, sorted(task.cordoned))) if drain_search.changes is not None else (),
+        uncordoned=tuple(map(task.name, sorted(task.initially_cordoned)))
+        if drain_search.changes is not None
+        else (),
         in_name_order=_baseline_document(
             baseline_task, baseline, baseline_run, [each for each in _staying(baseline_task) if each.blocks]
         ),
@@ -220,13 +226,13 @@ class _DrainSearch:
         """The final verdict."""
         if self.changes is not None:
             return "possible"
-        # An operator may open its PDB by itself, so such an obstacle proves nothing.
+        # A PDB that an operator manages (`each.operator`) may open by itself, so it proves nothing.
         return "impossible" if any(not each.operator for each in self.obstacles) else "undecided"
 
     def decide(self, baseline_run: in_name_order.NameOrderResult) -> None:
         """Find an order or a proof."""
         self._find_order_or_proof(baseline_run)
-        if self.changes is None and not self.task.nodes_at_a_time:
+        if self.changes is None and not self.task.is_rolling:
             self._move_whole_gangs()
         if self.changes is not None:
             # A workload has an outage while none of its replicas is ready.
@@ -239,12 +245,11 @@ class _DrainSearch:
         if self._has_reordered and self._deadline.expired:
             return None
         self._has_reordered = True
-        emptied = NodeEmptier(task, partial(self._solve_for_targets, task), self._deadline, self._watch).run()
+        emptied = self._empty_nodes(task)
         changes = None if emptied.remaining else emptied.changes
         if changes is None and len(task.pods) <= _MAX_EXHAUSTIVE_PODS:
             changes, _ = search_all_orders(task)
-        needs_replay = task.nodes_at_a_time and task.moving.rules.allowances.jobs
-        if changes is None or (needs_replay and not self._is_valid(changes)):
+        if changes is None or not self._respects_job_retries(changes):
             return None
         return (*task.terminating_pod_steps, *changes)
 
@@ -252,39 +257,38 @@ class _DrainSearch:
         """Retry with the gang members on other nodes moving too: first one gang at a time, then all."""
         task = self.task
         gangs = [frozenset(task.moving.cluster.pods[i].key for i in pods) for pods in task.gangs_elsewhere()]
+        # Moving more pods cannot cure a `shortage` of total capacity, nor an exhausted PDB.
         if not gangs or any(each.shortage or each.kind == "budget" for each in self.obstacles):
             return
-        for companions in dict.fromkeys((*gangs[:_MAX_EXHAUSTIVE_PODS], frozenset[str]().union(*gangs))):
+        all_gangs = frozenset[str]().union(*gangs)
+        attempts = dict.fromkeys((*gangs[:_MAX_SINGLE_GANGS], all_gangs))  # without duplicates
+        for companions in attempts:
             if self._deadline.expired:
                 return
             wider = task_of(
                 self._snapshot, list(map(task.name, task.nodes)), task.options, self._watch, companions
             )
             if not certain_obstacles(wider):
-                emptied = NodeEmptier(
-                    wider, partial(self._solve_for_targets, wider), self._deadline, self._watch
-                ).run()
+                emptied = self._empty_nodes(wider)
                 if not emptied.remaining:
                     self.task, self.obstacles = wider, ()
                     self.changes = (*wider.terminating_pod_steps, *emptied.changes)
                     return
 
     def _find_order_or_proof(self, baseline_run: in_name_order.NameOrderResult) -> None:
-        """Run stages 1 to 3 of the module docstring, and set `changes` or `obstacles` if they succeed."""
+        """Run phases 1 to 3 of the module docstring, and set `changes` or `obstacles` if they succeed."""
         task = self.task
         self.obstacles = certain_obstacles(task)
         if self.obstacles:
             return
-        emptied = NodeEmptier(task, partial(self._solve_for_targets, task), self._deadline, self._watch).run()
-        # A rolling drain can evict a Job's pod twice, which only the replay counts.
-        needs_replay = task.nodes_at_a_time and task.moving.rules.allowances.jobs
-        if not emptied.remaining and (not needs_replay or self._is_valid(emptied.changes)):
+        emptied = self._empty_nodes(task)
+        if not emptied.remaining and self._respects_job_retries(emptied.changes):
             self.changes = (*task.terminating_pod_steps, *emptied.changes)
         elif not self.accept_baseline(baseline_run):
             self.obstacles = searched_obstacles(task, self._max_placeable)
             if not self.obstacles and len(task.pods) <= _MAX_EXHAUSTIVE_PODS:
                 order, self.obstacles = search_all_orders(task)
-                if order is not None and (not needs_replay or self._is_valid(order)):
+                if order is not None and self._respects_job_retries(order):
                     self.changes = (*task.terminating_pod_steps, *order)
 
     def accept_baseline(self, baseline_run: in_name_order.NameOrderResult) -> bool:
@@ -293,10 +297,24 @@ class _DrainSearch:
             self.changes = (*self.task.terminating_pod_steps, *baseline_run.changes)
         return self.changes is not None
 
+    def _empty_nodes(self, task: DrainTask) -> EmptyingResult:
+        """Look for an order greedily, and with the solver's placement if that fails."""
+        return NodeEmptier(task, partial(self._solve_for_targets, task), self._deadline, self._watch).run()
+
+    def _respects_job_retries(self, changes: Sequence[Change]) -> bool:
+        """Whether an order that a search found keeps every Job within its retry limit.
+
+        A rolling drain can evict a Job's pod twice. The searches do not count that, so it takes a replay.
+        """
+        may_evict_job_twice = self.task.is_rolling and self.task.moving.rules.allowances.jobs
+        return not may_evict_job_twice or self._is_valid(changes)
+
     def _is_valid(self, changes: Sequence[Change]) -> bool:
         """Whether some steps are a drain in the sense of docs/model.md."""
         task = self.task
-        error = replay_changes(task.moving, (*task.terminating_pod_steps, *changes), task.cordoned).fault
+        error = replay_changes(
+            task.moving, (*task.terminating_pod_steps, *changes), task.initially_cordoned
+        ).fault
         return not error and not any(drain_errors(task, changes))
 
     def _remaining_options(self) -> SolveOptions | None:
@@ -322,14 +340,10 @@ class _DrainSearch:
         search = self._remaining_options()
         if search is None:
             return len(pods)
+        # If several nodes roll together, the pods of the other ones may be evicted before these are placed.
+        others_stay = not self.task.is_rolling or self.task.nodes_at_a_time == 1
         return max_placeable(
-            self.task.moving,
-            state,
-            pods,
-            closed,
-            search,
-            self._progress,
-            others_stay=(self.task.nodes_at_a_time or 1) == 1,
+            self.task.moving, state, pods, closed, search, self._progress, others_stay=others_stay
         )
 
 

@@ -31,7 +31,7 @@ def check_drained(task: DrainTask, changes: Sequence[Change], watch: ProgressLis
     ReplayFailure
         Naming the first invalid step or node.
     """
-    run = replay_changes(task.moving, changes, task.cordoned, watch)
+    run = replay_changes(task.moving, changes, task.initially_cordoned, watch)
     error = run.fault or next(drain_errors(task, changes), "")
     if error:
         raise ReplayFailure(f"the drain fails its replay: {error}")
@@ -42,8 +42,11 @@ def drain_errors(task: DrainTask, changes: Sequence[Change]) -> Iterator[str]:
     moving = task.moving
     node_of = {i: moving.cluster.pods[i].initial_node for i in moving.replacement_by_pod}
     pod_counts = Counter(node_of.values())
-    cordoned = set(task.cordoned)
-    gang_members_elsewhere = {i for pods in task.gangs_elsewhere() for i in pods if not task.nodes_at_a_time}
+    cordoned = set(task.initially_cordoned)
+    # Unless the drain is rolling, a gang may move as a whole, even its members on nodes that are not drained.
+    # A rolling drain is never planned that way.
+    gangs_elsewhere = [] if task.is_rolling else task.gangs_elsewhere()
+    gang_members_elsewhere = {i for pods in gangs_elsewhere for i in pods}
     # A node is being drained from its cordon or its first eviction until it is uncordoned.
     started: set[int] = set()
     finished: set[int] = set()
@@ -55,6 +58,8 @@ def drain_errors(task: DrainTask, changes: Sequence[Change]) -> Iterator[str]:
             case Leave(pod) if pod in node_of:
                 source = node_of.pop(pod)
                 pod_counts[source] -= 1
+                # When one member of a restarting group is evicted, its controller deletes the others
+                # wherever they run. So such a departure neither needs a cordon nor starts a node's drain.
                 if pod in moving.rules.allowances.restarts:
                     continue
                 started.add(source)
@@ -74,7 +79,7 @@ def drain_errors(task: DrainTask, changes: Sequence[Change]) -> Iterator[str]:
         if task.nodes_at_a_time and len(started - finished) > task.nodes_at_a_time:
             yield f"step {number} has more than {task.nodes_at_a_time} nodes drained at a time"
     for node in task.nodes:
-        is_emptied = node in finished if task.nodes_at_a_time else not pod_counts[node]
+        is_emptied = node in finished if task.is_rolling else not pod_counts[node]
         if not is_emptied:
             yield f"{task.name(node)} is not emptied"
 
@@ -103,35 +108,36 @@ class _StageBuilder:
         self._in_transit: dict[int, int] = {}  # unbound replacement -> its move
         self._waiting: set[int] = set()  # moves whose replacement waits for a node to be uncordoned
         self._stages: list[tuple[list[int], list[list[int]]]] = []  # the nodes and batches of each
-        # The current stage: its nodes, those still being drained, and its batches of moves.
-        self._nodes: dict[int, None] = {}
-        self._active: set[int] = set()
+        # The current stage: its nodes as an ordered set, those still being drained, and its batches of moves.
+        self._stage_nodes: dict[int, None] = {}
+        self._draining: set[int] = set()
         self._batches: list[list[int]] = []
         self._in_evictions = False
 
     def add(self, change: Change) -> None:
         match change:
             case Cordon(node):
-                self._begin(node)
+                self._start_draining(node)
             case Leave(pod) if pod in self._node_of:
                 restarted = pod in self._task.moving.rules.allowances.restarts
                 if self._node_of[pod] in self._task.nodes and not restarted:
-                    self._begin(self._node_of[pod])
+                    self._start_draining(self._node_of[pod])
                 self._leave(pod)
             case Bind(pod, node):
                 self._in_evictions = False
                 self._node_of[pod] = node
                 self._target[self._in_transit.pop(pod)] = node
             case Uncordon(node):
-                self._begin(node)
-                self._active.discard(node)
+                # A node that was cordoned and empty in the input has no earlier step that lists it.
+                self._stage_nodes[node] = None
+                self._draining.discard(node)
                 self._waiting.update(self._in_transit.values())
-                if not self._active:
-                    self._end()
+                if not self._draining:
+                    self._end_stage()
 
     def stages(self) -> tuple[Stage, ...]:
-        if self._nodes:
-            self._end()
+        if self._stage_nodes:
+            self._end_stage()
         return tuple(
             Stage(
                 nodes=tuple(map(self._task.name, nodes)),
@@ -140,13 +146,13 @@ class _StageBuilder:
             for nodes, batches in self._stages
         )
 
-    def _begin(self, node: int) -> None:
-        self._active.add(node)
-        self._nodes[node] = None
+    def _start_draining(self, node: int) -> None:
+        self._draining.add(node)
+        self._stage_nodes[node] = None
 
-    def _end(self) -> None:
-        self._stages.append(([*self._nodes], self._batches))
-        self._nodes, self._batches, self._in_evictions = {}, [], False
+    def _end_stage(self) -> None:
+        self._stages.append(([*self._stage_nodes], self._batches))
+        self._stage_nodes, self._batches, self._in_evictions = {}, [], False
 
     def _leave(self, pod: int) -> None:
         if not self._in_evictions:

@@ -39,8 +39,8 @@ if TYPE_CHECKING:
     Placing = Callable[[State, Collection[int], Collection[int]], dict[int, int]]
     """The targets of pods in a state, given the cordoned nodes; pods without one are omitted."""
 
-# How many of the least loaded nodes a rolling drain tries before it lets pods wait for their node to return,
-# and how many of these it tries with the solver.
+# A rolling drain tries every method on a few of the least loaded nodes before it tries the others. These are
+# the upper limit on the number of those nodes, and how many of them are tried with the solver.
 _MAX_CANDIDATES: Final = 16
 _MAX_SOLVER_ATTEMPTS: Final = 4
 
@@ -82,8 +82,7 @@ class NodeEmptier:
         self._moving = moving
         self._state = task.start()
         self._nodes = task.nodes
-        self._cordoned = task.cordoned
-        self._rolling = task.nodes_at_a_time
+        self._initially_cordoned = task.initially_cordoned
         self._solve_for_targets = placing
         self._deadline = deadline
         self._watch = watch
@@ -94,7 +93,7 @@ class NodeEmptier:
         self._failures: Counter[int] = Counter()
         n = moving.cluster.n_nodes
         self._uncordoned = np.ones(n, dtype=np.bool_)
-        self._uncordoned[list(task.cordoned)] = False
+        self._uncordoned[list(task.initially_cordoned)] = False
         self._needs_no_drain = np.ones(n, dtype=np.bool_)
         self._needs_no_drain[list(task.nodes)] = False
         self._node_choosers = [
@@ -103,10 +102,12 @@ class NodeEmptier:
 
     def run(self) -> EmptyingResult:
         """Empty the nodes."""
-        if not self._rolling:
+        if not self._task.is_rolling:
             steps = self._empty_greedily(self._nodes)
             steps = self._empty_with_solver(self._nodes) if steps is None else steps
-            return EmptyingResult(steps or (), () if steps is not None else self._nodes)
+            if steps is None:
+                return EmptyingResult(changes=(), remaining=self._nodes)
+            return EmptyingResult(changes=steps, remaining=())
         changes: list[Change] = []
         names = self._moving.cluster.node_names
         todo = sorted(self._nodes, key=lambda n: (len(self._pods_on(n)), names[n]))
@@ -124,13 +125,13 @@ class NodeEmptier:
         return EmptyingResult(tuple(changes), tuple(todo))
 
     def _cordons(self, nodes: Sequence[int]) -> Iterator[Change]:
-        return (Cordon(n) for n in nodes if n not in self._cordoned)
+        return (Cordon(n) for n in nodes if n not in self._initially_cordoned)
 
     def _pods_on(self, node: int) -> list[int]:
         return self._task.movable_on(self._state, node)
 
     def _pods_to_move(self, nodes: Sequence[int]) -> list[int]:
-        if not self._rolling:
+        if not self._task.is_rolling:
             return list(self._task.pods)
         evicted_with = partial(self._moving.rules.allowances.evicted_with, self._state)
         return list(dict.fromkeys(i for n in nodes for pod in self._pods_on(n) for i in evicted_with(pod)))
@@ -149,11 +150,10 @@ class NodeEmptier:
                 ((node,) for node in candidates), thoroughly=True
             )
             if stage is not None:
-                self._n_candidates = min(2 * self._n_candidates, _MAX_CANDIDATES)
-                self._group_size = min(2 * len(stage[0]), self._rolling or 1)
+                emptied, _ = stage
+                self._adapt_to_success(len(emptied))
                 return stage
-            self._n_candidates = max(self._n_candidates // 2, 1)
-            self._group_size = 1
+            self._adapt_to_failure()
             for node in candidates[:_MAX_SOLVER_ATTEMPTS]:
                 steps = self._empty_with_solver((node,))
                 if steps is not None:
@@ -163,6 +163,16 @@ class NodeEmptier:
                 if steps is not None:
                     return (node,), steps
         return None
+
+    def _adapt_to_success(self, n_emptied: int) -> None:
+        """Try twice as many nodes in the next stage, since greedy placement works."""
+        self._n_candidates = min(2 * self._n_candidates, _MAX_CANDIDATES)
+        self._group_size = min(2 * n_emptied, self._task.nodes_at_a_time or 1)
+
+    def _adapt_to_failure(self) -> None:
+        """Spend less on greedy placement in the next stage: half as many nodes, and one at a time."""
+        self._n_candidates = max(self._n_candidates // 2, 1)
+        self._group_size = 1
 
     def _empty_first_group(
         self, groups: Iterable[tuple[int, ...]], *, thoroughly: bool = False
@@ -205,7 +215,7 @@ class NodeEmptier:
             Whether to try best fit after kube-scheduler's scores, and to retry pods that found no node.
         """
         pods = self._pods_to_move(nodes)
-        was_open = self._uncordoned[list(nodes)].copy()
+        was_uncordoned = self._uncordoned[list(nodes)].copy()
         self._uncordoned[list(nodes)] = False
         for choose in self._node_choosers if thoroughly else self._node_choosers[:1]:
             batches = Batches(self._moving, self._state, choose, self._uncordoned)
@@ -219,7 +229,7 @@ class NodeEmptier:
                 self._state = batches.state
                 return (*self._cordons(nodes), *batches.changes)
             self._state = batches.undo()
-        self._uncordoned[list(nodes)] = was_open
+        self._uncordoned[list(nodes)] = was_uncordoned
         return None
 
     def _empty_with_solver(self, nodes: tuple[int, ...]) -> tuple[Change, ...] | None:
@@ -246,7 +256,7 @@ class NodeEmptier:
         """
         pods = self._pods_to_move((node,))
         before = self._state.copy()
-        was_open = bool(self._uncordoned[node])
+        was_uncordoned = bool(self._uncordoned[node])
         self._uncordoned[node] = False
         highest_score, best_fit = self._node_choosers
         batches = Batches(self._moving, self._state, best_fit, self._uncordoned)
@@ -256,10 +266,9 @@ class NodeEmptier:
         unplaced = batches.run(sorted(order, key=lambda i: i not in rules.migrating))
         state = batches.state
         steps = [*self._cordons((node,)), *batches.changes]
-        if (
-            rules.migrating.isdisjoint(unplaced)
-            and rules.allowances.evictable_together(state, unplaced) == unplaced
-        ):
+        can_stay_pending = rules.migrating.isdisjoint(unplaced)
+        budgets_allow_all = rules.allowances.evictable_together(state, unplaced) == unplaced
+        if can_stay_pending and budgets_allow_all:
             for pod in unplaced:
                 steps += remove_pod(state, pod)
             self._uncordoned[node] = True
@@ -270,5 +279,5 @@ class NodeEmptier:
                 self._state = state
                 return (*steps, *binds)
         self._state = before
-        self._uncordoned[node] = was_open
+        self._uncordoned[node] = was_uncordoned
         return None

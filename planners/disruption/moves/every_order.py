@@ -29,8 +29,8 @@ class _Position(NamedTuple):
 
     Attributes
     ----------
-    todo, cordoned : frozenset of int
-        Nodes still to drain, and nodes being drained.
+    todo, draining : frozenset of int
+        Nodes still to drain, and nodes being drained. The latter are cordoned.
     pending : dict
         Maps each replacement that is not yet bound to the evicted pod and its former node.
     below_quorum : frozenset of int
@@ -39,7 +39,7 @@ class _Position(NamedTuple):
 
     state: State
     todo: frozenset[int]
-    cordoned: frozenset[int]
+    draining: frozenset[int]
     pending: dict[int, tuple[int, int]]
     below_quorum: frozenset[int] = frozenset()
 
@@ -48,18 +48,20 @@ class EveryOrder:
     """The search space of a drain, in the form that `depth_first` expects."""
 
     def __init__(self, task: DrainTask, effort: int = EFFORT) -> None:
-        self._task, self._effort, self._cordoned = task, effort, task.cordoned
+        self._task = task
+        self._effort = effort
 
     def run(self) -> DfsResult[Change]:
         """Search from the input state."""
         nodes = frozenset(self._task.nodes)
-        cordoned = frozenset[int]() if self._task.nodes_at_a_time else nodes
-        result = depth_first(
-            self, _Position(self._task.start(), nodes - cordoned, cordoned, {}), self._effort
-        )
+        # A drain that is not rolling cordons all its nodes before the search begins.
+        draining = frozenset[int]() if self._task.is_rolling else nodes
+        start = _Position(self._task.start(), todo=nodes - draining, draining=draining, pending={})
+        result = depth_first(self, start, self._effort)
         if result.verdict is not Verdict.FOUND:
             return result
-        return DfsResult(result.verdict, (*map(Cordon, sorted(cordoned - self._cordoned)), *result.moves))
+        cordons = map(Cordon, sorted(draining - self._task.initially_cordoned))
+        return DfsResult(result.verdict, (*cordons, *result.moves))
 
     def is_goal(self, position: _Position) -> bool:
         """Whether every node is drained, and in a rolling drain uncordoned again."""
@@ -67,10 +69,10 @@ class EveryOrder:
             position.pending
             or position.below_quorum
             or position.todo
-            or (self._task.nodes_at_a_time and position.cordoned)
+            or (self._task.is_rolling and position.draining)
         ):
             return False
-        return not any(self._task.movable_on(position.state, n) for n in position.cordoned)
+        return not any(self._task.movable_on(position.state, n) for n in position.draining)
 
     def key(self, position: _Position) -> Hashable:
         """Identify a position."""
@@ -79,7 +81,7 @@ class EveryOrder:
             placement,
             position.below_quorum,
             position.todo,
-            position.cordoned,
+            position.draining,
             frozenset(position.pending.items()),
             position.state.bindings(),
         )
@@ -87,7 +89,7 @@ class EveryOrder:
     def successors(self, position: _Position) -> Iterator[tuple[Sequence[Change], _Position]]:
         """Try to bind, uncordon, evict and cordon, in that order."""
         task, moving = self._task, self._task.moving
-        unschedulable = position.cordoned | (position.todo & self._cordoned)
+        unschedulable = position.draining | (position.todo & task.initially_cordoned)
         uncordoned = moving.nodes_except(unschedulable)
         for new, node in product(sorted(position.pending), range(moving.cluster.n_nodes)):
             if node not in unschedulable and fits(moving, position.state, new, node, uncordoned):
@@ -101,17 +103,20 @@ class EveryOrder:
         # While a gang is only partly bound, bindings are the only valid steps.
         if position.below_quorum:
             return
-        node_of = {pod: n for n in sorted(position.cordoned) for pod in task.movable_on(position.state, n)}
-        if task.nodes_at_a_time and moving.rules.migrating.isdisjoint(position.pending):
-            for node in sorted(position.cordoned.difference(node_of.values())):
-                yield [Uncordon(node)], position._replace(cordoned=position.cordoned - {node})
+        node_of = {pod: n for n in sorted(position.draining) for pod in task.movable_on(position.state, n)}
+        # A virtual machine that migrates live cannot wait for a node, so none is uncordoned meanwhile.
+        is_migrating = not moving.rules.migrating.isdisjoint(position.pending)
+        if task.is_rolling and not is_migrating:
+            for node in sorted(position.draining.difference(node_of.values())):
+                yield [Uncordon(node)], position._replace(draining=position.draining - {node})
         for pod, steps, after in evictions(moving, position.state, node_of):
             pending = {**position.pending, moving.replacement_of(pod): (pod, node_of[pod])}
             yield steps, position._replace(state=after, pending=pending)
-        if task.nodes_at_a_time and len(position.cordoned) < task.nodes_at_a_time:
+        max_draining = task.nodes_at_a_time or 0  # only a rolling drain has nodes left to start
+        if len(position.draining) < max_draining:
             for node in sorted(position.todo):
-                cordon = [] if node in self._cordoned else [Cordon(node)]
+                cordon = [] if node in task.initially_cordoned else [Cordon(node)]
                 yield (
                     cordon,
-                    position._replace(todo=position.todo - {node}, cordoned=position.cordoned | {node}),
+                    position._replace(todo=position.todo - {node}, draining=position.draining | {node}),
                 )

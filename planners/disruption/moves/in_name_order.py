@@ -63,7 +63,7 @@ class InNameOrder:
         self._task = task
         self._state = task.start()
         self._uncordoned = np.ones(task.moving.cluster.n_nodes, dtype=np.bool_)
-        self._uncordoned[list(task.cordoned)] = False
+        self._uncordoned[list(task.initially_cordoned)] = False
         # The baseline has no preferred nodes.
         self._choose = preferring_nodes(by_scores, self._uncordoned)
         # For each replacement that is not bound yet: the evicted pod, and the node that it left.

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
     from ....framework.definitions.arrays import Bools
     from ....framework.index.cluster import Cluster
+    from ....models.kubernetes.pod import Pod
     from ....models.moves import MoveOptions
     from ....models.snapshot import Snapshot
 
@@ -40,7 +41,7 @@ class MoveCluster:
         The index, in which the replacements are pending pods, numbered after all pods of the input.
     movable : Movable
         The running pods that may move, by their index in `cluster`.
-    replacement, original : mapping
+    replacement_by_pod, original_by_replacement : mapping
         Map each running pod to its replacement, and each replacement to its running pod.
     """
 
@@ -99,7 +100,16 @@ def move_cluster_from(
     drain: bool = False,
     rolling: bool = False,
 ) -> MoveCluster:
-    """Like `build_move_cluster`, for an indexed cluster. In a `drain`, every selected pod has to move."""
+    """Like `build_move_cluster`, for an indexed cluster.
+
+    Parameters
+    ----------
+    drain : bool
+        Whether every pod that `among` selects has to move, because its node is drained.
+    rolling : bool
+        Whether that drain takes a few nodes at a time and uncordons them again. A group that can only be
+        evicted as a whole then cannot move, and the cordons that spread constraints see change over time.
+    """
     pods, names = before.pods, before.node_names
     selected = {i for i in before.bound if among(pods[i].key, names[pods[i].initial_node])}
     on_selected_nodes = frozenset(selected)
@@ -109,18 +119,24 @@ def move_cluster_from(
     with_new = with_replacements(before.snapshot, (pods[i].key for i in movable_pods.pods if i in selected))
     # The pods of the input keep their numbers: the replacements come after them.
     snapshot = with_movable_groups(with_new.snapshot)
-    if drain:  # some operators relax their PDB once a node is cordoned
-        snapshot = with_opened_budgets(
-            snapshot, lambda pod: rolling or before.pod_index.get(pod.key) not in on_selected_nodes
-        )
+    if drain:
+        # Some operators relax their PDB during a drain, a database's only once another instance takes over.
+        def can_take_over(pod: Pod) -> bool:
+            """Whether an instance keeps running meanwhile. In a rolling drain, the nodes take turns."""
+            return rolling or before.pod_index.get(pod.key) not in on_selected_nodes
+
+        snapshot = with_opened_budgets(snapshot, can_take_over)
     cluster = build_cluster(snapshot, watch, like=before)
     index = cluster.pod_index
     replacement = {index[old]: index[new] for old, new in with_new.replacement.items()}
     spread = DrainSpread(cluster, replacement.values() if drain else (), rolling=rolling)
     if spread.original_pods:  # the move rules check these pods' spread constraints in place of the filters
         cluster = build_cluster(spread.softened(cluster.snapshot), watch, like=cluster)
-    restarting = restart_sets(before, replacement)
-    migrating = [index[key] for key in migrating_pods(before.snapshot) if key in with_new.replacement]
-    quotas = quota_limits(before, replacement)
-    rules = MoveRules(cluster, replacement, atomic_units(before), spread, quotas, restarting, migrating)
+    restart_groups = restart_sets(before, replacement)  # evicting one member restarts the others
+    live_migrating = [index[key] for key in migrating_pods(before.snapshot) if key in with_new.replacement]
+    quotas = quota_limits(before, replacement)  # ResourceQuotas that the replacements could exceed
+    evicted_only_whole = atomic_units(before)  # groups with the disruptionMode `all`
+    rules = MoveRules(
+        cluster, replacement, evicted_only_whole, spread, quotas, restart_groups, live_migrating
+    )
     return MoveCluster.of(rules, movable_pods)

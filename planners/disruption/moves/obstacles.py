@@ -1,8 +1,10 @@
 """Find obstacles that no order of moves avoids: unmovable pods, exhausted PDBs and insufficient capacity.
 
-A budget that allows no disruption stays that way, unless replacing unhealthy pods can change it. Capacity is
-counted with all pods on other nodes in place, so a shortage is a proof only for the nodes that are emptied
-first.
+A budget that allows no disruption (a *closed* one) stays that way, unless replacing unhealthy pods can change
+it.
+
+A `Shortage` says that some pods do not fit while all other pods stay where they are. In a rolling drain, it
+therefore only proves that their node cannot be emptied first: later on, other pods have moved.
 """
 
 from __future__ import annotations
@@ -36,7 +38,8 @@ if TYPE_CHECKING:
     from ....models.snapshot import Snapshot
     from .moving import MoveCluster
 
-_POD_SLOTS: Final = "pods"
+# The resource of a shortage that is measured in a number of pods.
+_PODS: Final = "pods"
 
 
 def unmovable(moving: MoveCluster, nodes: Collection[int]) -> Iterator[Obstacle]:
@@ -68,15 +71,21 @@ def closed_budgets(moving: MoveCluster, pods: Iterable[int]) -> Iterator[Obstacl
     for key, covered in pods_by_budget.items():
         nodes = dict.fromkeys(cluster.node_names[cluster.pods[i].initial_node] for i in covered)
         members = [cluster.pods[i].pod for i in covered]
+        # The kind of an operator that may open the budget by itself; empty if there is none.
         operator = operator_kind_for_budget(
             kinds, owners, sources[key], members, siblings[owner_key(members[0])]
         )
-        opening_kind = budget_opening_controller(kinds, members[0])
-        fixes: tuple[Remedy, ...] = () if operator else remedies.of(sources[key])
-        if opening_kind and opening_kind.switches_over:
+        controller = budget_opening_controller(kinds, members[0])
+        fixes: tuple[Remedy, ...]
+        if controller and controller.switches_over:
+            # As with a database, the operator opens the budget only after a failover to another instance.
             fixes = (
                 Remedy(field="healthy", value=1, words="a ready instance on a node that is not drained"),
             )
+        elif operator:
+            fixes = ()  # the budget is the operator's to change
+        else:
+            fixes = remedies.of(sources[key])
         yield Obstacle(
             kind="budget",
             pods=tuple(cluster.pods[i].key for i in covered),
@@ -102,7 +111,10 @@ def _is_replacement(moving: MoveCluster, key: str) -> bool:
 def slot_shortage(
     moving: MoveCluster, state: State, pods: Sequence[int], number: int, uncordoned: Bools
 ) -> Shortage | None:
-    """Return a shortage if fewer than `number` of the pods fit, counting each class on its own; else None.
+    """Return a shortage if fewer than `number` of the pods fit; else None.
+
+    A *slot* is free capacity, in all resources, for one of these pods. Each class of equivalent pods is
+    counted as if it had the nodes to itself, so the count is an upper bound.
 
     Parameters
     ----------
@@ -116,13 +128,11 @@ def slot_shortage(
     cluster = moving.cluster
     total = 0
     feasible = np.zeros(cluster.n_nodes, dtype=np.bool_)
-    for new, members in _by_class(moving, pods):
-        mask = _feasible_nodes(cluster, new, uncordoned)
+    for replacement, members in _by_class(moving, pods):
+        mask = _feasible_nodes(cluster, replacement, uncordoned)
         feasible |= mask
-        total += min(len(members), _count_fitting(cluster, state, new, mask))
-    return (
-        None if total >= number else _shortage(cluster, _POD_SLOTS, number, total, np.flatnonzero(feasible))
-    )
+        total += min(len(members), _count_fitting(cluster, state, replacement, mask))
+    return None if total >= number else _shortage(cluster, _PODS, number, total, np.flatnonzero(feasible))
 
 
 def capacity_shortage(
@@ -139,15 +149,15 @@ def capacity_shortage(
     """
     cluster = moving.cluster
     groups: dict[bytes, tuple[Bools, list[int]]] = {}
-    for new, members in _by_class(moving, pods):
-        mask = _feasible_nodes(cluster, new, uncordoned)
+    for replacement, members in _by_class(moving, pods):
+        mask = _feasible_nodes(cluster, replacement, uncordoned)
         groups.setdefault(mask.tobytes(), (mask, []))[1].extend(members)
     # For each set of feasible nodes, smallest first, add up the pods that can go nowhere else.
-    for mask, _ in sorted(groups.values(), key=lambda item: int(item[0].sum())):
-        inside = [i for other, members in groups.values() if not (other & ~mask).any() for i in members]
-        shortage = _total_shortage(cluster, state, [moving.replacement_of(i) for i in inside], mask)
+    for mask in sorted((mask for mask, _ in groups.values()), key=np.count_nonzero):
+        confined = [i for other, members in groups.values() if not (other & ~mask).any() for i in members]
+        shortage = _first_shortage(cluster, state, [moving.replacement_of(i) for i in confined], mask)
         if shortage is not None:
-            return inside, shortage
+            return confined, shortage
     return None
 
 
@@ -160,28 +170,30 @@ def _by_class(moving: MoveCluster, pods: Sequence[int]) -> Iterator[tuple[int, l
         yield moving.replacement_of(members[0]), members
 
 
-def _feasible_nodes(cluster: Cluster, new: int, uncordoned: Bools) -> Bools:
+def _feasible_nodes(cluster: Cluster, replacement: int, uncordoned: Bools) -> Bools:
     """Return the nodes that pass a pod's static filters; bool[N].
 
     Claims that departing pods release may be allocated elsewhere, so they rule out no node.
     """
-    if cluster.pods[new].pod.spec.resource_claims:
+    if cluster.pods[replacement].pod.spec.resource_claims:
         return uncordoned
-    return framework_for(cluster, new).static_mask(new) & uncordoned
+    return framework_for(cluster, replacement).static_mask(replacement) & uncordoned
 
 
 def _demand(cluster: Cluster, i: int) -> tuple[int, ...] | None:
     """Return the free capacity that pod i needs on any node; None if capacity is not checked."""
-    demand, served = resource_demand(cluster, i), mapped_resources(cluster)
-    if demand is None or not served:
+    demand, served_by_devices = resource_demand(cluster, i), mapped_resources(cluster)
+    if demand is None or not served_by_devices:
         return demand
-    return tuple(0 if cluster.resources[r] in served else amount for r, amount in enumerate(demand))
+    return tuple(
+        0 if cluster.resources[r] in served_by_devices else amount for r, amount in enumerate(demand)
+    )
 
 
-def _count_fitting(cluster: Cluster, state: State, new: int, mask: Bools) -> int:
-    """Count, node by node, how many pods of one kind fit."""
+def _count_fitting(cluster: Cluster, state: State, replacement: int, mask: Bools) -> int:
+    """Count, node by node, how many pods of a replacement's class fit."""
     nodes = np.flatnonzero(mask)
-    demand = _demand(cluster, new)
+    demand = _demand(cluster, replacement)
     if demand is None:
         return len(cluster.pods) if len(nodes) else 0
     copies = np.maximum(cluster.allowed_pods[nodes] - state.pod_count[nodes], 0)
@@ -192,10 +204,15 @@ def _count_fitting(cluster: Cluster, state: State, new: int, mask: Bools) -> int
     return int(copies.sum())
 
 
-def _total_shortage(cluster: Cluster, state: State, new: Sequence[int], mask: Bools) -> Shortage | None:
-    """Sum the pods' requests and the nodes' free capacity."""
+def _first_shortage(
+    cluster: Cluster, state: State, replacements: Sequence[int], mask: Bools
+) -> Shortage | None:
+    """Return the first resource of which the pods together request more than the nodes have free, if any.
+
+    The nodes' limit on the number of pods is checked last.
+    """
     nodes = np.flatnonzero(mask)
-    demands = [demand for i in new if (demand := _demand(cluster, i)) is not None]
+    demands = [demand for i in replacements if (demand := _demand(cluster, i)) is not None]
     for r, resource in enumerate(cluster.resources):
         requested = sum(demand[r] for demand in demands)
         if requested:
@@ -203,7 +220,7 @@ def _total_shortage(cluster: Cluster, state: State, new: Sequence[int], mask: Bo
             if requested > free:
                 return _shortage(cluster, resource, requested, free, nodes)
     free = int(np.maximum(cluster.allowed_pods[nodes] - state.pod_count[nodes], 0).sum())
-    return _shortage(cluster, _POD_SLOTS, len(demands), free, nodes) if len(demands) > free else None
+    return _shortage(cluster, _PODS, len(demands), free, nodes) if len(demands) > free else None
 
 
 def _shortage(cluster: Cluster, resource: str, requested: int, free: int, nodes: Ints) -> Shortage:
@@ -260,7 +277,7 @@ class BudgetRemedies:
 
 def _candidate_remedies(budget: PodDisruptionBudget, status: PodDisruptionBudgetStatus) -> Iterator[Remedy]:
     healthy, expected, desired = status.current_healthy, status.expected_pods, status.desired_healthy
-    shortfall = desired + 1 - healthy
+    shortfall = desired + 1 - healthy  # one disruption needs one healthy pod more than desired
     if shortfall <= 0:
         return  # the pods allow a disruption, so the status is stale
     if shortfall <= expected - healthy:

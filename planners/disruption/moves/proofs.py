@@ -3,6 +3,9 @@
 In a rolling drain, some node is the first to be uncordoned again. Until then, only pods on cordoned nodes
 move, and leaving a cordoned node frees no usable capacity. So no order exists if every node has more pods
 that fit nowhere else than their PodDisruptionBudgets allow to be unavailable.
+
+All three proofs assume that pods leave only the drained nodes. They are skipped if `task.restarts_groups`:
+an eviction then makes a controller delete the pod's whole group, which frees capacity on other nodes too.
 """
 
 from __future__ import annotations
@@ -53,11 +56,11 @@ def certain_obstacles(task: DrainTask) -> tuple[Obstacle, ...]:
 
     def prove_by_counting(state: State, nodes: tuple[int, ...], need: PlacementNeed) -> Obstacle | None:
         uncordoned = np.ones(moving.cluster.n_nodes, dtype=np.bool_)
-        uncordoned[[*nodes, *task.cordoned]] = False
+        uncordoned[[*nodes, *task.initially_cordoned]] = False
         shortage = slot_shortage(moving, state, need.pods, need.number, uncordoned)
         if shortage is not None:
             return _capacity_obstacle(task, nodes, need).model_copy(update={"shortage": shortage})
-        if need.number < len(need.pods):
+        if need.number < len(need.pods):  # summing the requests is valid only if all pods must be placed
             return None
         overflow = capacity_shortage(moving, state, need.pods, uncordoned)
         if overflow is None:
@@ -79,7 +82,7 @@ def searched_obstacles(task: DrainTask, max_placeable: MaxPlaceable) -> tuple[Ob
         state = state.copy()
         for i in {i for n in nodes for i in task.movable_on(state, n)}.difference(need.pods):
             state.remove(i)
-        upper_bound = max_placeable(state, need.pods, {*nodes, *task.cordoned})
+        upper_bound = max_placeable(state, need.pods, {*nodes, *task.initially_cordoned})
         return (
             _capacity_obstacle(task, nodes, need).model_copy(update={"fit": upper_bound})
             if upper_bound < need.number
@@ -136,9 +139,11 @@ def _slow_evictions_may_help(task: DrainTask) -> bool:
     The exhaustive search removes each evicted pod at once. A terminating pod can help more than a running or
     an absent one only if it satisfies an affinity while a spread constraint no longer counts it.
     """
-    cluster, replacements = task.moving.cluster, task.moving.original_by_replacement
+    cluster = task.moving.cluster
+    replacements = task.moving.replacement_by_pod.values()
     terms = [term for new in replacements for term in cluster.pods[new].terms.required_affinity]
     evictable = (cluster.pods[i] for i in (*task.pods, *replacements))
+    # The spread constraints that a drain affects are checked by `rules.spread`, and the others by the filter.
     has_spread = task.moving.rules.spread.original_pods or any(
         hard_constraints(cluster, i) for i in replacements
     )
@@ -153,7 +158,7 @@ def _for_every_first_node(task: DrainTask, prove: Proof) -> Iterator[Obstacle]:
     # By PDB, the disruptions that it may gain when unhealthy pods are replaced.
     gains = possible_gains(task.moving.cluster, task.pods)
     obstacles: list[Obstacle] = []
-    for nodes in [(n,) for n in task.nodes] if task.nodes_at_a_time else [task.nodes]:
+    for nodes in [(n,) for n in task.nodes] if task.is_rolling else [task.nodes]:
         pods = [i for n in nodes for i in task.movable_on(state, n)]
         proofs = (prove(state, nodes, need) for need in _needs(task, pods, gains))
         proof = next((each for each in proofs if each is not None), None)
@@ -169,7 +174,7 @@ def _needs(task: DrainTask, pods: list[int], gains: Counter[int]) -> Iterator[Pl
     Without rolling, all pods must be placed. In a rolling drain, before the first node is uncordoned, its
     migrating pods must have moved, and no PDB may have more unavailable pods than it allows.
     """
-    if not task.nodes_at_a_time:
+    if not task.is_rolling:
         if pods:
             yield PlacementNeed(pods, len(pods))
         return

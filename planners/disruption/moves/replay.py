@@ -75,13 +75,14 @@ def changes_of(moving: MoveCluster, steps: Sequence[MoveStep]) -> list[Change | 
     changes: list[Change | Deallocate] = []
     claims = {key: claim for claim, key in enumerate(claim_keys(cluster))}
     for number, step in enumerate(steps):
-        fields = step.model_dump()
+        fields = step.model_dump()  # the serialiser of a step omits the fields that are None
         node_name = fields.pop("node", None)
         pod = cluster.pod_index.get(step.mark or step.leave or step.bind or "")
         node = cluster.node_index.get(step.cordon or step.uncordon or node_name or "")
         if len(fields) != 1 or (node_name is not None) != (step.bind is not None):
             raise ReplayFailure(f"the moves fail their replay: step {number} must specify exactly one action")
-        match next(iter(fields)):
+        [action] = fields
+        match action:
             case "mark" if pod is not None:
                 changes.append(Mark(pod))
             case "leave" if pod is not None:
@@ -145,7 +146,8 @@ class _ReplayState:
         self._waiting = waiting  # pods that are pending in the input, and may still be bound
         self._admitted: set[int] = set()  # those of them that have been bound
         self._marked: set[int] = set()
-        # For each unbound replacement: the evicted pod, and its node, or -1 once that is uncordoned.
+        # For each unbound replacement: the evicted pod, and the node that it left and must avoid. That node
+        # becomes -1 once it is uncordoned, since the replacement may then return to it.
         self._in_transit: dict[int, tuple[int, int]] = {}
         self._rules = moving.rules
         self._failures: Counter[str] = Counter()  # evictions by Job
@@ -154,8 +156,12 @@ class _ReplayState:
 
     def step(self, change: Change | Deallocate) -> str:
         """Apply one change; return why it is not possible, empty if it is."""
-        continues = isinstance(change, Leave) or (isinstance(change, Mark) and change.pod in self._restarted)
-        if self._restarted and not continues:
+        # Evicting one member of some groups makes their controller delete the others at once. So until those
+        # are marked too, the only valid steps are their marks, and departures.
+        continues_restart = isinstance(change, Leave) or (
+            isinstance(change, Mark) and change.pod in self._restarted
+        )
+        if self._restarted and not continues_restart:
             key = self._cluster.pods[min(self._restarted)].key
             return f"comes before the mark of {key}, whose group restarts"
         match change:
@@ -202,7 +208,8 @@ class _ReplayState:
             return f"marks {key}, which may not move: {DESCRIPTIONS[reason]}"
         if pod not in self._moving.replacement_by_pod and pod not in self._moving.original_by_replacement:
             return f"marks {key}, which nothing replaces"
-        for member in self._rules.below_quorum(self.state, self._below_quorum):
+        if partly_bound := self._rules.below_quorum(self.state, self._below_quorum):
+            member = next(iter(partly_bound))
             return f"marks {key} while the gang of {self._cluster.pods[member].key} is only partly bound"
         self._below_quorum = frozenset()
         if budget := self._rules.allowances.refusing_budget(self.state, pod):
@@ -219,6 +226,7 @@ class _ReplayState:
         return ""
 
     def _leave(self, pod: int) -> str:
+        """Remove a terminating pod. Return why that is invalid, or the empty string."""
         if self._cluster.pods[pod].terminating and self.state.node_of[pod] >= 0:
             self.state.remove(pod)
             return ""
@@ -269,9 +277,10 @@ class _ReplayState:
     def fault_of_end(self) -> str:
         """Return why the state is not a valid end of moves; empty if it is."""
         pods = self._cluster.pods
-        for pod in sorted(self._marked):
-            return f"{pods[pod].key} is marked for eviction but never removed"
-        for old, _ in self._in_transit.values():
+        if self._marked:
+            return f"{pods[min(self._marked)].key} is marked for eviction but never removed"
+        if self._in_transit:
+            old, _ = next(iter(self._in_transit.values()))
             return f"{pods[old].key} is evicted but never rescheduled"
         replacements = {
             i: int(n) for i in self._moving.original_by_replacement if (n := self.state.node_of[i]) >= 0

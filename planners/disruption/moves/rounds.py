@@ -3,6 +3,8 @@
 The best plan shows whether all replacements fit in the final state. During the moves, however, pods that are
 present only temporarily may help to satisfy rules such as affinity. A proof that the replacements do not fit
 therefore ignores those rules.
+
+In these functions, `pods` are the departing pods, and `closed` the cordoned nodes, which take no replacement.
 """
 
 from __future__ import annotations
@@ -35,7 +37,7 @@ if TYPE_CHECKING:
 _NO_EVICTIONS: Final = EvictionLimits(evictions=0)
 
 # The common priority of all replacements if only their number matters.
-_LEVEL: Final = 0
+_COMMON_PRIORITY: Final = 0
 
 
 def find_targets(
@@ -46,7 +48,7 @@ def find_targets(
     options: SolveOptions,
     progress: ProgressCallback | None = None,
 ) -> dict[int, int]:
-    """Find target nodes for the replacements of running pods on nodes that are not cordoned.
+    """Find a target node outside `closed` for the replacement of each running pod in `pods`.
 
     Returns
     -------
@@ -58,6 +60,7 @@ def find_targets(
     levels = len({cluster.pods[i].priority for i in pods})
     options = replace(options, tiers=levels)
     lowest = min((cluster.pods[i].priority for i in pods), default=0)
+    # A nominated pod keeps its capacity against pods of the same or a lower priority.
     reserved = {i for i in moving.rules.nominees if cluster.pods[i].priority >= lowest}
     plan = _solved(moving, round_of(moving, state, pods, closed, reserved), options, progress)
     node_of = plan.placed()
@@ -83,6 +86,7 @@ def max_placeable(
     others_stay : bool
         Whether all other pods of `state` stay in place until these are placed.
     """
+    # Default spread constraints would apply to the pods whose own ones are removed below.
     if _has_hard_defaults(moving.cluster):
         return len(pods)
     snapshot = round_of(moving, state, pods, closed)
@@ -94,7 +98,7 @@ def max_placeable(
     if not others_stay:
         relaxed = list(map(_without_anti_affinity, relaxed))
     plan = _solved(moving, replace(snapshot, pods=tuple(relaxed)), options, progress)
-    limits = [tier.bound for tier in plan.tiers if tier.name == scheduled(_LEVEL)]
+    limits = [tier.bound for tier in plan.tiers if tier.name == scheduled(_COMMON_PRIORITY)]
     return min([len(pods), *(limit for limit in limits if limit is not None)])
 
 
@@ -142,15 +146,19 @@ def round_of(
             continue
         node = int(state.node_of[i])
         if i in replacements:
+            # The index has some hard spread constraints softened, because the move rules check them. The
+            # solver does not know those rules, so it gets the pod with its original constraints.
             round_pods.append(moving.rules.spread.original_pods.get(i, pod))
         elif i in reserved:
             round_pods.append(with_spec(pod, node_name=node_names[moving.rules.nominees[i]]))
         elif i in departing or node < 0:
+            # `without_pods` removes it below. It must find the pod there to release its claims and quota.
             removed.add(pod.key)
             round_pods.append(pod)
         elif pod.spec.node_name:
             round_pods.append(pod)
         else:
+            # A replacement that an earlier move has bound.
             spec = pod.spec.model_copy(update={"node_name": node_names[node]})
             round_pods.append(pod.model_copy(update={"spec": spec}))
     cordoned_names = {node_names[n] for n in closed}
@@ -164,11 +172,11 @@ def round_of(
         limits=_NO_EVICTIONS,
         asked=(),
     )
-    return without_pods(snapshot, removed, ())
+    return without_pods(snapshot, removed, recreated=())
 
 
 def _without_pod_slots(node: Node) -> Node:
-    """Return a node that keeps its pods and takes no more."""
+    """Return a node that keeps its pods and takes no more, not even those that tolerate a cordon."""
     offered = {**node.status.allocatable, "pods": Fraction(0)}
     return node.model_copy(update={"status": node.status.model_copy(update={"allocatable": offered})})
 
@@ -197,7 +205,7 @@ def _without_transient_rules(pod: Pod, bound_claims: Collection[str]) -> Pod:
                     "workload_ref": None,
                     "resource_claims": (),
                     "volumes": bound_volumes,
-                    "priority": _LEVEL,
+                    "priority": _COMMON_PRIORITY,
                 }
             )
         }

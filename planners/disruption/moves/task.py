@@ -47,25 +47,30 @@ class DrainTask:
 
     Attributes
     ----------
-    moving : Moving
+    moving : MoveCluster
         The cluster with a replacement for each pod to move. In a rolling drain, the drained nodes are
         uncordoned in it.
     nodes : tuple of int
         The nodes to empty, sorted by name.
-    cordoned : frozenset of int
+    initially_cordoned : frozenset of int
         The nodes of a rolling drain that are already cordoned in the input.
     options : DrainOptions
     """
 
     moving: MoveCluster
     nodes: tuple[int, ...]
-    cordoned: frozenset[int]
+    initially_cordoned: frozenset[int]
     options: DrainOptions
 
     @property
     def nodes_at_a_time(self) -> int | None:
         """How many nodes are drained at a time; None for all at once."""
         return self.options.rolling
+
+    @property
+    def is_rolling(self) -> bool:
+        """Whether the nodes are drained a few at a time, and uncordoned again."""
+        return bool(self.options.rolling)
 
     @property
     def pods(self) -> tuple[int, ...]:
@@ -99,7 +104,7 @@ class DrainTask:
         return [pods for gang, pods in elsewhere.items() if gang in drained_gangs]
 
     def start(self) -> State:
-        """Return the state of the input, after the first steps."""
+        """Return the state of the input, once its terminating pods have left."""
         state = State.initial(self.moving.cluster)
         for step in self.terminating_pod_steps:
             state.remove(step.pod)

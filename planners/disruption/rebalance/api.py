@@ -8,7 +8,8 @@ of moves. A final pass then reorders the plan and applies soft constraints, and 
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final
+from functools import partial
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ....encoders.build import build_problem
 from ....models.errors import is_interrupt
@@ -32,16 +33,23 @@ from .starts import empty_nodes_greedily
 from .value import value_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Mapping
 
     from ....encoders.problem import Problem
     from ....models.snapshot import Snapshot
     from ....solver.options import ProgressCallback
     from ....solver.plans.objective import ObjectiveVector
+    from .state import MoveState
 
-# Shares of the time: for building and replaying the plan, and for the frontier.
-_DOCUMENT_SHARE: Final = 0.1
-_FRONT_SHARE: Final = 0.5
+# The time that is reserved after the search, as a share of the limit: the least and the most.
+_MIN_RESERVE_SHARE: Final = 0.1
+_MAX_RESERVE_SHARE: Final = 1 / 3
+# The work after the search grows with the round as the setup does. These estimate it as multiples of the
+# setup's time: all of it, and the replay with the caller's checks.
+_RESERVE_PER_SETUP: Final = 3.5
+_REPLAY_PER_SETUP: Final = 2
+# The frontier's share of the search time.
+_FRONTIER_SHARE: Final = 0.5
 
 #: The name of each goal's baseline.
 BASELINES: Final = {
@@ -52,6 +60,17 @@ BASELINES: Final = {
     "spread": "nothing moves",
     "skew": "nothing moves",
 }
+
+
+class _Findings(NamedTuple):
+    """What the search found: its best plan with that plan's value and bounds, and the frontier if wanted."""
+
+    state: MoveState
+    best: Outcome
+    value: ObjectiveVector
+    bounds: Mapping[str, int | None]
+    frontier: tuple[FrontPoint, ...] | None
+    interrupted: bool
 
 
 def rebalance(
@@ -89,91 +108,123 @@ def rebalance(
     """
     start = monotonic()
     options = options or SolveOptions()
-    if options.prefer == request.goal:
+    if options.prefer == request.goal:  # a tie-breaker that equals the goal breaks no tie
         options = replace(options, prefer="none")
     round_ = move_round(snapshot, request, watch)
     problem = build_problem(round_.cluster, watch, round_.mobility)
     baseline = _baseline(round_, problem, watch)
-    limit, final_pass_limit = _time_limits(options.time_limit, setup_seconds=monotonic() - start)
-    search_options = replace(options, time_limit=limit * (1 - _FRONT_SHARE) if frontier else limit)
-    interrupted = False
-    search = MoveSearch(problem, search_options, progress, watch, start)
-    search.state.offer(baseline)  # however early an interrupt comes, the answer is no worse
+    search_limit, final_pass_limit = _time_limits(options.time_limit, setup_seconds=monotonic() - start)
+    main_limit = search_limit * (1 - _FRONTIER_SHARE) if frontier else search_limit
+    search = MoveSearch(problem, replace(options, time_limit=main_limit), progress, watch, start)
+    frontier_deadline = Deadline(start + search_limit) if frontier else None
+    found = _search(search, baseline, options, frontier_deadline, watch)
+
+    # After Ctrl-C, the final pass gets no time.
+    final_pass_deadline = Deadline(start if found.interrupted else start + final_pass_limit)
+    answer, final_pass_interrupted = run_to_the_end(
+        lambda: _build_answer(snapshot, round_, found, baseline, options, final_pass_deadline, watch)
+    )
+    interrupted = found.interrupted or final_pass_interrupted
+
+    # An operator may open a PodDisruptionBudget that it manages, which could allow a better plan. The answer
+    # lists such budgets as its `conditions`; a second search can show that they make no difference.
+    solve_again = None if interrupted else partial(_optimal_tiers, request)
+    conditions, second_search_interrupted = operator_conditions(
+        snapshot, round_, answer.optimal.tiers, solve_again, options, start
+    )
+    seconds = round(waited + monotonic() - start, 3)
+    stats = answer.stats.model_copy(
+        update={"wall_seconds": seconds, "interrupted": interrupted or second_search_interrupted}
+    )
+    return answer.model_copy(update={"stats": stats, "conditions": conditions})
+
+
+def _search(
+    search: MoveSearch,
+    baseline: Outcome,
+    options: SolveOptions,
+    frontier_deadline: Deadline | None,
+    watch: ProgressListener,
+) -> _Findings:
+    """Search for the best plan, and then for the frontier if it has a deadline. Ctrl-C ends both."""
+    state = search.state
+    state.offer(baseline)  # however early an interrupt comes, the answer is no worse
     try:
         search.run()
     except BaseException as error:
         if not is_interrupt(error):
             raise
-        interrupted = True
-    state = search.state
-    interrupted |= state.interrupted
+        state.interrupted = True
     best, value = state.incumbent.best, state.incumbent.valuation
-    bounds = {t.name: state.bound(t.name) for t in value.tiers}
-    points: tuple[FrontPoint, ...] | None = None
-    if frontier and interrupted:
+    bounds = {tier.name: state.bound(tier.name) for tier in value.tiers}
+    points: tuple[FrontPoint, ...] | None
+    if frontier_deadline is None:
+        points = None
+    elif state.interrupted:
         points = ()
-    elif frontier:
-        points = search_frontier(problem, search, [baseline], options, Deadline(start + limit), watch)
-        interrupted = state.interrupted
+    else:
+        points = search_frontier(state.problem, search, [baseline], options, frontier_deadline, watch)
+    return _Findings(state, best, value, bounds, points, state.interrupted)
 
-    def build_answer() -> Rebalance:
-        n_variables, n_constraints = state.size
-        deadline = Deadline(start if interrupted else start + final_pass_limit)
-        plan = with_soft_constraints(problem, in_batches(problem, best), options.prefer, deadline)
-        return Rebalance(
-            instance=snapshot.name,
-            goal=request.goal,
-            max_moves=request.max_moves,
-            price_unit=round_.price_unit,
-            movable=len(round_.mobility.replacement_by_pod),
-            unmovable=tuple(_unmovable(round_)),
-            optimal=replay_to_document(round_, plan, tiers_of(value, bounds), watch),
-            protected=tuple(Protected(node=node, reason=reason) for node, reason in round_.protected.items()),
-            rule=BASELINES[request.goal],
-            heuristic=replay_to_document(
-                round_, baseline, tiers_of(_objective_value(problem, baseline, options)), watch
-            ),
-            front=points,
-            assumptions=tuple(
-                move_assumptions(snapshot, round_.moving, admit=round_.mobility.schedules_pending)
-            ),
-            stats=Stats(
-                variables=n_variables,
-                constraints=n_constraints,
-                verified=True,
-                interrupted=interrupted,
-                methods=state.statistics(),
-            ),
-        )
 
-    def solve_again(other: Snapshot, limits: SolveOptions) -> tuple[Tier, ...]:
-        second = rebalance(other, request, limits)
-        if second.stats.interrupted:
-            raise KeyboardInterrupt
-        return second.optimal.tiers
-
-    answer, interrupted_again = run_to_the_end(build_answer)
-    interrupted |= interrupted_again
-    # Name the PodDisruptionBudgets that an operator may open, unless a search without them gains nothing.
-    conditions, interrupted_again = operator_conditions(
-        snapshot, round_, answer.optimal.tiers, None if interrupted else solve_again, options, start
+def _build_answer(
+    snapshot: Snapshot,
+    round_: MoveRound,
+    found: _Findings,
+    baseline: Outcome,
+    options: SolveOptions,
+    deadline: Deadline,
+    watch: ProgressListener,
+) -> Rebalance:
+    """Run the final pass until the deadline, replay the plan and the baseline, and describe both."""
+    problem, mobility = found.state.problem, round_.mobility
+    n_variables, n_constraints = found.state.size
+    plan = with_soft_constraints(problem, in_batches(problem, found.best), options.prefer, deadline)
+    return Rebalance(
+        instance=snapshot.name,
+        goal=mobility.goal,
+        max_moves=mobility.requested_max_moves,
+        price_unit=round_.price_unit,
+        movable=len(mobility.replacement_by_pod),
+        unmovable=tuple(_unmovable(round_)),
+        optimal=replay_to_document(round_, plan, tiers_of(found.value, found.bounds), watch),
+        protected=tuple(Protected(node=node, reason=reason) for node, reason in round_.protected.items()),
+        rule=BASELINES[mobility.goal],
+        heuristic=replay_to_document(
+            round_, baseline, tiers_of(_objective_value(problem, baseline, options)), watch
+        ),
+        front=found.frontier,
+        assumptions=tuple(move_assumptions(snapshot, round_.moving, admit=mobility.schedules_pending)),
+        stats=Stats(
+            variables=n_variables,
+            constraints=n_constraints,
+            verified=True,
+            interrupted=found.interrupted,
+            methods=found.state.statistics(),
+        ),
     )
-    interrupted |= interrupted_again
-    seconds = round(waited + monotonic() - start, 3)
-    stats = answer.stats.model_copy(update={"wall_seconds": seconds, "interrupted": interrupted})
-    return answer.model_copy(update={"stats": stats, "conditions": conditions})
+
+
+def _optimal_tiers(request: MoveRequest, snapshot: Snapshot, options: SolveOptions) -> tuple[Tier, ...]:
+    """Return the tiers of the best plan for a cluster; raise KeyboardInterrupt if Ctrl-C ends the search."""
+    answer = rebalance(snapshot, request, options)
+    if answer.stats.interrupted:
+        raise KeyboardInterrupt
+    return answer.optimal.tiers
 
 
 def _time_limits(time_limit: float, setup_seconds: float) -> tuple[float, float]:
     """Return when the search must end, and when the final pass must, in seconds from the start.
 
-    The final pass, the replay and the caller's checks grow with the round as the setup does, so their time is
-    estimated as a multiple of `setup_seconds`. The search may run until at least two thirds of the limit. The
-    final pass may use up to a third of the reserve.
+    The time limit is divided as follows, and the final pass gets at most a third of the reserve:
+
+        | setup | search | final pass | replay and the caller's checks |
+                         |<------------------ reserve ---------------->|
     """
-    reserve = min(max(_DOCUMENT_SHARE * time_limit, 3.5 * setup_seconds), time_limit / 3)
-    replay_reserve = max(2 * reserve / 3, 2 * setup_seconds)
-    return time_limit - reserve, time_limit - replay_reserve
+    wanted_reserve = max(_MIN_RESERVE_SHARE * time_limit, _RESERVE_PER_SETUP * setup_seconds)
+    reserve = min(wanted_reserve, _MAX_RESERVE_SHARE * time_limit)
+    replay_seconds = max(2 * reserve / 3, _REPLAY_PER_SETUP * setup_seconds)
+    return time_limit - reserve, time_limit - replay_seconds
 
 
 def _baseline(round_: MoveRound, problem: Problem, listener: ProgressListener) -> Outcome:

@@ -1,8 +1,8 @@
 """Reduce a solution to the pods to evict, and the number of pods of each class to bind to each node.
 
 This is the input of `order` and `exhaustive_order`, which look for a valid sequence of those steps. A
-*class* is a set of equivalent pods. `movable_by_class` lists, for each class, the groups of running pods
-whose replacements belong to it; the pods of a group `v` all run on `v.node`.
+*class* is a set of equivalent pods to bind, and a *victim class* a set of equivalent running pods on one
+node. `movable_by_class` lists, for each class, the victim classes whose replacements belong to it.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ class Relocations:
     victims : tuple of int
         Running pods, by index.
     counts : dict
-        (class, node) -> the number of pods to bind, n_cancelled replacements and pending pods.
+        (class, node) -> the number of pods to bind, both replacements and pending pods.
     """
 
     victims: tuple[int, ...]
@@ -48,12 +48,12 @@ def relocations(problem: Problem, solution: Solution, *, cancel: bool = True) ->
     counts = Counter(solution.counts)
     evictions = Counter(solution.evictions)
     if cancel:
-        for index, victims in movable_by_class(problem).items():
-            for v in victims:
-                n_cancelled = min(evictions[v.index], counts[index, v.node])
-                evictions[v.index] -= n_cancelled
-                counts[index, v.node] -= n_cancelled
-    evicted = sorted(pod for v in problem.victims for pod in v.pods[: evictions[v.index]])
+        for class_index, victim_classes in movable_by_class(problem).items():
+            for victim_class in victim_classes:
+                n_cancelled = min(evictions[victim_class.index], counts[class_index, victim_class.node])
+                evictions[victim_class.index] -= n_cancelled
+                counts[class_index, victim_class.node] -= n_cancelled
+    evicted = sorted(pod for each in problem.victims for pod in each.pods[: evictions[each.index]])
     return Relocations(tuple(evicted), {key: number for key, number in sorted(counts.items()) if number})
 
 
@@ -68,32 +68,37 @@ def match_evictions_to_bindings(
     evictable = set(candidates)
     bindings = Counter(counts)
     evicted: list[int] = []
-    by_class: dict[int, list[tuple[int, int]]] = defaultdict(list)
-    for place in sorted(bindings):
-        by_class[place[0]].append(place)
-    for index, victims in movable_by_class(problem).items():
-        n_evicted_before = len(evicted)
-        for v in victims:
-            pods = [pod for pod in v.pods if pod in evictable]
-            cancelled = min(len(pods), bindings[index, v.node])
-            bindings[index, v.node] -= cancelled
-            evicted += pods[cancelled:]
-        n_replacements = len(evicted) - n_evicted_before
-        surplus = sum(bindings[place] for place in by_class[index]) - n_replacements
-        if surplus < 0:
+    nodes_by_class: dict[int, list[int]] = defaultdict(list)
+    for class_index, node in sorted(bindings):
+        nodes_by_class[class_index].append(node)
+    for class_index, victim_classes in movable_by_class(problem).items():
+        n_replacements = 0
+        for victim_class in victim_classes:
+            pods = [pod for pod in victim_class.pods if pod in evictable]
+            n_staying = min(len(pods), bindings[class_index, victim_class.node])
+            bindings[class_index, victim_class.node] -= n_staying
+            evicted += pods[n_staying:]
+            n_replacements += len(pods) - n_staying
+        nodes = nodes_by_class[class_index]
+        n_bindings = sum(bindings[class_index, node] for node in nodes)
+        if n_bindings < n_replacements:
             return None
-        surplus -= n_pending(problem, problem.classes[index])
-        for place in by_class[index]:
-            dropped = min(max(surplus, 0), bindings[place])
-            bindings[place] -= dropped
-            surplus -= dropped
-    return Relocations(tuple(sorted(evicted)), {place: n for place, n in sorted(bindings.items()) if n})
+        n_pods_to_bind = n_replacements + n_pending(problem, problem.classes[class_index])
+        n_to_drop = max(n_bindings - n_pods_to_bind, 0)
+        for node in nodes:
+            n_dropped = min(n_to_drop, bindings[class_index, node])
+            bindings[class_index, node] -= n_dropped
+            n_to_drop -= n_dropped
+    return Relocations(
+        tuple(sorted(evicted)), {key: number for key, number in sorted(bindings.items()) if number}
+    )
 
 
 def has_redundant_move(problem: Problem, solution: Solution) -> bool:
     """Whether a pod leaves a node that receives a pod of its class."""
     return any(
-        solution.evictions.get(v.index, 0) and solution.counts.get((index, v.node), 0)
-        for index, victims in movable_by_class(problem).items()
-        for v in victims
+        solution.evictions.get(victim_class.index, 0)
+        and solution.counts.get((class_index, victim_class.node), 0)
+        for class_index, victim_classes in movable_by_class(problem).items()
+        for victim_class in victim_classes
     )

@@ -70,39 +70,39 @@ class _OrderResult(NamedTuple):
     ----------
     moves : sequence or None
         A complete order, if one was found.
-    partial : sequence
+    partial_order : sequence
         Otherwise, the longest partial order that replaces all the pods that it evicts.
     is_infeasible : bool
         Whether it is proven that no complete order exists.
     """
 
     moves: Sequence[Move] | None
-    partial: Sequence[Move] = ()
+    partial_order: Sequence[Move] = ()
     is_infeasible: bool = False
 
 
 def decode(problem: Problem, solution: Solution, deadline: Deadline) -> DecodedMoves:
     """Find an order for a solution's moves."""
-    target = relocations(problem, solution)
-    moves, partial, is_infeasible = _find_order(problem, target, deadline)
-    if (
-        moves is None
-        and (is_infeasible or problem.devices is not None)
-        and has_redundant_move(problem, solution)
-    ):
-        # Replacing a pod by an equal one on the same node can unblock other moves, so try that too.
+    # If a pod leaves a node that receives an equivalent pod, the two cancel out: the pod simply stays.
+    target = relocations(problem, solution, cancel=True)
+    moves, partial_order, is_infeasible = _find_order(problem, target, deadline)
+    # With devices the search never proves infeasibility, so any failure may mean that no order exists.
+    may_have_no_order = moves is None and (is_infeasible or problem.devices is not None)
+    if may_have_no_order and has_redundant_move(problem, solution):
+        # Such a redundant move frees capacity for a while, which can unblock other moves. So try with it.
         target = relocations(problem, solution, cancel=False)
-        moves, partial, is_infeasible = _find_order(problem, target, deadline)
+        moves, partial_order, is_infeasible = _find_order(problem, target, deadline)
     if moves is not None:
         return DecodedMoves(*outcome_of(problem, moves), is_complete=True)
     conflict = _conflict(problem, solution) if is_infeasible else None
-    return DecodedMoves(*outcome_of(problem, partial), is_complete=False, conflict=conflict)
+    return DecodedMoves(*outcome_of(problem, partial_order), is_complete=False, conflict=conflict)
 
 
 def in_batches(problem: Problem, outcome: Outcome) -> Outcome:
     """Return a plan with the same final placement, in a better order if one is found.
 
-    An order is better if fewer workloads are ever without a ready replica, or if it has fewer batches.
+    An order is better if fewer workloads have an *outage*, a moment without a ready replica, or if it has
+    fewer batches of evictions.
     """
     assert problem.mobility is not None
     counts, _ = count_by_class(problem, outcome)
@@ -115,7 +115,9 @@ def in_batches(problem: Problem, outcome: Outcome) -> Outcome:
     )
 
     def reorder() -> Sequence[Move] | None:
-        deadline = NEVER if len(target.victims) <= _MAX_SEARCHED_MOVES else Deadline.after(0)
+        """Find another order. `with_fewest_outages` calls this while it forbids some workloads' outages."""
+        greedy_only = Deadline.after(0)  # the deadline stops only the exhaustive search
+        deadline = NEVER if len(target.victims) <= _MAX_SEARCHED_MOVES else greedy_only
         moves = _find_order(problem, target, deadline).moves
         return moves if moves is not None and passes_replay(problem, moves) else None
 
@@ -153,19 +155,19 @@ def outcome_of(problem: Problem, moves: Sequence[Move]) -> tuple[Outcome, State]
 
 def _find_order(problem: Problem, target: Relocations, deadline: Deadline) -> _OrderResult:
     """Look for an order: greedily in batches, greedily one eviction at a time, and then exhaustively."""
-    partial: Sequence[Move] = ()
+    partial_order: Sequence[Move] = ()
     for is_batched in (True, False):
         if not is_batched and len(target.victims) > _MAX_SINGLE_EVICTIONS:
             break
         order = greedy_order(problem, target, in_batches=is_batched)
         if order.is_complete:
             return _OrderResult(order.moves)
-        if order.prefix_length > len(partial):
-            partial = order.moves[: order.prefix_length]
+        if order.prefix_length > len(partial_order):
+            partial_order = order.moves[: order.prefix_length]
     result = ExhaustiveOrder(problem, target, deadline).run()
     if result.verdict is Verdict.FOUND:
         return _OrderResult(result.moves)
-    return _OrderResult(None, partial, is_infeasible=result.verdict is Verdict.NONE_EXISTS)
+    return _OrderResult(None, partial_order, is_infeasible=result.verdict is Verdict.NONE_EXISTS)
 
 
 def _conflict(problem: Problem, solution: Solution) -> tuple[Component, Component]:
@@ -176,18 +178,18 @@ def _conflict(problem: Problem, solution: Solution) -> tuple[Component, Componen
     could help by leaving.
     """
     # Start from the classes that the solution binds or evicts.
-    used = {index for index, _ in solution.counts}
+    involved = {index for index, _ in solution.counts}
     for index, movable in movable_by_class(problem).items():
         if any(solution.evictions.get(v.index) for v in movable):
-            used.add(index)
+            involved.add(index)
     assert problem.mobility is not None
     rules = problem.mobility.rules
     # Add their cohorts, all nominated pods, and the classes that filters couple to any of these.
-    cohorts = {rules.cohort.get(problem.classes[index].pod) for index in used} - {None}
-    used |= {
+    cohorts = {rules.cohort.get(problem.classes[index].pod) for index in involved} - {None}
+    involved |= {
         c.index for c in problem.classes if c.pod in rules.nominees or rules.cohort.get(c.pod) in cohorts
     }
-    classes = frozenset(used)
+    classes = frozenset(involved)
     relations = relations_of(problem)
     for component in relations.components:
         if not classes.isdisjoint(component.classes):

@@ -5,7 +5,7 @@ for `solver.ordering.depth_first`. Each step changes the object's bookkeeping, y
 
 A move has three steps: `Mark` makes a running pod terminating, `Leave` removes it, and `Bind` places its
 *replacement*. Equivalent pods to bind form a *pod class*, and equivalent running pods on one node form a
-*victim class*. The method `successors` yields the next states of the search.
+*victim class*. Both are identified by their index: `pod_class` and `victim_class` below.
 """
 
 from __future__ import annotations
@@ -49,15 +49,16 @@ class ExhaustiveOrder:
         self._deadline = deadline
         self._rules = problem.mobility.rules
         self._replacement_of = problem.mobility.replacement_by_pod
-        self._original_of = {self._replacement_of[v]: v for v in target.victims}  # replacement -> evicted pod
+        self._original_of = {self._replacement_of[pod]: pod for pod in target.victims}
+        movable = movable_by_class(problem)
         # By victim class: the pods that still run, those that are terminating, and their replacements' class.
-        victim_class = {pod: v for v in problem.victims for pod in v.pods}
+        victim_class_of = {pod: victims.index for victims in problem.victims for pod in victims.pods}
         self._to_evict: dict[int, list[int]] = {}
         for pod in reversed(target.victims):
-            self._to_evict.setdefault(victim_class[pod].index, []).append(pod)
-        self._marked: dict[int, list[int]] = {v: [] for v in self._to_evict}
+            self._to_evict.setdefault(victim_class_of[pod], []).append(pod)
+        self._marked: dict[int, list[int]] = {victim_class: [] for victim_class in self._to_evict}
         self._replacement_class = {
-            v.index: index for index, victims in movable_by_class(problem).items() for v in victims
+            victims.index: pod_class for pod_class, replaced in movable.items() for victims in replaced
         }
         # By pod class: the input's pending pods, and the replacements of evicted pods, that are not bound.
         replacements = set(self._replacement_of.values())
@@ -65,13 +66,14 @@ class ExhaustiveOrder:
             c.index: [i for i in reversed(c.pods) if i not in replacements] for c in problem.classes
         }
         self._unbound: dict[int, list[int]] = {c.index: [] for c in problem.classes}
-        self._bindings_left = Counter(target.counts)  # (class, node) -> the pods still to bind
+        self._bindings_left = Counter(target.counts)  # (pod class, node) -> the pods still to bind
         self._below_quorum: frozenset[int] = frozenset()  # bound replacements whose gang is not complete
-        # Its keys are the victim classes that some constraint between pods counts.
-        self._counted_victims = relations_of(problem).component_of_victim
+        # The victim classes that some constraint between pods counts.
+        self._counted_victims = relations_of(problem).component_of_victim.keys()
+        # Whether, in each pod class, all pods to evict count against the same PodDisruptionBudgets.
         self._has_uniform_pdbs = all(
-            len({v.charges for v in victims if v.index in self._to_evict}) <= 1
-            for victims in movable_by_class(problem).values()
+            len({victims.charges for victims in replaced if victims.index in self._to_evict}) <= 1
+            for replaced in movable.values()
         )
 
     def run(self) -> DfsResult[Move]:
@@ -116,14 +118,14 @@ class ExhaustiveOrder:
             pod not in self._original_of or not self._rules.why_binding_refused(state, pod, node)
         )
 
-    def _next_pod(self, index: int, node: int) -> int | None:
-        """Return the pod of class `index` to bind to a node next, or None.
+    def _next_pod(self, pod_class: int, node: int) -> int | None:
+        """Return the pod of a class to bind to a node next, or None.
 
         A replacement comes first, unless its pod has just left that node and may not return. A pod that is
         pending in the input may take only a binding that no replacement needs.
         """
         initial_node = self._problem.state.node_of
-        unbound = self._unbound[index]
+        unbound = self._unbound[pod_class]
         replacement = next(
             (
                 i
@@ -134,45 +136,49 @@ class ExhaustiveOrder:
         )
         if replacement is not None:
             return replacement
-        to_evict = sum(
+        n_future_replacements = sum(
             len(pods)
-            for victims in (self._to_evict, self._marked)
-            for v, pods in victims.items()
-            if self._replacement_class[v] == index
+            for not_yet_gone in (self._to_evict, self._marked)
+            for victim_class, pods in not_yet_gone.items()
+            if self._replacement_class[victim_class] == pod_class
         )
-        to_bind = sum(number for (c, _), number in self._bindings_left.items() if c == index)
-        pending = self._pending[index]
-        return pending[-1] if pending and to_bind > to_evict + len(unbound) else None
+        n_bindings = sum(number for (c, _), number in self._bindings_left.items() if c == pod_class)
+        has_spare_binding = n_bindings > n_future_replacements + len(unbound)
+        pending = self._pending[pod_class]
+        return pending[-1] if pending and has_spare_binding else None
 
     def _binds(self, state: State) -> Iterator[tuple[list[Move], State]]:
         """Yield each possible binding."""
-        for index, node in sorted(place for place, count in self._bindings_left.items() if count > 0):
-            pod = self._next_pod(index, node)
+        for pod_class, node in sorted(place for place, count in self._bindings_left.items() if count > 0):
+            pod = self._next_pod(pod_class, node)
             if pod is None or not self._passes(state, pod, node):
                 continue
-            origin = self._original_of.get(pod)
-            queue = self._pending[index] if origin is None else self._unbound[index]
+            is_replacement = pod in self._original_of
+            queue = self._unbound[pod_class] if is_replacement else self._pending[pod_class]
             apply_moves(self._cluster, state, [Bind(pod, node)])
-            self._bindings_left[index, node] -= 1
+            self._bindings_left[pod_class, node] -= 1
             queue.remove(pod)
             before = self._below_quorum
-            self._below_quorum = self._rules.below_quorum(state, before if origin is None else {*before, pod})
+            # Only replacements must complete their gang before the next eviction. The groups of the input's
+            # pending pods are checked on the final state.
+            to_recheck = {*before, pod} if is_replacement else before
+            self._below_quorum = self._rules.below_quorum(state, to_recheck)
             yield [Bind(pod, node)], state
             self._below_quorum = before
             queue.append(pod)
-            self._bindings_left[index, node] += 1
+            self._bindings_left[pod_class, node] += 1
             state.take_back(pod)
 
     def _evictions(self, state: State) -> Iterator[tuple[list[Move], State]]:
         """Yield each removal of a terminating pod, and then each whole eviction of a running one."""
-        for source, marked in ((self._marked, True), (self._to_evict, False)):
-            for v, pods in source.items():
-                if not pods or not (marked or self._rules.allowances.may_evict(state, pods[-1])):
+        for source, is_marked in ((self._marked, True), (self._to_evict, False)):
+            for victim_class, pods in source.items():
+                if not pods or not (is_marked or self._rules.allowances.may_evict(state, pods[-1])):
                     continue
                 after = state.copy()
                 pod = pods.pop()
-                unbound = self._unbound[self._replacement_class[v]]
-                steps: list[Move] = [Leave(pod)] if marked else [Mark(pod), Leave(pod)]
+                unbound = self._unbound[self._replacement_class[victim_class]]
+                steps: list[Move] = [Leave(pod)] if is_marked else [Mark(pod), Leave(pod)]
                 apply_moves(self._cluster, after, steps)
                 unbound.append(self._replacement_of[pod])
                 yield steps, after
@@ -184,11 +190,15 @@ class ExhaustiveOrder:
 
         That can help: the pod still satisfies affinity, but spread constraints no longer count it.
         """
-        for v, pods in self._to_evict.items():
-            if pods and v in self._counted_victims and self._rules.allowances.may_evict(state, pods[-1]):
+        for victim_class, pods in self._to_evict.items():
+            if (
+                pods
+                and victim_class in self._counted_victims
+                and self._rules.allowances.may_evict(state, pods[-1])
+            ):
                 pod = pods.pop()
-                self._marked[v].append(pod)
+                self._marked[victim_class].append(pod)
                 state.mark_terminating(pod)
                 yield [Mark(pod)], state
                 state.unmark_terminating(pod)
-                pods.append(self._marked[v].pop())
+                pods.append(self._marked[victim_class].pop())

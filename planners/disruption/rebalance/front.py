@@ -1,7 +1,8 @@
 """Compute the frontier of a rebalancing: the best gain for each limit on the moves, with its bound.
 
 The *gain* is the value of the goal's tiers, which rank above the number of moves. Each point is a search of
-its own, and starts from the plan of the previous point.
+its own, and starts from the plan of the previous point. A large round has no time for that: its points come
+from heuristics, and their bounds from the *aggregate relaxation*, which only compares sums of capacity.
 """
 
 from __future__ import annotations
@@ -70,18 +71,20 @@ def search_frontier(
     """
     mobility = problem.mobility
     assert mobility is not None
-    last = best.state.incumbent
-    limits = move_limits(len(last.best.victims))
+    n_moves = len(best.state.incumbent.best.victims)
+    limits = move_limits(n_moves)
     starts = list(plans)
     points: list[FrontPoint] = []
     try:
         for position, max_moves in enumerate(limits[:-1]):
+            # The last point needs no search, so its share remains as a margin for overruns.
             time_share = deadline.remaining / (len(limits) - position)
+            # A point reports only the gain, so the tie-breakers (moved memory, `prefer`) are switched off.
             capped = replace(
                 problem,
                 mobility=replace(mobility, requested_max_moves=max_moves, minimises_moved_memory=False),
             )
-            if best.state.is_large and last.valuation.tiers[0].name in best.state.relaxation.goals:
+            if _uses_aggregate_bound(best):
                 seconds = max(time_share, _MIN_SECONDS)
                 point, plan = _aggregate_point(best, capped, starts, max_moves, seconds)
                 points.append(point)
@@ -104,6 +107,12 @@ def search_frontier(
     return tuple(_tightened(points))
 
 
+def _uses_aggregate_bound(best: MoveSearch) -> bool:
+    """Whether the round is too large to search each point, and the aggregate relaxation models its gain."""
+    state = best.state
+    return state.is_large and state.incumbent.valuation.tiers[0].name in state.relaxation.goals
+
+
 def _aggregate_point(
     best: MoveSearch, capped: Problem, starts: list[Outcome], max_moves: int, seconds: float
 ) -> tuple[FrontPoint, Outcome]:
@@ -112,7 +121,8 @@ def _aggregate_point(
     assert mobility is not None
     move_limit = [(tiers.MOVES, max_moves)]
     plans: list[Sequence[Move]] = [(), *(longest_prefix(capped, outcome, max_moves) for outcome in starts)]
-    if relaxation.variables.used:
+    goal_frees_nodes = bool(relaxation.variables.used)  # it has a variable for each node that may be freed
+    if goal_frees_nodes:
         deadline = Deadline.after(seconds)
         nodes = relaxation.nodes_to_free(deadline, move_limit)
         plans.append(empty_nodes_greedily(capped, tightest_node, deadline, only=nodes))
@@ -123,13 +133,13 @@ def _aggregate_point(
         if value.within_limits:
             candidates.append((value.costs, value, outcome))
     _, value, plan = min(candidates, key=lambda item: item[0])
-    first = value.tiers[0].name
-    optimum = relaxation.solve(first, move_limit, best.state.options, Deadline.after(seconds / 2))
+    first_tier = value.tiers[0].name
+    optimum = relaxation.solve(first_tier, move_limit, best.state.options, Deadline.after(seconds / 2))
     known_bounds = [
-        bound for bound in (optimum.bound, best.state.incumbent.bound(first, ())) if bound is not None
+        bound for bound in (optimum.bound, best.state.incumbent.bound(first_tier, ())) if bound is not None
     ]
     tightest_of = min if value.tiers[0].sense == "max" else max
-    bounds = {first: tightest_of(known_bounds)} if known_bounds else {}
+    bounds = {first_tier: tightest_of(known_bounds)} if known_bounds else {}
     return _front_point(value, bounds, max_moves, len(plan.victims)), plan
 
 

@@ -6,6 +6,13 @@ plan through the scheduler's filters is slow, so it happens only after a gain.
 The search gives each `Method` *turns* on one *tier* of the lexicographic objective. To *offer* a plan is to
 submit it as a candidate for the best plan, the *incumbent*. The *kernel* is the compiled local search. The
 *relaxation* is the aggregate relaxation, whose solutions suggest which nodes to keep in use.
+
+Local search models these tiers (`search.names`), in this order, as far as the goal has them:
+
+1. The pending pods that are placed, one tier for each priority (`placement.scheduled_tiers`).
+2. The price of the nodes in use, or their number if they have no prices.
+3. The number of free nodes, if it only breaks ties in price.
+4. The number of moves.
 """
 
 from __future__ import annotations
@@ -64,9 +71,9 @@ class LocalMoves(Method):
         """Whether local search supports the goal and the tier, and there is time to build a plan."""
         state, problem = self.state, self.state.problem
         assert problem.mobility is not None
-        is_described = problem.mobility.goal in PACKING_GOALS and is_modelled(state.names[tier])
+        is_supported = problem.mobility.goal in PACKING_GOALS and is_modelled(state.names[tier])
         has_time = state.deadline.remaining > _PLANNING_RESERVE * self._planning_seconds
-        return is_described and has_time and bool(self._n_pods) and problem.fits_in_64_bits
+        return is_supported and has_time and bool(self._n_pods) and problem.fits_in_64_bits
 
     def is_urgent(self, tier: int) -> bool:
         """Whether it has yet to start, and the round is not tiny."""
@@ -96,14 +103,15 @@ class LocalMoves(Method):
     def _prepared_search(self) -> MoveLocalSearch:
         """Return the search, with the first placement built or a better plan loaded."""
         state = self.state
-        kernel = None
-        if self._search is not None or self._n_pods > _FEW_PODS:
-            kernel = load_kernel(search_kernel, state.deadline)
+        is_small_start = self._search is None and self._n_pods <= _FEW_PODS
+        # `load_kernel` returns None while the kernel is still being compiled.
+        compiled = None if is_small_start else load_kernel(search_kernel, state.deadline)
         if self._search is None:
-            kernel = kernel or search_kernel.run_task  # interpreted
+            kernel = search_kernel.run_task if compiled is None else compiled  # the former is interpreted
             self._search = MoveLocalSearch(state.problem, state.relaxation, kernel, state.options.seed)
             self._search.start(state.deadline.fraction(_START_SHARE))
-        self._search.placement.kernel = kernel or self._search.placement.kernel
+        elif compiled is not None:
+            self._search.placement.kernel = compiled
         if self._modelled_costs(state.incumbent.valuation) < self._search.costs:
             self._load_best_plan(self._search)
         return self._search
@@ -114,25 +122,34 @@ class LocalMoves(Method):
         position = search.names.index(name)
         lower_bound = state.costs[tier] - state.gaps()[tier]  # the lower bound on the tier's cost
         price, _ = search.node_costs
-        # `exchange_nodes` stops when it reaches a given pair of a price and a number of moves.
+        is_first_node_tier = position == len(search.placement.scheduled_tiers)
         if name == tiers.MOVES:
-            # The relaxation's nodes are tried first, and again whenever no other step is left.
-            is_first_turn = state.costs[:tier] != self._costs_above_moves
-            self._costs_above_moves = state.costs[:tier]
-            if is_first_turn:
-                self._try_relaxed_optimum(search, tier, deadline)
-            self._lower_moves(search, lower_bound, deadline)
-            if not is_first_turn and search.placement.n_moves > lower_bound and not deadline.expired:
-                self._try_relaxed_optimum(search, tier, deadline)
-        elif name in search.placement.levels:
-            while search.costs[position] > lower_bound and not deadline.expired and search.admit(deadline):
-                pass
-        elif position == len(search.placement.levels):  # the price or the number of the nodes in use
+            self._improve_moves(search, tier, lower_bound, deadline)
+        elif name in search.placement.scheduled_tiers:
+            while search.costs[position] > lower_bound and not deadline.expired:
+                has_pods_left = search.admit(deadline)
+                if not has_pods_left:
+                    break
+        elif is_first_node_tier:
             max_saving = search.costs[position] - lower_bound
-            if not search.exchange_nodes((price - max_saving, self._n_pods), deadline):
+            # No plan has more moves than pods, so only the price decides when to stop.
+            if not _exchange_until(search, deadline, price=price - max_saving, n_moves=self._n_pods):
                 self._try_relaxed_optimum(search, tier, deadline)
-        else:  # free nodes break ties in price
-            search.exchange_nodes((price, 0), deadline)
+        else:  # The number of free nodes: keep trying exchanges at this price.
+            _exchange_until(search, deadline, price=price, n_moves=0)
+
+    def _improve_moves(
+        self, search: MoveLocalSearch, tier: int, lower_bound: int, deadline: Deadline
+    ) -> None:
+        """Lower the moves. The relaxation's nodes are tried first, and again when no other step is left."""
+        higher_costs = self.state.costs[:tier]
+        is_first_turn = higher_costs != self._costs_above_moves
+        self._costs_above_moves = higher_costs
+        if is_first_turn:
+            self._try_relaxed_optimum(search, tier, deadline)
+        self._lower_moves(search, lower_bound, deadline)
+        if not is_first_turn and search.placement.n_moves > lower_bound and not deadline.expired:
+            self._try_relaxed_optimum(search, tier, deadline)
 
     def _try_relaxed_optimum(self, search: MoveLocalSearch, tier: int, deadline: Deadline) -> None:
         """Try the set of nodes that the relaxation finds best; small exchanges might never reach it."""
@@ -148,16 +165,19 @@ class LocalMoves(Method):
 
     @staticmethod
     def _lower_moves(search: MoveLocalSearch, lower_bound: int, deadline: Deadline) -> None:
-        """Alternate between returning pods and exchanging nodes of equal price, for equal times."""
+        """Alternate between returning moved pods to their nodes, and exchanging nodes of equal price."""
         can_gain = True
         while can_gain and search.placement.n_moves > lower_bound and not deadline.expired:
             start = monotonic()
-            can_gain = search.cancel_moves(deadline)
-            turn = Deadline.after(monotonic() - start) if can_gain else deadline
-            can_gain |= search.exchange_nodes((search.node_costs[0], lower_bound), min(turn, deadline))
+            had_pods_to_return = search.cancel_moves(deadline)
+            # Exchanges get as long as the returns took, or all remaining time if no pod can return.
+            end = min(Deadline.after(monotonic() - start), deadline) if had_pods_to_return else deadline
+            price, _ = search.node_costs
+            has_exchanges_left = _exchange_until(search, end, price=price, n_moves=lower_bound)
+            can_gain = had_pods_to_return or has_exchanges_left
 
     def _modelled_costs(self, value: ObjectiveVector) -> tuple[int, ...]:
-        """Return a plan's costs in the tiers that local search describes."""
+        """Return a plan's costs in the tiers that local search models, which are the relaxation's too."""
         costs = {tier.name: tier.cost for tier in value.tiers}
         return tuple(costs[name] for name in self.state.relaxation.choice.names)
 
@@ -177,19 +197,29 @@ class LocalMoves(Method):
         if search.costs < self._modelled_costs(value):  # the plan falls short of the placement
             self._offer_with_waiting_pods(placement)
             if search.costs < self._modelled_costs(state.incumbent.valuation):
-                stayed = _nodes_in(placement, outcome) == placement.origin
-                placement.movable[stayed & (placement.node != placement.origin)] = False
+                moved_in_placement = placement.node != placement.origin
+                stayed_in_plan = _nodes_in(placement, outcome) == placement.origin
+                rejected = moved_in_placement & stayed_in_plan
+                placement.kernel_may_move[rejected] = False
                 self._load_best_plan(search)
         self._planning_seconds = monotonic() - start + 1e-9  # never 0, which means "not measured"
 
     def _offer_with_waiting_pods(self, placement: Placement) -> None:
         """Offer a plan in which evicted pods may wait until others have left, as a swap requires."""
         assert self.state.problem.mobility is not None
-        successors, moved = self.state.problem.mobility.replacement_by_pod, placement.moved
-        victims = [old for old, new in successors.items() if moved[placement.position[new]]]
+        replacement_of, moved = self.state.problem.mobility.replacement_by_pod, placement.moved
+        victims = [old for old, new in replacement_of.items() if moved[placement.position[new]]]
         changed = placement.node != placement.origin
         places = zip(placement.pod_class[changed].tolist(), placement.node[changed].tolist(), strict=True)
         self.state.offer_placement(victims, Counter(places), self.state.deadline)
+
+
+def _exchange_until(search: MoveLocalSearch, deadline: Deadline, *, price: int, n_moves: int) -> bool:
+    """Exchange nodes until the placement is cheaper than `price`, or costs that with at most `n_moves` moves.
+
+    Return False if no exchange is left to try.
+    """
+    return search.exchange_nodes((price, n_moves), deadline)
 
 
 def _nodes_in(placement: Placement, plan: Outcome) -> Ints:

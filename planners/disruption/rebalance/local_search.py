@@ -1,8 +1,10 @@
 """The steps of rebalancing's local search: admit pending pods, free nodes, and cancel moves.
 
-They work on a `Placement`, and `local_method` chooses among them. A pod without a node (`OUT`) is *absent*.
-A *cohort* is a set of pods whose moves depend on each other, such as a gang. A step's *effort* sets how long
-its repairs may search, and how many further pods they may move.
+They work on a `Placement`, and `local_method` chooses among them. In the cluster, each movable pod has a
+second, pending pod as its *replacement*. In the placement's arrays, the two share one *position*.
+
+A pod without a node (`OUT`) is *absent*. A *cohort* is a set of pods whose moves depend on each other, such
+as a gang. A step's *effort* sets how long its repairs may search, and how many further pods they may move.
 
 The *kernel* is the compiled search behind `Placement`. It inserts a pod by overloading a node, and *repairs*
 the overload by relocating other pods; its *patience* is the number of steps without a gain after which it
@@ -62,6 +64,10 @@ class _Checkpoint(NamedTuple):
     absent: tuple[int, ...]
     breaches: int
 
+    @property
+    def n_moves(self) -> int:
+        return self.costs[-1]  # the moves are the last tier
+
 
 class _Start(NamedTuple):
     """A starting point: the nodes in use, and each pod's new node, or `OUT` if it does not move."""
@@ -101,10 +107,11 @@ class MoveLocalSearch(NodeExchange):
         self.placement = placement
         # The position of each running pod in the placement's arrays.
         self._position = {
-            old: placement.position[new] for old, new in self._mobility.replacement_by_pod.items()
+            pod: placement.position[replacement]
+            for pod, replacement in self._mobility.replacement_by_pod.items()
         }
         self._cohorts = self._find_cohorts()
-        placement.movable[[self._position[pod] for cohort in self._cohorts for pod in cohort]] = False
+        placement.kernel_may_move[[self._position[pod] for cohort in self._cohorts for pod in cohort]] = False
         # The limits of Jobs and quotas. Each charge is a limit, a pod, and the amount that its move uses.
         limits = list(eviction_limits(self._mobility))
         charges = [(k, self._position[i], n) for k, (pods, _) in enumerate(limits) for i, n in pods.items()]
@@ -117,9 +124,9 @@ class MoveLocalSearch(NodeExchange):
         placement, cohort_of = self.placement, self._mobility.rules.cohort
         uncounted = capacities_of(self._problem).uncounted  # classes that the kernel's capacities omit
         cohorts: dict[int, list[int]] = defaultdict(list)
-        for old, new in self._mobility.replacement_by_pod.items():
-            if new in cohort_of or placement.pod_class[self._position[old]] in uncounted:
-                cohorts[cohort_of.get(new, new)].append(old)
+        for pod, replacement in self._mobility.replacement_by_pod.items():
+            if replacement in cohort_of or placement.pod_class[self._position[pod]] in uncounted:
+                cohorts[cohort_of.get(replacement, replacement)].append(pod)
         return sorted(
             cohorts.values(), key=lambda pods: -sum(placement.size[self._position[i]] for i in pods)
         )
@@ -136,7 +143,7 @@ class MoveLocalSearch(NodeExchange):
             tiers.MOVES: placement.n_moves,
         }
         placed = np.bincount(placement.rank[placement.node != OUT], minlength=len(placement.absent))
-        costs.update(zip(placement.levels, (-placed[1:]).tolist(), strict=True))
+        costs.update(zip(placement.scheduled_tiers, (-placed[1:]).tolist(), strict=True))
         return tuple(costs.get(name, 0) for name in self.names)
 
     # -- starting points --
@@ -149,7 +156,7 @@ class MoveLocalSearch(NodeExchange):
 
     def load(self, nodes: Ints, in_use: Bools) -> None:
         """Continue from a plan, given the node of each pod and the nodes in use."""
-        self.placement.assign_despite_overload(nodes)
+        self.placement.assign_despite_overload(nodes)  # the filters accepted the plan, so trust its nodes
         self.placement.may_receive_pods[:] = in_use
 
     def _move_cohorts(self, deadline: Deadline) -> list[int]:
@@ -159,26 +166,27 @@ class MoveLocalSearch(NodeExchange):
         starts: list[_Start] = []
         for _ in range(_MAX_STARTS):
             suggested = self._relaxation.nodes_to_free(deadline, keep=blocked)
-            in_use = ~np.isin(np.arange(len(self._never_freed)), suggested)
-            targets = self._cohort_targets(in_use, deadline)
-            starts.append(_Start(in_use, targets))
-            blocked += [node for node in suggested if in_use[node]]
-            if not in_use[suggested].any() or deadline.expired:
+            start = self._start_without(suggested, deadline)
+            starts.append(start)
+            still_in_use = [node for node in suggested if start.in_use[node]]
+            blocked += still_in_use
+            if not still_in_use or deadline.expired:
                 break
         # Take the cheapest start, and of those the one with the fewest moves.
         in_use, targets = min(starts, key=lambda start: (self.prices @ start.in_use, start.n_moves))
         placement.assign_despite_overload(np.where(targets == OUT, placement.node, targets))
         return [*np.flatnonzero(~in_use).tolist()]
 
-    def _cohort_targets(self, in_use: Bools, deadline: Deadline) -> Ints:
-        """Move the cohorts' pods off the unused nodes, and return each pod's new node or `OUT`.
+    def _start_without(self, nodes: Sequence[int], deadline: Deadline) -> _Start:
+        """Return the start in which the cohorts' pods have left some nodes, as far as they can.
 
         If some pods of a cohort cannot leave alone, the whole cohort is tried. If that fails too, their nodes
-        are added to `in_use`.
+        stay in use.
         """
         problem = self._problem
         state = problem.state.copy()
         origins = problem.state.node_of
+        in_use = ~np.isin(np.arange(len(self._never_freed)), nodes)
         for cohort in self._cohorts:
             leaving = [pod for pod in cohort if not in_use[origins[pod]]]
             attempts = [leaving] if leaving == cohort else [leaving, cohort]
@@ -186,8 +194,10 @@ class MoveLocalSearch(NodeExchange):
             for pods in attempts:
                 if steps is None and not deadline.expired:
                     state, steps = try_moving(problem, state, pods, in_use, tightest_node)
-            in_use[origins[leaving]] = steps is None
-        return np.asarray(state.node_of[self.placement.pods], dtype=np.int64)
+            if steps is None:
+                in_use[origins[leaving]] = True
+        # `placement.pods` are the replacements, which have a node only if their pod has moved.
+        return _Start(in_use, targets=np.asarray(state.node_of[self.placement.pods], dtype=np.int64))
 
     def _close_in_batches(self, nodes: Sequence[int], deadline: Deadline) -> None:
         """Close some nodes at once. If their pods do not all fit elsewhere, try each half of them."""
@@ -216,20 +226,26 @@ class MoveLocalSearch(NodeExchange):
                 failed: set[int] = set()  # classes of equivalent pods, which are not tried again
                 # Random factors on the sizes vary the order from one call to the next.
                 noise = self.random.uniform(1, 1.5, len(self.model.class_size))[placement.pod_class[absent]]
-                for p in absent[np.argsort(placement.size[absent] * noise, kind="stable")].tolist():
+                for position in absent[np.argsort(placement.size[absent] * noise, kind="stable")].tolist():
                     if deadline.expired:
                         return True
-                    if placement.node[p] != OUT or placement.pod_class[p] in failed:
+                    if placement.node[position] != OUT or placement.pod_class[position] in failed:
                         continue
                     before = self._checkpoint()
                     placement.may_receive_pods[:] = True
                     spare_moves = self._mobility.max_moves - placement.n_moves
-                    placement.insert(np.array([p]), 0, patience, min(extra_moves, spare_moves), deadline)
+                    placement.insert(
+                        np.array([position]),
+                        max_absent=0,
+                        patience=patience,
+                        extra_moves=min(extra_moves, spare_moves),
+                        deadline=deadline,
+                    )
                     placement.may_receive_pods[:] = before.in_use
                     placement.may_receive_pods[placement.node[placement.node != OUT]] = True
                     if not self._keep_or_restore(before) or placement.absent[rank] == before.absent[rank]:
-                        failed.add(placement.pod_class[p])
-        return bool(((placement.node == OUT) & placement.movable).any())
+                        failed.add(placement.pod_class[position])
+        return bool(((placement.node == OUT) & placement.kernel_may_move).any())
 
     # -- nodes --
 
@@ -248,19 +264,21 @@ class MoveLocalSearch(NodeExchange):
         nodes = np.flatnonzero(placement.may_receive_pods)
         is_placed = placement.node != OUT
         closable = ~self._never_freed
-        closable[placement.node[is_placed & ~placement.movable]] = False
-        is_running = (placement.origin != OUT) & placement.movable
+        closable[placement.node[is_placed & ~placement.kernel_may_move]] = False
+        is_running = (placement.origin != OUT) & placement.kernel_may_move
         # Using a node saves the moves of the pods that are still on it, or could return once it opens.
         saved = is_running & (~placement.moved | ~placement.may_receive_pods[placement.origin])
         tie_costs = -np.bincount(placement.origin[saved], minlength=len(self._never_freed))
-        if {tiers.PRICE, tiers.FREE_NODES} <= set(self.names):  # free nodes rank between price and moves
-            tie_costs += len(saved) + 1
+        if {tiers.PRICE, tiers.FREE_NODES} <= set(self.names):
+            # Free nodes rank between price and moves, so each node in use costs more than all moves together.
+            more_than_all_moves = len(placement.pods) + 1
+            tie_costs += more_than_all_moves
         return Layout(
             nodes=nodes,
             closable=closable[nodes],
             pod_class=placement.pod_class[is_placed],
             pod_position=np.searchsorted(nodes, placement.node[is_placed]),
-            stock=(~placement.may_receive_pods).astype(np.int64),
+            stock=(~placement.may_receive_pods).astype(np.int64),  # each closed node can be opened once
             tie_costs=tie_costs,
         )
 
@@ -292,7 +310,7 @@ class MoveLocalSearch(NodeExchange):
         placement.may_receive_pods[closing] = False
         placement.may_receive_pods[opening] = True
         nodes = np.where(np.isin(before.nodes, closing), OUT, before.nodes)
-        returning = np.isin(placement.origin, opening) & placement.movable
+        returning = np.isin(placement.origin, opening) & placement.kernel_may_move
         placement.assign(np.where(returning, placement.origin, nodes))
         self._reinsert(before, effort, deadline)
         return self._keep_or_restore(before)
@@ -307,9 +325,9 @@ class MoveLocalSearch(NodeExchange):
         placement = self.placement
         effort = self._next_effort()
         moved = np.flatnonzero(
-            placement.moved & placement.may_receive_pods[placement.origin] & placement.movable
+            placement.moved & placement.may_receive_pods[placement.origin] & placement.kernel_may_move
         )
-        pod_sets = [[p] for p in self.random.permutation(moved).tolist()]
+        pod_sets = [[position] for position in self.random.permutation(moved).tolist()]
         pod_sets += ([self._position[pod] for pod in cohort] for cohort in self._cohorts)
         for pods in pod_sets:
             if deadline.expired:
@@ -320,11 +338,13 @@ class MoveLocalSearch(NodeExchange):
             before = self._checkpoint()
             nodes = before.nodes.copy()
             if len(pods) == 1 and self.random.random() < _WHOLE_NODE_SHARE:
-                nodes[(nodes == origins[0]) & (placement.origin != origins[0]) & placement.movable] = OUT
-                nodes[(placement.origin == origins[0]) & placement.movable] = origins[0]
+                belongs_there = placement.origin == origins[0]
+                moved_there = (nodes == origins[0]) & ~belongs_there
+                nodes[moved_there & placement.kernel_may_move] = OUT
+                nodes[belongs_there & placement.kernel_may_move] = origins[0]
             nodes[pods] = origins
             placement.assign(nodes)
-            spare_moves = before.costs[-1] - placement.n_moves  # the last cost is the number of moves
+            spare_moves = before.n_moves - placement.n_moves
             is_repaired = placement.repair(_RETURN_PATIENCE, extra_moves=0)
             if not is_repaired:
                 is_repaired = placement.repair(_RETURN_PATIENCE << effort, spare_moves)
@@ -345,27 +365,34 @@ class MoveLocalSearch(NodeExchange):
 
     def _absent_pods(self, rank: int) -> Ints:
         placement = self.placement
-        return np.flatnonzero((placement.node == OUT) & (placement.rank == rank) & placement.movable)
+        return np.flatnonzero((placement.node == OUT) & (placement.rank == rank) & placement.kernel_may_move)
 
     def _reinsert(self, before: _Checkpoint, effort: int, deadline: Deadline) -> None:
         """Insert absent pods, the large ones first, until as many of each rank are placed as before."""
         placement = self.placement
         is_cheaper = self.prices @ placement.may_receive_pods < self.prices @ before.in_use
-        max_moves = self._mobility.max_moves if is_cheaper else before.costs[-1]
+        max_moves = self._mobility.max_moves if is_cheaper else before.n_moves
         settings = list(_escalation(effort))
-        for rank, goal in enumerate(before.absent):
-            level = 0  # the position in `settings`; it rises after each failure
-            while (n_absent := placement.absent[rank]) > goal:
+        for rank, n_absent_before in enumerate(before.absent):
+            attempt = 0  # the position in `settings`; it rises after each failure
+            while (n_absent := placement.absent[rank]) > n_absent_before:
                 pods = self._absent_pods(rank)
                 spare_moves = max_moves - placement.n_moves
-                if level == len(settings) or spare_moves < 0 or not len(pods) or deadline.expired:
+                if attempt == len(settings) or spare_moves < 0 or not len(pods) or deadline.expired:
                     return
                 # Pods that had a node before the step come first, and among those the largest.
                 pods = pods[np.lexsort((-placement.size[pods], before.nodes[pods] == OUT))]
-                patience, extra_moves = settings[level]
-                target = n_absent - 1 if extra_moves else goal  # the next pod may need no extra moves
-                placement.insert(pods, target, patience, min(extra_moves, spare_moves), deadline)
-                level = 0 if placement.absent[rank] < n_absent else level + 1
+                patience, extra_moves = settings[attempt]
+                # Extra moves are granted for one pod only; the next pod starts again without them.
+                max_absent = n_absent - 1 if extra_moves else n_absent_before
+                placement.insert(
+                    pods,
+                    max_absent=max_absent,
+                    patience=patience,
+                    extra_moves=min(extra_moves, spare_moves),
+                    deadline=deadline,
+                )
+                attempt = 0 if placement.absent[rank] < n_absent else attempt + 1
 
     def _checkpoint(self) -> _Checkpoint:
         placement = self.placement

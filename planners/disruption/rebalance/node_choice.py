@@ -1,4 +1,4 @@
-"""Describe a rebalancing problem as a `OptionalNodes`: the nodes that may be freed, their prices and limits.
+"""Describe a rebalancing problem as `OptionalNodes`: the nodes that may be freed, their prices and limits.
 
 The aggregate relaxation (`relaxation`) and the node relaxation (`priced_moves`) both take it as input.
 """

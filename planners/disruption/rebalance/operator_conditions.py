@@ -40,9 +40,10 @@ def operator_conditions(
     options: SolveOptions,
     start: float,
 ) -> tuple[tuple[VerdictCondition, ...], bool]:
-    """Return a condition for each such budget, unless a second search without them proves the same optimum.
+    """Return a condition for each closed budget that keeps a pod in place and that an operator may open.
 
-    The second value is whether Ctrl-C ended that search, which `solve` reports by raising KeyboardInterrupt.
+    There are no conditions if a second search, without those budgets, proves the same optimum. The second
+    value is whether Ctrl-C ended that search, which `solve` reports by raising KeyboardInterrupt.
 
     Parameters
     ----------
@@ -54,17 +55,18 @@ def operator_conditions(
     conditions = _by_budget(round_)
     elapsed = monotonic() - start
     seconds = min(options.time_limit - elapsed, max(elapsed, _MIN_SECONDS))
-    if conditions and solve and seconds >= elapsed:
+    has_time = seconds >= elapsed  # with less time than the first search took, a proof is unlikely
+    if conditions and solve and has_time:
         budgets = tuple(item for item in snapshot.pod_disruption_budgets if item.key not in conditions)
         without_budgets = replace(snapshot, pod_disruption_budgets=budgets)
         try:
-            opened = solve(without_budgets, replace(options, time_limit=seconds))
+            tiers_if_opened = solve(without_budgets, replace(options, time_limit=seconds))
         except BaseException as error:
             if not is_interrupt(error):
                 raise
             return tuple(conditions.values()), True
         values = {tier.name: tier.value for tier in tiers}
-        if all(tier.proven and tier.value == values.get(tier.name, 0) for tier in opened):
+        if all(tier.proven and tier.value == values.get(tier.name, 0) for tier in tiers_if_opened):
             return (), False
     return tuple(conditions.values()), False
 
@@ -74,8 +76,12 @@ def _by_budget(round_: MoveRound) -> dict[str, VerdictCondition]:
     cluster = round_.input_cluster
     blocked_pods = defaultdict(list)
     for i in round_.unmovable:
-        if i not in round_.moving.movable.unmovable_reasons:
-            blocked_pods[budgets_covering(cluster, i)[0].index].append(cluster.pods[i].pod)
+        # `unmovable_reasons` has every reason except a closed budget.
+        is_kept_only_by_budget = i not in round_.moving.movable.unmovable_reasons
+        if is_kept_only_by_budget:
+            # Several budgets on one pod would be a reason of their own, since the eviction API refuses it.
+            only_budget = budgets_covering(cluster, i)[0]
+            blocked_pods[only_budget.index].append(cluster.pods[i].pod)
     if not blocked_pods:
         return {}
     snapshot, budgets = cluster.snapshot, eviction_budgets(cluster)

@@ -5,8 +5,8 @@ Pods of a class are equivalent, so the specific pod is chosen at binding time. A
 and a node on which pods of that class are still to be bound. A *cohort* is a set of pods whose moves depend
 on each other, such as a gang.
 
-`MoveOrder` records the steps so far and what remains. `_GreedyOrder` chooses the steps. In both, `index` is
-the number of a class, and a running pod's *successor* is its replacement.
+`MoveOrder` records the steps so far and what remains. `_GreedyOrder` chooses the steps. A *victim* is a
+running pod that is to be evicted.
 """
 
 from __future__ import annotations
@@ -41,6 +41,8 @@ class MoveOrder:
         (class, node) -> the number of pods still to bind.
     unbound : dict
         Class -> the unbound replacements of evicted pods.
+    pending : dict
+        Class -> the pods that are pending in the input and not yet bound.
     below_quorum : frozenset of int
         Bound replacements whose gang is not complete yet.
     """
@@ -50,7 +52,7 @@ class MoveOrder:
         self.problem = problem
         self.cluster = problem.cluster
         self.target = target
-        self.successors = problem.mobility.replacement_by_pod
+        self.replacement_of = problem.mobility.replacement_by_pod
         self.class_of = {i: c.index for c in problem.classes for i in c.pods}
         self.victim_class = {p: v for v in problem.victims for p in v.pods}
         self.state = problem.state.copy()
@@ -61,23 +63,24 @@ class MoveOrder:
         self.to_evict = dict.fromkeys(target.victims)
         self.places = Counter(target.counts)
         self.unbound: dict[int, deque[int]] = {c.index: deque() for c in problem.classes}
-        replacements = set(self.successors.values())
+        replacements = set(self.replacement_of.values())
         self.pending = {c.index: deque(i for i in c.pods if i not in replacements) for c in problem.classes}
-        self._origin = {self.successors[v]: v for v in target.victims}  # replacement -> evicted pod
+        self._original_of = {self.replacement_of[victim]: victim for victim in target.victims}
         self._n_unbound = 0
-        self._evictions_left = Counter(self.class_of[self.successors[v]] for v in target.victims)
+        # By class: the replacements that evictions have yet to create, and the bindings still to make.
+        self._evictions_left = Counter(map(self.replacement_class, target.victims))
         self._bindings_left: Counter[int] = Counter()
-        for (index, _), number in target.counts.items():
-            self._bindings_left[index] += number
+        for (class_index, _), number in target.counts.items():
+            self._bindings_left[class_index] += number
 
     @property
     def is_complete(self) -> bool:
         """Whether every pod has reached its destination."""
         return not (self.to_evict or self.places or self._n_unbound or self.below_quorum)
 
-    def index_of(self, victim: int) -> int:
+    def replacement_class(self, victim: int) -> int:
         """Return the class of a running pod's replacement."""
-        return self.class_of[self.successors[victim]]
+        return self.class_of[self.replacement_of[victim]]
 
     def may_evict(self, pod: int) -> bool:
         """Whether a pod may be evicted now."""
@@ -89,28 +92,28 @@ class MoveOrder:
         self.state.remove(pod)
         self.moves += [Mark(pod), Leave(pod)]
         del self.to_evict[pod]
-        index = self.index_of(pod)
-        self.unbound[index].append(self.successors[pod])
-        self._evictions_left[index] -= 1
+        class_index = self.replacement_class(pod)
+        self.unbound[class_index].append(self.replacement_of[pod])
+        self._evictions_left[class_index] -= 1
         self._n_unbound += 1
 
-    def candidate(self, index: int, node: int) -> int | None:
+    def candidate(self, class_index: int, node: int) -> int | None:
         """Return the pod of a class to bind to a node next; None if there is none."""
-        unbound, pending = self.unbound[index], self.pending[index]
+        unbound, pending = self.unbound[class_index], self.pending[class_index]
         node_of = self.problem.state.node_of
         replacement = next(
-            (i for i in unbound if node_of[self._origin[i]] != node or self.rules.may_return(i)), None
+            (i for i in unbound if node_of[self._original_of[i]] != node or self.rules.may_return(i)), None
         )
         if replacement is not None:
             return replacement
         # A pending pod may take only a binding that no replacement needs.
-        spare = self._bindings_left[index] - self._evictions_left[index] - len(unbound)
-        return pending[0] if pending and spare > 0 else None
+        n_needed = self._evictions_left[class_index] + len(unbound)
+        return pending[0] if pending and self._bindings_left[class_index] > n_needed else None
 
     def passes(self, pod: int, node: int) -> bool:
         """Whether a pod passes every filter on a node now, and a replacement the move rules."""
         return fits(self.cluster, self.state, pod, node) and (
-            pod not in self._origin or not self.rules.why_binding_refused(self.state, pod, node)
+            pod not in self._original_of or not self.rules.why_binding_refused(self.state, pod, node)
         )
 
     def bind(self, pod: int, node: int) -> None:
@@ -118,17 +121,17 @@ class MoveOrder:
         move = Bind(pod, node)
         apply_moves(self.cluster, self.state, [move])
         self.moves.append(move)
-        index = self.class_of[pod]
-        self._bindings_left[index] -= 1
-        self.places[index, node] -= 1
-        if not self.places[index, node]:
-            del self.places[index, node]
-        if pod in self._origin:
-            self.unbound[index].remove(pod)
+        class_index = self.class_of[pod]
+        self._bindings_left[class_index] -= 1
+        self.places[class_index, node] -= 1
+        if not self.places[class_index, node]:
+            del self.places[class_index, node]
+        if pod in self._original_of:
+            self.unbound[class_index].remove(pod)
             self._n_unbound -= 1
             self.below_quorum |= {pod}
         else:
-            self.pending[index].remove(pod)
+            self.pending[class_index].remove(pod)
         self.below_quorum = self.rules.below_quorum(self.state, self.below_quorum)
         if not self._n_unbound and not self.below_quorum:
             self.prefix_length = len(self.moves)
@@ -154,19 +157,19 @@ class _GreedyOrder:
         self._stale = set(order.places)
         self._stale_components: set[int] = set()
         self._all_stale = False
-        # The places, indexed in four ways.
+        # The places by node, by class, by component and by cohort.
         self._on_node: dict[int, list[tuple[int, int]]] = {}
         self._of_class: dict[int, list[tuple[int, int]]] = {}
         self._in_component: dict[int, list[tuple[int, int]]] = {}
         self._in_cohort: dict[int, list[tuple[int, int]]] = {}
         for place in order.places:
-            index, node = place
-            cohort = order.rules.cohort.get(order.problem.classes[index].pod)
+            class_index, node = place
+            cohort = order.rules.cohort.get(order.problem.classes[class_index].pod)
             if cohort is not None:
                 self._in_cohort.setdefault(cohort, []).append(place)
             self._on_node.setdefault(node, []).append(place)
-            self._of_class.setdefault(index, []).append(place)
-            component = self._relations.component_of_class.get(index)
+            self._of_class.setdefault(class_index, []).append(place)
+            component = self._relations.component_of_class.get(class_index)
             if component is not None:
                 self._in_component.setdefault(component, []).append(place)
 
@@ -174,9 +177,12 @@ class _GreedyOrder:
         """Continue until every pod is placed or no step is possible."""
         order = self._order
         while True:
-            # Any eviction can unblock a gang, or the pods that share a volume.
+            # Any eviction can unblock a cohort. So recheck its places for which a replacement is waiting.
             self._stale.update(
-                place for places in self._in_cohort.values() for place in places if order.unbound[place[0]]
+                (class_index, node)
+                for places in self._in_cohort.values()
+                for class_index, node in places
+                if order.unbound[class_index]
             )
             self._bind_all()
             if order.is_complete or not order.to_evict or not self._evict_next():
@@ -200,30 +206,41 @@ class _GreedyOrder:
         """Bind every pod that passes the filters. Pods with constraints on other pods go first."""
         order, relations = self._order, self._relations
         while stale := self._take_stale():
-            for index, node in sorted(
+            for class_index, node in sorted(
                 stale, key=lambda place: (not self._depends_on_other_pods(place[0]), place)
             ):
-                while (index, node) in order.places:
-                    pod = order.candidate(index, node)
-                    if pod is None or not order.passes(pod, node) or not self._completes_gang(pod, node):
+                while (class_index, node) in order.places:
+                    pod = order.candidate(class_index, node)
+                    if (
+                        pod is None
+                        or not order.passes(pod, node)
+                        or not self._leaves_no_partial_gang(pod, node)
+                    ):
                         break
                     order.bind(pod, node)
-                    self._mark_stale(node, relations.component_of_class.get(index))
+                    self._mark_stale(node, relations.component_of_class.get(class_index))
 
-    def _completes_gang(self, pod: int, node: int) -> bool:
-        """Whether a replacement's gang reaches its quorum without another eviction."""
+    def _leaves_no_partial_gang(self, pod: int, node: int) -> bool:
+        """Whether binding a pod is safe: if it is a gang's replacement, the gang can reach its quorum now.
+
+        No pod may be evicted while a gang is partly bound, so the order would be stuck otherwise.
+        """
         order, rules, state = self._order, self._order.rules, self._order.state
         if order.below_quorum & {i for group in rules.groups_of(pod) for i in group.members}:
             return True  # the gang was checked when its first member was bound
-        if not rules.groups_of(pod) or pod not in order.unbound[order.class_of[pod]]:
+        is_replacement_in_gang = rules.groups_of(pod) and pod in order.unbound[order.class_of[pod]]
+        if not is_replacement_in_gang:
             return True
         # Try binding the rest of the cohort to its places, and undo that afterwards.
         places = Counter({place: order.places[place] for place in self._in_cohort[rules.cohort[pod]]})
         places[order.class_of[pod], node] -= 1
         placed = [pod]
         apply_moves(order.cluster, state, [Bind(pod, node)])
-        for index, target in places.elements():
-            other = next((i for i in (*order.unbound[index], *order.pending[index]) if i not in placed), None)
+        for class_index, target in places.elements():
+            other = next(
+                (i for i in (*order.unbound[class_index], *order.pending[class_index]) if i not in placed),
+                None,
+            )
             if other is not None and order.passes(other, target):
                 apply_moves(order.cluster, state, [Bind(other, target)])
                 placed.append(other)
@@ -232,15 +249,15 @@ class _GreedyOrder:
             state.take_back(i)
         return complete
 
-    def _depends_on_other_pods(self, index: int) -> bool:
+    def _depends_on_other_pods(self, class_index: int) -> bool:
         """Whether a class's own filters depend on other pods, as affinity and spread do."""
-        return self._relations.depends_on_other_pods(self._order.problem.classes[index])
+        return self._relations.depends_on_other_pods(self._order.problem.classes[class_index])
 
-    def _count_feasible_bindings(self, index: int) -> int:
+    def _count_feasible_bindings(self, class_index: int) -> int:
         """Count the remaining bindings of a class whose nodes pass the filters now."""
         order = self._order
-        pod = order.problem.classes[index].pod
-        places = (p for p in self._of_class.get(index, ()) if p in order.places)
+        pod = order.problem.classes[class_index].pod
+        places = (p for p in self._of_class.get(class_index, ()) if p in order.places)
         return sum(order.places[place] for place in places if order.passes(pod, place[1]))
 
     def _evict_next(self) -> bool:
@@ -249,18 +266,19 @@ class _GreedyOrder:
         Return whether any pod was evicted.
         """
         order = self._order
-        victims = sorted(order.to_evict, key=lambda v: (order.index_of(v), v))
+        victims = sorted(order.to_evict, key=lambda victim: (order.replacement_class(victim), victim))
         spare_bindings: dict[int, int] = {}  # by class: feasible bindings that no evicted pod waits for
         evicted = False
-        for v in victims:
-            if not order.may_evict(v):
+        for victim in victims:
+            if not order.may_evict(victim):
                 continue
-            index = order.index_of(v)
-            if index not in spare_bindings:
-                spare_bindings[index] = self._count_feasible_bindings(index) - len(order.unbound[index])
-            if spare_bindings[index] > 0:
-                spare_bindings[index] -= 1
-                self._evict(v)
+            class_index = order.replacement_class(victim)
+            if class_index not in spare_bindings:
+                n_feasible = self._count_feasible_bindings(class_index)
+                spare_bindings[class_index] = n_feasible - len(order.unbound[class_index])
+            if spare_bindings[class_index] > 0:
+                spare_bindings[class_index] -= 1
+                self._evict(victim)
                 evicted = True
                 if not self._in_batches:
                     return True
@@ -273,17 +291,19 @@ class _GreedyOrder:
 
     def _blocking_pods(self, victims: Sequence[int]) -> Iterator[int]:
         """Yield evictable pods: those on nodes that a pod waits for, then on any target node, then all."""
-        order, home = self._order, self._order.problem.state.node_of
+        order, initial_node = self._order, self._order.problem.state.node_of
         awaited = {n for c, n in order.places if order.candidate(c, n) is not None}
         destinations = {n for _, n in order.places}
         for nodes in (awaited, destinations):
-            yield from (v for v in victims if int(home[v]) in nodes and order.may_evict(v))
-        yield from (v for v in victims if order.may_evict(v))
+            yield from (
+                victim for victim in victims if int(initial_node[victim]) in nodes and order.may_evict(victim)
+            )
+        yield from (victim for victim in victims if order.may_evict(victim))
 
     def _evict(self, pod: int) -> None:
         order = self._order
-        home, index = int(order.state.node_of[pod]), order.index_of(pod)
+        source, class_index = int(order.state.node_of[pod]), order.replacement_class(pod)
         order.evict(pod)
         component_of = self._relations.component_of_victim
-        self._mark_stale(home, component_of.get(order.victim_class[pod].index))
-        self._stale.update(self._of_class.get(index, ()))
+        self._mark_stale(source, component_of.get(order.victim_class[pod].index))
+        self._stale.update(self._of_class.get(class_index, ()))

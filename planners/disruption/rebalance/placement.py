@@ -3,12 +3,22 @@
 The kernel enforces capacities, topology spread, pod affinity and host ports. The other constraints are left
 to the filters that turn a placement into a plan (`placement_moves`).
 
-The kernel's `cost` array is indexed by tier. Entry 0 (`FORBIDDEN_TIER`) counts broken constraints, entry r +
-1 the absent pods of rank r, and the last entry the pods that are on another node than in the input.
+`OUT` as a node means that a pod is *absent*: it has no node. The kernel's `cost` array has these entries:
 
-`OUT` as a node means that a pod is *absent*: it has no node. The array model lists *items*: first the pending
-pods and replacements, and then the running pods, whose classes are *victim classes*. A *counter* represents
-one spread, affinity or port constraint, and its *carriers* are the classes that have the constraint.
+    0 (`FORBIDDEN_TIER`)    by how much constraints are broken
+    1 + rank                the absent pods of that rank (see `Placement`)
+    last                    the running pods that are on another node than in the input
+
+The array model (`model`) lists pods as *items*, class by class: first the pending pods and replacements, and
+then the running pods, whose classes are *victim classes*. A placement has only the first part, because a
+running pod shares the *position* of its replacement. With a pending pod p, and a running pod r that is
+replaced by r':
+
+    items of the model      p  r'  r
+    positions               0  1   1
+
+A *counter* represents one spread, affinity or port constraint, and its *carriers* are the classes that have
+the constraint.
 """
 
 from __future__ import annotations
@@ -32,7 +42,7 @@ from ...packing.priced_model import base_model
 from .value import pending_by_priority
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from ....encoders.problem import PodClass, Problem
     from ....framework.definitions.arrays import Bools, Ints
@@ -50,19 +60,21 @@ _RUNNING_TIER: Final = 1
 
 
 class Placement:
-    """The node of each pending or movable pod. Pods are numbered by their position in `pods`.
+    """The node of each pending or movable pod. Its arrays are indexed by position.
 
     Pods have *ranks*: 0 for running pods, and then one for each priority of pending pods, highest first.
 
     Attributes
     ----------
     pods : int64[P]
-        The pending pod, or the replacement of the running pod.
+        The cluster's index of the pending pod, or of the running pod's replacement.
+    position : dict
+        The inverse of `pods`.
     pod_class, rank, origin : int64[P]
         Its class, its rank, and its node in the input or `OUT`.
     node : int64[P]
         Its node now, or `OUT`. Only the methods change it.
-    movable : bool[P]
+    kernel_may_move : bool[P]
         Pods that insertions and repairs may move.
     may_receive_pods : bool[N]
         Nodes that may receive pods.
@@ -70,8 +82,8 @@ class Placement:
         The nodes of each class.
     size : float[P]
         Each pod's requests as one number.
-    levels : list of str
-        The tier of each rank from 1 on.
+    scheduled_tiers : list of str
+        For each rank from 1 on, the name of the objective's tier that counts its placed pods.
     """
 
     def __init__(self, problem: Problem, kernel: Kernel, seed: int) -> None:
@@ -79,36 +91,42 @@ class Placement:
         self.problem = problem
         self.kernel = kernel
         model = base_model(problem)
-        count = int(model.first_item[model.n_pod_classes])  # the model lists the running pods after these
-        self.pods = model.pods[:count]
-        self.pod_class = model.item_class[:count]
-        self.position = {pod: p for p, pod in enumerate(self.pods.tolist())}
-        # A running pod and its replacement share one position.
-        running = [
-            self.position[problem.mobility.replacement_by_pod[pod]] for pod in model.pods[count:].tolist()
-        ]
-        # On its original node a pod has its victim class, so it counts for others but is not checked.
-        home_class = self.pod_class.copy()
-        home_class[running] = model.item_class[count:]
-        self.origin = model.victim_node[home_class]
+        n_positions = int(model.first_item[model.n_pod_classes])  # the first item of a victim class
+        self.pods = model.pods[:n_positions]
+        self.pod_class = model.item_class[:n_positions]
+        self.position = {pod: position for position, pod in enumerate(self.pods.tolist())}
+        initial_class = self._initial_classes(model, problem.mobility.replacement_by_pod)
+        self.origin = model.victim_node[initial_class]
+
         priorities = sorted(pending_by_priority(problem.cluster, problem.mobility), reverse=True)
-        self.levels = [tiers.scheduled(priority) for priority in priorities]
-        rank_of = {priority: rank for rank, priority in enumerate(priorities, start=1)}
-        ranks = [rank_of.get(cls.priority, 0) for cls in problem.classes] + [0] * len(problem.victims)
-        self.rank = np.array(ranks, dtype=np.int64)[home_class]
-        # Replicas that attract each other can move one by one within their domain, so they need no counter.
-        # The rules below AFFINITY are ceilings and spread. A `necessary` counter holds in every plan.
-        counters = [each for each in model.counters if each.rule < Rule.AFFINITY or each.necessary]
-        items = Items(home_class, self.pod_class, self.origin)
+        self.scheduled_tiers = [tiers.scheduled(priority) for priority in priorities]
+        rank_by_class = _ranks_by_class(problem, priorities)
+        self.rank = np.array(rank_by_class, dtype=np.int64)[initial_class]
+
+        counters = [counter for counter in model.counters if _is_enforced(counter)]
         self.allowed = _allowed_nodes(model, counters)
-        state = build_state(_with_costs(model, ranks, self.levels), items, self.allowed, counters, kernel)
-        self._state = copy_state(state, seed)
-        # These are the kernel's own arrays, not copies.
+        items = Items(initial_class, self.pod_class, self.origin)
+        costed_model = _with_costs(model, rank_by_class, self.scheduled_tiers)
+        self._state = copy_state(build_state(costed_model, items, self.allowed, counters, kernel), seed)
+        # These three are the kernel's own arrays, not copies.
         self.node = self._state.node
-        self.movable = self._state.movable
+        self.kernel_may_move = self._state.movable
         self.may_receive_pods = self._state.open
-        self.size = self._state.size[home_class]
+        self.size = self._state.size[initial_class]
         self.assign(self.origin)
+
+    def _initial_classes(self, model: ArrayModel, replacement_by_pod: Mapping[int, int]) -> Ints:
+        """Return each position's class in the input: a running pod's victim class, or else `pod_class`.
+
+        A running pod has its victim class while it is on its original node. It then counts for the
+        constraints of other pods, but its own are not checked.
+        """
+        n_positions = len(self.pods)
+        running_pods, victim_classes = model.pods[n_positions:], model.item_class[n_positions:]
+        positions = [self.position[replacement_by_pod[pod]] for pod in running_pods.tolist()]
+        classes = self.pod_class.copy()
+        classes[positions] = victim_classes
+        return classes
 
     @property
     def moved(self) -> Bools:
@@ -123,7 +141,7 @@ class Placement:
     @property
     def absent(self) -> tuple[int, ...]:
         """The number of pods of each rank that have no node."""
-        return tuple(self._state.cost[1:-1].tolist())
+        return tuple(self._state.cost[_RUNNING_TIER:-1].tolist())
 
     @property
     def breaches(self) -> int:
@@ -133,6 +151,7 @@ class Placement:
     def assign(self, nodes: Ints) -> None:
         """Give every pod a node, or `OUT`, without any check."""
         changed = np.flatnonzero(nodes != self.node)
+        # ASSIGN reads each pod's new node from column 0 of `target`. Column 1, for devices, is not used here.
         self._state.target[changed, 0] = nodes[changed]
         self._run(search.ASSIGN, changed)
 
@@ -141,49 +160,93 @@ class Placement:
         self.assign(nodes)
         set_free_capacity(self._state, np.maximum(self._state.free, 0))
 
-    def insert(self, pods: Ints, goal: int, patience: int, extra_moves: int, deadline: Deadline) -> None:
-        """Insert absent pods of one rank in order, until only `goal` of that rank are absent.
+    def insert(
+        self, pods: Ints, *, max_absent: int, patience: int, extra_moves: int, deadline: Deadline
+    ) -> None:
+        """Insert absent pods of one rank in order, until only `max_absent` of that rank are absent.
 
-        Each insertion overloads a node if it must, and then relocates and swaps pods; it gives up after
-        `patience` steps without a gain. It may take `extra_moves` running pods off their original nodes, and
-        unplace pods of later ranks.
+        `pods` are positions. Each insertion overloads a node if it must, and then relocates and swaps pods;
+        it gives up after `patience` steps without a gain. It may take `extra_moves` running pods off their
+        original nodes, and unplace pods of later ranks.
         """
         state = self._state
-        tier = int(self.rank[pods[0]]) + 1
-        state.lower_bound[tier] = goal
+        tier = _tier_of_rank(int(self.rank[pods[0]]))
+        state.lower_bound[tier] = max_absent  # the kernel stops once the tier's cost is this low
         # The kernel counts an inserted running pod as a move too.
         state.scalars[EXTRA_MOVES] = extra_moves + 1 if tier == _RUNNING_TIER else extra_moves
         patience = self._capped(patience)
-        while len(pods) and state.cost[tier] > goal:
+        while len(pods) and state.cost[tier] > max_absent:
             n_absent = state.cost[tier]
-            tried = self._run(search.INSERT, pods, tier, patience, patience)
+            # The kernel cannot read the clock, so it returns after about `limit` steps.
+            n_tried = self._run(search.INSERT, pods, tier=tier, patience=patience, limit=patience)
             if state.cost[tier] == n_absent or deadline.expired:
                 return
-            pods = pods[tried:]
+            pods = pods[n_tried:]
 
     def repair(self, patience: int, extra_moves: int) -> bool:
         """Remove all overload as `insert` does, or change nothing; return whether that succeeded."""
         no_pods = self.node[:0]
-        return bool(self._run(search.REPAIR, no_pods, patience=self._capped(patience), steps=extra_moves))
+        return bool(self._run(search.REPAIR, no_pods, patience=self._capped(patience), limit=extra_moves))
+
+    @property
+    def _is_interpreted(self) -> bool:
+        """Whether the kernel is still the plain Python function, and not the compiled one."""
+        return self.kernel is search.run_task
 
     def _capped(self, patience: int) -> int:
-        return min(patience, _INTERPRETED_PATIENCE) if self.kernel is search.run_task else patience
+        return min(patience, _INTERPRETED_PATIENCE) if self._is_interpreted else patience
 
-    def _run(self, task: int, pods: Ints, tier: int = 0, patience: int = 0, steps: int = 0) -> int:
-        """Run a task of the kernel, and charge its steps to the work limit."""
-        before = int(self._state.scalars[STEPS])
-        result = self.kernel(self._state, task, pods, tier, patience, steps)
-        slowdown = _INTERPRETED_SLOWDOWN if self.kernel is search.run_task else 1
-        charge(MOVE + STEP * slowdown * (int(self._state.scalars[STEPS]) - before))
+    def _run(self, task: int, pods: Ints, *, tier: int = 0, patience: int = 0, limit: int = 0) -> int:
+        """Run a task of the kernel, and charge its steps to the work limit.
+
+        All tasks share one signature, so the meaning of `limit` and of the result depends on the task:
+
+            INSERT    limits the steps; returns how many of the pods were tried
+            REPAIR    limits the extra moves; returns 1 on success
+            ASSIGN    uses neither
+        """
+        steps_before = int(self._state.scalars[STEPS])
+        result = self.kernel(self._state, task, pods, tier, patience, limit)
+        n_steps = int(self._state.scalars[STEPS]) - steps_before
+        slowdown = _INTERPRETED_SLOWDOWN if self._is_interpreted else 1
+        charge(MOVE + STEP * slowdown * n_steps)  # a fixed amount for the call, and more for each step
         return result
 
 
-def _with_costs(model: ArrayModel, ranks: Sequence[int], levels: Sequence[str]) -> ArrayModel:
+def _tier_of_rank(rank: int) -> int:
+    """Return the entry of the kernel's `cost` array that counts the absent pods of a rank."""
+    return _RUNNING_TIER + rank
+
+
+def _ranks_by_class(problem: Problem, pending_priorities: Sequence[int]) -> list[int]:
+    """Return the rank of each class of the array model: the pod classes, and then the victim classes."""
+    rank_of = {priority: rank for rank, priority in enumerate(pending_priorities, start=1)}
+    return [rank_of.get(cls.priority, 0) for cls in problem.classes] + [0] * len(problem.victims)
+
+
+def _is_affinity(counter: DomainCounter) -> bool:
+    """Whether a counter draws pods together. The others limit the pods in a domain."""
+    return counter.rule in (Rule.AFFINITY, Rule.COLOCATION)
+
+
+def _is_enforced(counter: DomainCounter) -> bool:
+    """Whether the kernel enforces a counter: every limit, and an affinity only if it holds in every plan.
+
+    The other affinity counters are stricter than the scheduler. They would, for example, stop replicas that
+    attract each other from moving one by one. `_allowed_nodes` takes their place.
+    """
+    return not _is_affinity(counter) or counter.necessary
+
+
+def _with_costs(
+    model: ArrayModel, rank_by_class: Sequence[int], scheduled_tiers: Sequence[str]
+) -> ArrayModel:
     """Return a model whose tiers count the absent pods of each rank, and then the moves."""
-    names = ["running", *levels, tiers.MOVES]
-    absence: list[Cost] = [((rank + 1, 1),) for rank in ranks]
+    names = ["running", *scheduled_tiers, tiers.MOVES]
+    # A `Cost` consists of pairs (tier, amount). An absent pod costs 1 in the tier of its rank.
+    absence: list[Cost] = [((_tier_of_rank(rank), 1),) for rank in rank_by_class]
     costs = replace(model.costs, names=names, ideal=[0] * len(names), absence_cost=absence)
-    # A move needs no preemptor.
+    # The kernel lets a victim leave only for a pod of higher priority. Moves are exempt from that rule.
     victims = tuple(
         replace(v, min_preemptor_priority=NO_PRIORITY, min_priority_to_violate_pdb=None)
         for v in model.problem.victims
@@ -196,10 +259,15 @@ def _allowed_nodes(model: ArrayModel, counters: Sequence[DomainCounter]) -> list
 
     If no counter enforces a class's pod affinity, it is restricted to the domains that satisfy it now.
     """
-    affinities = (counter for counter in counters if counter.rule >= Rule.AFFINITY)
-    counted = {k for counter in affinities for k in counter.carriers or counter.matching}
-    pairs = zip(model.problem.classes, usable_nodes(model), strict=True)
-    return [mask if cls.index in counted else _near_matches(model.problem, cls, mask) for cls, mask in pairs]
+    enforced_classes: set[int] = set()
+    for counter in filter(_is_affinity, counters):
+        # A colocation counter has no carriers: it constrains the classes that it matches.
+        enforced_classes.update(counter.carriers or counter.matching)
+    problem = model.problem
+    return [
+        mask if cls.index in enforced_classes else _near_matches(problem, cls, mask)
+        for cls, mask in zip(problem.classes, usable_nodes(model), strict=True)
+    ]
 
 
 def _near_matches(problem: Problem, cls: PodClass, mask: Bools) -> Bools:
@@ -207,7 +275,8 @@ def _near_matches(problem: Problem, cls: PodClass, mask: Bools) -> Bools:
     cluster = problem.cluster
     terms = required_affinity(cluster, cls.pod)
     for term in terms:
-        domains, matcher = cluster.domains(term.topology_key), term_matcher(cluster, *terms)
+        domains = cluster.domains(term.topology_key)
+        matcher = term_matcher(cluster, *terms)  # a pod satisfies the affinity only if it matches all terms
         if matcher is not None and (matches := problem.state.tally(matcher, domains.bins)).any():
             mask = mask & (domains.to_nodes(matches) > 0)
     return mask

@@ -1,7 +1,11 @@
 """Apply the aggregate relaxation (`packing.aggregate`) to rebalancing.
 
-It bounds the tiers, and suggests which nodes local search should free. This module adds the limits on moves,
+That relaxation compares sums of requests with sums of capacity, and ignores which pod goes to which node. It
+bounds the tiers, and suggests which nodes local search should free. This module adds the limits on moves,
 and bounds for the goals `admit` and `spread`.
+
+A `Limit` is a pair (weights by node, limit), and requires: Σ weight(node) over the nodes in use <= limit.
+Consolidation may also buy nodes; `offers` then has the most copies of each node that can be bought.
 """
 
 from __future__ import annotations
@@ -28,7 +32,7 @@ if TYPE_CHECKING:
 
     from ortools.sat.python import cp_model
 
-    from ....encoders.problem import Problem
+    from ....encoders.problem import PodClass, Problem
     from ....solver.deadline import Deadline
     from ....solver.options import SolveOptions
     from ...packing.aggregate.relaxation import TierValues
@@ -36,7 +40,7 @@ if TYPE_CHECKING:
 
 # Seconds that the linear relaxation gets even after the deadline.
 _LP_SECONDS: Final = 1.0
-# The weight, in moves, of the most expensive node in `suggested_use`.
+# In `suggested_use`, the most expensive node costs as much as this many moves, so that moves only break ties.
 _NODE_WEIGHT: Final = 10**6
 
 
@@ -53,21 +57,28 @@ class MoveRelaxation(AggregateRelaxation):
         super().__init__(problem, replace(choice, limits=limits), offers)
         if self._mobility.goal == "admit":
             self._add_admission_moves()
-        if self._mobility.requested_max_moves is not None:
+        if self._mobility.requested_max_moves is not None:  # the user's limit
             self.variables.add_at_most(self.goals[tiers.MOVES].terms, self._mobility.requested_max_moves)
 
     def solve(self, name: str, above: TierValues, options: SolveOptions, deadline: Deadline) -> Optimum:
-        """Bound a tier, given the values `above` it. The goal `spread` is bounded by `evenness` instead."""
-        if self._mobility.goal != "spread" or self._mobility.places_pending_first:
+        """Bound a tier, given the values of the tiers `above` it.
+
+        The goal `spread` minimises the sum of the nodes' squared pod counts, and has a bound of its own. That
+        bound assumes a fixed set of pods, so it does not apply if pending pods are placed too.
+        """
+        has_own_bound = self._mobility.goal == "spread" and not self._mobility.places_pending_first
+        if not has_own_bound:
             return super().solve(name, above, options, deadline)
-        squares = self._min_squares
+        bounds = self._min_spread_by_moves
         if name == tiers.MOVES:
-            target = dict(above)["spread"]
-            return Optimum(next((moves for moves, value in enumerate(squares) if value <= target), None))
-        return Optimum(squares[-1] if name == "spread" else None)
+            spread = dict(above)["spread"]
+            sufficient_moves = (n_moves for n_moves, bound in enumerate(bounds) if bound <= spread)
+            return Optimum(bound=next(sufficient_moves, None))
+        return Optimum(bound=bounds[-1] if name == "spread" else None)
 
     @cached_property
-    def _min_squares(self) -> list[int]:
+    def _min_spread_by_moves(self) -> list[int]:
+        """Lower bounds on `spread` after 0, 1, 2, ... moves. The last one holds for any allowed number."""
         return min_squared_loads(self.problem, self._mobility.max_moves)
 
     def nodes_to_free(
@@ -84,7 +95,8 @@ class MoveRelaxation(AggregateRelaxation):
         The nodes in `keep` stay in use. The result is empty if the linear program has no solution in time.
         """
         rows = rows_of(self.restricted(self._model_within_domains, above))
-        rows.variable_lower[[self.variables.used[node].index for node in keep]] = 1
+        columns_of_kept = [self.variables.used[node].index for node in keep]
+        rows.variable_lower[columns_of_kept] = 1
         goal = self.goals.get(tiers.PRICE) or self.goals.get("pack") or self.goals[tiers.FREE_NODES]
         weights = np.abs(self.cost_vector(goal.terms, len(rows.variable_lower)))
         cost = (_NODE_WEIGHT * (weights / weights.max(initial=1))).astype(np.int64)
@@ -94,7 +106,10 @@ class MoveRelaxation(AggregateRelaxation):
 
     @cached_property
     def _model_within_domains(self) -> cp_model.CpModel:
-        """The model with more rows, which keep spread pods in their domains. It serves no bound."""
+        """The model with more rows, which keep pods with spread constraints in their topology domains.
+
+        A valid plan may break those rows, so this model gives suggestions, but no bound.
+        """
         variables = self.variables.cloned()
         coverage = Coverage(self.problem, variables, within_domains=True)
         for dimension in capacity_dimensions(self.problem):
@@ -104,56 +119,67 @@ class MoveRelaxation(AggregateRelaxation):
     def _add_admission_moves(self) -> None:
         """Add a row that requires moves if more pending pods are placed than fit now.
 
-        Take the smallest request of any pending pod, and on each node the resource that admits the fewest
-        such pods. A pod that leaves makes way for at most its usage divided by that request, rounded up.
+        The row is: placed pods <= pods that fit now + the gains of the moved pods. To overestimate both, all
+        pending pods are taken to be as small as the smallest, and each node is limited only by its scarcest
+        resource. A moved pod's *gain* is the most pending pods that it makes way for: a pod of 5 CPUs gains 3
+        if pending pods request 2.
         """
         problem, variables = self.problem, self.variables
         classes = [problem.classes[c] for c in variables.placed]
+        # A pod whose scheduler profile does not check resources fits on a full node too.
         if not classes or not all(cls.checks_resources for cls in classes):
             return
-        requests = []
-        for cls in classes:
-            amounts = [0 if r in cls.served_by_devices else amount for r, amount in enumerate(cls.request)]
-            requests.append([*amounts, 1])  # the pod slot counts as a last resource
-        smallest = np.min(requests, axis=0)
+        smallest = np.min([_capacity_needed(cls) for cls in classes], axis=0)
         resources = np.flatnonzero(smallest > 0)
         free = np.maximum(np.vstack((problem.initial_free, problem.initial_slots)), 0)
-        fitting = (free[resources] // smallest[resources, None]).astype(np.int64)
-        fitting_now = 0
-        pods_by_gain: Counter[int] = Counter()  # running pods, by how many pending pods each makes way for
-        for node in np.flatnonzero(np.logical_or.reduce([cls.mask for cls in classes])).tolist():
-            fitting_now += int(fitting[:, node].min())
+        fitting = (free[resources] // smallest[resources, None]).astype(np.int64)  # by resource and node
+        n_fitting_now = 0
+        n_pods_by_gain: Counter[int] = Counter()
+        is_feasible_for_any = np.logical_or.reduce([cls.mask for cls in classes])
+        for node in np.flatnonzero(is_feasible_for_any).tolist():
+            n_fitting_now += int(fitting[:, node].min())
             scarcest = int(resources[fitting[:, node].argmin()])
-            for victim in problem.victims_on.get(node, ()):
-                usage = int((*victim.usage, 1)[scarcest])
-                pods_by_gain[-(-usage // int(smallest[scarcest]))] += victim.size
-        indices = np.array(list(variables.placed))
+            for victim_class in problem.victims_on.get(node, ()):
+                usage = int((*victim_class.usage, 1)[scarcest])  # 1 is its pod slot
+                gain = -(-usage // int(smallest[scarcest]))  # rounded up
+                n_pods_by_gain[gain] += victim_class.size
+        class_indices = np.array(list(variables.placed))
         moves = Terms()
-        excess = variables.placed_terms(indices, np.ones_like(indices))  # placed pods, less the moves' gains
-        for gain, pods in sorted(pods_by_gain.items()):
-            variable = variables.model.new_int_var(0, pods, f"moved[{gain}]")
-            moves.add(variable, pods)
-            excess.add(variable, pods, -gain)
-        variables.add_at_most(excess, fitting_now)
-        self.goals[tiers.MOVES] = Goal(tiers.MOVES, "min", moves, 0, moves.high)
+        placed_minus_gains = variables.placed_terms(class_indices, np.ones_like(class_indices))
+        for gain, n_pods in sorted(n_pods_by_gain.items()):
+            n_moved = variables.model.new_int_var(0, n_pods, f"moved[{gain}]")
+            moves.add(n_moved, upper=n_pods)
+            placed_minus_gains.add(n_moved, upper=n_pods, coefficient=-gain)
+        variables.add_at_most(placed_minus_gains, n_fitting_now)
+        self.goals[tiers.MOVES] = Goal(tiers.MOVES, "min", moves, low=0, high=moves.high)
+
+
+def _capacity_needed(cls: PodClass) -> list[int]:
+    """Return what a pod needs of a node's allocatable: its requests, and one pod slot as a last resource.
+
+    An extended resource that DRA devices can serve needs none of it.
+    """
+    amounts = [0 if r in cls.served_by_devices else amount for r, amount in enumerate(cls.request)]
+    return [*amounts, 1]
 
 
 def _group_minima(problem: Problem, offers: Mapping[int, int]) -> Iterator[Limit]:
-    """Yield the minimum size of each node group, as far as the offers reach it.
-
-    `offers` has the most copies of each node that can be bought. Any other node is one copy.
-    """
+    """Yield the minimum size of each node group, as far as the offers reach it."""
     assert problem.mobility is not None
-    for nodes, max_freed in problem.mobility.max_emptied_by_group:
-        yield dict.fromkeys(nodes, -1), -min(len(nodes) - max_freed, sum(offers.get(n, 1) for n in nodes))
+    for nodes, max_emptied in problem.mobility.max_emptied_by_group:
+        n_available = sum(offers.get(node, 1) for node in nodes)  # an existing node is one copy
+        min_in_use = min(len(nodes) - max_emptied, n_available)
+        # A `Limit` is an upper limit, so "nodes in use >= min_in_use" is negated.
+        yield dict.fromkeys(nodes, -1), -min_in_use
 
 
 def _eviction_rows(problem: Problem) -> Iterator[Limit]:
-    """Yield the retry limits of Jobs and the quotas. The pods of an unused node count against them."""
+    """Yield the retry limits of Jobs and the ResourceQuotas, of which each moved pod uses some amount."""
     assert problem.mobility is not None
-    for amounts, limit in eviction_limits(problem.mobility):
-        # A limit weighs the nodes in use, so each subtracts its pods' amounts from the amount of all pods.
+    for amount_by_pod, limit in eviction_limits(problem.mobility):
+        # All pods of a freed node move, so: total − the amounts on the nodes in use <= limit.
         weights: Counter[int] = Counter()
-        for pod, amount in amounts.items():
+        for pod, amount in amount_by_pod.items():
             weights[int(problem.state.node_of[pod])] -= amount
-        yield weights, limit + weights.total()
+        total = sum(amount_by_pod.values())
+        yield weights, limit - total

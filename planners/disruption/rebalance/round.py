@@ -79,7 +79,7 @@ class MoveRound:
     ----------
     input_cluster : Cluster
         The cluster without replacements. Each of its pods has the same index in `cluster`.
-    moving : Moving
+    moving : MoveCluster
         The cluster with replacements, the movable pods, and the rules for moving them.
     mobility : Mobility
         The encoders' input: the movable pods and their rules, with the request's goal, limit and prices.

@@ -1,12 +1,16 @@
 """A heuristic and bounds for the goal `skew`, which repairs violated topology spread constraints.
 
 A constraint's *excess* is the number of pods by which its domains exceed the minimum count plus maxSkew. The
-goal minimises the total excess. `Descent` moves pods through the scheduler's filters, and `SkewBounds`
-bounds the excess and the moves. Neither needs a CP-SAT model.
+goal's tier, `tiers.SKEW`, is the total excess. `Descent` moves pods through the scheduler's filters, and
+`SkewBounds` bounds the total excess and the moves. Neither needs a CP-SAT model.
 
-A `Skew` describes one constraint: each node's domain, and the matching pods in each domain. A moved pod's
-*successor* is the replacement that its controller creates. `Skew.domain_of` is -1 for a node that is not
-counted, so arrays by domain get an extra last entry.
+A `Skew`, always named `skew` here, describes one constraint:
+
+- `running` counts its matching pods in each domain, and `fixed` those of them that cannot move.
+- `matching.victims` are the classes of matching movable pods, each on one node. `matching.classes` are the
+  classes of matching *replacements*, the pods that controllers create for evicted ones.
+- `domain_of` is each node's domain. It is -1 for a node that is not counted, so arrays that it indexes get an
+  extra last entry.
 """
 
 from __future__ import annotations
@@ -53,7 +57,7 @@ class SkewRepair(Method):
 
     def __init__(self, state: MoveState) -> None:
         super().__init__(state)
-        self._bounded: set[int] = set()  # the values of the skew for which the moves are bounded
+        self._bounded: set[int] = set()  # the total excesses for which the moves are bounded
 
     def applies(self, tier: int) -> bool:
         """Whether the goal is `skew`, and the moves have no bound for its present value."""
@@ -68,16 +72,17 @@ class SkewRepair(Method):
         return SkewBounds(self.state.problem)
 
     def run(self, tier: int, deadline: Deadline) -> bool:
-        """Run the descent if this is the first turn. Then bound the moves for the best plan's skew."""
+        """Run the descent if this is the first turn. Then bound the moves for the best plan's excess."""
         state, problem = self.state, self.state.problem
         if not self._bounded:
-            state.add_bound(tiers.SKEW, self._bounds.min_skew, ())
+            state.add_bound(tiers.SKEW, self._bounds.min_total_excess, ())
             moves = Descent(problem).run(state.deadline.fraction(0.7))
             if passes_replay(problem, moves):
                 state.offer(*outcome_of(problem, moves))
-        skew = state.refresh_costs()[0]
-        self._bounded.add(skew)
-        state.add_bound(tiers.MOVES, self._bounds.min_moves(skew), state.values_above(1))
+        total_excess = state.refresh_costs()[0]  # of the best plan, whose first tier it is
+        self._bounded.add(total_excess)
+        given_that_excess = state.values_above(1)
+        state.add_bound(tiers.MOVES, self._bounds.min_moves(total_excess), given_that_excess)
         return True
 
 
@@ -121,13 +126,13 @@ class Descent:
 
     def _descend(self, step: Callable[[int, Ints], bool], deadline: Deadline) -> None:
         """Apply a step to the candidates of each constraint, until it fails for all of them."""
-        before = -1
-        while before < len(self._moved):
-            before = len(self._moved)
+        n_moved_before = -1
+        while n_moved_before < len(self._moved):
+            n_moved_before = len(self._moved)
             for k, skew in enumerate(self._skews):
                 while _excess(skew, self._counts[k]) and len(self._moved) < self._mobility.max_moves:
                     candidates = takewhile(lambda _: not deadline.expired, self._candidates(k))
-                    if not any(step(pod, changes) for pod, changes in candidates):
+                    if not any(step(pod, excess_changes) for pod, excess_changes in candidates):
                         break
 
     def _candidates(self, k: int) -> Iterator[tuple[int, Ints]]:
@@ -142,38 +147,41 @@ class Descent:
 
     def _excess_changes(self, pod: int) -> Ints:
         """Return how the total excess changes if a pod moves to each node."""
-        home, successor = self._problem.state.node_of[pod], self._mobility.replacement_by_pod[pod]
-        changes = np.zeros(self._problem.cluster.n_nodes, dtype=np.int64)
-        for k in {*self._constraints_counting[pod], *self._constraints_counting[successor]}:
+        source, replacement = self._problem.state.node_of[pod], self._mobility.replacement_by_pod[pod]
+        excess_changes = np.zeros(self._problem.cluster.n_nodes, dtype=np.int64)
+        for k in {*self._constraints_counting[pod], *self._constraints_counting[replacement]}:
             skew, counts = self._skews[k], self._counts[k].copy()
             before = _excess(skew, counts)
-            if k in self._constraints_counting[pod] and skew.domain_of[home] >= 0:
-                counts[skew.domain_of[home]] -= 1
+            if k in self._constraints_counting[pod] and skew.domain_of[source] >= 0:
+                counts[skew.domain_of[source]] -= 1
             # The excess after the replacement arrives in each domain. Equal counts give equal results.
             after = np.full(len(counts) + 1, _excess(skew, counts))
-            if k in self._constraints_counting[successor]:
+            if k in self._constraints_counting[replacement]:
                 for count in np.unique(counts).tolist():
                     equal = np.flatnonzero(counts == count)
                     with_arrival = counts.copy()
                     with_arrival[equal[0]] += 1
                     after[equal] = _excess(skew, with_arrival)
-            changes += after[skew.domain_of] - before
-        return changes
+            excess_changes += after[skew.domain_of] - before
+        return excess_changes
 
-    def _move(self, pod: int, changes: Ints) -> bool:
-        """Move a pod to a node on which `changes` is negative; return whether the filters accepted one."""
+    def _move(self, pod: int, excess_changes: Ints) -> bool:
+        """Move a pod to a node that lowers the total excess; return whether the filters accepted one.
 
-        def choose(state: State, successor: int, nodes: Ints) -> int:
+        `excess_changes` has the change that the move brings for each node. Only negative ones are tried.
+        """
+
+        def choose(state: State, replacement: int, nodes: Ints) -> int:
             """Prefer the largest gain, then the emptiest domains, then the tightest fit."""
-            best = nodes[changes[nodes] == changes[nodes].min()]
+            best = nodes[excess_changes[nodes] == excess_changes[nodes].min()]
             crowding = np.zeros(len(best), dtype=np.int64)
-            for k in self._constraints_counting[successor]:
+            for k in self._constraints_counting[replacement]:
                 crowding += np.append(self._counts[k], 0)[self._skews[k].domain_of[best]]
-            return tightest_node(state, successor, best[crowding == crowding.min()])
+            return tightest_node(state, replacement, best[crowding == crowding.min()])
 
-        if changes.min() >= 0 or not self._has_retries(pod):
+        if excess_changes.min() >= 0 or not self._has_retries(pod):
             return False
-        self._state, steps = try_moving(self._problem, self._state, [pod], changes < 0, choose)
+        self._state, steps = try_moving(self._problem, self._state, [pod], excess_changes < 0, choose)
         if steps is None:
             return False
         [bind] = (step for step in steps if isinstance(step, Bind))
@@ -184,47 +192,52 @@ class Descent:
 
     def _count_move(self, pod: int, target: int, sign: int) -> None:
         """Add a pod's move to the counts, or with `sign` -1, take it out again."""
-        home, successor = self._problem.state.node_of[pod], self._mobility.replacement_by_pod[pod]
-        for counted, node, change in ((pod, home, -sign), (successor, target, sign)):
+        source, replacement = self._problem.state.node_of[pod], self._mobility.replacement_by_pod[pod]
+        for counted, node, change in ((pod, source, -sign), (replacement, target, sign)):
             for k in self._constraints_counting[counted]:
                 if (domain := self._skews[k].domain_of[node]) >= 0:
                     self._counts[k][domain] += change
 
-    def _move_alone_or_in_pair(self, pod: int, changes: Ints) -> bool:
+    def _move_alone_or_in_pair(self, pod: int, excess_changes: Ints) -> bool:
         """Move a pod, if necessary after one of its supporters; return whether the excess fell."""
-        if self._move(pod, changes):
+        if self._move(pod, excess_changes):
             return True
-        if changes.min() >= 0 or len(self._moved) + 2 > self._mobility.max_moves:
+        if excess_changes.min() >= 0 or len(self._moved) + 2 > self._mobility.max_moves:
             return False
         supporters = (other for other in self._supporters(pod) if other != pod and other not in self._moved)
         return any(
-            self._move_pair(supporter, pod, changes) for supporter in islice(supporters, _MAX_SUPPORTERS)
+            self._move_pair(supporter, pod, excess_changes)
+            for supporter in islice(supporters, _MAX_SUPPORTERS)
         )
 
     def _supporters(self, pod: int) -> list[int]:
         """Return the pods that can move alone and satisfy a pod's required affinity, if it has one."""
-        cluster, successors = self._problem.cluster, self._mobility.replacement_by_pod
-        cls = cluster.pods[successors[pod]].cls
+        cluster, replacement_of = self._problem.cluster, self._mobility.replacement_by_pod
+        cls = cluster.pods[replacement_of[pod]].cls
         if cls not in self._supporters_by_class:
-            terms = required_affinity(cluster, successors[pod])
+            terms = required_affinity(cluster, replacement_of[pod])
             self._supporters_by_class[cls] = [
                 other
-                for other in (successors if terms else ())
-                if other not in self._coupled and matches_all(cluster, terms, successors[other])
+                for other in (replacement_of if terms else ())
+                if other not in self._coupled and matches_all(cluster, terms, replacement_of[other])
             ]
         return self._supporters_by_class[cls]
 
-    def _move_pair(self, supporter: int, pod: int, changes: Ints) -> bool:
+    def _move_pair(self, supporter: int, pod: int, excess_changes: Ints) -> bool:
         """Move a supporter to a node with room for both, and then the pod; undo it unless the excess fell."""
-        cluster, successors = self._problem.cluster, self._mobility.replacement_by_pod
-        usage = cluster.usage[successors[supporter]] + cluster.usage[successors[pod]]
+        cluster, replacement_of = self._problem.cluster, self._mobility.replacement_by_pod
+        usage = cluster.usage[replacement_of[supporter]] + cluster.usage[replacement_of[pod]]
         has_room = (usage[:, None] <= np.maximum(cluster.allocatable - self._state.requested, 0)).all(axis=0)
         supporter_changes = self._excess_changes(supporter)
         state_before, n_steps = self._state.copy(), len(self._moves)
-        if not self._move(supporter, np.where(has_room & (changes < 0), supporter_changes + changes, 0)):
+        # Estimate the pair's change as if both went to the same node. A change of 0 excludes a node.
+        helps_pod = has_room & (excess_changes < 0)
+        estimated_pair_changes = np.where(helps_pod, supporter_changes + excess_changes, 0)
+        if not self._move(supporter, estimated_pair_changes):
             return False
-        target = int(self._state.node_of[successors[supporter]])
-        if self._move(pod, supporter_changes[target] + self._excess_changes(pod)):
+        target = int(self._state.node_of[replacement_of[supporter]])
+        actual_pair_changes = supporter_changes[target] + self._excess_changes(pod)
+        if self._move(pod, actual_pair_changes):
             return True
         self._state = state_before
         self._count_move(supporter, target, -1)
@@ -239,7 +252,7 @@ class Descent:
 
 
 class SkewBounds:
-    """Lower bounds on the total excess (`min_skew`) and on the moves.
+    """Lower bounds on the total excess (`min_total_excess`) and on the moves.
 
     Each constraint is considered alone, for every minimum count that its domains may end with.
 
@@ -261,17 +274,18 @@ class SkewBounds:
             highest_minimum, min_excess = _constraint_bounds(problem, skew, movers)
             self._minima.append(np.arange(highest_minimum + 1)[:, None])
             self._min_excesses.append(min_excess)
-        self.min_skew = sum(self._min_excesses)
+        self.min_total_excess = sum(self._min_excesses)
 
-    def min_moves(self, total: int) -> int:
-        """Bound the moves of every plan whose skew is at most `total`."""
+    def min_moves(self, total_excess: int) -> int:
+        """Bound the moves of every plan whose total excess is at most `total_excess`."""
         needed = []
         # For each possible final minimum, the domains below it need arrivals, and those too far above it need
         # evictions, less the excess that may remain.
         for skew, minima, min_excess in zip(self._skews, self._minima, self._min_excesses, strict=True):
             arrivals = np.maximum(minima - skew.running, 0).sum(axis=1)
             evictions = np.maximum(skew.running - minima - skew.constraint.max_skew, 0).sum(axis=1)
-            max_excess = min_excess + total - self.min_skew  # if all others have their least excess
+            min_excess_of_others = self.min_total_excess - min_excess
+            max_excess = total_excess - min_excess_of_others
             needed.append(int(np.maximum(arrivals, evictions - max_excess).min()))
         # Add up the moves of constraints that share no pod, the largest first.
         moves = 0

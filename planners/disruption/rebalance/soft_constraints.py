@@ -28,14 +28,14 @@ if TYPE_CHECKING:
     from ....solver.deadline import Deadline
     from ....solver.plans.outcome import Outcome
 
-_SMALL: Final = 50  # pods up to which the pass ignores the deadline
+_MAX_PODS_WITHOUT_DEADLINE: Final = 50  # the pass is quick for so few placed pods
 
 
 def with_soft_constraints(problem: Problem, outcome: Outcome, prefer: str, deadline: Deadline) -> Outcome:
     """Return a replayed plan with the same evictions that is no worse in any tier."""
     mobility = problem.mobility
     assert mobility is not None
-    if len(outcome.placed) <= _SMALL:
+    if len(outcome.placed) <= _MAX_PODS_WITHOUT_DEADLINE:
         deadline = NEVER
     _, end = outcome_of(problem, outcome.moves)
     costs = value_of(problem.cluster, mobility, outcome, end, prefer).costs
@@ -45,9 +45,8 @@ def with_soft_constraints(problem: Problem, outcome: Outcome, prefer: str, deadl
         nonlocal outcome
         changed = {bind.pod: bind for bind in binds}
         moves = [changed.get(move.pod, move) if isinstance(move, Bind) else move for move in outcome.moves]
-        if not passes_replay(
-            problem, moves
-        ):  # a target that is valid in the end may not be valid at its step
+        # A target that is valid in the end may not be valid at its step.
+        if not passes_replay(problem, moves):
             return False
         candidate, end = outcome_of(problem, moves)
         if value_of(problem.cluster, mobility, candidate, end, prefer).costs != costs:
@@ -56,6 +55,7 @@ def with_soft_constraints(problem: Problem, outcome: Outcome, prefer: str, deadl
         return True
 
     better_binds = list(_better_targets(mobility, outcome, end, deadline.fraction(0.5)))
+    # Try all new targets together, and if that fails, each half of them.
     apply_by_bisection(better_binds, retarget, deadline)
     return outcome
 
@@ -67,7 +67,7 @@ def _better_targets(mobility: Mobility, outcome: Outcome, end: State, deadline: 
         usable = np.ones(cluster.n_nodes, dtype=np.bool_)
     else:  # freed nodes must stay free
         usable = ~freed_nodes(cluster, mobility, end)
-    homes = {new: cluster.pods[old].initial_node for old, new in mobility.replacement_by_pod.items()}
+    source_of = {new: cluster.pods[old].initial_node for old, new in mobility.replacement_by_pod.items()}
     for pod, current in outcome.placed.items():
         if deadline.expired:
             return
@@ -76,13 +76,15 @@ def _better_targets(mobility: Mobility, outcome: Outcome, end: State, deadline: 
         end.remove(pod)
         allowed = usable & mobility.rules.nodes(end, pod)
         if mobility.goal == "spread":
+            # With the pod removed, only a node with as many pods as its own keeps the distribution as even.
             allowed &= end.pod_count == end.pod_count[current]
         nodes = framework.bindable(end, pod)
-        others = nodes[allowed[nodes] & ~np.isin(nodes, (current, homes.get(pod, -1)))]
+        others = nodes[allowed[nodes] & ~np.isin(nodes, (current, source_of.get(pod, -1)))]
         nodes = np.append(current, others)  # the current node is first, so it wins ties
         scores = framework.score(end, pod, nodes)
+        # If a scoring plugin fails, the result is its error status instead of the scores by plugin.
         soft = [scores[name] for name in SOFT_PLUGINS if name in scores] if isinstance(scores, dict) else []
-        best = int(nodes[np.sum(soft, axis=0).argmax()])
+        best = int(nodes[np.sum(soft, axis=0).argmax()]) if soft else current
         if best == current:
             # Put the pod back, with the device allocations that its removal released.
             remaining = end.claims.allocations if end.claims else {}

@@ -1,18 +1,33 @@
 """Strengthen the CP-SAT model of rebalancing with rows that hard topology spread implies for final counts.
 
-The encoder allows for pods that leave after the last binding. A move, however, ends with a binding. So if all
-matching pods have the constraint, there is a `level` for which the final count of each domain d obeys
+kube-scheduler checks a spread constraint only when it binds a pod. With preemption, evictions after the last
+binding can leave any skew, so the general rows (`encoders.topology_spread`) say little about final counts.
+In rebalancing, each eviction is followed by the binding of a replacement, which allows stronger rows.
 
-    count(d) <= level + maxSkew                       for every domain d that receives a pod
-    Σ max(level − count(d), 0) <= Σ growth(d)
+Let count(d) be the final number of matching pods in domain d, and call d *receiving* if a matching pod is
+bound there. Let `level` be the highest count of a receiving domain minus maxSkew, or 0 if that is negative.
+If all matching pods have the constraint, every valid plan satisfies:
 
-where growth(d) is count(d) − level if that is between 1 and maxSkew − 1, and otherwise 0.
+    (1) count(d) <= level + maxSkew     for every receiving domain d
+    (2) Σ deficit(d) <= Σ growth(d)     over all domains
 
-Proof: let `level` be the highest count of a receiving domain, less maxSkew. The last binding into any domain
-with that count saw `level` pods or more in every domain. From then on the total cannot fall, because every
-evicted pod is replaced, and only domains that end below `level + maxSkew` receive pods.
+The *deficit* of a domain is max(level − count(d), 0). Its *growth* is count(d) − level if that is between 1
+and maxSkew − 1, and otherwise 0; it is also at most the number of pods that are bound in d.
 
-With a maxSkew of 1 nothing can grow, so every receiving domain ends within the skew of the final minimum.
+Row (1) is the definition of `level`. For row (2), take the last binding into any domain that ends with
+level + maxSkew pods:
+
+- That binding passed the filter, so every domain had at least `level` pods at that moment.
+- A domain that ends below `level` has therefore lost at least its deficit since.
+- Every pod evicted since then was replaced, so other domains have gained at least as much in total.
+- A domain that gained has received a later binding, so it ends below level + maxSkew. It had at least `level`
+  pods, so it gained at most its growth.
+
+With a maxSkew of 1 the growth is always 0, so no domain ends below `level`.
+
+A `SpreadGroup` is one constraint with its *carriers*, the classes of pods to bind that have it. Its
+`matching.classes` are the classes of pods to bind that its selector matches, and `matching.victims` those of
+the movable running pods. `Terms` is a linear expression.
 """
 
 from __future__ import annotations
@@ -33,59 +48,72 @@ if TYPE_CHECKING:
 def add_final_spread_rows(context: Context) -> None:
     """Add the rows of each constraint whose matching pods all carry it."""
     for group in spread_groups(context.problem, hard_constraints):
-        if (
-            group.n_existing_domains
-            and not group.minimum_is_zero
-            and _is_self_contained(context.problem, group)
-        ):
+        # With fewer domains than minDomains, the filter takes the minimum as 0, and so implies no `level`.
+        compares_domains = group.n_existing_domains > 0 and not group.minimum_is_zero
+        if compares_domains and _is_self_contained(context.problem, group):
             _add_rows(context, group)
 
 
 def _is_self_contained(problem: Problem, group: SpreadGroup) -> bool:
-    """Whether each new matching pod is checked and counted, and each evicted one is then replaced by one."""
+    """Whether a constraint meets the assumptions of the proof in the module docstring."""
     assert problem.mobility is not None
-    movable, migrating = movable_by_class(problem), problem.mobility.rules.migrating
-    replaced = {victim.index for index in group.self_matching_indices for victim in movable.get(index, ())}
+    # Every binding of a matching pod is checked by the filter.
+    if group.self_matching_indices != {cls.index for cls in group.matching.classes}:
+        return False
+    # Every such binding is counted: no pod can go to a node that the node inclusion policies exclude.
     uncounted_nodes = ~group.eligible & (group.domain_of >= 0)
-    return (
-        group.self_matching_indices == {cls.index for cls in group.matching.classes}
-        and not any((cls.mask & uncounted_nodes).any() for cls in group.self_matching_carriers)
-        and all(v.index in replaced and migrating.isdisjoint(v.pods) for v in group.matching.victims)
+    if any((cls.mask & uncounted_nodes).any() for cls in group.self_matching_carriers):
+        return False
+    # Every eviction of a matching pod is followed by the binding of a matching replacement. A virtual machine
+    # that migrates live does not qualify, because it runs until it is replaced.
+    movable, migrating = movable_by_class(problem), problem.mobility.rules.migrating
+    replaced = {victims.index for index in group.self_matching_indices for victims in movable.get(index, ())}
+    return all(
+        victims.index in replaced and migrating.isdisjoint(victims.pods) for victims in group.matching.victims
     )
 
 
 def _add_rows(context: Context, group: SpreadGroup) -> None:
+    """Add rows (1) and (2) for one constraint."""
     model, max_skew = context.model, group.constraint.max_skew
+    # A movable pod is counted through its replacement, which is in `matching.classes`.
     n_pods = int(group.matching.fixed.sum()) + sum(cls.size for cls in group.matching.classes)
+    # At the binding of the proof, every domain has `level` pods, and one has maxSkew more.
     max_level = max(n_pods - max_skew, 0) // group.n_existing_domains
-    level = Terms().add(model.new_int_var(0, max_level, "level"), max_level) if max_level else Terms()
-    net_deficit = Terms()  # the second row of the module docstring: all deficits minus all growth
+    level = Terms().add(model.new_int_var(0, max_level, "level"), upper=max_level) if max_level else Terms()
+    deficits_minus_growth = Terms()
     for domain in group.domains:
         nodes = group.members(domain)
-        above_level = group.running_in(context, domain, after_evictions=True)  # becomes count(d) − level
+        staying = group.running_in(context, domain, after_evictions=True)
         arrivals = group.matches_in(context, domain)
-        above_level.extend(arrivals).extend(level, -1)
+        above_level = Terms().extend(staying).extend(arrivals).extend(level, factor=-1)  # count(d) − level
         for cls in group.self_matching_carriers:
-            if (receives := context.placement_literal(cls, nodes)) is not None:
-                context.at_most(above_level, max_skew, when=receives)
-        if not max_level:
+            if (is_receiving := context.placement_literal(cls, nodes)) is not None:
+                context.at_most(above_level, max_skew, when=is_receiving)  # row (1)
+        if max_level == 0:  # no domain can have a deficit
             continue
-        deficit = Terms().extend(above_level, -1)
+        # Require level − count(d) <= deficit. With a maxSkew of 1, row (2) forces every deficit to 0.
+        beyond_deficit = Terms().extend(above_level, factor=-1)
         if max_skew > 1:
-            # With a maxSkew of 1 there is no growth, so the deficit must be 0 and needs no variable.
-            variable = model.new_int_var(0, max_level, "deficit")
-            deficit.add(variable, max_level, -1)
-            net_deficit.add(variable, max_level).extend(_growth(context, above_level, arrivals, max_skew), -1)
-        context.at_most(deficit, 0, when=context.any_node_exists(nodes))
-    context.at_most(net_deficit, 0)
+            deficit = model.new_int_var(0, max_level, "deficit")
+            beyond_deficit.add(deficit, upper=max_level, coefficient=-1)
+            growth = _growth(context, above_level, arrivals, max_skew)
+            deficits_minus_growth.add(deficit, upper=max_level).extend(growth, factor=-1)
+        # Consolidation may buy nodes. A domain of only such nodes counts only if one of them is bought.
+        context.at_most(beyond_deficit, 0, when=context.any_node_exists(nodes))
+    context.at_most(deficits_minus_growth, 0)  # row (2)
 
 
 def _growth(context: Context, above_level: Terms, arrivals: Terms, max_skew: int) -> Terms:
-    """Return a variable that is at most a domain's growth."""
-    growth = Terms().add(context.model.new_int_var(0, max_skew - 1, "growth"), max_skew - 1)
+    """Return a variable that is at most a domain's growth. `above_level` is count(d) − level."""
+    max_growth = max_skew - 1
+    growth = Terms().add(context.model.new_int_var(0, max_growth, "growth"), upper=max_growth)
     grows = context.model.new_bool_var("grows")
-    context.at_most(Terms().extend(growth).add(grows, 1, 1 - max_skew), 0)
-    context.at_most(Terms().extend(growth).extend(arrivals, -1), 0)
-    context.at_most(Terms().extend(growth).extend(above_level, -1), 0, when=grows)
-    context.at_most(above_level, max_skew - 1, when=grows)
+    # growth <= max_growth · grows, so it is 0 unless the domain `grows`.
+    context.at_most(Terms().extend(growth).add(grows, upper=1, coefficient=-max_growth), 0)
+    # growth <= arrivals
+    context.at_most(Terms().extend(growth).extend(arrivals, factor=-1), 0)
+    # If the domain grows: growth <= count(d) − level <= max_growth.
+    context.at_most(Terms().extend(growth).extend(above_level, factor=-1), 0, when=grows)
+    context.at_most(above_level, max_growth, when=grows)
     return growth

@@ -1,4 +1,4 @@
-"""Greedy moves through the scheduler's filters.
+"""Build starting plans for rebalancing, by moving pods greedily through the scheduler's filters.
 
 `empty_nodes_greedily` is the baseline of rebalancing. `try_moving` is the step from which it and the other
 searches build their plans. In these functions, `within` marks the nodes that may receive pods, and `choose`
@@ -48,29 +48,28 @@ def empty_nodes_greedily(
     assert mobility is not None
     state = problem.state.copy()
     moves: list[Move] = []
-    open_nodes = ~freed_nodes(problem.cluster, mobility, state)
-    receiving: set[int] = set()
+    in_use = ~freed_nodes(problem.cluster, mobility, state)  # only these may receive pods
+    must_stay: set[int] = set()  # nodes that are not to be emptied
     if only is not None:
-        open_nodes = ~np.isin(np.arange(len(open_nodes)), only)
-        receiving.update(np.flatnonzero(open_nodes).tolist())
+        in_use = ~np.isin(np.arange(len(in_use)), only)
+        must_stay.update(np.flatnonzero(in_use).tolist())
     moves_left = mobility.max_moves
     for node, pods in candidates(problem):
         if deadline.expired:
             break
-        if (
-            node in receiving
-            or len(pods) > moves_left
-            or (only is None and mobility.is_group_at_min_size(node, open_nodes))
-        ):
+        if node in must_stay or len(pods) > moves_left:
             continue
-        open_nodes[node] = False
-        state, steps = try_moving(problem, state, pods, open_nodes, choose)
+        # With `only`, the caller has already respected the minimum sizes of node groups.
+        if only is None and mobility.is_group_at_min_size(node, in_use):
+            continue
+        in_use[node] = False
+        state, steps = try_moving(problem, state, pods, in_use, choose)
         if steps is None:
-            open_nodes[node] = True
+            in_use[node] = True
             continue
         moves += steps
         moves_left -= len(pods)
-        receiving.update(step.node for step in steps if isinstance(step, Bind))
+        must_stay.update(step.node for step in steps if isinstance(step, Bind))
     return tuple(moves)
 
 
@@ -91,9 +90,9 @@ def try_moving(
     steps = move_in_batches(problem, state, pods, within, choose)
     if steps is None:  # undo the partial result; a pod without a node has -1
         for pod in reversed(pods):
-            successor = problem.mobility.replacement_by_pod[pod]
-            if state.node_of[successor] >= 0:
-                state.take_back(successor)
+            replacement = problem.mobility.replacement_by_pod[pod]
+            if state.node_of[replacement] >= 0:
+                state.take_back(replacement)
             if state.node_of[pod] < 0:
                 state.place(pod, int(problem.state.node_of[pod]))
     return state, steps
@@ -135,16 +134,18 @@ def bind_replacements(
     assert mobility is not None
 
     def pick(state: State, pod: int, allowed: Bools) -> int:
+        # `groups=False` skips the rules of pod groups, since `place_replacements` applies them.
         return choose_node(state, pod, choose, allowed & within, groups=False)
 
-    homes = {mobility.replacement_by_pod[i]: int(problem.state.node_of[i]) for i in evicted}
-    return place_replacements(mobility.rules, state, homes, pick)
+    node_to_avoid = {mobility.replacement_by_pod[i]: int(problem.state.node_of[i]) for i in evicted}
+    return place_replacements(mobility.rules, state, node_to_avoid, pick)
 
 
 def candidates(problem: Problem) -> Iterator[tuple[int, list[int]]]:
     """Yield each node that may be emptied, with its movable pods.
 
-    The nodes with the least load per price come first. So do the pods with the highest priority and CPU.
+    The nodes with the least load per price come first. Pods are sorted by priority and then by CPU request,
+    highest first.
     """
     mobility, cluster = problem.mobility, problem.cluster
     assert mobility is not None

@@ -60,7 +60,11 @@ class MoveState(SearchState):
 
     @property
     def too_large(self) -> bool:
-        """Whether a model of all nodes would cost more time and memory than it can repay."""
+        """Whether a CP-SAT model of all nodes would cost more time and memory than it can repay.
+
+        `decisions` estimates its variables. The limit is half of that for a round without moves; the factor
+        is a tuning choice.
+        """
         return self.decisions > self.params.max_model // 2
 
     def trivial_bound(self, name: str) -> int:
@@ -89,9 +93,11 @@ class MoveState(SearchState):
             if error := replay_error(self.problem, outcome.moves):
                 with containing_errors():  # reports an internal error, and lets the search continue
                     raise RuntimeError(f"a candidate plan failed its replay: {error}")
-            value = replace(value, within_limits=not error)
+            is_valid = not error
+            # The incumbent, like the callers, ignores a plan whose value is not `within_limits`.
+            value = replace(value, within_limits=is_valid)
             self.incumbent.offer(outcome, value)
-            self.record_improvement(value.within_limits)
+            self.record_improvement(improved=is_valid)
         return value
 
     def decode(self, solution: Solution, names: Sequence[str]) -> Decoded:
@@ -134,6 +140,7 @@ class MoveState(SearchState):
         target = match_evictions_to_bindings(problem, victims, counts)
         if target is not None and len(target.victims) <= mobility.max_moves and not deadline.expired:
             order = greedy_order(problem, target)
+            # Of an incomplete order, keep the longest prefix in which every evicted pod is replaced.
             moves = order.moves if order.is_complete else order.moves[: order.prefix_length]
             outcome, end = outcome_of(problem, moves)
             better = self.evaluate(outcome, end).costs < self.incumbent.valuation.costs

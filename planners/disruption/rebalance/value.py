@@ -64,10 +64,8 @@ def freed_nodes(cluster: Cluster, mobility: Mobility, end: State) -> Bools:
     free = ~mobility.has_unmovable_pod
     free[list(occupied)] = False
     prices = np.zeros(len(free)) if mobility.prices is None else mobility.prices
-    for (
-        nodes,
-        max_freed,
-    ) in mobility.max_emptied_by_group:  # the cheapest empty nodes make up a group's minimum
+    # The cheapest empty nodes make up a group's minimum.
+    for nodes, max_freed in mobility.max_emptied_by_group:
         expensive_first = sorted((n for n in nodes if free[n]), key=lambda n: (-prices[n], -n))
         free[expensive_first[max_freed:]] = False
     return np.asarray(free)

@@ -103,5 +103,5 @@ def test_plan_and_bounds_agree_with_the_exhaustive_search(seed):
     ).costs
     assert repaired(*nodes, *pods, max_moves=request.max_moves)[1:] == (skew, moves)
     bounds = SkewBounds(build_problem(round_.cluster, mobility=round_.mobility))
-    assert bounds.min_skew <= skew
+    assert bounds.min_total_excess <= skew
     assert bounds.min_moves(skew) <= moves
