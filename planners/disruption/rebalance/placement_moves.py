@@ -67,6 +67,7 @@ class _PlanBuilder:
         self._planned: dict[int, Counter[int]] = defaultdict(Counter)
         for position in np.flatnonzero(placement.node != placement.origin).tolist():
             self._planned[placement.pod_class[position]][int(placement.node[position])] += 1
+        self._taken: list[tuple[int, int]] = []  # the planned bindings in use, as (pod, node), newest last
         # The running pods that have yet to move, by cohort.
         self._cohorts: dict[int, list[int]] = defaultdict(list)
         original_of = {replacement: pod for pod, replacement in problem.mobility.replacement_by_pod.items()}
@@ -109,14 +110,26 @@ class _PlanBuilder:
 
     def _choose(self, state: State, pod: int, nodes: Ints) -> int:
         """Choose among the feasible `nodes`: the pod's planned node, or else one planned for its class."""
+        self._release_undone_bindings(state)
         placement, feasible = self._placement, set(nodes.tolist())
         position = placement.position[pod]
         planned = self._planned[placement.pod_class[position]]
         for node in (int(placement.node[position]), *planned):
             if planned[node] and node in feasible:
                 planned[node] -= 1
+                self._taken.append((pod, node))
                 return node
         return OUT if self.follows_plan else tightest_node(state, pod, nodes)
+
+    def _release_undone_bindings(self, state: State) -> None:
+        """Return to `_planned` the bindings of a cohort that was undone. Those are always the newest ones."""
+        placement = self._placement
+        while self._taken:
+            pod, node = self._taken[-1]
+            if state.node_of[pod] == node:
+                return
+            self._taken.pop()
+            self._planned[placement.pod_class[placement.position[pod]]][node] += 1
 
     def _choose_for_pending(self, state: State, pod: int, allowed: Bools) -> int:
         """Choose a node in use for a pending pod. In the last pass, fall back on the other nodes."""
