@@ -7,9 +7,10 @@ extracts its text. `functions` declares the CEL name of each function.
 """
 
 import ipaddress
+import re
 from collections.abc import Callable
 from typing import Final
-from urllib.parse import parse_qs, urlsplit
+from urllib.parse import parse_qs, quote, unquote_to_bytes, urlsplit
 
 from .values import Packed, tagged
 
@@ -167,7 +168,10 @@ def get_host(url: Packed) -> str:
 
 def get_hostname(url: Packed) -> str:
     """Return the host without port and brackets."""
-    return urlsplit(tagged(url, "url")).hostname or ""
+    host = get_host(url)  # `urlsplit` would lowercase it, but Go keeps its case
+    if host.startswith("["):
+        return host[1:].partition("]")[0]
+    return host.partition(":")[0]
 
 
 def get_port(url: Packed) -> str:
@@ -177,8 +181,11 @@ def get_port(url: Packed) -> str:
 
 
 def get_escaped_path(url: Packed) -> str:
-    """Return the path as written."""
-    return urlsplit(tagged(url, "url")).path
+    """Return the path as written if that is validly escaped, and otherwise escape it again, as Go does."""
+    path = urlsplit(tagged(url, "url")).path
+    if re.fullmatch(r"[A-Za-z0-9\-._~!$&'()*+,;=:@\[\]%/]*", path):
+        return path
+    return quote(unquote_to_bytes(path), safe="$&+,/:;=@")
 
 
 def get_query(url: Packed) -> dict[str, list[str]]:
