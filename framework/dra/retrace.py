@@ -92,6 +92,9 @@ class _Retracer:
                 )
                 if error:
                     return error
+            known_names = {item.result_name for request in spec.requests for item in request.alternatives}
+            if unknown_names := by_request.keys() - known_names:
+                return f"a device for the unknown request {min(unknown_names)}"
             if (
                 node_selector_for([devices[r.id] for r in allocation.results], self._node_name)
                 != allocation.selector

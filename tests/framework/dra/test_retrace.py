@@ -94,6 +94,14 @@ def test_allocations_accepted_by_retrace_pass_checker(make, seed):
     require(accepted)
 
 
+def test_retrace_rejects_result_for_unknown_request():
+    cluster, state, n, answer = next(case for make, seed in ROUNDS for case in allocations(make(seed)))
+    key, allocation = next(iter(answer.items()))
+    extra = replace(allocation.results[0], request="unknown")
+    padded = {**answer, key: Allocation((*allocation.results, extra), allocation.selector)}
+    assert verdict(cluster, state, n, padded) == "a device for the unknown request unknown"
+
+
 @pytest.mark.slow
 def test_swapped_allocations_include_accepted_and_rejected():
     """Many are accepted, and the others are rejected for several reasons."""
