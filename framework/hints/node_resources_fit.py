@@ -11,13 +11,11 @@ from typing import ClassVar, cast
 from ...models.kubernetes.config import NodeResourcesFitArgs
 from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod
-from ...models.kubernetes.requests import held_requests, in_units, pod_requests
+from ...models.kubernetes.requests import held_requests, in_units, is_extended_resource, pod_requests
 from ..definitions import names
 from ..events.changes import identity
 from ..events.events import Action, ClusterEvent, Resource
 from .base import HintPlugin, QueueingHint, Registration, held_a_node, queue, skip
-
-_NEVER_IGNORED = ("cpu", "memory", "ephemeral-storage")
 
 
 class NodeResourcesFit(HintPlugin):
@@ -44,9 +42,7 @@ class NodeResourcesFit(HintPlugin):
         """Return the pod's requests, excluding zeros and resources that the profile ignores."""
         args = cast("NodeResourcesFitArgs", self.args)
         return {
-            name: amount
-            for name, amount in pod_requests(pod).items()
-            if amount and (name in _NEVER_IGNORED or not _ignored(name, args))
+            name: amount for name, amount in pod_requests(pod).items() if amount and not _ignored(name, args)
         }
 
     def _after_pod(self, pod: Pod, old: Pod, new: Pod | None) -> QueueingHint:
@@ -87,4 +83,6 @@ def _insufficient_resource(requests: Mapping[str, int], allocatable: Mapping[str
 
 
 def _ignored(name: str, args: NodeResourcesFitArgs) -> bool:
-    return name in args.ignored_resources or name.partition("/")[0] in args.ignored_resource_groups
+    """Whether the filter skips a resource; only extended resources can be ignored."""
+    is_listed = name in args.ignored_resources or name.partition("/")[0] in args.ignored_resource_groups
+    return is_listed and is_extended_resource(name)

@@ -47,6 +47,19 @@ def test_added_affinity_alone_does_not_requeue(before, after, queue_name):
     assert queue.where("me") == queue_name
 
 
+def test_more_hugepages_requeue_although_listed_as_ignored():
+    """The filter ignores only extended resources, so it still rejects a pod for hugepages."""
+    name = "hugepages-2Mi"
+    profile = {"pluginConfig": [{"name": "NodeResourcesFit", "args": {"ignoredResources": [name]}}]}
+    resources = {"requests": {name: "2Mi"}, "limits": {name: "2Mi"}}
+    pending_pod = pod("me").changed(lambda d: d["spec"]["containers"][0].update(resources=resources))
+    larger = node("n").offer({name: "4Mi"})
+    queue = Queue(pending_pod, configuration={"profiles": [profile]})
+    queue.rejected("NodeResourcesFit")
+    queue.change(node("n"), larger)
+    assert queue.where("me") == "backoff"
+
+
 def test_hint_uses_default_spread_constraints():
     """Default constraints select the pods that the pod's Services select."""
     hard = {"maxSkew": 1, "topologyKey": "zone", "whenUnsatisfiable": "DoNotSchedule"}
