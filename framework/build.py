@@ -83,10 +83,10 @@ class _CountClasses:
         self.first_pods: list[int] = []
         self._label_usage = LabelUsage(cluster)
         self._label_classes: list[LabelClass] = []
-        self._label_class_of_unit: list[int] = []
+        self._label_class_of_count_class: list[int] = []
         self._label_numbers: dict[Hashable, int] = {}
         self._term_numbers: dict[Hashable, int] = {}
-        self._unit_numbers: dict[Hashable, int] = {}
+        self._count_class_numbers: dict[Hashable, int] = {}
         # Labels and terms are slow to compare. Replicas share these objects, so their ids are tried first.
         self._pod_by_object_ids: dict[Hashable, PodInfo] = {}
         self._term_number_by_id: dict[int, int] = {}
@@ -107,27 +107,29 @@ class _CountClasses:
         if id(info.terms) not in self._term_number_by_id:
             self._term_number_by_id[id(info.terms)] = _number_in(self._term_numbers, info.terms)
         terms_number = self._term_number_by_id[id(info.terms)]
-        info.count_class = _number_in(self._unit_numbers, (info.label_cls, terms_number, info.ports))
+        info.count_class = _number_in(self._count_class_numbers, (info.label_cls, terms_number, info.ports))
         if info.count_class == len(self.first_pods):  # a new count class
-            self._label_class_of_unit.append(info.label_cls)
+            self._label_class_of_count_class.append(info.label_cls)
             self.first_pods.append(info.index)
 
     def matcher_index(self) -> MatcherIndex:
         """Return the index that finds the count classes which match a selector."""
-        return MatcherIndex(self._label_classes, np.array(self._label_class_of_unit, dtype=np.int64))
+        label_class_of = np.array(self._label_class_of_count_class, dtype=np.int64)
+        return MatcherIndex(self._label_classes, label_class_of)
 
 
 class _Signatures:
     """Assigns a number to each distinct pod signature (`index.signature`).
 
+    A signature holds everything that filters and scores read of a pod, apart from its count class.
     A pod that is reused from another cluster keeps its number, unless it has volumes or ResourceClaims.
     """
 
     def __init__(self, cluster: Cluster) -> None:
         self._table = cluster.parse_cache.signatures
-        self._by_objects: dict[Hashable, int] = {}
+        self._number_by_object_ids: dict[Hashable, int] = {}
         self._volumes = VolumeSignatures(cluster)
-        self._consumers = {
+        self._pods_with_reserved_claims = {
             f"{claim.namespace}/{reference.name}"
             for claim in cluster.snapshot.resource_claims
             for reference in claim.status.reserved_for
@@ -136,26 +138,30 @@ class _Signatures:
     def of(self, info: PodInfo) -> tuple[int, int]:
         """Return the numbers of a pod's full signature and of its signature without the content of claims."""
         spec = info.pod.spec
-        is_reused = info.signature >= 0  # a new pod has no number yet
-        if is_reused and not (spec.volumes or spec.resource_claims):
-            return info.signature, info.signature
         if not (spec.volumes or spec.resource_claims):
-            # Replicas share these objects, which determine the rest of the signature.
-            shared = (
-                id(spec),
-                id(info.request),
-                id(info.default_selector),
-                info.fallback_criteria_met,
-                info.terminating,
-            )
-            if shared not in self._by_objects:
-                self._by_objects[shared] = self._number(signature(info, (), ""))
-            return self._by_objects[shared], self._by_objects[shared]
-        claims = claims_as_written(info, self._consumers)
+            number = self._without_volumes_or_claims(info)
+            return number, number
+        claims = claims_as_written(info, self._pods_with_reserved_claims)
         volumes = self._volumes.of(info.index)
         without_claims = self._number(signature(info, volumes, _HAS_CLAIMS if claims else ""))
         full = self._number((without_claims, claims)) if claims else without_claims
         return full, without_claims
+
+    def _without_volumes_or_claims(self, info: PodInfo) -> int:
+        """Return the signature number of a pod that has neither volumes nor ResourceClaims."""
+        if info.signature >= 0:  # reused from another cluster; a new pod has no number yet
+            return info.signature
+        # Replicas share these objects, which determine the rest of the signature.
+        object_ids = (
+            id(info.pod.spec),
+            id(info.request),
+            id(info.default_selector),
+            info.fallback_criteria_met,
+            info.terminating,
+        )
+        if object_ids not in self._number_by_object_ids:
+            self._number_by_object_ids[object_ids] = self._number(signature(info, volumes=(), claims=""))
+        return self._number_by_object_ids[object_ids]
 
     def _number(self, pod_signature: "Hashable") -> int:
         return _number_in(self._table, pod_signature)

@@ -7,7 +7,9 @@ nodes run in every cycle, at the cost of a few array operations.
 
 A plugin is *static* if it ignores other pods (`Scope.NODE`), and *node-local* if it reads at most the pods of
 the node itself. A node is *open* if it passes all node-local filters. Its *points* are the weighted sum of
-its node-local scores, and its *load* is its allocatable and requested resources (`load_cache`).
+its node-local scores, and its *load* is its allocatable and requested resources (`load_cache`). A scorer is
+*relative* if its score for a node depends on other nodes, for example through normalisation. Such scores
+cannot be cached by node.
 
 `ClassViews` keeps the `ClassView` of each class, which starts from the static scores in `StaticScores`.
 
@@ -59,17 +61,17 @@ class StaticRanking(NamedTuple):
     ----------
     key : hashable
         Equal for pods with equal results.
-    ranking : int64[N]
+    ranks : int64[N]
         The weighted sum of the scores, times N, plus a tie-breaker that favours the smallest node name.
-    relative : list of ScorePlugin
-        The scorers that are left out, because their normalised scores depend on the feasible nodes.
+    relative_scorers : list of ScorePlugin
+        The static scorers that are relative, and therefore not part of `ranks`.
     errors : dict
         The scorers whose PreScore fails, with its status.
     """
 
     key: Hashable
-    ranking: Ints
-    relative: list[ScorePlugin]
+    ranks: Ints
+    relative_scorers: list[ScorePlugin]
     errors: dict[ScorePlugin, Status]
 
 
@@ -104,7 +106,7 @@ class StaticScores:
     def _rank(self, key: Hashable, i: int) -> StaticRanking:
         unused = cast("State", None)  # plugins of this scope never read the state
         total: Ints = np.zeros(len(self.nodes), dtype=np.int64)
-        relative: list[ScorePlugin] = []
+        relative_scorers: list[ScorePlugin] = []
         errors: dict[ScorePlugin, Status] = {}
         for plugin in self._scorers:
             data = plugin.pre_score(unused, i, self.nodes)
@@ -113,10 +115,10 @@ class StaticScores:
             elif data is not None:
                 raw = plugin.score(data, unused, i, self.nodes)
                 if plugin.is_relative and (raw != raw[0]).any():
-                    relative.append(plugin)
+                    relative_scorers.append(plugin)
                 else:  # the normalised scores do not depend on which nodes are feasible
                     total += plugin.normalize(data, raw) * self._weights[plugin.name]
-        return StaticRanking(key, total * len(self.nodes) + self._tie_breakers, relative, errors)
+        return StaticRanking(key, total * len(self.nodes) + self._tie_breakers, relative_scorers, errors)
 
 
 class ClassView:
@@ -124,11 +126,10 @@ class ClassView:
 
     Attributes
     ----------
-    order : int64[N]
-        A ranking by the weighted sum of node-local scores, with ties favouring the smallest name. Nodes that
-        fail a node-local filter rank last.
+    ranks : int64[N]
+        Each node's rank: the higher the better. A node that is not open has the lowest, `_INFEASIBLE`.
     relative_scorers : list of ScorePlugin
-        The score plugins that depend on other nodes, in profile order.
+        The relative scorers, in profile order. Their scores are not part of `ranks`.
     error : Status or None
         An error that ends the cycle if several nodes are feasible.
     key : hashable or None
@@ -141,22 +142,22 @@ class ClassView:
         "_moment",
         "_n_nodes",
         "_node_change_moment",
-        "_order_view",
+        "_ranks_view",
         "_static_mask",
         "_static_mask_view",
         "_static_ranks",
         "_static_ranks_view",
         "error",
         "key",
-        "order",
+        "ranks",
         "relative_scorers",
     )
 
     def __init__(
-        self, scorers: list[ScorePlugin], profile: "Profile", cycle: "CycleState", static: StaticScores
+        self, scorers: list[ScorePlugin], profile: "Profile", cycle_state: "CycleState", static: StaticScores
     ) -> None:
-        static_ranking = static.of(cycle.pod)
-        self._static_ranks = static_ranking.ranking
+        static_ranking = static.of(cycle_state.pod)
+        self._static_ranks = static_ranking.ranks
         n_nodes = len(self._static_ranks)
         self._n_nodes = n_nodes
         self._moment = NEVER
@@ -167,47 +168,56 @@ class ClassView:
         self.error: Status | None = None
         for scorer in scorers:
             if scorer.scope is not Scope.NODE:
-                self._classify_scorer(scorer, profile.weights[scorer.name], cycle.pod, static.nodes)
-            elif scorer in static_ranking.relative:
+                self._classify_scorer(scorer, profile.weights[scorer.name], cycle_state.pod, static.nodes)
+            elif scorer in static_ranking.relative_scorers:
                 self.relative_scorers.append(scorer)
             else:
                 self.error = self.error or static_ranking.errors.get(scorer)
         local_plugins: list[tuple[Plugin, Any]] = [
-            *_local_filters(cycle),
+            *_local_filters(cycle_state),
             *((scorer.plugin, scorer.data) for scorer in self._local_scorers),
         ]
         self._depends_only_on_load = all(plugin.depends_only_on_load(data) for plugin, data in local_plugins)
-        self.key = self._sharing_key(cycle, static_ranking, local_plugins)
-        self.order: Ints = self._static_ranks.copy()
+        self.key = self._sharing_key(cycle_state, static_ranking, local_plugins)
+        self.ranks: Ints = self._static_ranks.copy()
         # For a few nodes, Python integers read through memory views are faster than array operations.
         self._static_mask_view = self._static_mask.data
         self._static_ranks_view = self._static_ranks.data
-        self._order_view = self.order.data
+        self._ranks_view = self.ranks.data
 
     @property
     def open(self) -> Bools:
         """The nodes that pass every node-local filter; bool[N]."""
-        mask: Bools = self.order != _INFEASIBLE
+        mask: Bools = self.ranks != _INFEASIBLE
         return mask
 
     def _sharing_key(
-        self, cycle: "CycleState", static_ranking: StaticRanking, local_plugins: list[tuple[Plugin, Any]]
+        self,
+        cycle_state: "CycleState",
+        static_ranking: StaticRanking,
+        local_plugins: list[tuple[Plugin, Any]],
     ) -> Hashable | None:
         """Return a key made of everything that the view's results depend on; None if that is unknown."""
         # Built-in plugins keep their node-local data for the framework's lifetime, and use one object for
         # equal data. Its id therefore identifies it. A custom plugin makes no such promise.
         inputs = [
             (plugin, id(data))
-            for plugin, data in (*cycle.active_filters, *local_plugins)
+            for plugin, data in (*cycle_state.active_filters, *local_plugins)
             if plugin.scope is not Scope.CLUSTER
         ]
         all_built_in = all(plugin.name in names.BUILT_IN for plugin, _ in (*inputs, *local_plugins))
         if not (self._depends_only_on_load and all_built_in):
             return None
-        return (static_ranking.key, id(cycle.excluded_nodes), self.error, *self.relative_scorers, *inputs)
+        return (
+            static_ranking.key,
+            id(cycle_state.excluded_nodes),
+            self.error,
+            *self.relative_scorers,
+            *inputs,
+        )
 
     def _classify_scorer(self, plugin: ScorePlugin, weight: int, i: int, all_nodes: Ints) -> None:
-        """File a scorer that depends on other pods under either `relative` or the node-local scorers."""
+        """File a scorer that depends on other pods under the relative or the node-local scorers."""
         if plugin.is_relative:
             if plugin.may_prefer(i):
                 self.relative_scorers.append(plugin)
@@ -218,27 +228,27 @@ class ClassView:
         elif data is not None:
             self._local_scorers.append(_LocalScorer(plugin, data, weight))
 
-    def _filter_static(self, cycle: "CycleState") -> None:
+    def _filter_static(self, cycle_state: "CycleState") -> None:
         """Run the static filters, which ignore other pods, on all nodes."""
         passes = np.ones(len(self._static_mask), dtype=np.bool_)
-        if cycle.excluded_nodes is not None:
-            passes = ~cycle.excluded_nodes
-        for plugin, data in cycle.active_filters:
-            if plugin.scope is Scope.NODE and np.count_nonzero(data):
-                passes &= data == 0
+        if cycle_state.excluded_nodes is not None:
+            passes = ~cycle_state.excluded_nodes
+        for verdicts in _static_verdicts(cycle_state):
+            if np.count_nonzero(verdicts):
+                passes &= verdicts == 0
         self._static_mask[:] = passes
-        self.order[:] = _INFEASIBLE
+        self.ranks[:] = _INFEASIBLE
 
-    def _refilter_static(self, cycle: "CycleState", nodes: Iterable[int]) -> None:
+    def _refilter_static(self, cycle_state: "CycleState", nodes: Iterable[int]) -> None:
         """Rerun the static filters on a few nodes."""
-        verdicts = [data for plugin, data in cycle.active_filters if plugin.scope is Scope.NODE]
+        static_verdicts = _static_verdicts(cycle_state)
         for n in nodes:
-            outside = cycle.excluded_nodes is not None and cycle.excluded_nodes[n]
-            self._static_mask[n] = not outside and not any(data[n] for data in verdicts)
-            self.order[n] = _INFEASIBLE
+            is_excluded = cycle_state.excluded_nodes is not None and cycle_state.excluded_nodes[n]
+            self._static_mask[n] = not is_excluded and not any(verdicts[n] for verdicts in static_verdicts)
+            self.ranks[n] = _INFEASIBLE
 
     def refresh(
-        self, cls: int, cycle: "CycleState", state: "State", changed_nodes: DirtyNodes, loads: LoadCache
+        self, cls: int, cycle_state: "CycleState", state: "State", changed_nodes: DirtyNodes, loads: LoadCache
     ) -> None:
         """Re-evaluate the nodes that have changed since the last call.
 
@@ -246,7 +256,7 @@ class ClassView:
         ----------
         cls : int
             The view's number, under which `loads` stores its results.
-        cycle : CycleState
+        cycle_state : CycleState
             The PreFilter results of a pod of the class.
         state : State
             The state, which logs the nodes whose pods have changed.
@@ -255,7 +265,7 @@ class ClassView:
         loads : LoadCache
             Cache for results that depend only on a node's allocatable and requested resources.
         """
-        dirty = self._catch_up(cycle, state, changed_nodes)
+        dirty = self._catch_up(cycle_state, state, changed_nodes)
         if dirty is None or len(dirty) * 4 > self._n_nodes:  # beyond a quarter, evaluating all is faster
             nodes = self._static_mask.nonzero()[0]
         else:
@@ -264,14 +274,18 @@ class ClassView:
             if not stale:
                 return
             if len(stale) <= _MAX_SINGLE_NODES and self._depends_only_on_load:
-                results = loads.points(cls, state, stale, lambda nodes: self._evaluate(cycle, state, nodes))
+                results = loads.points(
+                    cls, state, stale, lambda nodes: self._evaluate(cycle_state, state, nodes)
+                )
                 self._record(stale, results)
                 return
             nodes = np.array(stale, dtype=np.int64)
-        passes, points = self._evaluate(cycle, state, nodes)
-        self.order[nodes] = np.where(passes, self._static_ranks[nodes] + points * self._n_nodes, _INFEASIBLE)
+        passes, points = self._evaluate(cycle_state, state, nodes)
+        self.ranks[nodes] = np.where(passes, self._static_ranks[nodes] + points * self._n_nodes, _INFEASIBLE)
 
-    def _catch_up(self, cycle: "CycleState", state: "State", changed_nodes: DirtyNodes) -> list[int] | None:
+    def _catch_up(
+        self, cycle_state: "CycleState", state: "State", changed_nodes: DirtyNodes
+    ) -> list[int] | None:
         """Read both logs and update the static mask. Return the nodes to re-evaluate, or None for all."""
         pods_changed = state.dirty_nodes.since(self._moment)
         self._moment = state.dirty_nodes.moment
@@ -279,53 +293,58 @@ class ClassView:
         self._node_change_moment = changed_nodes.moment
         # A log returns None if it cannot tell which nodes changed.
         if fields_changed is None:
-            self._filter_static(cycle)
+            self._filter_static(cycle_state)
             return None
         if not fields_changed:
             return pods_changed
-        self._refilter_static(cycle, set(fields_changed))
+        self._refilter_static(cycle_state, set(fields_changed))
         return None if pods_changed is None else [*pods_changed, *fields_changed]
 
-    def _evaluate(self, cycle: "CycleState", state: "State", nodes: Ints) -> NodeResults:
+    def _evaluate(self, cycle_state: "CycleState", state: "State", nodes: Ints) -> NodeResults:
         """Run the node-local filters, and score the nodes that pass."""
         passes = np.ones(len(nodes), dtype=np.bool_)
         if len(nodes):
-            for plugin, data in _local_filters(cycle):
-                passes &= plugin.filter_nodes(data, state, cycle.pod, nodes) == 0
+            for plugin, data in _local_filters(cycle_state):
+                passes &= plugin.filter_nodes(data, state, cycle_state.pod, nodes) == 0
         points = np.zeros(len(nodes), dtype=np.int64)
         passed = nodes[passes]
         if len(passed):
             points[passes] = sum(
-                plugin.score(data, state, cycle.pod, passed) * weight
+                plugin.score(data, state, cycle_state.pod, passed) * weight
                 for plugin, data, weight in self._local_scorers
             )
         return passes, points
 
     def _record(self, nodes: Iterable[int], results: Iterable[Points]) -> None:
         """Record the results of a few nodes."""
-        size = self._n_nodes
-        base, order = self._static_ranks_view, self._order_view
+        n_nodes = self._n_nodes
+        static_ranks, ranks = self._static_ranks_view, self._ranks_view
         for n, points in zip(nodes, results, strict=True):
-            order[n] = _INFEASIBLE if points is None else base[n] + points * size
+            ranks[n] = _INFEASIBLE if points is None else static_ranks[n] + points * n_nodes
 
     def points(self, nodes: Ints) -> Ints:
         """Return the points of the given open nodes; int64[K]."""
-        totals: Ints = self.order[nodes] // self._n_nodes
+        totals: Ints = self.ranks[nodes] // self._n_nodes
         return totals
 
     def first(self) -> int | None:
-        """Return the open node that ranks highest in `order`, or None if no node is open."""
-        n = int(self.order.argmax())
-        return n if self._order_view[n] != _INFEASIBLE else None
+        """Return the open node with the highest rank, or None if no node is open."""
+        n = int(self.ranks.argmax())
+        return n if self._ranks_view[n] != _INFEASIBLE else None
 
     def best(self, passed: Bools) -> int | None:
-        """Return the node in `passed` (bool[N]) that ranks highest in `order`, or None if there is none."""
-        n = int(np.where(passed, self.order, _INFEASIBLE).argmax())
+        """Return the node in `passed` (bool[N]) with the highest rank, or None if there is none."""
+        n = int(np.where(passed, self.ranks, _INFEASIBLE).argmax())
         return n if passed[n] else None
 
 
-def _local_filters(cycle: "CycleState") -> list[tuple[LocalFilter, Any]]:
-    return [(plugin, data) for plugin, data in cycle.active_filters if isinstance(plugin, LocalFilter)]
+def _static_verdicts(cycle_state: "CycleState") -> list[Any]:
+    """Return the PreFilter data of each static filter, which is its verdict for every node; 0 passes."""
+    return [data for plugin, data in cycle_state.active_filters if plugin.scope is Scope.NODE]
+
+
+def _local_filters(cycle_state: "CycleState") -> list[tuple[LocalFilter, Any]]:
+    return [(plugin, data) for plugin, data in cycle_state.active_filters if isinstance(plugin, LocalFilter)]
 
 
 class ClassViews:
@@ -365,22 +384,26 @@ class ClassViews:
         for n in nodes.tolist():
             self._changed_nodes.record(n)
 
-    def of(self, cls: int, cycle: "CycleState", state: "State") -> ClassView | None:
-        """Return the up-to-date view of a class; None if its filters must run individually."""
-        if cycle.rejected is not None or cycle.filters_sequentially:
+    def of(self, cls: int, cycle_state: "CycleState", state: "State") -> ClassView | None:
+        """Return the up-to-date view of a class, given the PreFilter results of one of its pods.
+
+        Return None if PreFilter rejected the pod, or if an expensive filter must skip the nodes that earlier
+        filters reject (`CycleState.filters_sequentially`), because a view evaluates all nodes.
+        """
+        if cycle_state.rejected is not None or cycle_state.filters_sequentially:
             return None
         number = self._number_of_class.get(cls)
         view = None
         if number is None:
-            view = ClassView(self._scorers, self._profile, cycle, self._static)
+            view = ClassView(self._scorers, self._profile, cycle_state, self._static)
             number = cls if view.key is None else self._number_of_key.setdefault(view.key, cls)
             self._number_of_class[cls] = number
         # Removing and reinserting the view keeps the dictionary in order of last use.
         view = self._views.pop(number, view)
         if view is None:  # the class's view was dropped to save memory
-            view = ClassView(self._scorers, self._profile, cycle, self._static)
+            view = ClassView(self._scorers, self._profile, cycle_state, self._static)
         if len(self._views) >= self._max_views:
             del self._views[next(iter(self._views))]
         self._views[number] = view
-        view.refresh(number, cycle, state, self._changed_nodes, self._loads)
+        view.refresh(number, cycle_state, state, self._changed_nodes, self._loads)
         return view

@@ -130,7 +130,7 @@ class Cycle:
 
 
 def schedule_one(framework: "Framework", state: "State", i: int, pdb_tracker: PdbTracker) -> Cycle:
-    """Try to place pod i; changes nothing.
+    """Try to place pod i, without changing the state.
 
     Parameters
     ----------
@@ -149,7 +149,7 @@ def schedule_one(framework: "Framework", state: "State", i: int, pdb_tracker: Pd
 
 
 def find_node(framework: "Framework", state: "State", i: int, within: Bools | None = None) -> Cycle:
-    """Filter and score nodes for pod i, without PostFilter; changes nothing.
+    """Filter and score nodes for pod i, without PostFilter and without changing the state.
 
     Parameters
     ----------
@@ -175,24 +175,7 @@ def find_node(framework: "Framework", state: "State", i: int, within: Bools | No
         cycle.feasible = np.array([nominated], dtype=np.int64)
         _bind(framework, state, cycle, nominated)
         return cycle
-    # Normally the class's cached view chooses the node. After a failed cycle the next one probably fails too,
-    # and needs every node's verdict for its message, so all nodes are filtered first.
-    result = None
-    if framework.last_failed:
-        result = framework.filter_all(state, i, nominated=True, within=within)
-    may_fit = result is None or len(result.feasible) > 0
-    view = framework.class_view(state, i) if may_fit else None
-    # A node, the status of a scorer that failed, or None if no node passes.
-    chosen = None if view is None else _choose(framework, view, state, cycle)
-    if chosen is not None:
-        cycle.brief = True
-    else:
-        # If no node passes, the pod's message needs the reason of every node.
-        totals = _filter_and_score(framework, state, cycle, result)
-        if isinstance(totals, Status):
-            chosen = totals
-        elif len(cycle.feasible) and not cycle.error:
-            chosen = _select_host(cluster, cycle.feasible, totals)
+    chosen = _choose_node(framework, state, cycle)
     framework.last_failed = chosen is None
     if isinstance(chosen, Status):
         cycle.error = chosen.message
@@ -201,17 +184,53 @@ def find_node(framework: "Framework", state: "State", i: int, within: Bools | No
     return cycle
 
 
-def _choose(framework: "Framework", view: "ClassView", state: "State", cycle: Cycle) -> int | Status | None:
+def _choose_node(framework: "Framework", state: "State", cycle: Cycle) -> int | Status | None:
+    """Return the best node; a `Status` if a scorer fails, and None if no node passes or a filter fails.
+
+    The class's view is tried first. Filtering all nodes is slower, but gives the reasons that the message of
+    an unschedulable pod needs.
+    """
+    result = None
+    if framework.last_failed:
+        # After a failed cycle the next one probably fails too, so filter all nodes at once.
+        result = framework.filter_all(state, cycle.pod, nominated=True, within=cycle.considered_nodes)
+        if not len(result.feasible):
+            return _choose_among_all(framework, state, cycle, result)
+    view = framework.class_view(state, cycle.pod)
+    if view is not None:
+        chosen = _choose_by_view(framework, view, state, cycle)
+        if chosen is not None:
+            cycle.brief = True
+            return chosen
+    return _choose_among_all(framework, state, cycle, result)
+
+
+def _choose_among_all(
+    framework: "Framework", state: "State", cycle: Cycle, result: FilterResult | None
+) -> int | Status | None:
+    """Choose as `_choose_node` does, recording every node's results in `cycle`; reuse `result` if given."""
+    totals = _filter_and_score(framework, state, cycle, result)
+    if isinstance(totals, Status):
+        return totals
+    if cycle.error or not len(cycle.feasible):
+        return None
+    return _select_host(framework.cluster, cycle.feasible, totals)
+
+
+def _choose_by_view(
+    framework: "Framework", view: "ClassView", state: "State", cycle: Cycle
+) -> int | Status | None:
     """Return the best node by the view; None if no node passes, and a `Status` if a scorer fails."""
     i = cycle.pod
-    # Without scores that depend on the set of feasible nodes, the view's cached order is final.
-    by_order = not view.relative_scorers and view.error is None
-    if by_order and cycle.considered_nodes is None:
-        first = framework.best_node_if_feasible(view, state, i)
-        if first is not None:
-            return first
+    # Relative scorers depend on the set of feasible nodes. Without any, the view's cached ranks are final.
+    ranks_are_final = not view.relative_scorers and view.error is None
+    if ranks_are_final and cycle.considered_nodes is None:
+        # A shortcut that checks only the top-ranked node. If it gives no answer, another node may still pass.
+        best = framework.best_node_if_feasible(view, state, i)
+        if best is not None:
+            return best
     passed = framework.feasible_mask(view, state, i, cycle.considered_nodes)
-    if by_order:
+    if ranks_are_final:
         return view.best(passed)
     nodes = np.flatnonzero(passed)
     if not len(nodes):
@@ -322,8 +341,8 @@ def _pre_filter_ran(framework: "Framework", rejection: Status | None, plugin: st
 def apply(state: "State", cycle: Cycle, pdb_tracker: PdbTracker) -> list[int]:
     """Apply a cycle's outcome: bind the pod, or nominate it and mark its victims as terminating.
 
-    Victims stay on their node for now. Those whose priority class guards their PDBs (KEP-4664) use up a
-    disruption at once, because they go through the Eviction API.
+    Victims stay on their node for now. Those with a `min_priority_to_violate_pdb` (KEP-4664) use up a
+    disruption of their PDBs at once, because they go through the Eviction API.
 
     Pods of lower priority that were nominated to the node lose their nomination, unless all victims were
     already terminating.

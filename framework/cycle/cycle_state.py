@@ -51,18 +51,18 @@ class CycleState:
         self.excluded_nodes: NDArray[np.bool_] | None = None
 
 
-Entries = list[tuple[FilterPlugin, Any]]
+ActiveFilters = list[tuple[FilterPlugin, Any]]
 """The filter plugins, in order, each with its PreFilter result."""
 
 _PLACEHOLDER: Final = object()
 
 
 class _Template(NamedTuple):
-    """The `entries` and `in_turn` of a `CycleState`, with placeholders for the data of stateful plugins."""
+    """The filters of a `CycleState`, with placeholders for the data of stateful plugins."""
 
-    entries: Entries
+    active_filters: ActiveFilters
     placeholder_positions: list[int]
-    in_turn: bool
+    filters_sequentially: bool
 
 
 class CachedPreFilter:
@@ -72,31 +72,31 @@ class CachedPreFilter:
     ----------
     filters : sequence of FilterPlugin
         The plugins that filter, in order.
-    outside : bool[N] or None
-        The nodes that are not considered.
+    excluded_nodes : bool[N] or None
+        As in `CycleState`.
     constant_data : mapping
         The data of each state-independent plugin.
     stateful : list of FilterPlugin
         The state-dependent plugins, in order.
     """
 
-    __slots__ = ("_constant_data", "_filters", "_templates", "outside", "stateful")
+    __slots__ = ("_constant_data", "_filters", "_templates", "excluded_nodes", "stateful")
 
     def __init__(
         self,
         filters: Sequence[FilterPlugin],
-        outside: "Bools | None",
+        excluded_nodes: "Bools | None",
         constant_data: Mapping[str, Any],
         stateful: list[FilterPlugin],
     ) -> None:
         self._filters = filters
         self._constant_data = constant_data
         self._templates: dict[tuple[str, ...], _Template] = {}
-        self.outside = outside
+        self.excluded_nodes = excluded_nodes
         self.stateful = stateful
 
-    def with_data(self, variable_data: Mapping[str, Any]) -> tuple[Entries, bool]:
-        """Return the entries of a cycle, and whether any plugin runs only on nodes that pass the others.
+    def with_data(self, variable_data: Mapping[str, Any]) -> tuple[ActiveFilters, bool]:
+        """Return the values of `CycleState.active_filters` and `CycleState.filters_sequentially`.
 
         Parameters
         ----------
@@ -107,21 +107,23 @@ class CachedPreFilter:
         template = self._templates.get(names)
         if template is None:
             template = self._templates[names] = self._template(names)
-        entries, placeholder_positions, in_turn = template
+        active_filters, placeholder_positions, filters_sequentially = template
         if placeholder_positions:
-            entries = entries.copy()
+            active_filters = active_filters.copy()
             for k in placeholder_positions:
-                plugin = entries[k][0]
-                entries[k] = (plugin, variable_data[plugin.name])
-        return entries, in_turn
+                plugin, _ = active_filters[k]
+                active_filters[k] = (plugin, variable_data[plugin.name])
+        return active_filters, filters_sequentially
 
     def _template(self, names: tuple[str, ...]) -> _Template:
         """Return the template for cycles in which the stateful plugins in `names` have data."""
         data_by_plugin = {**self._constant_data, **dict.fromkeys(names, _PLACEHOLDER)}
-        entries = [
+        active_filters = [
             (plugin, data_by_plugin[plugin.name]) for plugin in self._filters if plugin.name in data_by_plugin
         ]
-        placeholder_positions = [k for k, (_, data) in enumerate(entries) if data is _PLACEHOLDER]
+        placeholder_positions = [k for k, (_, data) in enumerate(active_filters) if data is _PLACEHOLDER]
         return _Template(
-            entries, placeholder_positions, any(plugin.skips_rejected_nodes for plugin, _ in entries)
+            active_filters,
+            placeholder_positions,
+            any(plugin.skips_rejected_nodes for plugin, _ in active_filters),
         )

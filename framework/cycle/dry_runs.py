@@ -1,14 +1,15 @@
 """Preemption dry runs on many nodes at once, for the nodes where only capacity matters.
 
 `preemption.dry_run` handles one node at a time, and reruns the filters for each pod that it tries to put back
-(*reprieve*). To avoid most of that work, `screen` divides the nodes into three kinds:
+(*reprieve*). To avoid most of that work, `screen` classifies the nodes:
 
 - A *hopeless* node rejects the preemptor even without any lower-priority pod, so it needs no dry run.
 - On a *plain* node, at most one lower-priority pod affects a filter other than NodeResourcesFit and those
   that behave like resources (`FilterPlugin.as_capacity`). If that pod makes a filter reject the preemptor, it
   must leave, and is called the *forced* victim. The other pods are reprieved by arithmetic on their requests
   (`capacity_dry_runs`), with the same result as `preemption.dry_run`.
-- All other nodes are *special*, and go through `preemption.dry_run`.
+- A *special* node is one to which this arithmetic does not apply. It goes through `preemption.dry_run`,
+  unless it is also hopeless.
 
 `DryRuns` then holds the results of the plain nodes. In array shapes, K counts the nodes of one call, and a
 *position* is an index into these. A pod is *relevant* if it matters to a filter other than NodeResourcesFit.
@@ -38,13 +39,13 @@ _NONE: Final[Ints] = np.zeros(0, dtype=np.int64)
 
 
 class Screening(NamedTuple):
-    """The classification of K nodes as hopeless, special or plain (neither of the two).
+    """The classification of K nodes as hopeless, special, both, or plain (neither).
 
     Attributes
     ----------
     hopeless : bool[K]
     special : bool[K]
-        The nodes that need an individual dry run, because of other filters or groups evicted as a whole.
+        The nodes on which other filters, or groups evicted as a whole, rule out the arithmetic.
     forced : int64[K]
         The forced victim of each node, -1 for none.
     capacities : tuple of NodeCapacity
@@ -56,9 +57,11 @@ class Screening(NamedTuple):
     forced: Ints
     capacities: tuple[NodeCapacity, ...] = ()
 
-    def subset(self, places: Ints) -> "Screening":
+    def subset(self, positions: Ints) -> "Screening":
         """Return the classification of the nodes at the given positions."""
-        return Screening(self.hopeless[places], self.special[places], self.forced[places], self.capacities)
+        return Screening(
+            self.hopeless[positions], self.special[positions], self.forced[positions], self.capacities
+        )
 
 
 def screen(
@@ -71,37 +74,38 @@ def screen(
 ) -> Screening:
     """Classify nodes as hopeless, plain or special; the arguments are those of `DryRuns`."""
     requests = requests_of(result)
-    special = np.full(len(nodes), requests is None, dtype=np.bool_)
-    # Every node starts as hopeless, or as special if the arithmetic does not apply to this preemptor.
-    screening = Screening(hopeless=~special, special=special, forced=np.full(len(nodes), -1, dtype=np.int64))
-    if requests is None:
-        return screening
+    forced = np.full(len(nodes), -1, dtype=np.int64)
+    special = np.zeros(len(nodes), dtype=np.bool_)
+    if requests is None:  # the arithmetic does not apply to this preemptor
+        return Screening(hopeless=np.zeros_like(special), special=np.ones_like(special), forced=forced)
     victims = framework.potential_victims.of(state, i, pdb_tracker)
     spare = spare_capacity(Attempt(state, i, pdb_tracker, requests, victims), victims.usage, nodes)
     has_victims = victims.usage[-1].take(nodes) > 0  # the last row counts the pods
-    fits = has_victims & (spare >= 0).all(axis=0)
+    has_capacity = has_victims & (spare >= 0).all(axis=0)
     capacities = {
         plugin.name: capacity
         for plugin, data in result.cycle_state.active_filters
         if (capacity := plugin.as_capacity(data, state, i)) is not None
     }
+    # The nodes on which every filter in `capacities` behaves like a resource.
     additive = np.ones(len(nodes), dtype=np.bool_)
     for capacity in capacities.values():
         additive &= capacity.nodes[nodes]
 
-    def reclassify(mask: Bools, ignored_filters: tuple[str, ...]) -> None:
+    # A node that lacks capacity even without its victims is hopeless. The other filters classify the rest.
+    hopeless = ~has_capacity
+    for mask, ignored_filters in (
+        (has_capacity & additive, tuple(capacities)),  # the arithmetic covers these filters
+        (has_capacity & ~additive, ()),
+    ):
         positions = mask.nonzero()[0]
         if positions.size:
             part = _by_other_filters(framework, state, i, result, nodes[positions], ignored_filters)
-            screening.hopeless[positions] = part.hopeless
-            screening.special[positions] = part.special
-            screening.forced[positions] = part.forced
-
-    # On `additive` nodes, the filters in `capacities` count as resources, so they are ignored here.
-    reclassify(fits & additive, ignored_filters=tuple(capacities))
-    reclassify(fits & ~additive, ignored_filters=())
-    screening.special[~additive] = True
-    return screening._replace(capacities=tuple(capacities.values()))
+            hopeless[positions] = part.hopeless
+            special[positions] = part.special
+            forced[positions] = part.forced
+    special[~additive] = True
+    return Screening(hopeless, special, forced, tuple(capacities.values()))
 
 
 class DryRuns:
@@ -167,19 +171,20 @@ class DryRuns:
         self.decided_in_batch = is_hopeless | (plain & ~fits) | self.helps
         self.violations = np.where(self.helps, runs.costs[0].take(nodes), 0)  # row 0 holds the violations
 
-    def cheapest(self, places: Ints) -> tuple[CandidateCost, int]:
+    def cheapest(self, positions: Ints) -> tuple[CandidateCost, int]:
         """Return the lowest cost among the candidates at some positions (at least one), and its position."""
-        costs = self._runs.costs[:, self._nodes[places]]
+        costs = self._runs.costs[:, self._nodes[positions]]
         best = np.lexsort(costs[::-1])[0]
-        return CandidateCost(*costs[:, best].tolist()), int(places[best])
+        return CandidateCost(*costs[:, best].tolist()), int(positions[best])
 
 
 def requests_of(result: "FilterResult") -> ResourceRequests | None:
     """Return the preemptor's requests; None if its dry runs depend on more than capacity."""
-    cycle = result.cycle_state
-    if cycle.rejected is not None or cycle.filters_sequentially:
+    cycle_state = result.cycle_state
+    # Sequential filtering means that an expensive filter, such as the device allocator, runs node by node.
+    if cycle_state.rejected is not None or cycle_state.filters_sequentially:
         return None
-    for plugin, data in cycle.active_filters:
+    for plugin, data in cycle_state.active_filters:
         if isinstance(plugin, NodeResourcesFit):
             requests: ResourceRequests = data
             # Array arithmetic is exact unless amounts exceed 64 bits or DRA devices provide a resource.
@@ -205,12 +210,18 @@ def _by_other_filters(
     i: int,
     result: "FilterResult",
     nodes: Ints,
-    without: tuple[str, ...],
+    ignored_filters: tuple[str, ...],
 ) -> Screening:
-    """Classify nodes using all filters except NodeResourcesFit and those named in `without`."""
-    cluster, relevant = state.cluster, framework.relevant_pods(result.cycle_state, without)
+    """Classify nodes using all filters except NodeResourcesFit and the `ignored_filters`."""
+    cluster, relevant = state.cluster, framework.relevant_pods(result.cycle_state, ignored_filters)
     pods, positions = relevant_victims(state, i, nodes, relevant)
-    is_hopeless, exact = rejected_after_removal(result, state, i, nodes, relevant, pods, positions, without)
+
+    def rejected_without(leaving: Ints, leaving_positions: Ints) -> tuple[Bools, bool]:
+        return rejected_after_removal(
+            result, state, i, nodes, relevant, leaving, leaving_positions, ignored_filters
+        )
+
+    is_hopeless, exact = rejected_without(pods, positions)
     n_relevant = np.bincount(positions, minlength=len(nodes))
     # A single relevant pod can be handled here only if every filter could evaluate its removal (`exact`).
     special = n_relevant > (1 if exact else 0)
@@ -223,7 +234,7 @@ def _by_other_filters(
     is_only_relevant_pod = ~(is_hopeless | special)[positions]
     if is_only_relevant_pod.any():
         # A node's only relevant pod is forced out if the filters reject the preemptor while no pod leaves.
-        rejected_now, _ = rejected_after_removal(result, state, i, nodes, relevant, _NONE, _NONE, without)
+        rejected_now, _ = rejected_without(leaving=_NONE, leaving_positions=_NONE)
         is_only_relevant_pod &= rejected_now[positions]
         forced[positions[is_only_relevant_pod]] = pods[is_only_relevant_pod]
     return Screening(is_hopeless, special, forced)

@@ -5,8 +5,11 @@ these groups, one dry run per group is enough to write that message.
 
 Nodes are grouped by an integer *key* that packs the rejecting filter, its *verdict* (0 passes, any other
 value is a reason) and the details that its message depends on. Pod i is the preemptor, and a pod is
-*relevant* if it matters to a filter other than NodeResourcesFit. From its lowest byte up, a key holds the
-filter's number, the verdict and the details. For NodeResourcesFit, a mask of shortages follows the number.
+*relevant* if it matters to a filter other than NodeResourcesFit. A key has one of two layouts:
+
+                        | bytes 2 and up             | byte 1  | byte 0
+    most filters        | `FilterPlugin.reason_keys` | verdict | filter number, from 1
+    NodeResourcesFit    | bit mask of shortages (`_shortages`) | filter number, from 1
 
 Arrays of capacity have a row for each resource that pod i requests, and a last row for pod slots.
 """
@@ -111,19 +114,23 @@ def _shortages(attempt: Attempt, nodes: Ints, *, nominated: bool) -> Ints:
     allocatable = attempt.state.cluster.allocatable[requests.row_index][:, nodes]
     oversized = (short[:_POD_SLOTS] & (requests.demand > allocatable)).any(axis=0)
     # Bit 0: a request exceeds the node's allocatable. The other bits: each resource, then the pod slots.
-    bits: Ints = (2 << np.arange(len(short))) @ short + oversized
+    bit_of_row = 2 << np.arange(len(short))  # 2, 4, 8, ...
+    bits: Ints = bit_of_row @ short + oversized
     return bits
 
 
 def _reasons(attempt: Attempt, plugin: "FilterPlugin", data: Any, nodes: Ints, changes: _PodChanges) -> Ints:
     """Return a key for one filter's status on each node after the changes: 0 if it passes, or `_UNKNOWN`."""
-    # The verdicts after the changes; None if there are none, or the filter cannot evaluate them all at once.
-    after = plugin.filter_after_changes(data, nodes, *changes) if changes.pods.size else None
-    verdicts = plugin.filter_all(data, attempt.state, attempt.i)[nodes] if after is None else after
+    unknown_positions = _NONE
+    verdicts = plugin.filter_after_changes(data, nodes, *changes) if changes.pods.size else None
+    if verdicts is None:
+        # Nothing changes, or the filter cannot evaluate changes in bulk. Its current verdicts then hold for
+        # the nodes without a change.
+        verdicts = plugin.filter_all(data, attempt.state, attempt.i)[nodes]
+        unknown_positions = changes.positions
     reasons: Ints = verdicts.astype(np.int64)
     failed = reasons.nonzero()[0]
     if failed.size:  # the lowest byte is the verdict, and the rest distinguishes its messages
         reasons[failed] += plugin.reason_keys(data, attempt.state, nodes[failed]) * _BYTE
-    if after is None:
-        reasons[changes.positions] = _UNKNOWN
+    reasons[unknown_positions] = _UNKNOWN
     return reasons

@@ -108,7 +108,7 @@ class FilterResult:
         return np.flatnonzero(rejected if within is None else rejected & within).tolist()
 
     def override(self, n: int, status: Status) -> None:
-        """Replace node n's status with the result of filtering it with its nominated pods."""
+        """Replace node n's status, for example after filtering it again with its nominated pods."""
         self._overrides[n] = status
         self._rejected_by[n] = _OVERRIDDEN
         self.codes[n] = status.code
@@ -130,15 +130,16 @@ class FilterResult:
             if k == OUTSIDE:
                 plugin_names.add(STATUS_OUTSIDE.plugin)
             elif k >= 0:
-                plugin_names.add(self.cycle_state.active_filters[k][0].name)
+                plugin, _ = self.cycle_state.active_filters[k]
+                plugin_names.add(plugin.name)
         return frozenset(plugin_names)
 
     def rejected_by(self, name: str) -> list[int]:
         """Return the nodes that a plugin rejected, in input order."""
         if self.cycle_state.rejected is not None:
             return list(range(len(self._rejected_by))) if self.cycle_state.rejected.plugin == name else []
-        places = [k for k, (plugin, _) in enumerate(self.cycle_state.active_filters) if plugin.name == name]
-        nodes = np.flatnonzero(np.isin(self._rejected_by, places)).tolist()
+        indices = [k for k, (plugin, _) in enumerate(self.cycle_state.active_filters) if plugin.name == name]
+        nodes = np.flatnonzero(np.isin(self._rejected_by, indices)).tolist()
         return sorted([*nodes, *(n for n, status in self._overrides.items() if status.plugin == name)])
 
     def error(self, within: NDArray[np.bool_] | None = None) -> str:
@@ -180,12 +181,13 @@ class FilterResult:
             if not plugin.fixed_reasons and (positions := (rejected_by == k).nonzero()[0]).size:
                 reason_keys[positions] = plugin.reason_keys(data, self.state, nodes[positions])
 
-        # `reason_keys` ignores nominated pods, so each node that has any gets a unique negative key.
-        has_nominees = rejected_by == _OVERRIDDEN
+        # `reason_keys` knows neither overrides nor nominated pods, so such nodes get unique negative keys.
+        needs_own_key = rejected_by == _OVERRIDDEN
         if self._nominated_pods is not None:
-            has_nominees |= self._nominated_pods.capacity_only[nodes]
-            has_nominees |= np.isin(nodes, self._nominated_pods.mixed)
-        reason_keys[has_nominees] = ~nodes[has_nominees]
+            needs_own_key |= self._nominated_pods.any_on(nodes)
+        reason_keys[needs_own_key] = ~nodes[needs_own_key]
+        # Three digits in base `_BYTE`. A negative marker in `rejected_by` still gives a distinct key, because
+        # there are far fewer than `_BYTE` markers and filters.
         keys: Ints = (reason_keys * _BYTE + rejected_by) * _BYTE + self._verdicts[nodes].astype(np.int64)
         return keys
 

@@ -35,7 +35,9 @@ class NodeFilter:
             if plugin.depends_on_pods:
                 self._pod_dependent.append((plugin, fork))
             elif not plugin.skips_rejected_nodes and not plugin.check(fork):
-                continue  # it passes regardless of the node's pods
+                # It passes whatever the node's pods are. An expensive filter (`skips_rejected_nodes`) is not
+                # checked ahead like this, because it should run only once the earlier filters have passed.
+                continue
             self._forks.append((plugin, fork))
 
     def add(self, j: int) -> None:

@@ -98,53 +98,60 @@ class NominatedPods:
     ----------
     capacity_only : bool[N]
         The nodes where nominated pods matter to NodeResourcesFit alone.
-    mixed : int64[K]
+    mixed_nodes : int64[K]
         The other nodes to which pods are nominated, ascending.
     """
 
     __slots__ = (
         "_cycle",
-        "_expected",
         "_fit",
         "_fit_index",
         "_i",
+        "_mixed_positions",
+        "_nominated_usage",
         "_nominees_on",
-        "_pods",
-        "_positions",
         "_relevant",
+        "_relevant_nominees",
         "capacity_only",
-        "mixed",
+        "mixed_nodes",
     )  # fmt: skip
 
     def __init__(self, state: "State", i: int, cycle: "CycleState", relevant: RelevantPods | None) -> None:
         self._i = i  # `cycle.pod` may be another pod of the class
         self._cycle = cycle
         self._relevant = relevant
-        self._expected = state.nominations.competing_usage(i)
+        self._nominated_usage = state.nominations.competing_usage(i)
         self._nominees_on: Callable[[int], Nominees] | None = None
-        self.capacity_only: Bools = self._expected.count > 0
-        # `_pods` are the relevant nominated pods, and `_positions` the index of each one's node in `mixed`.
-        self._pods, nodes = (
+        self.capacity_only: Bools = self._nominated_usage.count > 0
+        # The nominated pods that are relevant, and the index of each one's node in `mixed_nodes`.
+        self._relevant_nominees, nodes = (
             (_NONE, _NONE) if relevant is None else state.nominations.competitors_among(i, relevant.pods)
         )
-        self.mixed: Ints = np.bincount(nodes).nonzero()[0]
-        self._positions: Ints = self.mixed.searchsorted(nodes)
-        self.capacity_only[self.mixed] = False
+        self.mixed_nodes: Ints = np.bincount(nodes).nonzero()[0]
+        self._mixed_positions: Ints = self.mixed_nodes.searchsorted(nodes)
+        self.capacity_only[self.mixed_nodes] = False
         # NodeResourcesFit with its data, and its index; past the end if the profile does not run it.
         self._fit_index = len(cycle.active_filters)
         self._fit: tuple[NodeResourcesFit, ResourceRequests] | None = None
-        for place, (plugin, data) in enumerate(cycle.active_filters):
+        for filter_index, (plugin, data) in enumerate(cycle.active_filters):
             if isinstance(plugin, NodeResourcesFit):
-                self._fit_index = place
+                self._fit_index = filter_index
                 self._fit = (plugin, data)
 
-    def full(self, state: "State", passed: Bools) -> Ints:
+    def any_on(self, nodes: Ints) -> Bools:
+        """Return which of some nodes have nominated pods; bool[K]."""
+        has_nominees: Bools = self.capacity_only[nodes] | np.isin(nodes, self.mixed_nodes)
+        return has_nominees
+
+    def without_capacity(self, state: "State", passed: Bools) -> Ints:
         """Return the `capacity_only` nodes in `passed` (bool[N]) that nominated pods make too full."""
         nodes: Ints = np.flatnonzero(self.capacity_only & passed)
         full: Ints = nodes[self._fit_verdicts(state, nodes) != 0]
         return full
 
-    def reject(self, state: "State", rejected_by: NDArray[np.int8], verdicts: NDArray[np.uint8]) -> Ints:
+    def update_verdicts(
+        self, state: "State", rejected_by: NDArray[np.int8], verdicts: NDArray[np.uint8]
+    ) -> Ints:
         """Update a result that was computed without the nominated pods.
 
         Parameters
@@ -168,66 +175,71 @@ class NominatedPods:
         rejected_by[nodes[full]] = self._fit_index
         verdicts[nodes[full]] = new_verdicts[full]
         # Keep a copy for `add_to_fork`, which builds messages later, when the nominations may have changed.
-        self._expected = NominatedUsage(self._expected.usage.copy(), self._expected.count.copy())
-        inside = rejected_by[self.mixed] != OUTSIDE
+        self._nominated_usage = NominatedUsage(
+            self._nominated_usage.usage.copy(), self._nominated_usage.count.copy()
+        )
+        is_considered = rejected_by[self.mixed_nodes] != OUTSIDE
         mixed_verdicts = self.filter_mixed(state)
         if mixed_verdicts is None:
-            unchecked: Ints = self.mixed[inside]
+            unchecked: Ints = self.mixed_nodes[is_considered]
             return unchecked
-        failed = inside & (mixed_verdicts.rejected_by != PASSED)
-        rejected_by[self.mixed[failed]] = mixed_verdicts.rejected_by[failed]
-        verdicts[self.mixed[failed]] = mixed_verdicts.verdicts[failed]
-        self._nominees_on = state.nominations.frozen_competitors(self._i, self.mixed[failed].tolist())
+        failed = is_considered & (mixed_verdicts.rejected_by != PASSED)
+        rejected_by[self.mixed_nodes[failed]] = mixed_verdicts.rejected_by[failed]
+        verdicts[self.mixed_nodes[failed]] = mixed_verdicts.verdicts[failed]
+        # Likewise, freeze the nominations of the rejected mixed nodes.
+        self._nominees_on = state.nominations.frozen_competitors(self._i, self.mixed_nodes[failed].tolist())
         return _NONE
 
     def filter_mixed(self, state: "State") -> NodeVerdicts | None:
         """Filter the mixed nodes with their nominated pods; None if they need individual checks."""
-        rejected_by = np.full(len(self.mixed), PASSED, dtype=np.int8)
-        verdicts = np.zeros(len(self.mixed), dtype=np.uint8)
-        if self._relevant is None or not self.mixed.size:
+        rejected_by = np.full(len(self.mixed_nodes), PASSED, dtype=np.int8)
+        verdicts = np.zeros(len(self.mixed_nodes), dtype=np.uint8)
+        if self._relevant is None or not self.mixed_nodes.size:
             return NodeVerdicts(rejected_by, verdicts)
         if self._cycle.filters_sequentially:
-            return None
-        signs = np.ones(len(self._pods), dtype=np.int64)
-        for place, (plugin, data) in enumerate(self._cycle.active_filters):
+            return None  # an expensive filter must skip the nodes that earlier filters reject
+        signs = np.ones(len(self._relevant_nominees), dtype=np.int64)  # 1 adds a pod, -1 would remove it
+        for filter_index, (plugin, data) in enumerate(self._cycle.active_filters):
             new_verdicts: NDArray[np.uint8] | None
             if isinstance(plugin, NodeResourcesFit):
-                new_verdicts = self._fit_verdicts(state, self.mixed)
+                new_verdicts = self._fit_verdicts(state, self.mixed_nodes)
             elif plugin.name in self._relevant.filters:
                 new_verdicts = plugin.filter_after_changes(
-                    data, self.mixed, self._pods, self._positions, signs
+                    data, self.mixed_nodes, self._relevant_nominees, self._mixed_positions, signs
                 )
             elif isinstance(plugin, LocalFilter):
-                new_verdicts = plugin.filter_nodes(data, state, self._cycle.pod, self.mixed)
+                new_verdicts = plugin.filter_nodes(data, state, self._cycle.pod, self.mixed_nodes)
             else:
-                new_verdicts = plugin.filter_all(data, state, self._cycle.pod)[self.mixed]
+                new_verdicts = plugin.filter_all(data, state, self._cycle.pod)[self.mixed_nodes]
             if new_verdicts is None:
                 return None
             newly_rejected = (new_verdicts != 0) & (rejected_by == PASSED)
-            rejected_by[newly_rejected] = place
+            rejected_by[newly_rejected] = filter_index
             verdicts[newly_rejected] = new_verdicts[newly_rejected]
         return NodeVerdicts(rejected_by, verdicts)
 
-    def add_to_fork(self, place: int, fork: Any, n: int) -> None:
+    def add_to_fork(self, filter_index: int, fork: Any, n: int) -> None:
         """Add a node's nominated pods to a filter's fork, if they caused the node's rejection.
+
+        Call `update_verdicts` first: it saves the nominations that are used here.
 
         Parameters
         ----------
-        place : int
+        filter_index : int
             The filter's index in `CycleState.active_filters`.
         fork : object
             The filter's copy of its data for this node (`FilterPlugin.fork`).
         n : int
         """
         if self.capacity_only[n]:
-            if place == self._fit_index and self._fit is not None:
+            if filter_index == self._fit_index and self._fit is not None:
                 plugin, _ = self._fit
-                plugin.take(fork, self._expected.usage[:, n], int(self._expected.count[n]))
+                plugin.take(fork, self._nominated_usage.usage[:, n], int(self._nominated_usage.count[n]))
             return
         nominees = None if self._nominees_on is None else self._nominees_on(n)
         if nominees is None:
             return
-        filter_plugin, _ = self._cycle.active_filters[place]
+        filter_plugin, _ = self._cycle.active_filters[filter_index]
         for j in nominees.pods:
             filter_plugin.add(fork, j)
         if isinstance(filter_plugin, NodeResourcesFit):
@@ -238,4 +250,4 @@ class NominatedPods:
         if self._fit is None or not nodes.size:
             return np.zeros(len(nodes), dtype=np.uint8)
         plugin, requests = self._fit
-        return plugin.filter_with_nominees(requests, state, nodes, self._expected)
+        return plugin.filter_with_nominees(requests, state, nodes, self._nominated_usage)

@@ -4,7 +4,7 @@ Evicting a pod *charges* its PDBs: each loses one allowed disruption. A victim w
 its PDBs (a *guarded* pod, KEP-4664) is charged immediately, because it goes through the Eviction API. Other
 victims are deleted, and are charged at the end of the pass over the queue.
 
-The user may also limit the number of evictions and of PDB violations (`EvictionAllowance`). kube-scheduler
+The user may also limit the number of evictions and of PDB violations (`RemainingLimits`). kube-scheduler
 has no such limits, so the greedy baseline skips any preemption that would exceed one. A victim counts as a
 violation if earlier victims have exhausted one of its PDBs. The other victims fit within every PDB, so this
 count is an upper bound on the plan's violations.
@@ -29,7 +29,7 @@ _tracker_numbers = count(1)  # gives each tracker a unique number
 
 
 @dataclass(slots=True)
-class EvictionAllowance:
+class RemainingLimits:
     """The remainder of the user's limits on evictions and PDB violations.
 
     Attributes
@@ -50,12 +50,12 @@ class EvictionAllowance:
     evicted: set[int] = field(default_factory=set)
 
     @classmethod
-    def of(cls, cluster: "Cluster") -> "EvictionAllowance":
-        """Return the allowance at the start of a round."""
+    def of(cls, cluster: "Cluster") -> "RemainingLimits":
+        """Return the limits at the start of a round."""
         limits = cluster.snapshot.limits
         return cls(cluster, limits.evictions, limits.violations, [b.allowed for b in budgets(cluster)])
 
-    def copy(self) -> "EvictionAllowance":
+    def copy(self) -> "RemainingLimits":
         """Return an independent copy."""
         return replace(self, remaining=list(self.remaining), evicted=set(self.evicted))
 
@@ -85,15 +85,22 @@ class EvictionAllowance:
 class PdbTracker:
     """Tracks the remaining disruptions of each PDB, and the eviction limits, in one round.
 
+    There are two separate accounts, and callers report each victim to both:
+
+    - `charge` updates `allowed`, the PDBs as kube-scheduler sees them. Most victims are charged only at the
+      end of a pass over the queue.
+    - `count_evictions` updates `limits` as soon as a victim is chosen. To recognise violations at that time,
+      `limits` keeps its own count for each PDB, which a violating victim does not lower.
+
     Attributes
     ----------
     allowed : list of int
-        The remaining allowance of each budget, by `Budget.index`; never below 0.
-    allowance : EvictionAllowance or None
-        The remaining eviction limits; None if there are none.
+        The remaining disruptions of each PDB, by `Budget.index`; never below 0.
+    limits : RemainingLimits or None
+        None if the user has set no limits.
     """
 
-    __slots__ = ("_charged_pods", "_charges", "_cluster", "_tracker_number", "allowance", "allowed")
+    __slots__ = ("_charged_pods", "_charges", "_cluster", "_tracker_number", "allowed", "limits")
 
     def __init__(self, cluster: "Cluster") -> None:
         self._cluster = cluster
@@ -101,7 +108,7 @@ class PdbTracker:
         self.allowed = [budget.allowed for budget in budgets(cluster)]
         self._charged_pods: set[int] = set()
         self._charges = _charges_by_pod(cluster)
-        self.allowance = EvictionAllowance.of(cluster) if cluster.snapshot.limits else None
+        self.limits = RemainingLimits.of(cluster) if cluster.snapshot.limits else None
 
     @property
     def moment(self) -> tuple[int, int]:
@@ -134,22 +141,23 @@ class PdbTracker:
 
     def within_limits(self, victims: Iterable[int]) -> bool:
         """Whether the eviction limits allow these victims in addition to earlier ones."""
-        return self.allowance is None or self.allowance.allows(victims)
+        return self.limits is None or self.limits.allows(victims)
 
     def count_evictions(self, victims: Iterable[int]) -> None:
         """Count victims against the limits on evictions, each once."""
-        if self.allowance is not None:
-            self.allowance.spend(victims)
+        if self.limits is not None:
+            self.limits.spend(victims)
 
     def trial(self) -> "PdbTracker":
         """Return a tracker for a trial run.
 
-        It shares the PDBs but has its own copy of the eviction limits.
+        `count_evictions` on it leaves this tracker unchanged. A trial must not call `charge`, because the two
+        trackers share `allowed`, and are the same object if there are no limits.
         """
-        if self.allowance is None:
+        if self.limits is None:
             return self
         other = copy(self)
-        other.allowance = self.allowance.copy()
+        other.limits = self.limits.copy()
         return other
 
 

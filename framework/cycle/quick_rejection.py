@@ -1,7 +1,8 @@
 """Find the nodes on which preemption cannot help, for many nodes at once.
 
 Such a node rejects the preemptor, with or without nominated pods, even after all lower-priority pods are
-removed. Its preemption dry run can be skipped.
+removed. Its preemption dry run can be skipped. This module covers every filter except NodeResourcesFit;
+`dry_runs.screen` checks resources before it calls here.
 
 A *relevant* pod is one that matters to a filter other than NodeResourcesFit, and a *nominee* is a pod that is
 nominated to a node. In array shapes, K counts the nodes of a call and M the pods that leave them.
@@ -29,11 +30,11 @@ def rejected_after_removal(
     i: int,
     nodes: Ints,
     relevant: "RelevantPods | None",
-    pods: Ints,
+    leaving: Ints,
     positions: Ints,
-    without: tuple[str, ...] = (),
+    ignored_filters: tuple[str, ...] = (),
 ) -> tuple[Bools, bool]:
-    """Return the nodes on which a filter other than NodeResourcesFit rejects pod i even after `pods` leave.
+    """Return the nodes on which a filter other than NodeResourcesFit rejects pod i after some pods leave.
 
     Parameters
     ----------
@@ -46,9 +47,9 @@ def rejected_after_removal(
         Ascending.
     relevant : RelevantPods or None
         The pods that matter to other filters than NodeResourcesFit.
-    pods, positions : int64[M]
+    leaving, positions : int64[M]
         The pods that leave, and the position of each pod's node in `nodes`.
-    without : tuple of str
+    ignored_filters : tuple of str
         Further filters to ignore; `relevant` must ignore them too.
 
     Returns
@@ -60,21 +61,21 @@ def rejected_after_removal(
     """
     # A change is (pods, their nodes' positions, signs): -1 removes a pod and 1 adds it. The preemptor must
     # pass after each change, that is, both without and with the nominated pods.
-    leaving = np.full(len(pods), -1, dtype=np.int64)
-    changes = [(pods, positions, leaving)]
+    removals = np.full(len(leaving), -1, dtype=np.int64)
+    changes = [(leaving, positions, removals)]
     nominees, nominee_positions = relevant_nominees(state, i, nodes, relevant)
     if nominees.size:
-        changed_pods = np.concatenate((pods, nominees))
-        places = np.concatenate((positions, nominee_positions))
-        signs = np.concatenate((leaving, np.ones(len(nominees), dtype=np.int64)))
-        changes.append((changed_pods, places, signs))
-    has_changes = pods.size or nominees.size
+        changed_pods = np.concatenate((leaving, nominees))
+        changed_positions = np.concatenate((positions, nominee_positions))
+        signs = np.concatenate((removals, np.ones(len(nominees), dtype=np.int64)))
+        changes.append((changed_pods, changed_positions, signs))
+    has_changes = leaving.size or nominees.size
     affected_filters = relevant.filters if relevant is not None and has_changes else frozenset()
     failed = np.zeros(len(nodes), dtype=np.bool_)
     exact = True
     for plugin, data in result.cycle_state.active_filters:
         if plugin.name not in affected_filters:
-            if not isinstance(plugin, NodeResourcesFit) and plugin.name not in without:
+            if not isinstance(plugin, NodeResourcesFit) and plugin.name not in ignored_filters:
                 failed |= ~plugin.passing(data, state, i)[nodes]
             continue
         results = [plugin.filter_after_changes(data, nodes, *change) for change in changes]
@@ -86,8 +87,9 @@ def rejected_after_removal(
             exact = False
             no_pod_leaves = np.bincount(positions, minlength=len(nodes)) == 0
             failed |= no_pod_leaves & ~plugin.passing(data, state, i)[nodes]
-            undecided = no_pod_leaves[nominee_positions] & ~failed[nominee_positions]
-            for k in set(nominee_positions[undecided].tolist()):
+            # Those that pass so far must also pass with their nominees, which takes a check of each node.
+            has_nominees = np.bincount(nominee_positions, minlength=len(nodes)) > 0
+            for k in np.flatnonzero(no_pod_leaves & has_nominees & ~failed).tolist():
                 failed[k] = _rejects_with_nominees(plugin, data, state, i, int(nodes[k]))
     return failed, exact
 
@@ -111,6 +113,6 @@ def relevant_nominees(
 
 def pods_with_node_positions(pods: Ints, pod_nodes: Ints, nodes: Ints) -> tuple[Ints, Ints]:
     """Return the `pods` whose node is in `nodes` (ascending), and each such node's position in `nodes`."""
-    places = nodes.searchsorted(pod_nodes)
-    is_included = nodes.take(places, mode="clip") == pod_nodes
-    return pods[is_included], places[is_included]
+    positions = nodes.searchsorted(pod_nodes)
+    is_included = nodes.take(positions, mode="clip") == pod_nodes
+    return pods[is_included], positions[is_included]

@@ -6,7 +6,8 @@ and any other value is a reason. A *view* holds the cached results of one class 
 (`class_view`), and a *fork* is a filter's copy of its data for one node.
 
 There are three ways to filter: `filter_all` gives every node's reason, `filter_node` and `filter_nominated`
-check one node, and `passed` and `first` use a view to find feasible nodes quickly, without reasons.
+check one node, and `feasible_mask` and `best_node_if_feasible` use a view to find feasible nodes quickly,
+without reasons.
 
 Source: kube-scheduler 1.34.1 framework/runtime/framework.go, schedule_one.go.
 """
@@ -97,7 +98,7 @@ class Framework:
         self._binding = Binding(cluster, profile)
         # A plugin without PreFilter (NodeName, ...) still prepares its verdicts, after all that have one.
         self._order = [*self._pre_filters, *(p for p in self._filters if p not in self._pre_filters)]
-        # The plugins that override `follow_taints`.
+        # The plugins that override `update_taints`.
         self._taint_readers = [p for p in self._order if type(p).update_taints is not Plugin.update_taints]
         self._static_masks = StaticMasks(
             cluster, self._binding, self._order, self._filters, self._pre_filters
@@ -124,14 +125,15 @@ class Framework:
         cycle = CycleState(i)
         claimless_class = self.cluster.pods[i].cls_ignoring_claims
         if claimless_class in self._cached_pre_filters:
-            constant = self._cached_pre_filters[claimless_class]
+            cached_part = self._cached_pre_filters[claimless_class]
         else:
-            constant = self._cache_pre_filters(state, i)
-        order = self._order
-        if constant is not None:
-            cycle.excluded_nodes, order = constant.outside, constant.stateful
+            cached_part = self._cache_pre_filters(state, i)
+        plugins_to_run = self._order
+        if cached_part is not None:
+            cycle.excluded_nodes = cached_part.excluded_nodes
+            plugins_to_run = cached_part.stateful
         data_by_plugin: dict[str, Any] = {}
-        for plugin in order:
+        for plugin in plugins_to_run:
             data = plugin.pre_filter(state, i)
             if isinstance(data, Status):
                 cycle.rejected = data
@@ -139,8 +141,8 @@ class Framework:
                     break
             elif data is not None:
                 data_by_plugin[plugin.name] = data
-        if constant is not None:
-            cycle.active_filters, cycle.filters_sequentially = constant.with_data(data_by_plugin)
+        if cached_part is not None:
+            cycle.active_filters, cycle.filters_sequentially = cached_part.with_data(data_by_plugin)
         else:
             cycle.active_filters = [
                 (plugin, data_by_plugin[plugin.name])
@@ -161,18 +163,26 @@ class Framework:
         (`PodInfo.cls_ignoring_claims`) share an entry.
         """
         cls = self.cluster.pods[i].cls_ignoring_claims
-        constant = [plugin for plugin in self._order if plugin.is_state_independent(i)]
-        results = {plugin.name: plugin.pre_filter(state, i) for plugin in constant}
+        stateless = [plugin for plugin in self._order if plugin.is_state_independent(i)]
+        results = {plugin.name: plugin.pre_filter(state, i) for plugin in stateless}
         if any(isinstance(data, Status) for data in results.values()):
             self._cached_pre_filters[cls] = None
         else:
-            affinity = [p for p in self._pre_filters if isinstance(p, NodeAffinity)]
-            named = affinity[0].nodes(i) if affinity and results[affinity[0].name] is not None else None
             data_by_plugin = {name: data for name, data in results.items() if data is not None}
-            stateful = [plugin for plugin in self._order if plugin not in constant]
-            outside = None if named is None else ~named
-            self._cached_pre_filters[cls] = CachedPreFilter(self._filters, outside, data_by_plugin, stateful)
+            stateful = [plugin for plugin in self._order if plugin not in stateless]
+            excluded_nodes = self._excluded_nodes(i, data_by_plugin)
+            self._cached_pre_filters[cls] = CachedPreFilter(
+                self._filters, excluded_nodes, data_by_plugin, stateful
+            )
         return self._cached_pre_filters[cls]
+
+    def _excluded_nodes(self, i: int, data_by_plugin: Mapping[str, Any]) -> Bools | None:
+        """Return the nodes that are not filtered because pod i's node affinity lists others by name."""
+        for plugin in self._pre_filters:
+            if isinstance(plugin, NodeAffinity) and plugin.name in data_by_plugin:
+                listed_nodes = plugin.nodes(i)
+                return None if listed_nodes is None else ~listed_nodes
+        return None
 
     def filter_all(
         self, state: "State", i: int, *, nominated: bool = False, within: Bools | None = None
@@ -209,7 +219,8 @@ class Framework:
         if not (nominated and state.nominated and cycle.rejected is None):
             return FilterResult(cycle, state, rejected_by, verdicts)
         nominated_pods = NominatedPods(state, i, cycle, self.relevant_pods(cycle))
-        unchecked = nominated_pods.reject(state, rejected_by, verdicts)
+        # Most nodes are filtered again with their nominated pods in bulk, and the rest one by one.
+        unchecked = nominated_pods.update_verdicts(state, rejected_by, verdicts)
         result = FilterResult(cycle, state, rejected_by, verdicts, nominated_pods)
         for n in unchecked.tolist():
             status = NodeFilter(self.cluster, state, cycle, n).run(state.nominations.competitors_on(i, n))
@@ -229,7 +240,8 @@ class Framework:
         if cycle.excluded_nodes is not None and cycle.excluded_nodes[n]:
             return STATUS_OUTSIDE
         for plugin, data in cycle.active_filters:
-            if (isinstance(plugin, StaticFilter) and not data[n]) or plugin.name in skip:
+            # The data of a static filter is its verdict for each node, so a pass needs no fork.
+            if (isinstance(plugin, StaticFilter) and data[n] == 0) or plugin.name in skip:
                 continue
             fork = plugin.fork(data, state, i, n)
             verdict = plugin.check_exactly(fork)
@@ -292,7 +304,7 @@ class Framework:
         return self._views.of(self.cluster.pods[i].cls, self.pre_filter(state, i), state)
 
     def feasible_nodes(self, view: ClassView, state: "State", i: int, within: Bools | None) -> Ints:
-        """Return the indices of the nodes in the mask that `passed` returns."""
+        """Return the indices of the nodes in the mask that `feasible_mask` returns."""
         return np.flatnonzero(self.feasible_mask(view, state, i, within))
 
     def feasible_mask(self, view: ClassView, state: "State", i: int, within: Bools | None) -> Bools:
@@ -313,22 +325,30 @@ class Framework:
             if plugin.scope is Scope.CLUSTER:
                 passed = passed & plugin.passing(data, state, i)
         if state.nominated and passed.any():
-            nominated_pods = NominatedPods(state, i, cycle, self.relevant_pods(cycle))
-            passed = passed.copy()
-            passed[nominated_pods.full(state, passed)] = False
-            mixed_verdicts = nominated_pods.filter_mixed(state)
-            if mixed_verdicts is not None:
-                passed[nominated_pods.mixed[mixed_verdicts.rejected_by != PASSED]] = False
-                return passed
-            for n in nominated_pods.mixed[passed[nominated_pods.mixed]].tolist():
+            return self._passing_with_nominees(state, i, cycle, passed)
+        return passed
+
+    def _passing_with_nominees(self, state: "State", i: int, cycle: CycleState, passed: Bools) -> Bools:
+        """Return the nodes in `passed` (bool[N]) that still pass once their nominated pods are added."""
+        nominated_pods = NominatedPods(state, i, cycle, self.relevant_pods(cycle))
+        passed = passed.copy()
+        passed[nominated_pods.without_capacity(state, passed)] = False
+        # On *mixed* nodes, the nominated pods also matter to filters other than NodeResourcesFit.
+        mixed_nodes = nominated_pods.mixed_nodes
+        bulk_verdicts = nominated_pods.filter_mixed(state)
+        if bulk_verdicts is not None:
+            passed[mixed_nodes[bulk_verdicts.rejected_by != PASSED]] = False
+        else:  # some filter can only check one node at a time
+            for n in mixed_nodes[passed[mixed_nodes]].tolist():
                 nominees = state.nominations.competitors_on(i, n)
                 passed[n] = NodeFilter(self.cluster, state, cycle, n).passes(nominees)
         return passed
 
     def best_node_if_feasible(self, view: ClassView, state: "State", i: int) -> int | None:
-        """Return the view's best node if pod i passes all filters there; None if `passed` is needed.
+        """Return the view's best node if pod i passes all filters there; None leaves the choice open.
 
-        This shortcut runs the filters that depend on other nodes for the best node only.
+        This shortcut runs the filters that depend on other nodes for the best node only. After None, use
+        `feasible_mask`.
         """
         if state.nominated:
             return None
@@ -353,6 +373,7 @@ class Framework:
         """
         if view.error is not None:
             return view.error
+        # The view has the sum of the scores that depend on one node only. The others are computed here.
         total: Ints = view.points(nodes)
         for plugin in view.relative_scorers:
             data = plugin.pre_score(state, i, nodes)

@@ -1,4 +1,8 @@
-"""For each pod, the nodes that pass the static filters: those that do not depend on other pods."""
+"""For each pod, the nodes that pass the static filters: those that do not depend on other pods.
+
+The other filters contribute a necessary condition that holds in every state (`FilterPlugin.possible_nodes`).
+For example, a node that lacks a required CSI driver is ruled out, whatever pods it has.
+"""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, cast
@@ -23,6 +27,7 @@ class StaticMasks:
     ----------
     cluster : Cluster
     binding : Binding
+        The profile's Reserve and PreBind steps. A pod for which they always fail has no feasible node.
     order : sequence of FilterPlugin
         All plugins that run at PreFilter or Filter, in the order in which their data is prepared.
     filters, pre_filters : sequence of FilterPlugin
@@ -85,8 +90,8 @@ class StaticMasks:
                 elif data is not None and plugin in self._filters:
                     mask &= data == 0
                 if isinstance(plugin, NodeAffinity) and plugin in self._pre_filters:
-                    named = plugin.nodes(i)
-                    if named is not None:
-                        mask &= named
+                    listed_nodes = plugin.nodes(i)  # the nodes that the affinity lists by name, if any
+                    if listed_nodes is not None:
+                        mask &= listed_nodes
             mask = self._by_claimless_class[claimless_class] = self._pool.shared(mask)
         return mask

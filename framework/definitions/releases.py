@@ -69,7 +69,8 @@ class Release:
     workload_cycle : WorkloadCycle
         The workload cycle of profiles that do not choose one.
     current_cycle : WorkloadCycle
-        The variant that `Current` selects in a profile.
+        The variant that a profile selects with the value `Current`. It is the release's own cycle from 1.36
+        on. Earlier releases have none, so they use the newest one.
     gang_jobs : bool
         Whether an indexed Job that runs all its completions at once is implicitly a gang. Later
         releases require it to declare that.
@@ -84,8 +85,9 @@ class Release:
     absent_points : mapping
         Plugin to the extension points that it gained in later releases.
     gates : mapping
-        The default values of upstream's feature gates. They have no effect here, because a gate is enabled
-        whenever the input uses its fields.
+        The default values of upstream's feature gates. They do not decide which fields of the input are
+        honoured: `Cluster.gates` does. In this class, StorageCapacityScoring gives VolumeBinding its score
+        weight, and `enabling` accepts only the gates that are listed.
     """
 
     version: KubeVersion
@@ -203,7 +205,7 @@ _V1_34 = Release(
     lost_counters=False,
     empty_offers=True,
     workload_cycle=PROPOSAL,
-    current_cycle=V1_37,
+    current_cycle=V1_37,  # 1.34 has no workload cycle of its own
     gang_jobs=False,
     whole_groups=False,
     absent=frozenset({names.NODE_DECLARED_FEATURES}),

@@ -3,6 +3,9 @@
 A result depends only on the devices that the node can access and on their usage. Each change to a pool's
 usage gives the pool a new, higher version (`ClaimState.pool_versions`). A cached result is therefore valid as
 long as the highest version among the node's pools is unchanged.
+
+`Inventory.pools_of_nodes` is padded with -1. That index reads a spare last entry of `pool_versions`, which
+stays 0 and so never raises the highest version.
 """
 
 from collections.abc import Sequence
@@ -23,7 +26,8 @@ if TYPE_CHECKING:
 
     from .state import ClaimState
 
-# The allocator's verdicts on a node. They are also the verdicts of the DynamicResources filter.
+# The allocator's verdicts on a node. They are also the verdicts of the DynamicResources filter, which
+# reserves 2 for its own (`_ELSEWHERE`) and lists the status code of each in `DynamicResources.codes`.
 FITS: Final = 0
 NO_FIT: Final = 1
 TIMEOUT: Final = 3
@@ -69,7 +73,7 @@ class AllocationCache:
     def __init__(self, inventory: Inventory, specs: Sequence[ClaimSpec], options: AllocatorOptions) -> None:
         self._inventory = inventory
         self._options = options
-        self._permitted: AllocationCache | None = None
+        self._without_counter_leak: AllocationCache | None = None
         self._specs = tuple(specs)
         n_nodes = len(inventory.pools_of_nodes)
         self._verdicts: NDArray[np.uint8] = np.zeros(n_nodes, dtype=np.uint8)
@@ -77,17 +81,18 @@ class AllocationCache:
         self._results: list[AllocatorResult | None] = [None] * n_nodes
 
     @property
-    def permitted(self) -> "AllocationCache":
-        """The cache for the documented rules, without the counter leak of some releases.
+    def without_counter_leak(self) -> "AllocationCache":
+        """The cache for the same claims under the documented rules.
 
-        It is this cache itself if the release does not leak counters (see `partial_allocation`).
+        Some releases *leak* counters: a device that fails a taint or a constraint keeps its counters consumed
+        for the rest of the search, which can then miss an allocation. In other releases, this is `self`.
         """
         if not self._options.leaks_counters:
             return self
-        if self._permitted is None:
+        if self._without_counter_leak is None:
             options = self._options._replace(leaks_counters=False)
-            self._permitted = AllocationCache(self._inventory, self._specs, options)
-        return self._permitted
+            self._without_counter_leak = AllocationCache(self._inventory, self._specs, options)
+        return self._without_counter_leak
 
     def on_node(self, claims: "ClaimState", n: int) -> AllocatorResult:
         """Return the allocator's result on node n, from the cache if it is still valid."""

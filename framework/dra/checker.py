@@ -177,7 +177,7 @@ class _ClaimCheck:
                 yield f"{where} has {result.id}, whose taints it does not tolerate"
             if published.device.consumes_counters and not self._devices.partitions_enabled:
                 yield f"{where} has {result.id}, which consumes counters"
-            yield from checker_capacity.of_result(
+            yield from checker_capacity.result_faults(
                 where, device_request, published, result, shared=self._devices.allows_shares(published.device)
             )
         if device_request.allocation_mode == "All":

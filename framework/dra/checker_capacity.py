@@ -25,10 +25,13 @@ def has_capacities(request: AnyRequest, published: PublishedDevice) -> bool:
     return True
 
 
-def of_result(
+def result_faults(
     where: str, request: AnyRequest, published: PublishedDevice, result: DeviceResult, *, shared: bool
 ) -> Iterator[str]:
-    """Yield the violations in one result's consumption of its device's capacities."""
+    """Yield the violations in one result's consumption of its device's capacities.
+
+    `where` names the claim and request in messages. `shared` is whether the device allows shares.
+    """
     if not has_capacities(request, published):
         yield f"{where} has {result.id}, which lacks a requested capacity"
     if shared != bool(result.share):
@@ -81,43 +84,62 @@ def faults(
     new : sequence of str
         The claims that may be blamed. Overcommitment that existed before them is not reported.
     """
-    blamed = frozenset(new)
     newly_allocated: set[Id] = {result.id for key in new for result in allocations[key].results}
     published = {
         PublishedDevice(item, device).id: PublishedDevice(item, device)
         for item in devices.slices
         for device in item.spec.devices
     }
-    exclusive: Counter[Id] = Counter()  # the number of exclusive allocations of each device
-    shares: dict[Id, list[DeviceResult]] = {}
+    blamed = frozenset(new)
     for key, allocation in allocations.items():
-        exclusive_in_claim: Counter[Id] = Counter()
-        for result in allocation.results:
-            is_share = bool(result.share) and devices.sharing_enabled
-            exclusive_in_claim[result.id] += 0 if is_share else 1
-            if is_share and not result.admin:
-                shares.setdefault(result.id, []).append(result)
-            elif not result.admin:
-                exclusive[result.id] += 1
         if key in blamed:
-            yield from (
-                f"claim {key}: has {'/'.join(id_)} twice" for id_, n in exclusive_in_claim.items() if n > 1
-            )
+            yield from _repeated_devices(devices, key, allocation)
+    exclusive, shares = _usage_by_device(devices, allocations)
+    # Shares allocated before a device stopped being shared do not block an exclusive claim: upstream only
+    # looks for shares on shareable devices. For a device that no slice publishes, that cannot be told, so its
+    # shares count.
     shareable = {
         id_ for id_ in newly_allocated if id_ not in published or devices.allows_shares(published[id_].device)
     }
     for id_ in newly_allocated:
-        # Shares allocated before a device stopped being shared do not block an exclusive claim: upstream only
-        # looks for shares on shareable devices.
         holders = exclusive[id_]
         if id_ in shareable and id_ in shares:
-            holders += 1
+            holders += 1  # all shares together count as one holder
         if holders > 1:
             yield f"device {'/'.join(id_)}: belongs to {holders} claims"
     for id_ in shareable & shares.keys() & published.keys():
         yield from _capacity_faults(published[id_], shares[id_])
     if devices.partitions_enabled:
         yield from _counter_faults(devices.slices, {*exclusive, *shares}, newly_allocated)
+
+
+def _is_share(devices: PublishedDevices, result: DeviceResult) -> bool:
+    return bool(result.share) and devices.sharing_enabled
+
+
+def _repeated_devices(devices: PublishedDevices, key: str, allocation: Allocation) -> Iterator[str]:
+    """Yield a message for each device that one claim holds exclusively more than once."""
+    times_held = Counter(result.id for result in allocation.results if not _is_share(devices, result))
+    for id_, times in times_held.items():
+        if times > 1:
+            yield f"claim {key}: has {'/'.join(id_)} twice"
+
+
+def _usage_by_device(
+    devices: PublishedDevices, allocations: Mapping[str, Allocation]
+) -> tuple[Counter[Id], dict[Id, list[DeviceResult]]]:
+    """Return each device's number of exclusive allocations, and its shares. Admin access uses nothing."""
+    exclusive: Counter[Id] = Counter()
+    shares: dict[Id, list[DeviceResult]] = {}
+    for allocation in allocations.values():
+        for result in allocation.results:
+            if result.admin:
+                continue
+            if _is_share(devices, result):
+                shares.setdefault(result.id, []).append(result)
+            else:
+                exclusive[result.id] += 1
+    return exclusive, shares
 
 
 def _capacity_faults(published: PublishedDevice, shares: Sequence[DeviceResult]) -> Iterator[str]:

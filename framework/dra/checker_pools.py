@@ -28,7 +28,8 @@ class PublishedPool(NamedTuple):
     name : tuple of (str, str)
         Driver and pool.
     slices : list of ResourceSlice
-        The slices of the newest generation whose devices the node may use.
+        The usable slices of the newest generation. They can include some that the node does not see
+        (`_pool_from_visible`).
     complete : bool
         Whether all slices of the pool are published.
     """
@@ -96,12 +97,14 @@ class PublishedPools:
             return None
         newest = max(item.spec.pool.generation for item in visible)
         visible = [item for item in visible if item.spec.pool.generation == newest]
-        pool_slices = [item for item in self._all_pools[name] if item.spec.pool.generation == newest]
         expected = visible[0].spec.pool.resource_slice_count
         if len(visible) == expected:
+            # The node sees a whole generation. Like upstream, do not look at other slices, even newer ones.
             pool_slices = visible
         elif any(item.spec.pool.generation > newest for item in self._all_pools[name]):
             return None  # the pool is being replaced, and the node does not see the new generation
+        else:  # the missing slices may belong to other nodes
+            pool_slices = [item for item in self._all_pools[name] if item.spec.pool.generation == newest]
         complete = len(pool_slices) == expected
         usable = complete and self._is_consistent(visible, pool_slices)
         return PublishedPool(name, [item for item in visible if usable and item.spec.devices], complete)
@@ -166,7 +169,11 @@ def _by_pool(slices: Sequence[api.ResourceSlice]) -> dict[tuple[str, str], list[
 def _pool_from_visible(
     name: tuple[str, str], slices: list[api.ResourceSlice], node: "Node", sees: Sees
 ) -> PublishedPool | None:
-    """Validate a pool using the slices the node sees, or all slices if counters have their own."""
+    """Validate a pool using the slices the node sees.
+
+    A *counter slice* has counters but no devices. If the newest generation has one, the pool is validated as
+    a whole instead, and the result also lists the slices that the node does not see.
+    """
     counter_slices = [item for item in slices if _is_counter_slice(item)]
     visible = [item for item in slices if item not in counter_slices and sees(node, item)]
     if not visible:

@@ -29,6 +29,14 @@ if TYPE_CHECKING:
 class Inventory:
     """The devices and pools of one cluster.
 
+    Each `Device` has an `id`, which is its driver, pool and name, and four integers:
+
+    - `number` is its position in `devices`;
+    - `identity` numbers its `id`. One device can be listed in several slices or pool generations, and then
+      has several numbers but one identity;
+    - `content` is equal for devices that no selector can distinguish;
+    - `capacity_class` is equal for devices of one driver with equal capacities and request policies.
+
     Attributes
     ----------
     devices : tuple of Device
@@ -60,7 +68,7 @@ class Inventory:
         self._pool_numbers: dict[PoolId, int] = {}
         self._content_numbers: dict[Any, int] = {}
         self._capacity_classes: dict[Any, int] = {}
-        self._views: dict[tuple[int, ...], View] = {}
+        self._views: dict[tuple[int | None, ...], View] = {}
         self._view_of_node: dict[int, View] = {}
 
         enabled = self._enabled_slices()
@@ -159,6 +167,7 @@ class Inventory:
         identity = self.identify(id_)
         capacity_key = (driver, *sorted(spec.capacity.items(), key=itemgetter(0)))
         where = f"device {spec.name} in slice {slice_.name}"
+        uses_binding_conditions = bool(spec.binding_conditions)
         device = Device(
             number=number,
             identity=identity,
@@ -171,9 +180,9 @@ class Inventory:
             nodes=self._node_mask(spec, where) if slice_.per_device else None,
             shared=shared,
             counters=slice_.scope.record_consumption(spec, identity),
+            # A device that consumes counters can only be allocated with DRAPartitionableDevices.
             needs_disabled_gate=bool(spec.consumes_counters) and not self._partitions_enabled,
-            has_disabled_binding_conditions=bool(spec.binding_conditions)
-            and not self._binding_conditions_enabled,
+            has_disabled_binding_conditions=uses_binding_conditions and not self._binding_conditions_enabled,
         )
         if device.content == len(self.contents):
             self.contents.append(device)
@@ -204,11 +213,9 @@ class Inventory:
             multi_node = [s for s in self._multi_node_slices if s.nodes is None or s.nodes[n]]
             slices = sorted((*self._local_slices.get(n, ()), *multi_node), key=lambda s: s.number)
             name = self._cluster.node_names[n]
-            # Nodes that see the same slices share a view (-1), unless access differs within those slices.
-            private_node = (
-                n if self._pools.has_private_view(name) or any(s.per_device for s in slices) else -1
-            )
-            key = (private_node, *(s.number for s in slices))
+            # Nodes that see the same slices share a view, unless access differs within those slices.
+            needs_own_view = self._pools.has_private_view(name) or any(s.per_device for s in slices)
+            key = (n if needs_own_view else None, *(s.number for s in slices))
             view = self._views.get(key)
             if view is None:
                 pools = self._pools.of(slices, name)

@@ -34,20 +34,20 @@ class Share(NamedTuple):
 
     Attributes
     ----------
-    place : int
+    position : int
         The device's index among all that the node can access.
     capacity : str
         The full name of its one capacity.
     consumed : dict
         The amount that the request consumes.
-    others : Fraction
+    max_used : Fraction
         The largest amount that other claims may have consumed for the request to still fit.
     """
 
-    place: int
+    position: int
     capacity: str
     consumed: "Amounts"
-    others: "Fraction"
+    max_used: "Fraction"
 
 
 class Shares(NamedTuple):
@@ -108,18 +108,20 @@ class _Devices(NamedTuple):
         if entry is None:
             devices = tuple(device for pool in view.pools for device in pool.devices)
             plain = not any(pool.invalid for pool in view.pools) and all(map(_is_plain, devices))
-            shape = tuple(
-                (
-                    d.content,
-                    d.capacity_class,
-                    d.needs_disabled_gate,
-                    d.has_disabled_binding_conditions,
-                    d.taints,
-                )
-                for d in devices
-            )
+            shape = tuple(map(_equivalence_key, devices))
             entry = view.cache["devices in order"] = cls(devices, shape if plain else None)
         return entry
+
+
+def _equivalence_key(device: "Device") -> "Hashable":
+    """Return everything about a plain device that decides whether it can serve a request."""
+    return (
+        device.content,  # with the next, decides whether `candidates` lists it
+        device.has_disabled_binding_conditions,
+        device.capacity_class,  # the rest is read by `_share`
+        device.needs_disabled_gate,
+        device.taints,
+    )
 
 
 def _is_plain(device: "Device") -> bool:
@@ -150,11 +152,13 @@ def _compute_shares(view: "View", spec: ClaimSpec, *, repeated: bool) -> Shares 
         return None
     matching = {device.number for device, _ in matches if device is not None}
     devices = enumerate(_Devices.of(view).devices)
-    shares = (_share(alternative, place, device) for place, device in devices if device.number in matching)
+    shares = (
+        _share(alternative, position, device) for position, device in devices if device.number in matching
+    )
     return Shares(alternative, tuple(share for share in shares if share is not None))
 
 
-def _share(alternative: Alternative, place: int, device: "Device") -> Share | None:
+def _share(alternative: Alternative, position: int, device: "Device") -> Share | None:
     """Return an alternative's consumption of a plain device; None if the device cannot serve it."""
     consumed = alternative.consumption(device)
     if (
@@ -166,4 +170,4 @@ def _share(alternative: Alternative, place: int, device: "Device") -> Share | No
     [(name, amount)] = consumed.items()
     [capacity] = device.spec.capacity.values()
     max_used = capacity.value - amount
-    return Share(place, name, consumed, max_used) if max_used >= 0 else None
+    return Share(position, name, consumed, max_used) if max_used >= 0 else None

@@ -59,6 +59,7 @@ class RepeatedAllocation:
         """
         if not self._is_independent[nodes].all():
             return None
+        # A pool's version rises when its usage changes. The padding -1 reads a spare entry that stays 0.
         newest = claims.pool_versions[self._pools[nodes]].max(axis=1).tolist()
         scratch: ClaimState | None = None
         total = 0
@@ -84,6 +85,7 @@ class RepeatedAllocation:
         for allocation in allocations:
             scratch.allocate(_TRIAL_CLAIM, allocation)
         while len(allocations) < target:
+            # Until the first allocation, the node is as in `claims`, for which the result may be cached.
             result = self._cache.run_allocator(scratch, n) if allocations else self._cache.on_node(claims, n)
             if result.verdict == ERROR:
                 return False
@@ -91,6 +93,7 @@ class RepeatedAllocation:
                 self._is_full[n] = True
                 break
             picks = [pick for claim in result.picks for pick in claim]
-            allocations.append(allocation_from_picks(f"{_TRIAL_CLAIM} {len(allocations)}", picks, ""))
+            # The node's name would only go into the allocation's node selector, which nothing reads here.
+            allocations.append(allocation_from_picks(f"{_TRIAL_CLAIM} {len(allocations)}", picks, node=""))
             scratch.allocate(_TRIAL_CLAIM, allocations[-1])
         return True

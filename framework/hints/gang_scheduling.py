@@ -40,7 +40,7 @@ class GangScheduling(HintPlugin):
             Registration(ClusterEvent(Resource.ASSIGNED_POD, Action.ADD), self._after_pod),
             Registration(ClusterEvent(Resource.POD_GROUP, Action.ADD), self._after_group_added),
             Registration(ClusterEvent(Resource.POD_GROUP, Action.UPDATE), self._after_group_updated),
-            *((composite_added,) if self._trees.enabled else ()),
+            *((composite_added,) if self._trees.enabled else ()),  # only if the gates allow trees
         )
 
     def traits(self, pod: Pod) -> Hashable:
@@ -90,4 +90,5 @@ class GangScheduling(HintPlugin):
 
 def _is_member(pod: Pod, group: PodGroup) -> bool:
     pod_group = group_name(pod)
+    # A name with a `workload` comes from v1alpha1's `workloadRef`, which never refers to a PodGroup object.
     return pod_group is not None and not pod_group.workload and pod_group.key == group.key

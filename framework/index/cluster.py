@@ -110,13 +110,12 @@ class Cluster:
         cpu and memory of each pod on a node, with the scorer's defaults.
     allowed_pods : int64[N]
     matchers : MatcherIndex
-        Finds the count classes that match a selector. Pods of one count class (a *unit*) have equal relevant
+        Finds the count classes that match a selector. Pods of one count class have equal relevant
         labels, affinity terms and host ports.
     count_class_of : int64[P]
         The count class of each pod.
     count_class_representatives : list of int
         A pod of each count class.
-
     parse_cache : ParseCache
         Parsed objects that a similar cluster can reuse.
 
@@ -198,9 +197,9 @@ class Cluster:
                 watch("indexing: pods", index, len(self.snapshot.pods))
             earlier = parse_cache.lookup(source)
             # A pod's requests depend on whether it is on a node, so that must be unchanged.
-            if earlier is not None and (earlier[0].initial_node >= 0) == (node >= 0):
-                earlier_info, pod_requests = earlier
-                info = parser.reuse(earlier_info, source, index, node)
+            if earlier is not None and (earlier.info.initial_node >= 0) == (node >= 0):
+                pod_requests = earlier.requests
+                info = parser.reuse(earlier.info, source, index, node)
             else:
                 pod = without_gated_fields(source, self.gates)
                 pod_requests = parse_cache.requests.of(pod, on_node=node >= 0)
@@ -214,13 +213,12 @@ class Cluster:
         """Number the resources, and convert the amounts of all pods and nodes to vectors and arrays."""
         self.resources = self._resource_names(requests)
         self.resource_index = {name: r for r, name in enumerate(self.resources)}
-        if self.parse_cache.drop_stale_signatures(
-            self.resources
-        ):  # reused signatures refer to other resources
+        resources_changed = self.parse_cache.drop_stale_signatures(self.resources)
+        if resources_changed:  # the signature numbers of reused pods are no longer valid
             for info in self.pods:
                 info.signature = -1
-        total_usage = self._fill_pod_amounts(requests)
-        self._build_tables(total_usage)
+        max_sum = self._fill_pod_amounts(requests)
+        self._build_tables(max_sum)
 
     def _resource_names(self, requests: list[Requests]) -> tuple[str, ...]:
         """Return the resources that every cluster has, then those that pods or scoring strategies name."""
@@ -240,7 +238,10 @@ class Cluster:
         return tuple(amounts.get(name, 0) for name in self.resources)
 
     def _fill_pod_amounts(self, requests: list[Requests]) -> int:
-        """Set the amounts of each `PodInfo`, and return an upper bound on any sum of them."""
+        """Set the amounts of each `PodInfo`, and return a bound for the overflow check.
+
+        The bound adds up all amounts of all pods, whatever their resource, so no sum on a node exceeds it.
+        """
         vector = self._vector
         # Replicas share one `Requests` object, so only the first pod that has it converts its amounts.
         representatives: dict[int, PodInfo] = {}
@@ -267,11 +268,11 @@ class Cluster:
             for requests_id, info in representatives.items()
         )
 
-    def _build_tables(self, total_usage: int) -> None:
+    def _build_tables(self, max_sum: int) -> None:
         """Create the resource arrays, with Python integers if int64 could overflow."""
         allocatable = [self.parse_cache.allocatable(node) for node in self.nodes]
         max_allocatable = max((amount for node in allocatable for amount in node.values()), default=0)
-        self.dtype: type = np.int64 if max(max_allocatable, total_usage) < _EXACT_IN_64_BITS else object
+        self.dtype: type = np.int64 if max(max_allocatable, max_sum) < _EXACT_IN_64_BITS else object
 
         def table(rows: list[tuple[int, ...]], width: int) -> NDArray[Any]:
             return np.array(rows, dtype=self.dtype).reshape(len(rows), width)
@@ -324,9 +325,11 @@ class Cluster:
         """
         queued = frozenset(pods)
         part = copy(self)
-        vars(part).update(
-            pending=tuple(i for i in self.pending if i in queued), caches={}, _domains=self._domains
-        )
+        part.pending = tuple(i for i in self.pending if i in queued)
+        part.caches = {}  # cached functions may depend on the queue
+        # Topology domains depend only on the nodes. Reading the cached attribute creates its table, so that
+        # all parts share one; `vars` is where a cached attribute keeps its value.
+        vars(part)["_domains"] = self._domains
         return part
 
     @property
@@ -336,7 +339,8 @@ class Cluster:
 
     def matched_pods(self, matcher: Matcher) -> Ints:
         """Return the pods that a matcher counts, whether bound or not; int64[K], sorted by count class."""
-        return _unit_members(self).of(matcher)[0]
+        pods, _weights = _count_class_members(self).of(matcher)
+        return pods
 
     def domains(self, key: str) -> Domains:
         """Return the topology domains of a node label."""
@@ -353,13 +357,8 @@ class Cluster:
     def guards(self) -> Ints:
         """The lowest priority that may violate each pod's PDBs (KEP-4664), or int64's minimum; int64[P]."""
         unguarded = np.iinfo(np.int64).min
-        return np.array(
-            [
-                unguarded if i.min_priority_to_violate_pdb is None else i.min_priority_to_violate_pdb
-                for i in self.pods
-            ],
-            dtype=np.int64,
-        )
+        limits = (info.min_priority_to_violate_pdb for info in self.pods)
+        return np.array([unguarded if limit is None else limit for limit in limits], dtype=np.int64)
 
     @cached_property
     def lowest_priority(self) -> int:
@@ -472,7 +471,7 @@ def _array_pool(cluster: Cluster) -> ArrayPool:
 
 
 @cached(Dependency.STRUCTURE)
-def _unit_members(cluster: Cluster) -> CountClassMembers:
+def _count_class_members(cluster: Cluster) -> CountClassMembers:
     return CountClassMembers(cluster.count_class_of)
 
 

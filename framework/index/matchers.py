@@ -4,7 +4,7 @@ PodTopologySpread, InterPodAffinity and NodePorts all count matching pods per no
 selectors on every pod, pods are grouped in two steps:
 
 - a *label class* holds the pods of one namespace that match the same selectors;
-- a *count class*, called `unit` in the code, holds those that also have equal affinity terms and host ports.
+- a *count class* holds those that also have equal affinity terms and host ports.
 
 A `Matcher` stores a weight for each count class that matches, usually 1. `framework.state.state.State` keeps
 the per-node sums of these weights up to date for the matchers in use. In array shapes, U is the number of
@@ -38,33 +38,33 @@ class Matcher:
         The matcher's number in its `MatcherIndex`.
     weight_by_count_class : mapping
         The positive weight of each count class that counts.
-    units, amounts : int64[K]
+    count_classes, amounts : int64[K]
         The same as arrays, by ascending count class.
     """
 
-    __slots__ = ("_n_units", "amounts", "number", "units", "weight_by_count_class")
+    __slots__ = ("_n_count_classes", "amounts", "count_classes", "number", "weight_by_count_class")
 
-    def __init__(self, number: int, by_unit: Mapping[int, int], n_units: int) -> None:
+    def __init__(self, number: int, weight_by_count_class: Mapping[int, int], n_count_classes: int) -> None:
         self.number = number
-        self.weight_by_count_class = dict(sorted(by_unit.items()))
-        self.units: Ints = np.array(list(self.weight_by_count_class), dtype=np.int64)
+        self.weight_by_count_class = dict(sorted(weight_by_count_class.items()))
+        self.count_classes: Ints = np.array(list(self.weight_by_count_class), dtype=np.int64)
         self.amounts: Ints = np.array(list(self.weight_by_count_class.values()), dtype=np.int64)
-        self._n_units = n_units
+        self._n_count_classes = n_count_classes
 
-    def weights_of(self, units: Ints) -> Ints:
-        """Return the weights of some count classes, 0 for those that do not count."""
+    def weights_of(self, queried: Ints) -> Ints:
+        """Return the weights of the `queried` count classes, 0 for those that do not count."""
         if not self.weight_by_count_class:
-            return np.zeros(len(units), dtype=np.int64)
-        positions = self.units.searchsorted(units)
+            return np.zeros(len(queried), dtype=np.int64)
+        positions = self.count_classes.searchsorted(queried)
         weights: Ints = self.amounts.take(positions, mode="clip")
-        weights *= self.units.take(positions, mode="clip") == units  # 0 if the search found no exact match
+        weights *= self.count_classes.take(positions, mode="clip") == queried  # 0 if there is no exact match
         return weights
 
     @property
     def weights(self) -> Ints:
         """The weights of all count classes; int64[U], built on each call."""
-        weights: Ints = np.zeros(self._n_units, dtype=np.int64)
-        weights[self.units] = self.amounts
+        weights: Ints = np.zeros(self._n_count_classes, dtype=np.int64)
+        weights[self.count_classes] = self.amounts
         return weights
 
 
@@ -77,31 +77,31 @@ class MatcherIndex:
     ----------
     label_classes : sequence of LabelClass
         The distinct pairs of namespace and labels.
-    unit_labels : int[U]
+    label_class_of : int[U]
         The label class of each count class.
     """
 
-    def __init__(self, label_classes: Sequence[LabelClass], unit_labels: Ints) -> None:
+    def __init__(self, label_classes: Sequence[LabelClass], label_class_of: Ints) -> None:
         self.label_classes = label_classes
-        self._n_units = len(unit_labels)
-        self._units_of_label_class: list[list[int]] = [[] for _ in label_classes]
-        for unit, label_class in enumerate(unit_labels.tolist()):
-            self._units_of_label_class[label_class].append(unit)
+        self._n_count_classes = len(label_class_of)
+        self._count_classes_of_label_class: list[list[int]] = [[] for _ in label_classes]
+        for count_class, label_class in enumerate(label_class_of.tolist()):
+            self._count_classes_of_label_class[label_class].append(count_class)
         self._matchers: dict[Hashable, Matcher] = {}
         self._selected: dict[tuple[frozenset[str] | None, CompiledSelector], list[int]] = {}
         self._index: LabelIndex | None = None
 
     def get(self, key: Hashable, weigh: Callable[[], Mapping[int, int]]) -> Matcher:
-        """Return the matcher cached under `key`; on first use, `weigh()` provides its `by_unit`."""
+        """Return the matcher cached under `key`; on first use, `weigh()` gives its weights."""
         matcher = self._matchers.get(key)
         if matcher is None:
-            by_unit = weigh()
-            matcher = self._matchers[key] = Matcher(len(self._matchers), by_unit, self._n_units)
+            weights = weigh()
+            matcher = self._matchers[key] = Matcher(len(self._matchers), weights, self._n_count_classes)
         return matcher
 
-    def from_weights(self, key: Hashable, by_unit: Mapping[int, int]) -> Matcher:
+    def from_weights(self, key: Hashable, weight_by_count_class: Mapping[int, int]) -> Matcher:
         """Return the matcher of a query whose weights are already known."""
-        return self.get(key, lambda: by_unit)
+        return self.get(key, lambda: weight_by_count_class)
 
     def pods(self, namespaces: frozenset[str] | None, selector: CompiledSelector) -> Matcher:
         """Return the matcher of the pods that a selector selects in some namespaces (None: in all)."""
@@ -114,7 +114,11 @@ class MatcherIndex:
         def weigh() -> dict[int, int]:
             selections = [set(self.select(*term)) for term in key]
             matching = set.intersection(*selections) if key else set(range(len(self.label_classes)))
-            return {unit: 1 for label_class in matching for unit in self._units_of_label_class[label_class]}
+            return {
+                count_class: 1
+                for label_class in matching
+                for count_class in self._count_classes_of_label_class[label_class]
+            }
 
         return self.get(key, weigh)
 
@@ -152,23 +156,24 @@ class CountClassMembers:
 
     Parameters
     ----------
-    unit_of : int64[P]
+    count_class_of : int64[P]
+        The count class of each of the P pods.
     """
 
-    __slots__ = ("_members", "unit_of")
+    __slots__ = ("_members", "count_class_of")
 
-    def __init__(self, unit_of: Ints) -> None:
-        self.unit_of = unit_of
+    def __init__(self, count_class_of: Ints) -> None:
+        self.count_class_of = count_class_of
         self._members: tuple[Ints, Ints, Ints] | None = None
 
     def of(self, matcher: Matcher) -> tuple[Ints, Ints]:
         """Return the pods that count for a matcher, by count class, and their weights; int64[K] both."""
         if self._members is None:
-            sizes = np.bincount(self.unit_of)
+            sizes = np.bincount(self.count_class_of)
             # The pods sorted by count class, and the end and the size of each class's slice of them.
-            self._members = self.unit_of.argsort(kind="stable"), sizes.cumsum(), sizes
+            self._members = self.count_class_of.argsort(kind="stable"), sizes.cumsum(), sizes
         pods, ends, sizes = self._members
-        sizes = sizes[matcher.units]
+        sizes = sizes[matcher.count_classes]
         # Concatenate the slices of the matching classes: shift each output position to its place in `pods`.
-        offsets = (ends[matcher.units] - sizes.cumsum()).repeat(sizes)
+        offsets = (ends[matcher.count_classes] - sizes.cumsum()).repeat(sizes)
         return pods[offsets + np.arange(len(offsets))], matcher.amounts.repeat(sizes)

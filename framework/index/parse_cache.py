@@ -6,7 +6,7 @@ identity, so each shared pod or node is parsed only once.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...models.kubernetes.requests import in_units
 from .podinfo import RequestsIndex
@@ -22,6 +22,14 @@ if TYPE_CHECKING:
 # Tables with more entries are not reused: stale entries are never dropped individually, and a signature takes
 # about a kilobyte.
 _MAX_ENTRIES: Final = 30_000
+
+
+class ParsedPod(NamedTuple):
+    """A pod and its parsed values."""
+
+    pod: Pod
+    info: PodInfo
+    requests: Requests
 
 
 class ParseCache:
@@ -45,7 +53,7 @@ class ParseCache:
 
     def __init__(self, gates: FeatureGates, before: ParseCache | None) -> None:
         # Each entry holds the object itself, so that its id cannot be reused.
-        self.pods: dict[int, tuple[Pod, PodInfo, Requests]] = {}
+        self.pods: dict[int, ParsedPod] = {}
         self.nodes: dict[int, tuple[Node, Mapping[str, int]]] = {}
         self._pods_before = {} if before is None else before.pods
         self._nodes_before = {} if before is None else before.nodes
@@ -58,14 +66,13 @@ class ParseCache:
             self.signatures = before.signatures
             self.resources = before.resources
 
-    def lookup(self, pod: Pod) -> tuple[PodInfo, Requests] | None:
+    def lookup(self, pod: Pod) -> ParsedPod | None:
         """Return the other cluster's parsed values for a pod; None if it has none."""
-        entry = self._pods_before.get(id(pod))
-        return None if entry is None else entry[1:]
+        return self._pods_before.get(id(pod))
 
     def store(self, pod: Pod, info: PodInfo, requests: Requests) -> None:
         """Store the parsed values of a pod."""
-        self.pods[id(pod)] = pod, info, requests
+        self.pods[id(pod)] = ParsedPod(pod, info, requests)
 
     def allocatable(self, node: Node) -> Mapping[str, int]:
         """Return a node's allocatable resources, in the scheduler's units."""
@@ -75,11 +82,11 @@ class ParseCache:
 
     def drop_stale_signatures(self, resources: tuple[str, ...]) -> bool:
         """Drop the inherited signatures if they refer to other resources; return whether it did so."""
-        forgotten = resources != self.resources
-        if forgotten:
+        are_stale = resources != self.resources
+        if are_stale:
             self.signatures = {}
             self.resources = resources
-        return forgotten
+        return are_stale
 
     def release_inherited(self) -> None:
         """Release the earlier cluster's entries, and drop tables that are too large to pass on."""

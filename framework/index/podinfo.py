@@ -49,21 +49,24 @@ class PodInfo:
     score_request : tuple of int
         Like `request`, but with the scorer's defaults for missing cpu and memory requests.
     nonzero : (int, int)
-        The cpu and memory that it holds on a node, with the same defaults.
+        The cpu and memory that it holds on a node, with the same defaults (upstream's `NonZeroRequested`).
     ports : frozenset of HostPort
     terms : PodTerms
         Inter-pod affinity.
-    cls : int
-        Equal for incoming pods that no filter or score can distinguish.
-    cls_ignoring_claims : int
-        Like `cls`, but ignoring ResourceClaims: equal for pods that differ only in their claims.
     label_cls : int
-        Equal for pods of one namespace whose labels none of the cluster's selectors can distinguish.
+        The *label class*: equal for pods of one namespace that every selector of the cluster treats equally.
+        Selectors are evaluated once for each label class.
     count_class : int
-        The count class: equal for pods with equal `label_cls`, affinity terms and host ports.
+        Equal for pods with equal `label_cls`, affinity terms and host ports. Such pods have the same effect
+        on other pods' constraints, so they are counted together.
     signature : int
-        Equal for pods that filters and scores can distinguish only by `count_class`
-        (`ParseCache.signatures`).
+        The number of all its other fields that a filter or score reads, such as requests and tolerations.
+    cls : int
+        The *class*: equal for pods with equal `count_class` and `signature`. No filter or score can
+        distinguish them, so results are cached by class.
+    cls_ignoring_claims : int
+        Like `cls`, but also equal for pods that differ only in their ResourceClaims. It is the cache key of
+        the plugins that do not read claims.
     terminating, preempted : bool
         Whether it is being deleted in the input, and whether preemption is the cause.
     start : datetime
@@ -157,12 +160,14 @@ class RequestsIndex:
         if spec.resources is not None or spec.overhead or (statuses and pod.condition("PodResizePending")):
             return _requests_of(pod, on_node=on_node, gates=self._gates)
         key: tuple[object, ...] = (id(spec.containers), id(spec.init_containers), *statuses)
+        # With `resize_by_sums` (1.37), a resize compares whole-pod totals, which the status also reports.
         if self._gates.resize_by_sums and status.resources:
             key += (tuple(status.resources.requests.items()), tuple(status.allocated_resources.items()))
         entry = self._entries.get(key)
         if entry is None:
             entry = self._entries[key] = pod, _requests_of(pod, on_node=on_node, gates=self._gates)
-        return entry[1]
+        _, requests = entry
+        return requests
 
 
 def _requests_of(pod: Pod, *, on_node: bool, gates: FeatureGates) -> Requests:
@@ -174,6 +179,8 @@ def _requests_of(pod: Pod, *, on_node: bool, gates: FeatureGates) -> Requests:
         return Requests(request, held_requests(pod, gates), scored, score_usage)
     if pod.spec.resources is None and not on_node:
         return Requests(request, request, scored, scored)
+    # Otherwise the usage is scored by the rule for running pods, which also reads pod-level requests and
+    # the status. A resize must not count here, so the amounts in the status are removed.
     spec_only = pod.model_copy(
         update={
             "status": pod.status.model_copy(
@@ -187,11 +194,10 @@ def _requests_of(pod: Pod, *, on_node: bool, gates: FeatureGates) -> Requests:
 def without_gated_fields(pod: Pod, gates: FeatureGates) -> Pod:
     """Return the pod without the fields that the scheduler's gates disable."""
     spec = pod.spec
-    if (
-        (spec.resources or gates.resize_by_sums)
-        and pod.status.resources
-        and not gates.enabled("InPlacePodLevelResourcesVerticalScaling")
-    ):
+    # Pod-level amounts in the status are read for a pod with pod-level requests, and for every pod if a
+    # resize compares whole-pod totals (`resize_by_sums`).
+    status_is_read = (spec.resources or gates.resize_by_sums) and pod.status.resources
+    if status_is_read and not gates.enabled("InPlacePodLevelResourcesVerticalScaling"):
         pod = pod.model_copy(update={"status": pod.status.model_copy(update={"resources": None})})
     changes: dict[str, object] = {}
     if spec.resources is not None and not gates.enabled("PodLevelResources"):

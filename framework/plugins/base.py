@@ -41,8 +41,8 @@ MAX_NODE_SCORE: Final = 100
 class Scope(Enum):
     """The state that a plugin's result for a node depends on, besides the pod class and the Node.
 
-    This covers verdicts and raw scores; normalisation may depend on other nodes. Except for CLUSTER,
-    PreFilter and PreScore do not depend on the nodes passed to them.
+    This covers verdicts and raw scores; normalisation may depend on other nodes. Unless the scope is
+    CLUSTER, the result of `pre_score` must not depend on which nodes are passed to it.
     """
 
     NODE = 0
@@ -84,9 +84,9 @@ class Plugin:
     def depends_only_on_load(self, data: Any) -> bool:
         """Whether the result depends only on `data` and a node's allocatable and requested resources.
 
-        If so, results are cached. For a built-in plugin, classes whose `data` is the same object share them,
-        so the plugin must keep that object alive. A custom plugin's results are cached for each class, so
-        they may also depend on the pod.
+        If so, results are cached. A built-in plugin's cache key is `id(data)`, so that classes with the same
+        data share results; the plugin must therefore keep `data` alive. A custom plugin's cache key is the
+        pod's class, so its results may also depend on the pod.
         """
         return False
 
@@ -108,6 +108,8 @@ class FilterPlugin(Plugin):
 
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, Code.UNRESOLVABLE)
 
+    # -- Required --
+
     def pre_filter(self, state: "State", i: int) -> Any:
         """Run PreFilter for pod i: None skips the plugin, and a `Status` rejects the pod on all nodes.
 
@@ -115,9 +117,45 @@ class FilterPlugin(Plugin):
         """
         raise NotImplementedError
 
-    def is_state_independent(self, i: int) -> bool:
-        """Whether PreFilter's result is the same for all pods of pod i's class in every state."""
-        return self.scope is Scope.NODE
+    def filter_all(self, data: Any, state: "State", i: int) -> Verdicts:
+        """Return every node's verdict; read-only uint8[N]."""
+        raise NotImplementedError
+
+    def fork(self, data: Any, state: "State", i: int, n: int) -> Any:
+        """Return an independent copy of the state needed to filter node n."""
+        raise NotImplementedError
+
+    def check(self, fork: Any) -> int:
+        """Return the verdict for the fork's node."""
+        raise NotImplementedError
+
+    def reasons(self, fork: Any, verdict: int) -> tuple[str, ...]:
+        """Return the messages for this verdict on the fork's node."""
+        raise NotImplementedError
+
+    # -- Required if the pods on a node affect its verdict --
+
+    def add(self, fork: Any, j: int) -> None:
+        """Add pod j to the fork's node."""
+
+    def remove(self, fork: Any, j: int) -> None:
+        """Remove pod j from the fork's node."""
+
+    def concerned(self, data: Any) -> Ints | Bools | None:
+        """Return the pods whose addition or removal can change a verdict; None for none.
+
+        They are given by number, in any order and possibly repeated, or as a mask (bool[P]).
+        """
+        return None
+
+    # -- Optional: more exact checks and explanations --
+
+    def check_exactly(self, fork: Any) -> int:
+        """Return the verdict that the rules imply, regardless of upstream's search order.
+
+        It differs from `check` if upstream's search misses solutions that its rules allow.
+        """
+        return self.check(fork)
 
     def possible_nodes(self, i: int) -> Bools | None:
         """Return the nodes that may accept pod i in some state of the round; None for all."""
@@ -127,9 +165,15 @@ class FilterPlugin(Plugin):
         """Whether PreFilter rejects pod i in every state of the round."""
         return False
 
-    def filter_all(self, data: Any, state: "State", i: int) -> Verdicts:
-        """Return every node's verdict; read-only uint8[N]."""
-        raise NotImplementedError
+    def shortfalls(self, fork: Any, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
+        """Return details of pod i's unmet needs on the fork's node; by default, none beyond `reasons`."""
+        return ()
+
+    # -- Optional: faster paths --
+
+    def is_state_independent(self, i: int) -> bool:
+        """Whether PreFilter's result is the same for all pods of pod i's class in every state."""
+        return self.scope is Scope.NODE
 
     def passing(self, data: Any, state: "State", i: int) -> Bools:
         """Return which nodes pass; read-only bool[N]."""
@@ -140,16 +184,9 @@ class FilterPlugin(Plugin):
         """Filter the nodes that passed all earlier filters; verdicts of other nodes are ignored."""
         return self.filter_all(data, state, i)
 
-    def fork(self, data: Any, state: "State", i: int, n: int) -> Any:
-        """Return an independent copy of the state needed to filter node n."""
-        raise NotImplementedError
-
-    def concerned(self, data: Any) -> Ints | Bools | None:
-        """Return the pods whose addition or removal can change a verdict; None for none.
-
-        They are given by number, in any order and possibly repeated, or as a mask (bool[P]).
-        """
-        return None
+    def reason_keys(self, data: Any, state: "State", nodes: Ints) -> Ints:
+        """Return a key for each of some nodes; nodes with equal keys and verdicts have equal `reasons`."""
+        return np.zeros_like(nodes) if self.fixed_reasons else nodes
 
     def as_capacity(self, data: Any, state: "State", i: int) -> NodeCapacity | None:
         """Describe the filter as a resource, which speeds up preemption; None if it is not like one."""
@@ -168,44 +205,18 @@ class FilterPlugin(Plugin):
         Returns
         -------
         uint8[K] or None
-            The verdicts that `check` would return for forks with the same changes. `reason_keys` must hold
-            for them too.
+            The verdicts that `check` would return for forks with the same changes. `reason_keys` is called
+            without the changes, so nodes with equal keys and verdicts must have equal `reasons` after
+            the changes too.
         """
         return None
+
+    # -- Derived from the methods above --
 
     @property
     def depends_on_pods(self) -> bool:
         """Whether adding or removing pods can change a fork."""
         return type(self).add is not FilterPlugin.add or type(self).remove is not FilterPlugin.remove
-
-    def add(self, fork: Any, j: int) -> None:
-        """Add pod j to the fork's node."""
-
-    def remove(self, fork: Any, j: int) -> None:
-        """Remove pod j from the fork's node."""
-
-    def check(self, fork: Any) -> int:
-        """Return the verdict for the fork's node."""
-        raise NotImplementedError
-
-    def check_exactly(self, fork: Any) -> int:
-        """Return the verdict that the rules imply, regardless of upstream's search order.
-
-        It differs from `check` if upstream's search misses solutions that its rules allow.
-        """
-        return self.check(fork)
-
-    def reasons(self, fork: Any, verdict: int) -> tuple[str, ...]:
-        """Return the messages for this verdict on the fork's node."""
-        raise NotImplementedError
-
-    def reason_keys(self, data: Any, state: "State", nodes: Ints) -> Ints:
-        """Return a key for each of some nodes; nodes with equal keys and verdicts have equal `reasons`."""
-        return np.zeros_like(nodes) if self.fixed_reasons else nodes
-
-    def shortfalls(self, fork: Any, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
-        """Return details of pod i's unmet needs on the fork's node; by default, none beyond `reasons`."""
-        return ()
 
     def status(self, fork: Any, verdict: int) -> Status:
         """Return the status of a nonzero verdict."""
@@ -247,7 +258,7 @@ class StaticFilter(FilterPlugin):
 
     def pre_filter(self, state: "State", i: int) -> Any:
         """Return the verdicts, cached by pod class."""
-        cls = self.cluster.pods[i].cls_ignoring_claims  # the pod's class if ResourceClaims are ignored
+        cls = self.cluster.pods[i].cls_ignoring_claims  # static filters do not read ResourceClaims
         if cls not in self._by_class:
             self._by_class[cls] = self.verdicts(i)
         return self._by_class[cls]

@@ -67,7 +67,7 @@ MAX_CONSUMERS: Final = 256
 """The most pods and pod groups for which a claim can be reserved."""
 
 _ELSEWHERE: Final = 2
-"""The verdict if the node cannot access an allocated claim. All other verdicts are the allocator's."""
+"""The verdict if the node cannot access an allocated claim. `allocation_cache` defines all others."""
 
 
 _REASONS: Final = {
@@ -142,15 +142,14 @@ class DynamicResources(FilterPlugin, ScorePlugin):
     """Rejects nodes on which the pod's claims are inaccessible or cannot be allocated."""
 
     name: ClassVar[str] = names.DYNAMIC_RESOURCES
-    skips_rejected_nodes: ClassVar[bool] = True
-    # By verdict: FITS, NO_FIT, _ELSEWHERE, TIMEOUT, ERROR, FAULTY.
+    skips_rejected_nodes: ClassVar[bool] = True  # allocation is expensive
     codes: ClassVar[tuple[Code, ...]] = (
-        Code.SUCCESS,
-        Code.UNRESOLVABLE,
-        Code.UNRESOLVABLE,
-        Code.UNRESOLVABLE,
-        Code.ERROR,
-        Code.UNRESOLVABLE,
+        Code.SUCCESS,  # 0: FITS
+        Code.UNRESOLVABLE,  # 1: NO_FIT
+        Code.UNRESOLVABLE,  # 2: _ELSEWHERE
+        Code.UNRESOLVABLE,  # 3: TIMEOUT
+        Code.ERROR,  # 4: ERROR
+        Code.UNRESOLVABLE,  # 5: FAULTY
     )
 
     def __init__(self, cluster: "Cluster", args: PluginArgs) -> None:
@@ -327,11 +326,12 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         cache = data.cache_of(n)
         if cache is None:
             return AllocatorResult(FITS)
-        return (cache.permitted if permitted else cache).on_node(state.claims, n)
+        return (cache.without_counter_leak if permitted else cache).on_node(state.claims, n)
 
     def _error(self, data: _PodClaimsState, result: AllocatorResult) -> str:
         """Return the error for an allocator result."""
         assert result.error is not None
+        # The claim for extended resources comes last. Before Reserve, upstream gives it a placeholder name.
         keys = (*data.unallocated, f"{self.cluster.pods[data.pod].namespace}/{IN_MEMORY}")
         return result.error.message(keys[result.claim])
 
@@ -406,6 +406,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         )
         if not any(request.prioritized for spec in specs for request in spec.requests):
             return np.full(len(nodes), allocated_score, dtype=np.int64)
+        # The picks may end with those of the claim for extended resources, which is not scored.
         scores = [
             sum(
                 _claim_score(spec, [pick.alternative.result_name for pick in picks])
@@ -431,7 +432,10 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         if result.verdict:
             result = self._result(data, state, n, permitted=True)
         name = self.cluster.node_names[n]
-        keys = (*data.unallocated, f"{self.cluster.pods[i].key}-extended-resources")
+        keys = list(data.unallocated)
+        if len(result.picks) > len(keys):  # this node needs the extra claim for extended resources
+            keys.append(f"{self.cluster.pods[i].key}-extended-resources")
+        # There are no picks at all if the allocation failed.
         return {
             key: allocation_from_picks(key, picks, name)
             for key, picks in zip(keys, result.picks, strict=False)

@@ -8,7 +8,7 @@ The filter uses three counts, each per domain of a topology key:
 
 A `Matcher` selects the pods that a count includes, and `State.tally` sums them by domain. The *carriers* of a
 term are the existing pods that have it. Rules are cached for each class of equivalent pods
-(`PodInfo.cls_ignoring_claims`), and matchers look up a pod by its `unit`, the class of pods that count alike.
+(`PodInfo.cls_ignoring_claims`), and matchers look up a pod by its *count class* (`PodInfo.count_class`).
 
 `base` describes the methods. `i` is the pod being scheduled and `n` a node. A *verdict* is 0 if the node
 passes, and otherwise selects a reason. A *fork* is the filter's data for one node, on which preemption adds
@@ -178,10 +178,10 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
 
         `pods[m]` is added to node `nodes[at[m]]` if `by[m]` is 1, and removed from it if `by[m]` is -1.
         """
-        units = self.cluster.count_class_of[pods]
+        count_classes = self.cluster.count_class_of[pods]
 
         def added(rule: _Rule) -> Ints:
-            weights = by * rule.matcher.weights_of(units)
+            weights = by * rule.matcher.weights_of(count_classes)
             return np.bincount(at, weights=weights, minlength=len(nodes)).astype(np.int64)
 
         return _verdicts(data, nodes, len(nodes), added)
@@ -209,14 +209,14 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         self._change(fork, j, -1)
 
     def _change(self, fork: _Fork, j: int, by: int) -> None:
-        unit = self.cluster.pods[j].count_class
+        count_class = self.cluster.pods[j].count_class
         rules = fork.counts.rules
         for k, rule in enumerate(rules.existing):
-            fork.existing[k] += by * rule.matcher.weight_by_count_class.get(unit, 0)
+            fork.existing[k] += by * rule.matcher.weight_by_count_class.get(count_class, 0)
         for k, rule in enumerate(rules.anti_affinity):
-            fork.anti_affinity[k] += by * rule.matcher.weight_by_count_class.get(unit, 0)
+            fork.anti_affinity[k] += by * rule.matcher.weight_by_count_class.get(count_class, 0)
         if rules.affinity is not None:
-            fork.affinity += by * rules.affinity.matcher.weight_by_count_class.get(unit, 0)
+            fork.affinity += by * rules.affinity.matcher.weight_by_count_class.get(count_class, 0)
 
     def check(self, fork: _Fork) -> int:
         """Return the node's verdict, with the same precedence as `_verdicts`."""

@@ -6,7 +6,7 @@ and removes other pods (`j`).
 
 The filter also requires a free *slot*, since a node allows only so many pods. An extended resource is
 *served* if DRA devices may provide it; it is then checked here only on nodes that offer it through a device
-plugin. R counts the requested resources.
+plugin.
 
 Source: kube-scheduler 1.34.1 plugins/noderesources (fit.go, resource_allocation.go, least_allocated.go,
 most_allocated.go, requested_to_capacity_ratio.go).
@@ -54,7 +54,7 @@ class ResourceRequests:
     """The resources that a pod requests, as parallel lists.
 
     `rows` holds each resource's index in `Cluster.resources`, and `served` whether DRA devices may provide
-    it. `row_index` and `demand` (int[R, 1]) are the same rows and amounts in a form for vectorised checks.
+    it. `row_index` and `demand` (a column) are the same rows and amounts in a form for vectorised checks.
     """
 
     rows: list[int]
@@ -118,7 +118,10 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         return ResourceRequests(rows, amounts, served, rows_of(rows), demand)
 
     def depends_only_on_load(self, data: ResourceRequests | ScoredResources) -> bool:
-        """Whether the result depends only on a node's allocatable and requested amounts, not on DRA."""
+        """Whether the result depends only on a node's allocatable and requested amounts.
+
+        `data` is that of the score or of the filter. The filter does not qualify if a request is served.
+        """
         return isinstance(data, ScoredResources) or not any(data.served)
 
     def filter_nodes(self, data: ResourceRequests, state: "State", i: int, nodes: Nodes) -> Verdicts:
@@ -128,13 +131,12 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         )
 
     def filter_with_nominees(
-        self, data: ResourceRequests, state: "State", nodes: Nodes, expected: "NominatedUsage"
+        self, data: ResourceRequests, state: "State", nodes: Nodes, nominated: "NominatedUsage"
     ) -> Verdicts:
         """Filter some nodes as if their nominated pods were present."""
-        used = submatrix(state.requested, data.row_index, nodes) + submatrix(
-            expected.usage, data.row_index, nodes
-        )
-        return self._verdicts(data, nodes, used, state.pod_count[nodes] + expected.count[nodes])
+        used = submatrix(state.requested, data.row_index, nodes)
+        reserved = submatrix(nominated.usage, data.row_index, nodes)
+        return self._verdicts(data, nodes, used + reserved, state.pod_count[nodes] + nominated.count[nodes])
 
     def _verdicts(self, data: ResourceRequests, nodes: Nodes, used: Amounts, pods: Ints) -> Verdicts:
         """Return the verdicts of some nodes, given the resources `used` and the number of `pods` on each."""
@@ -152,7 +154,8 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
             short &= checked
             oversized &= checked
         insufficient = np.logical_or.reduce(short, axis=0) | full
-        oversized &= cluster.release.oversized_unresolvable
+        if not cluster.release.oversized_unresolvable:  # 1.33 reports this as an ordinary shortage
+            oversized[:] = False
         # An oversized request is also insufficient, so the sum is 0, `_SHORT` or `_OVERSIZED`.
         verdicts: Verdicts = insufficient.astype(np.uint8) + np.logical_or.reduce(oversized, axis=0)
         return verdicts
@@ -197,7 +200,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
             fork.free[k] += usage[r]
 
     def take(self, fork: _Fork, usage: "NDArray[Any]", count: int) -> None:
-        """Subtract the total usage of several pods (int[R]) from the free capacity."""
+        """Subtract the total usage of `count` pods, by cluster resource, from the free capacity."""
         fork.slots -= count
         for k, r in enumerate(fork.requests.rows):
             fork.free[k] -= int(usage[r])
@@ -260,6 +263,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         has_resource, allocatable, used = data.on(self.cluster, state, nodes)
         points = self._points(used, allocatable)
         if self._strategy.type == "RequestedToCapacityRatio":
+            # Upstream leaves resources that score 0 out of this average.
             has_resource = has_resource & (points > 0)
         weights = data.weights * has_resource
         total: Ints = np.add.reduce(points * weights, axis=0)

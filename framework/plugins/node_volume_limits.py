@@ -18,7 +18,8 @@ and removes other pods (`j`).
 
 Only exclusive CSI volumes always change a node's count when their pod arrives or leaves. The others are
 *irregular*: shared volumes, and those of in-tree plugins, which count only on nodes that have migrated to
-CSI. The vectorised methods `as_capacity` and `filter_after_changes` need special cases for them.
+CSI. The vectorised methods `as_capacity` and `filter_after_changes` need special cases for them. In the code,
+`plugin` names a volume's in-tree volume plugin, and is empty for a CSI volume.
 
 Source: kube-scheduler plugins/nodevolumelimits/csi.go.
 """
@@ -111,13 +112,13 @@ class NodeVolumeLimits(FilterPlugin):
         """Return every node's verdict."""
         assert state.volumes is not None
         attachments = attachments_of(self.cluster)
-        new: dict[str, Ints] = {}
+        new: dict[str, Ints] = {}  # by driver, the number of volumes that the pod adds to each node
         for driver, plugin, count in data.volumes.exclusive:
             new[driver] = new.get(driver, 0) + count * attachments.nodes_that_count(plugin)
         for volume in data.volumes.shared:
-            counts = attachments.nodes_that_count(volume.plugin).astype(np.int64)
-            counts[list(state.volumes.attached.get(volume.identity, ()))] = 0
-            new[volume.driver] = new.get(volume.driver, 0) + counts
+            is_new = attachments.nodes_that_count(volume.plugin).copy()
+            is_new[list(state.volumes.attached.get(volume.identity, ()))] = False  # a pod there uses it
+            new[volume.driver] = new.get(volume.driver, 0) + is_new.astype(np.int64)
         full = np.zeros(self.cluster.n_nodes, dtype=np.bool_)
         for driver, added in new.items():
             full |= (added > 0) & (added > attachments.limits[driver] - state.volumes.counts[driver])
@@ -168,30 +169,34 @@ class NodeVolumeLimits(FilterPlugin):
     def as_capacity(self, data: _Incoming, state: "State", i: int) -> NodeCapacity:
         """Describe the limit as a resource on nodes that stay below it, or have only exclusive volumes."""
         cluster = self.cluster
-        # Each pod's number of exclusive CSI volumes by driver, and of irregular volumes.
-        exclusive, irregular = attachments_of(cluster).exclusive_volumes
-        nominated, nodes = state.nominations.competitors_among(i, with_volumes(cluster).nonzero()[0])
+        exclusive, has_irregular = attachments_of(cluster).volume_kinds
+        nominees, nominee_nodes = state.nominations.competitors_among(i, with_volumes(cluster).nonzero()[0])
 
         def arriving(amounts: "Ints") -> "Ints":
             """Sum an amount per pod over each node's nominated pods."""
-            return np.bincount(nodes.repeat(amounts[nominated]), minlength=cluster.n_nodes)
+            totals: Ints = np.zeros(cluster.n_nodes, dtype=np.int64)
+            np.add.at(totals, nominee_nodes, amounts[nominees])
+            return totals
 
         headroom = self._headroom(data)
         stays_below_limit = headroom >= arriving(volume_counts(cluster))
-        if irregular[i] or len(data.volumes.exclusive) != 1:
+        if has_irregular[i] or len(data.volumes.exclusive) != 1:
             # No single sum describes this pod. On the nodes that stay below the limit, the filter always
             # passes, like a resource that no pod uses.
             return NodeCapacity(
-                stays_below_limit, usage=np.zeros_like(irregular), spare=np.zeros_like(headroom)
+                nodes=stays_below_limit,
+                usage=np.zeros(len(cluster.pods), dtype=np.int64),
+                spare=np.zeros_like(headroom),
             )
 
         # The sum is exact on nodes that have the driver, and no running or nominated irregular volume.
-        regular = ~self._lacks_driver(data.volumes) & (arriving(irregular) == 0)
-        hosts = state.node_of[irregular.nonzero()[0]]
+        regular = ~self._lacks_driver(data.volumes)
+        regular[nominee_nodes[has_irregular[nominees]]] = False
+        hosts = state.node_of[has_irregular]
         regular[hosts[hosts >= 0]] = False
         driver, _, _ = data.volumes.exclusive[0]
         usage = exclusive[driver]
-        return NodeCapacity(stays_below_limit | regular, usage, headroom - arriving(usage))
+        return NodeCapacity(nodes=stays_below_limit | regular, usage=usage, spare=headroom - arriving(usage))
 
     def _headroom(self, data: _Incoming) -> "Ints":
         """Return how many more volumes each node can attach after the pod's; negative if they may not fit.
@@ -218,7 +223,7 @@ class NodeVolumeLimits(FilterPlugin):
         """
         state, attachments = data.state, attachments_of(self.cluster)
         assert state.volumes is not None
-        exclusive, irregular = attachments.exclusive_volumes
+        exclusive, has_irregular = attachments.volume_kinds
 
         def by_node(amounts: "Ints") -> "Ints":
             return np.bincount(at, weights=amounts, minlength=len(nodes)).astype(np.int64)
@@ -229,7 +234,8 @@ class NodeVolumeLimits(FilterPlugin):
             verdicts[attached + count > attachments.limits[driver][nodes]] = _FULL
         verdicts[self._lacks_driver(data.volumes)[nodes]] = _ABSENT
         # These sums are exact except on nodes where an irregular volume is involved.
-        inexact: Bools = np.full(len(nodes), irregular[data.pod] > 0) | (by_node(irregular[pods]) > 0)
+        inexact: Bools = np.full(len(nodes), has_irregular[data.pod])
+        inexact[at[has_irregular[pods]]] = True
         if not inexact.any():
             return verdicts
 

@@ -6,16 +6,15 @@ A node passes a hard constraint when
 
 where the global minimum is the smallest count of any domain, and 0 while there are fewer domains than
 minDomains. Counts are over the nodes that have all keys of the pod's hard constraints and pass the
-constraint's policies.
+constraint's policies. These nodes are *eligible*.
 
 `base` describes the methods. `i` is the pod being scheduled and `n` a node. A *verdict* is 0 if the node
 passes, and otherwise selects a reason. A *fork* is the filter's data for one node, on which preemption adds
 and removes other pods (`j`).
 
-Those nodes are *eligible*. A `_Rule` holds the fixed part of a hard constraint, and a `_Count` adds the
-current counts. Soft constraints (`_SoftRule`) only score. Rules are cached for each class of equivalent pods
-(`PodInfo.cls_ignoring_claims`). A `Matcher` selects the pods to count, and `Bins` maps the eligible nodes to
-their domains.
+A `_Rule` holds the fixed part of a hard constraint, and a `_Count` adds the current counts. Soft constraints
+(`_SoftRule`) only score. Rules are cached for each class of equivalent pods (`PodInfo.cls_ignoring_claims`).
+A `Matcher` selects the pods to count, and `Bins` maps the eligible nodes to their domains.
 
 Source: kube-scheduler 1.34.1 plugins/podtopologyspread (filtering.go, scoring.go).
 """
@@ -115,23 +114,23 @@ class _Count:
     rule: _Rule
     counts: Ints
     min_count: int
-    _cached_two_smallest: tuple[int, int] | None = None
+    _cached_lowest: "_Lowest | None" = None
 
     @property
     def min_domain(self) -> int:
         """The first domain with the smallest count, -1 if there is none."""
-        return self._two_smallest()[0]
+        return self._lowest().min_domain
 
     @property
     def second_smallest(self) -> int:
         """The smallest count of the other domains, infinite if there is none."""
-        return self._two_smallest()[1]
+        return self._lowest().second_smallest
 
-    def _two_smallest(self) -> tuple[int, int]:
+    def _lowest(self) -> "_Lowest":
         """Return `min_domain` and `second_smallest`, computed on first use."""
-        if self._cached_two_smallest is None:
-            self._cached_two_smallest = _second_smallest(np.where(self.rule.exists, self.counts, _INFINITE))
-        return self._cached_two_smallest
+        if self._cached_lowest is None:
+            self._cached_lowest = _find_lowest(np.where(self.rule.exists, self.counts, _INFINITE))
+        return self._cached_lowest
 
     def verdicts_after(self, nodes: Ints, deltas: Ints) -> Verdicts:
         """Filter some nodes after their domains' counts have changed by `deltas`; uint8[len(nodes)]."""
@@ -243,11 +242,11 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         `at` has each pod's position in `nodes`, and `by` is 1 to add it or -1 to remove it. Selectors are
         matched once for each `PodInfo.count_class`, a class of pods with equivalent labels.
         """
-        units = self.cluster.count_class_of[pods]
+        count_classes = self.cluster.count_class_of[pods]
         verdicts: Verdicts = np.zeros(len(nodes), dtype=np.uint8)
         for count in data:
             deltas: Ints = np.zeros(len(nodes), dtype=np.int64)
-            np.add.at(deltas, at, by * count.rule.update_matcher.weights_of(units))
+            np.add.at(deltas, at, by * count.rule.update_matcher.weights_of(count_classes))
             rule_result = count.verdicts_after(nodes, deltas * count.rule.eligible[nodes])
             verdicts = np.where(verdicts == 0, rule_result, verdicts)
         return verdicts
@@ -261,9 +260,12 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         self._change(fork, j, -1)
 
     def _change(self, fork: _Fork, j: int, by: int) -> None:
-        unit = self.cluster.pods[j].count_class
+        count_class = self.cluster.pods[j].count_class
         for c, count in enumerate(fork.counts):
-            if unit in count.rule.update_matcher.weight_by_count_class and count.rule.eligible[fork.node]:
+            if (
+                count_class in count.rule.update_matcher.weight_by_count_class
+                and count.rule.eligible[fork.node]
+            ):
                 fork.deltas[c] += by
 
     def check(self, fork: _Fork) -> int:
@@ -425,12 +427,19 @@ def _count(rule: _Rule, state: "State") -> _Count:
     return _Count(rule, counts, rule.min_count(counts))
 
 
-def _second_smallest(values: Ints) -> tuple[int, int]:
-    """Return the place of the smallest value, and the smallest of the others."""
-    if not values.size:
-        return -1, _INFINITE
-    position = int(values.argmin())
-    return position, int(np.partition(values, 1)[1]) if values.size > 1 else _INFINITE
+class _Lowest(NamedTuple):
+    """The first domain with the smallest count, and the smallest count among the other domains."""
+
+    min_domain: int
+    second_smallest: int
+
+
+def _find_lowest(counts: Ints) -> _Lowest:
+    """Return the result for the counts by domain."""
+    if not counts.size:
+        return _Lowest(min_domain=-1, second_smallest=_INFINITE)
+    second_smallest = int(np.partition(counts, 1)[1]) if counts.size > 1 else _INFINITE
+    return _Lowest(int(counts.argmin()), second_smallest)
 
 
 def _round(values: NDArray[np.float64]) -> Ints:

@@ -28,20 +28,26 @@ if TYPE_CHECKING:
 class _Shortfalls:
     """The exceeded quotas; `of_node` indexes them, with -1 for a node that passes."""
 
-    missing: list[Shortfall]
+    exceeded: list[Shortfall]
     of_node: Ints
 
 
 def shortfall(usage: QuotaUsage, amounts: Iterable[tuple[str, int]], subject: str = "") -> Shortfall | None:
-    """Describe the first quota that some amounts exceed; None if they fit."""
+    """Describe the first quota that some amounts exceed; None if they fit.
+
+    `subject` is put directly before the message "needs ...", so it must end with a space.
+    """
     if (exceeded := usage.exceeded(amounts)) is None:
         return None
     name, amount = exceeded
-    facts = {"requested": amount, "used": usage.usage[name], "limit": usage.quotas[name].limit or 0}
-    requested, used, limit = map(usage.quotas[name].text, facts.values())
-    return Shortfall(
-        name, f"{subject}needs {requested} {name}, whose quota is {limit} with {used} in use", facts=facts
+    quota = usage.quotas[name]
+    used, limit = usage.usage[name], quota.limit or 0
+    format_amount = quota.text
+    message = (
+        f"{subject}needs {format_amount(amount)} {name}, "
+        f"whose quota is {format_amount(limit)} with {format_amount(used)} in use"
     )
+    return Shortfall(name, message, facts={"requested": amount, "used": used, "limit": limit})
 
 
 class QueueQuota(FilterPlugin):
@@ -60,9 +66,9 @@ class QueueQuota(FilterPlugin):
         usage = state.quotas.usage
         shortfalls = _Shortfalls([], np.full(self.cluster.n_nodes, -1))
         for nodes, amounts in charges_by_nodes(self.cluster, i):
-            if missing := shortfall(usage, amounts):
-                shortfalls.of_node[nodes] = len(shortfalls.missing)
-                shortfalls.missing.append(missing)
+            if found := shortfall(usage, amounts):
+                shortfalls.of_node[nodes] = len(shortfalls.exceeded)
+                shortfalls.exceeded.append(found)
         return shortfalls
 
     def filter_all(self, data: _Shortfalls, state: "State", i: int) -> Verdicts:
@@ -71,7 +77,7 @@ class QueueQuota(FilterPlugin):
 
     def fork(self, data: _Shortfalls, state: "State", i: int, n: int) -> Shortfall | None:
         """Return the node's shortfall."""
-        return data.missing[int(data.of_node[n])] if data.of_node[n] >= 0 else None
+        return data.exceeded[int(data.of_node[n])] if data.of_node[n] >= 0 else None
 
     def check(self, fork: Shortfall | None) -> int:
         """Return the node's verdict."""

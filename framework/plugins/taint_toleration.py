@@ -101,6 +101,7 @@ class TaintToleration(StaticFilter, ScorePlugin):
         return default_normalize(scores, reverse=True)
 
 
+# `Dependency.TAINTS` covers only hard taints and cordons. PreferNoSchedule taints belong to `NODES`.
 @cached(Dependency.NODES)
 def _soft_taint_counts(cluster: "Cluster", tolerations: "tuple[Toleration, ...]") -> Ints:
     counts = [count_soft_untolerated(taints, tolerations, cluster.gates) for taints in cluster.taints.lists]

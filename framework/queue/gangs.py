@@ -14,7 +14,7 @@ from ..definitions.workload_cycles import WorkloadCycle
 from ..events.objects import ObjectStore
 from ..hints.group_trees import GroupTrees
 from ..index.group_names import GroupName, group_name
-from ..rules.groups import missing_of_group
+from ..rules.groups import why_not_enqueued
 
 
 class Gangs:
@@ -57,8 +57,12 @@ class Gangs:
         gang = spec.scheduling_policy.gang if spec is not None else None
         n_members = sum(map(self._counts_as_member, self._objects.members(name)))
         min_count = gang.min_count if gang is not None else None
-        reason = missing_of_group(
-            name, exists=spec is not None, workload=has_workload, min_count=min_count, n_members=n_members
+        reason = why_not_enqueued(
+            name,
+            exists=spec is not None,
+            workload_exists=has_workload,
+            min_count=min_count,
+            n_members=n_members,
         )
         return reason or ""
 

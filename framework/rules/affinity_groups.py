@@ -33,11 +33,11 @@ def term_groups(cluster: "Cluster", kind: TermKind) -> tuple[TermGroup, ...]:
     """Return the distinct terms of one kind over all pods of the cluster."""
     # For each term, how often the pods of each count class (`PodInfo.count_class`) carry it.
     weights: dict[AffinityTerm, dict[int, int]] = {}
-    for unit, j in enumerate(cluster.count_class_representatives):
-        terms: tuple[AffinityTerm, ...] = getattr(cluster.pods[j].terms, kind)
+    for count_class, representative in enumerate(cluster.count_class_representatives):
+        terms: tuple[AffinityTerm, ...] = getattr(cluster.pods[representative].terms, kind)
         for term in terms:
             carried = weights.setdefault(term, {})
-            carried[unit] = carried.get(unit, 0) + 1
+            carried[count_class] = carried.get(count_class, 0) + 1
     return tuple(
         TermGroup(term, cluster.matchers.from_weights(("carriers", kind, term), carried))
         for term, carried in weights.items()
@@ -50,8 +50,9 @@ def matching_term_groups(cluster: "Cluster", kind: TermKind, i: int) -> tuple[Te
     if not term_groups(cluster, kind):
         return ()
     info = cluster.pods[i]
-    # The index uses `term.namespaces`. If that is None (all namespaces), an existing pod's term may cover
-    # fewer, so `matches_incoming_pod` decides.
+    # The index uses `term.namespaces`, which is None (all namespaces) for any namespaceSelector that accepts
+    # empty labels, such as `team NotIn (a)`. On an existing pod, that selector is matched against the real
+    # labels of the incoming pod's namespace and may reject it, so such candidates are checked again.
     candidates = _term_index(cluster, kind).matching(info.namespace, info.labels)
     return tuple(
         g

@@ -114,8 +114,8 @@ def _build_trees(cluster: "Cluster") -> tuple[Composite, ...]:
     builder = _TreeBuilder(cluster, trees)
     roots: dict[str, None] = {}
     for group in groups(cluster):
-        path = trees.path(group.key) if group.parent else []
-        if path and trees.complete(path):
+        path = trees.path(group.key) if group.parent else []  # upwards from the group
+        if path and trees.complete(path):  # every ancestor exists, up to a root
             roots.setdefault(path[-1])
     # A tree that is too deep is not built. Its groups stay separate, and are blocked.
     return tuple(builder.composite(root) for root in roots if not trees.is_too_deep(root))
@@ -138,7 +138,10 @@ class _TreeBuilder:
         item = self._trees.composites[key]
         index = self._next_index
         self._next_index += 1
-        waits = next((leaf.waiting_reason for leaf in below if leaf.waiting_reason is not None), None)
+        # A tree is tried as a whole, so it is blocked as soon as any of its leaves is.
+        waiting_reason = next(
+            (leaf.waiting_reason for leaf in below if leaf.waiting_reason is not None), None
+        )
         running = tuple(i for leaf in below for i in leaf.running)
         pending = [i for leaf in below for i in leaf.pending]
         is_atomic = is_evicted_whole(self._cluster, item.spec)
@@ -150,19 +153,19 @@ class _TreeBuilder:
             members=tuple(i for leaf in below for i in leaf.members),
             running=running,
             pending=tuple(sorted(pending, key=self._queue_position.__getitem__)),
-            deleted=(),
+            deleted=(),  # only 1.36 keeps deleted members in the queue, and it has no trees
             gated=tuple(i for leaf in below for i in leaf.gated),
             counted_members=tuple(i for leaf in below for i in leaf.counted_members),
-            min_count=None,
+            min_count=None,  # its policy counts children instead: `needed_groups`
             desired_count=None,
             topology_keys=required_keys(self._cluster, item.spec),
             preferred_keys=(),
-            waiting_reason=waits,
+            waiting_reason=waiting_reason,
             enqueued=all(leaf.enqueued for leaf in below),
             evicted_whole=is_atomic,
             evicted_together=tuple(i for i in running if is_atomic and not self._cluster.pods[i].terminating),
             priority=item.spec.priority,
-            cycle=V1_37,
+            cycle=V1_37,  # the only variant that schedules trees
             parent=item.spec.parent_composite_pod_group_name or "",
             children=children,
             needed_groups=groups_needed(item.spec),

@@ -9,7 +9,8 @@ apply. A PodGroup with a parent is part of a tree (`hierarchy`), which is blocke
 
 `groups` returns a `Group` for each. A *gang* is a group with a `minCount`. The `WorkloadCycle` is the version
 of the algorithm that schedules a group, and a *translated* group is one that kubestow created from another
-scheduler's objects. A group *waits* if none of its members can be placed in any state.
+scheduler's objects. A group is *blocked*, and has a `waiting_reason`, if none of its members can be placed in
+any state.
 
 Sources: KEP-4671, KEP-5832, KEP-5732, KEP-5710, KEP-6012; kube-scheduler plugins/gangscheduling (PreEnqueue),
 1.35 and later.
@@ -76,8 +77,8 @@ class Group:
     waiting_reason : str or None
         Upstream's message, if no member can be placed in any cluster state.
     enqueued : bool
-        Whether PreEnqueue admits the members to the active queue. If `waits` is also set, their cycle ends in
-        an error.
+        Whether PreEnqueue admits the members to the active queue. If `waiting_reason` is also set, their
+        cycle ends in an error.
     evicted_whole : bool
         Whether running members may only be evicted all together (disruptionMode `all`).
     evicted_together : tuple of int
@@ -215,18 +216,20 @@ class _GroupBuilder:
         queued = sorted((i for i in pods if i in self._queue_position), key=self._queue_position.__getitem__)
         cycle = _cycle_of(cluster, queued or pods)
         deleted = _deleted(cluster, pods) if cycle.deleted_member_can_lead else []
-        known = (
+        counted_members = (
             [i for i in pods if _is_schedulable(cluster, i)]
             if cycle.counts_only_schedulable_members
             else pods
         )
 
         # PreEnqueue may keep the group out of the queue. If not, its cycle may still end in an error.
-        pre_enqueue = _pre_enqueue_message(cluster, reference, definition, min_count, len(known), self._trees)
-        waits = pre_enqueue or self._trees.inconsistency(reference)
-        if waits is None:
+        pre_enqueue = _pre_enqueue_message(
+            cluster, reference, definition, min_count, len(counted_members), self._trees
+        )
+        waiting_reason = pre_enqueue or self._trees.inconsistency(reference)
+        if waiting_reason is None:
             in_queue = sorted((*queued, *deleted), key=lambda i: (*queue_key(cluster.pods[i]), i))
-            waits = _inconsistency(reference, definition, [cluster.pods[i] for i in in_queue], cycle)
+            waiting_reason = _inconsistency(reference, definition, [cluster.pods[i] for i in in_queue], cycle)
 
         return Group(
             index=index,
@@ -238,12 +241,12 @@ class _GroupBuilder:
             pending=tuple(queued),
             deleted=tuple(deleted),
             gated=tuple(i for i in pods if i in self._gated),
-            counted_members=tuple(known),
+            counted_members=tuple(counted_members),
             min_count=min_count,
             desired_count=desired_count,
             topology_keys=_keys(topology, "Required"),
             preferred_keys=_keys(topology, "Preferred"),
-            waiting_reason=waits,
+            waiting_reason=waiting_reason,
             enqueued=pre_enqueue is None,
             evicted_whole=evicted_whole,
             evicted_together=tuple(i for i in running if evicted_whole and not cluster.pods[i].terminating),
@@ -309,10 +312,10 @@ class _Trees:
 
     def __init__(self, cluster: "Cluster", members: Mapping[GroupName, Sequence[int]]) -> None:
         self._hierarchy = hierarchy(cluster)
-        self._native = knows_trees(cluster.gates)
+        self._scheduler_supports_trees = knows_trees(cluster.gates)
         self._member_counts = {r.key: len(pods) for r, pods in members.items() if not r.workload}
         self._queued: dict[str, list[PodInfo]] = {}
-        self._waits: dict[str, str | None] = {}  # by the topmost ancestor
+        self._waiting_reasons: dict[str, str | None] = {}  # by the topmost ancestor
         self._inconsistencies: dict[str, str | None] = {}
         if self._hierarchy is not None:
             for i in cluster.pending:
@@ -322,18 +325,23 @@ class _Trees:
                     self._queued.setdefault(root, []).append(cluster.pods[i])
 
     def parent(self, spec: GroupSpec) -> str:
-        """Return the name of a group's parent."""
+        """Return the name of a group's parent; empty if it has none, or if parents are ignored.
+
+        A translated group's parent always counts. Others count only if the feature gates enable trees.
+        """
         if self._hierarchy is None or not isinstance(spec, PodGroupSpec):
             return ""
-        return (spec.parent_composite_pod_group_name or "") if self._native or spec.translated_from else ""
+        if not (self._scheduler_supports_trees or spec.translated_from):
+            return ""
+        return spec.parent_composite_pod_group_name or ""
 
     def waiting_reason(self, reference: GroupName) -> str | None:
-        """Return why the tree of a PodGroup waits."""
+        """Return why the tree of a PodGroup is blocked."""
         assert self._hierarchy is not None  # only a tree's PodGroup has a parent
         top = self._hierarchy.path(reference.key)[-1]
-        if top not in self._waits:
-            self._waits[top] = self._hierarchy.waiting_reason(reference.key, self._member_counts)
-        return self._waits[top]
+        if top not in self._waiting_reasons:
+            self._waiting_reasons[top] = self._hierarchy.waiting_reason(reference.key, self._member_counts)
+        return self._waiting_reasons[top]
 
     def inconsistency(self, reference: GroupName) -> str | None:
         """Return the error if a tree's groups and queued pods differ in priority or scheduler; else None."""
@@ -373,10 +381,10 @@ def _pre_enqueue_message(
     if definition is not None and trees.parent(definition.spec):
         return trees.waiting_reason(reference)
     has_workload = f"{reference.namespace}/{reference.workload}" in _workload_keys(cluster)
-    return missing_of_group(
+    return why_not_enqueued(
         reference,
         exists=definition is not None,
-        workload=has_workload,
+        workload_exists=has_workload,
         min_count=min_count,
         n_members=n_members,
     )
@@ -387,15 +395,15 @@ def _workload_keys(cluster: "Cluster") -> frozenset[str]:
     return frozenset(item.key for item in cluster.snapshot.workloads)
 
 
-def missing_of_group(
-    name: GroupName, *, exists: bool, workload: bool, min_count: int | None, n_members: int
+def why_not_enqueued(
+    name: GroupName, *, exists: bool, workload_exists: bool, min_count: int | None, n_members: int
 ) -> str | None:
     """Return upstream's message for why a group's pods may not be tried yet; None if they may.
 
     Parameters
     ----------
     name : GroupName
-    exists, workload : bool
+    exists, workload_exists : bool
         Whether the group is described, and whether its Workload (v1alpha1) is there.
     min_count : int or None
         The group's `minCount`, None without a gang.
@@ -405,7 +413,7 @@ def missing_of_group(
     if not exists:
         if not name.workload:
             return f'waiting for pod\'s pod group "{name.group}" to appear in scheduling queue'
-        if workload:
+        if workload_exists:
             return f'pod group "{name.group}" doesn\'t exist for a workload "{name.workload}"'
         return f'waiting for pods\'s workload "{name.workload}" to appear in scheduling queue'
     return TOO_FEW if min_count is not None and n_members < min_count else None

@@ -75,6 +75,7 @@ def diagnose(cluster: "Cluster", state: "State", i: int) -> Diagnosis:
     # In one state, equivalent pods get the same diagnosis if they are nominated to the same node.
     latest = _latest_diagnoses(cluster)
     nominated = state.nominated.get(i)
+    # `kind_of` returns either `info.cls` itself or a tuple, so the keys of different classes never collide.
     for kind in (kind_of(cluster, state, i), info.cls):
         version, diagnosis = latest.get((kind, nominated), (None, None))
         if diagnosis is not None and version == _version_of(state):
@@ -109,8 +110,8 @@ def _pdbs_after_evictions(cluster: "Cluster", state: "State") -> PdbTracker:
         pdb_tracker = latest[state.version] = PdbTracker(cluster)
         bound = _bound_pods(cluster)
         evicted = [j for j in bound[state.node_of[bound] < 0].tolist() if not cluster.pods[j].terminating]
-        pdb_tracker.charge(evicted)
-        pdb_tracker.count_evictions(evicted)
+        pdb_tracker.charge(evicted)  # against their PDBs
+        pdb_tracker.count_evictions(evicted)  # against the user's limits on evictions
     return latest[state.version]
 
 
@@ -138,8 +139,9 @@ def _diagnosis_of(framework: "Framework", state: "State", i: int, result: "Filte
         text = fit_error(cluster.n_nodes, result.status_counts())
         return Diagnosis(f"{len(result.feasible)}{text.removeprefix('0')}", blocked_by)
     if result.error() or i in state.nominated:
+        # A whole cycle builds the error message, and tries the nominated node first.
         cycle = schedule_one(framework, state, i, _pdbs_after_evictions(cluster, state))
-    else:
+    else:  # the cycle would only repeat `result`, so go straight to PostFilter
         cycle = Cycle(i, result)
         run_post_filter(framework, state, cycle, _pdbs_after_evictions(cluster, state))
     return Diagnosis(cycle.message(cluster.n_nodes), blocked_by)

@@ -271,6 +271,7 @@ def _nodes(cluster: Cluster, turn: _Turn) -> list[dict[str, Any]]:
     result = cycle.result or framework.filter_all(state, cycle.pod, nominated=True)
     if result.error(cycle.considered_nodes):
         return []
+    # The nominated pods of equal or higher priority, for which the pod must leave capacity.
     nominations = state.nominations.competitors_by_node(cycle.pod)
     # Each row comes with its sort key, which starts with 0 for a feasible node and 1 for a rejected one.
     rows: list[tuple[tuple[float, ...], dict[str, Any]]] = []
@@ -323,12 +324,14 @@ def _rejections(
     """
     i = cycle.pod
     rejection = result.pre_filter
+    placement_nodes = cycle.considered_nodes  # those of a pod group's placement; None for all
+    excluded_nodes = result.cycle_state.excluded_nodes  # the pod's node affinity names other nodes
     for n in range(framework.cluster.n_nodes):
-        if cycle.considered_nodes is not None and not cycle.considered_nodes[n]:
+        if placement_nodes is not None and not placement_nodes[n]:
             continue
         if rejection is not None:
             yield n, [Rejection(rejection, ())]
-        elif result.cycle_state.excluded_nodes is not None and result.cycle_state.excluded_nodes[n]:
+        elif excluded_nodes is not None and excluded_nodes[n]:
             yield n, [Rejection(STATUS_OUTSIDE, ())]
         else:
             rejections = _filter_node(result, state, i, n, nominations.get(n, ()))

@@ -12,7 +12,9 @@ _DEFAULT: Final = "default"
 
 
 def full_name(snapshot: Snapshot, name: str, namespace: str | None = None) -> str:
-    """Return `namespace/name` of the intended pod, or the unchanged name if it cannot be resolved.
+    """Return `namespace/name` of the intended pod if the namespace is given, or has to be chosen.
+
+    Otherwise return the bare name: the caller looks it up, and reports a name that is unknown or ambiguous.
 
     Parameters
     ----------
@@ -35,11 +37,13 @@ def full_name(snapshot: Snapshot, name: str, namespace: str | None = None) -> st
         raise KubestowError(f"--namespace {namespace}: the pod '{name}' is in namespace {named_namespace}")
     if slash:
         return name
-    same = [pod.key for pod in snapshot.pods if pod.name == name]
+    keys_with_name = [pod.key for pod in snapshot.pods if pod.name == name]
     if namespace is not None:
         key = f"{namespace}/{name}"
-        if same and key not in keys:
-            raise KubestowError(f"{snapshot.name}: there is no pod '{key}'; did you mean {', '.join(same)}?")
+        if keys_with_name and key not in keys:
+            raise KubestowError(
+                f"{snapshot.name}: there is no pod '{key}'; did you mean {', '.join(keys_with_name)}?"
+            )
         return key
     preferred = f"{_DEFAULT}/{name}"
-    return preferred if len(same) > 1 and preferred in same else name
+    return preferred if len(keys_with_name) > 1 and preferred in keys_with_name else name

@@ -4,7 +4,7 @@ Each placement change updates only the counters of the pod's count class, so the
 independent of the number of pods. Memory is bounded: a counter that was dropped is rebuilt from the pods that
 its matcher selects.
 
-A *count class* (`unit` in the code) is a set of pods that every matcher treats alike (`index.matchers`).
+A *count class* is a set of pods that every matcher treats alike (`index.matchers`).
 
 A `Matcher` gives each count class a weight, and `Bins` maps nodes to topology domains.
 """
@@ -42,21 +42,20 @@ class Counters:
 
     Parameters
     ----------
-    unit_of : int64[P]
+    count_class_of : int64[P]
         The count class of each pod.
     n_nodes : int
     """
 
-    __slots__ = ("_cells", "_counters", "_keys_of_unit", "_members", "_n_nodes", "_updates")
+    __slots__ = ("_cells", "_counters", "_keys_by_class", "_members", "_n_nodes", "_updates")
 
-    def __init__(self, unit_of: Ints, n_nodes: int) -> None:
-        self._members = CountClassMembers(unit_of)
+    def __init__(self, count_class_of: Ints, n_nodes: int) -> None:
+        self._members = CountClassMembers(count_class_of)
         self._n_nodes = n_nodes
         self._cells = 0
         self._counters: dict[_Key, tuple[Matcher, Ints]] = {}
-        self._keys_of_unit: dict[
-            int, tuple[_Key, ...]
-        ] = {}  # by count class, the counters that it matters to
+        # The counters to which the pods of each count class contribute.
+        self._keys_by_class: dict[int, tuple[_Key, ...]] = {}
         # A cache for `change`, by count class and by whether the counters exclude terminating pods.
         self._updates: dict[tuple[int, bool], tuple[_Update, ...]] = {}
 
@@ -81,24 +80,26 @@ class Counters:
 
         Returns
         -------
-        int64[N], or int64[bins.size + 1] with the count of excluded nodes at the end
+        int64[N], or int64[bins.size + 1] whose last entry counts the nodes that are in no bin
             Read-only, and valid until the state changes.
         """
         excludes_terminating = terminating is not None
         key = (matcher.number, excludes_terminating, bins)
-        entry = self._counters.get(key)
-        if entry is None:
-            if self._cells > _MAX_CELLS:
-                self._cells = 0
-                self._counters = {}
-                self._keys_of_unit = {}
-                self._updates = {}
-            entry = self._counters[key] = (matcher, self._count(matcher, bins, node_of, terminating))
-            self._cells += len(entry[1])
-            for unit in matcher.weight_by_count_class:
-                self._keys_of_unit[unit] = (*self._keys_of_unit.get(unit, ()), key)
-                self._updates.pop((unit, excludes_terminating), None)
-        return entry[1]
+        if (cached := self._counters.get(key)) is not None:
+            _, counts = cached
+            return counts
+        if self._cells > _MAX_CELLS:
+            self._cells = 0
+            self._counters = {}
+            self._keys_by_class = {}
+            self._updates = {}
+        counts = self._count(matcher, bins, node_of, terminating)
+        self._counters[key] = (matcher, counts)
+        self._cells += len(counts)
+        for count_class in matcher.weight_by_count_class:
+            self._keys_by_class[count_class] = (*self._keys_by_class.get(count_class, ()), key)
+            self._updates.pop((count_class, excludes_terminating), None)
+        return counts
 
     def _count(
         self, matcher: Matcher, bins: Bins | None, node_of: "NDArray[np.int32]", terminating: Bools | None
@@ -106,47 +107,54 @@ class Counters:
         pods, weights = self._members.of(matcher)
         nodes = node_of[pods]
         counted = nodes >= 0 if terminating is None else (nodes >= 0) & ~terminating[pods]
-        places = nodes[counted] if bins is None else np.asarray(bins.of)[nodes[counted]]
+        positions = nodes[counted] if bins is None else np.asarray(bins.of)[nodes[counted]]
         counts: Ints = np.zeros(self._n_nodes if bins is None else bins.size + 1, dtype=np.int64)
-        np.add.at(counts, places, weights[counted])
+        np.add.at(counts, positions, weights[counted])
         return counts
 
-    def change(self, unit: int, n: int, by: int, *, alive: bool) -> None:
-        """Add a pod of count class `unit` to the counters of node n, or remove it.
+    def change(self, count_class: int, n: int, by: int, *, excludes_terminating: bool) -> None:
+        """Add a pod to one of the two families of counters on node n, or remove it.
+
+        One family counts all pods, and the other excludes terminating ones. A pod that is not terminating
+        belongs to both, so placing or removing it takes two calls.
 
         Parameters
         ----------
-        unit, n : int
+        count_class, n : int
         by : int
-            1 or -1.
-        alive : bool
-            Whether to update the counters that exclude terminating pods, or those that include them.
+            1 to add the pod, -1 to remove it.
+        excludes_terminating : bool
+            The family to update.
         """
-        updates = self._updates.get((unit, alive))
+        key = (count_class, excludes_terminating)
+        updates = self._updates.get(key)
         if updates is None:
-            entries = []
-            for key in self._keys_of_unit.get(unit, ()):
-                _, excludes_terminating, bins = key
-                if excludes_terminating == alive:
-                    matcher, counts = self._counters[key]
-                    entries.append(
-                        _Update(
-                            counts, None if bins is None else bins.of, matcher.weight_by_count_class[unit]
-                        )
-                    )
-            updates = self._updates[unit, alive] = tuple(entries)
+            updates = self._updates[key] = self._find_updates(
+                count_class, excludes_terminating=excludes_terminating
+            )
         for counts, bin_of_node, weight in updates:
             counts[n if bin_of_node is None else bin_of_node[n]] += by * weight
 
-    def register_pods(self, unit_of: Ints) -> None:
+    def _find_updates(self, count_class: int, *, excludes_terminating: bool) -> tuple[_Update, ...]:
+        """Return how a pod of a count class changes each counter of one family."""
+        updates = []
+        for key in self._keys_by_class.get(count_class, ()):
+            _, counter_excludes_terminating, bins = key
+            if counter_excludes_terminating == excludes_terminating:
+                matcher, counts = self._counters[key]
+                bin_of_node = None if bins is None else bins.of
+                updates.append(_Update(counts, bin_of_node, matcher.weight_by_count_class[count_class]))
+        return tuple(updates)
+
+    def register_pods(self, count_class_of: Ints) -> None:
         """Register additional pods, which are not on any node yet."""
-        self._members = CountClassMembers(unit_of)
+        self._members = CountClassMembers(count_class_of)
 
     def copy(self) -> "Counters":
         """Return independent counters."""
-        other = type(self)(self._members.unit_of, self._n_nodes)
+        other = type(self)(self._members.count_class_of, self._n_nodes)
         other._members = self._members  # noqa: SLF001
         other._cells = self._cells  # noqa: SLF001
         other._counters = {key: (matcher, counts.copy()) for key, (matcher, counts) in self._counters.items()}  # noqa: SLF001
-        other._keys_of_unit = dict(self._keys_of_unit)  # noqa: SLF001
+        other._keys_by_class = dict(self._keys_by_class)  # noqa: SLF001
         return other

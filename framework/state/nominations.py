@@ -1,10 +1,11 @@
 """Nominated pods and the capacity reserved for them.
 
-A pod must leave capacity for nominated pods of equal or higher priority. Their usage is cached by node for
-each queried priority, so neither updates nor queries scan all nominated pods.
+A pod's *competitors* are the other nominated pods of equal or higher priority, for which it must leave
+capacity. Their usage is cached by node for each queried priority, so neither updates nor queries scan all
+nominated pods.
 
 A pod that is being scheduled (*in flight*) is no longer in the queue. Other pods then see its nomination as
-an *empty* pod of priority 0, which takes a pod slot but no resources.
+a pod of priority 0 without requests, which only takes a pod slot.
 
 Sources: kube-scheduler 1.34.1 backend/queue/nominator.go, schedule_one.go (addGENominatedPods); 1.36.2
 backend/queue/scheduling_queue.go (nominatedPodToInfo) for pods in flight.
@@ -51,7 +52,7 @@ class NominatedUsage:
 
 
 class Nominees(NamedTuple):
-    """The nominated pods that a pod must respect on a node, and the number of empty placeholders."""
+    """A pod's competitors on one node. Those in flight are not in `pods`, but counted separately."""
 
     pods: list[int]
     n_without_requests: int
@@ -99,7 +100,7 @@ class Nominations:
         """Set the pods that are in flight."""
         self.in_flight = frozenset(pods)
         self._usage_by_min_priority.clear()
-        self.dirty_nodes = DirtyNodes()
+        self.dirty_nodes = DirtyNodes()  # readers of a new log treat every node as changed
 
     def nominate(self, i: int, n: int) -> None:
         """Nominate pod i to node n, and to no other."""
@@ -129,39 +130,42 @@ class Nominations:
         return tuple(j for j in nominees if j not in self.in_flight) if self.in_flight else nominees
 
     def competitors_on(self, i: int, n: int) -> Nominees:
-        """Return the nominated pods on node n that pod i must respect: others of equal or higher priority."""
-        return self._beside(i, self._pods_on.get(n, ()), self.in_flight)
+        """Return pod i's competitors on node n."""
+        return self._competitors(i, self._pods_on.get(n, ()), self.in_flight)
 
     def frozen_competitors(self, i: int, nodes: Iterable[int]) -> Callable[[int], Nominees]:
         """Return `competitors_on` as a function of the node, frozen at the current nominations of `nodes`."""
-        on, in_flight = {n: self._pods_on[n] for n in nodes}, self.in_flight
-        return lambda n: self._beside(i, on.get(n, ()), in_flight)
+        pods_on = {n: self._pods_on[n] for n in nodes}
+        in_flight = self.in_flight
+        return lambda n: self._competitors(i, pods_on.get(n, ()), in_flight)
 
-    def _beside(self, i: int, nominees: Sequence[int], in_flight: frozenset[int]) -> Nominees:
+    def _competitors(self, i: int, nominees: Sequence[int], in_flight: frozenset[int]) -> Nominees:
         pods, min_priority = self._pods, self._pods[i].priority
-        respected = [
+        competitors = [
             j for j in nominees if j != i and pods[j].priority >= min_priority and j not in in_flight
         ]
         # Pods in flight count as priority 0, so only a pod of priority 0 or less has to respect them.
-        empty = 0
+        n_in_flight = 0
         if in_flight and min_priority <= 0:
-            empty = len([j for j in nominees if j != i and j in in_flight])
-        return Nominees(respected, empty)
+            n_in_flight = len([j for j in nominees if j != i and j in in_flight])
+        return Nominees(competitors, n_in_flight)
 
     def competitors_by_node(self, i: int) -> dict[int, list[int]]:
         """Return the pods of `competitors_on` for every node that has any, in input order."""
         return {n: pods for n in sorted(self._pods_on) if (pods := self.competitors_on(i, n).pods)}
 
     def competitors_among(self, i: int, pods: Ints) -> tuple[Ints, Ints]:
-        """Return those of `pods` whose nominations pod i must respect, and their nodes; int64[K] both."""
-        respected = pods[self._node_array[pods] >= 0]
-        respected = respected[(self._priorities[respected] >= self._pods[i].priority) & (respected != i)]
+        """Return those of `pods` that are pod i's competitors, and their nodes; int64[K] both."""
+        competitors = pods[self._node_array[pods] >= 0]
+        competitors = competitors[
+            (self._priorities[competitors] >= self._pods[i].priority) & (competitors != i)
+        ]
         if self.in_flight:
-            respected = respected[~np.isin(respected, list(self.in_flight))]
-        return respected, self._node_array[respected].astype(np.int64)
+            competitors = competitors[~np.isin(competitors, list(self.in_flight))]
+        return competitors, self._node_array[competitors].astype(np.int64)
 
     def competing_usage(self, i: int) -> NominatedUsage:
-        """Return the total usage, by node, of the nominated pods that pod i must respect; read-only."""
+        """Return the total usage, by node, of pod i's competitors; read-only."""
         min_priority = self._pods[i].priority
         # Removing and reinserting the entry keeps the dictionary in order of last use.
         total = self._usage_by_min_priority.pop(min_priority, None)
@@ -184,17 +188,17 @@ class Nominations:
 
     def _total_usage(self, min_priority: int) -> NominatedUsage:
         usage = np.zeros((self._usage.shape[1], self._n_nodes), dtype=self._usage.dtype)
-        expected = NominatedUsage(usage, np.zeros(self._n_nodes, dtype=np.int64))
+        total = NominatedUsage(usage, np.zeros(self._n_nodes, dtype=np.int64))
         for j, n in self.node_of.items():
             if self._priority(j) >= min_priority:
-                expected.change(n, self._usage_of(j), 1)
-        return expected
+                total.change(n, self._usage_of(j), 1)
+        return total
 
     def _change(self, i: int, n: int, by: int) -> None:
         self.dirty_nodes.record(n)
-        for min_priority, expected in self._usage_by_min_priority.items():
+        for min_priority, total in self._usage_by_min_priority.items():
             if self._priority(i) >= min_priority:
-                expected.change(n, self._usage_of(i), by)
+                total.change(n, self._usage_of(i), by)
 
     def copy(self) -> "Nominations":
         """Return an independent copy."""

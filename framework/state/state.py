@@ -6,7 +6,7 @@ Pods (`i`) and nodes (`n`) are indices into the `Cluster`. In array shapes, N co
 R the resources. `nonzero` is CPU and memory with the scorer's defaults for missing requests.
 
 A *round* schedules all pending pods of one snapshot. A `Matcher` selects the pods that an affinity, spread or
-port rule counts, and looks them up by `unit`, their class of pods that count alike (`index.matchers`).
+port rule counts, and looks them up by *count class*, a set of pods that count equally (`index.matchers`).
 """
 
 from __future__ import annotations
@@ -95,7 +95,7 @@ class State:
     quotas : QuotaState or None
         The usage of the quotas of job queues; None if there are none.
     nominations : Nominations
-        The nominated pods; changed by `nominate` and `withdraw`.
+        The nominated pods; changed by `nominate` and `withdraw_nomination`.
     dirty_nodes : DirtyNodes
         Which nodes' pods have changed, in order.
     version, nominations_version : int
@@ -191,11 +191,10 @@ class State:
         requested += cluster.usage[i]
         nonzero += cluster.nonzero[i]
         self.pod_count[n] += 1
-        unit = cluster.pods[i].count_class
-        # `alive` selects the counters that exclude terminating pods; the others count every pod.
-        self._counters.change(unit, n, 1, alive=False)
+        count_class = cluster.pods[i].count_class
+        self._counters.change(count_class, n, 1, excludes_terminating=False)
         if not self.terminating[i]:
-            self._counters.change(unit, n, 1, alive=True)
+            self._counters.change(count_class, n, 1, excludes_terminating=True)
         if self.volumes is not None:
             self.volumes.place(i, n)
         if self.claims is not None:
@@ -251,10 +250,10 @@ class State:
         requested -= cluster.usage[i]
         nonzero -= cluster.nonzero[i]
         self.pod_count[n] -= 1
-        unit = cluster.pods[i].count_class
-        self._counters.change(unit, n, -1, alive=False)
+        count_class = cluster.pods[i].count_class
+        self._counters.change(count_class, n, -1, excludes_terminating=False)
         if not self.terminating[i]:
-            self._counters.change(unit, n, -1, alive=True)
+            self._counters.change(count_class, n, -1, excludes_terminating=True)
         if self.quotas is not None:
             self.quotas.remove(i)
         self.node_of[i] = -1
@@ -284,7 +283,9 @@ class State:
         self.terminating[i] = terminating
         n = int(self.node_of[i])
         if n >= 0:
-            self._counters.change(self.cluster.pods[i].count_class, n, -1 if terminating else 1, alive=True)
+            self._counters.change(
+                self.cluster.pods[i].count_class, n, -1 if terminating else 1, excludes_terminating=True
+            )
             self.dirty_nodes.record(n)
         self.version = next(_versions)
 
@@ -318,7 +319,7 @@ class State:
         Parameters
         ----------
         matcher : Matcher
-            Of this cluster's `units`.
+            Of this cluster's `matchers`.
         alive : bool
             Whether terminating pods are excluded (topology spread) or counted (everything else).
 

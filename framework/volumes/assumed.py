@@ -96,14 +96,18 @@ class AssumedBindings:
         return free
 
     def take(self, key: str, v: int) -> None:
-        """Assume a free volume for a claim."""
+        """Assume a free volume for a claim.
+
+        A pod that lists one unbound claim twice takes a volume for each mention. Both volumes are then in
+        use, and the claim is bound to the first.
+        """
         self.volume_of.setdefault(key, v)
         self.claim_of[v] = key
         for free in self._free_volumes.values():
             free.take(v)
 
     def release(self, key: str, v: int) -> None:
-        """Undo `take`."""
+        """Undo `take`. A pod's bindings are released together, so a claim never keeps a second volume."""
         self.volume_of.pop(key, None)
         del self.claim_of[v]
         for free in self._free_volumes.values():

@@ -66,6 +66,22 @@ class PodAttachments(NamedTuple):
     shared: tuple[Attached, ...]
 
 
+class VolumeKinds(NamedTuple):
+    """Which kinds of volumes each of the P pods has.
+
+    Attributes
+    ----------
+    exclusive : dict
+        By driver, each pod's number of exclusive CSI volumes; int64[P]. Only these always add to a node's
+        count when the pod arrives, and subtract from it when the pod leaves.
+    has_irregular : bool[P]
+        Whether the pod has any other volume: a shared one, or one of an in-tree plugin.
+    """
+
+    exclusive: dict[str, Ints]
+    has_irregular: Bools
+
+
 class Attachments:
     """Limits of every node and volumes of every pod.
 
@@ -99,7 +115,7 @@ class Attachments:
         }
         self._counting_nodes: dict[str, Bools] = {}
         self._n_users: Counter[tuple[str, str]] | None = None
-        self._of_pod: dict[int, tuple[Attached, ...]] = {}
+        self._limited_by_pod: dict[int, tuple[Attached, ...]] = {}
 
     def _read_limits(self) -> dict[str, Ints]:
         """Return the limits of each driver for which some CSINode states one."""
@@ -138,41 +154,39 @@ class Attachments:
 
         Claims that do not exist, and those of ephemeral volumes that are another pod's, do not count.
         """
-        limited = self._of_pod.get(i)
+        limited = self._limited_by_pod.get(i)
         if limited is None:
             volumes: dict[tuple[str, str], Attached] = {}
             info, uses = self._cluster.pods[i], uses_of(self._cluster).of(i)
             for use in uses.claims:
                 claim = self._storage.claims.get(use.key)
                 if claim is not None and not (use.ephemeral and not belongs_to(claim, info.pod)):
-                    attached = self.of_claim(claim)
+                    attached = self.limited_volume_of_claim(claim)
                     if attached is not None:
                         volumes.setdefault(attached.identity, attached)
             for inline in uses.inline:
                 attached = Attached(PLUGINS[inline.plugin].driver, inline.handle, inline.plugin)
                 volumes.setdefault(attached.identity, attached)
-            limited = self._of_pod[i] = tuple(item for item in volumes.values() if item.driver in self.limits)
+            limited = self._limited_by_pod[i] = tuple(
+                item for item in volumes.values() if item.driver in self.limits
+            )
         return limited
 
     @cached_property
-    def exclusive_volumes(self) -> tuple[dict[str, Ints], Ints]:
-        """Each pod's number of exclusive CSI volumes by driver, and a number above 0 if it has others.
-
-        The arrays are int64[P]. Only exclusive CSI volumes always add to a node's count when the pod arrives,
-        and subtract from it when the pod leaves.
-        """
+    def volume_kinds(self) -> VolumeKinds:
+        """The exclusive CSI volumes of every pod, and which pods have other volumes."""
         size = len(self._cluster.pods)
         exclusive = {driver: np.zeros(size, dtype=np.int64) for driver in self.limits}
-        others: Ints = np.zeros(size, dtype=np.int64)
+        has_irregular = np.zeros(size, dtype=np.bool_)
         for i in uses_of(self._cluster).pods:
             pod_volumes = self.exclusive_and_shared(i)
-            others[i] = len(pod_volumes.shared)
+            has_irregular[i] = bool(pod_volumes.shared)
             for driver, plugin, count in pod_volumes.exclusive:
                 if plugin:
-                    others[i] += 1  # once per in-tree plugin, however many volumes it has
+                    has_irregular[i] = True
                 else:
                     exclusive[driver][i] += count
-        return exclusive, others
+        return VolumeKinds(exclusive, has_irregular)
 
     def already_held(self, driver: str) -> Ints:
         """Return, by node, how many of a driver's volumes have a VolumeAttachment; a new int64[N]."""
@@ -190,11 +204,11 @@ class Attachments:
         return volume.identity in self._attached_identities
 
     def counts_on(self, plugin: str, n: int) -> bool:
-        """Whether volumes of an in-tree plugin, or of none, count on node n."""
+        """Whether the volumes of an in-tree plugin use up node n's limit; always true for CSI (no plugin)."""
         return not plugin or bool(self.nodes_that_count(plugin)[n])
 
     def nodes_that_count(self, plugin: str) -> Bools:
-        """Return on which nodes volumes of an in-tree plugin, or of none, count; bool[N], shared."""
+        """Return `counts_on` for all nodes; bool[N], shared."""
         mask = self._counting_nodes.get(plugin)
         if mask is None:
             counted = [not plugin or counts_on(node, plugin) for node in self._nodes]
@@ -202,7 +216,7 @@ class Attachments:
         return mask
 
     def is_exclusive(self, volume: Attached) -> bool:
-        """Whether only one pod uses a volume."""
+        """Whether only one pod uses a volume, and no VolumeAttachment names it."""
         if self._n_users is None:
             self._n_users = Counter(
                 v.identity for i in uses_of(self._cluster).pods for v in self.limited_volumes(i)
@@ -210,7 +224,7 @@ class Attachments:
         return self._n_users[volume.identity] <= 1 and volume.identity not in self._attached_identities
 
     def exclusive_and_shared(self, i: int) -> PodAttachments:
-        """Return the volumes of `of`, split into the pod's exclusive volumes and its shared ones."""
+        """Return `limited_volumes`, split into the pod's exclusive volumes and its shared ones."""
         volumes = self.limited_volumes(i)
         exclusive = Counter((volume.driver, volume.plugin) for volume in volumes if self.is_exclusive(volume))
         return PodAttachments(
@@ -226,18 +240,18 @@ class Attachments:
         return sorted(missing)
 
     def node(self, n: int) -> CSINode | None:
-        """Return the drivers' limits and attachments on node n."""
+        """Return node n's CSINode object; None if it has none."""
         return self._nodes[n]
 
-    def of_claim(self, claim: PersistentVolumeClaim) -> Attached | None:
+    def limited_volume_of_claim(self, claim: PersistentVolumeClaim) -> Attached | None:
         """Return the volume of a claim; None if it has none that a driver with a limit attaches."""
-        attached = self._of_claim(claim)
+        attached = self._volume_behind(claim)
         return attached if attached.handle and attached.driver in self.limits else None
 
-    def _of_claim(self, claim: PersistentVolumeClaim) -> Attached:
+    def _volume_behind(self, claim: PersistentVolumeClaim) -> Attached:
         v = self._storage.volume_number.get(claim.spec.volume_name or "", -1)
         if v < 0:
-            return self._of_class(claim)
+            return self._future_volume(claim)
         volume = self._storage.volumes[v]
         if volume.spec.csi is not None:
             return Attached(volume.spec.csi.driver, volume.spec.csi.volume_handle)
@@ -246,7 +260,7 @@ class Attachments:
             return _NOT_ATTACHED
         return Attached(PLUGINS[plugin].driver, handle_of(volume.spec, volume.metadata.labels), plugin)
 
-    def _of_class(self, claim: PersistentVolumeClaim) -> Attached:
+    def _future_volume(self, claim: PersistentVolumeClaim) -> Attached:
         """Return the volume that a claim without an existing volume will get from its storage class."""
         storage_class = self._storage.classes.get(self._storage.class_of(claim))
         if storage_class is None:

@@ -5,6 +5,7 @@ matching free volume, or else needs provisioning. A node's verdict is the sum of
 
 A binding is *assumed* once the round has decided on it. A claim is *pinned* if a node was already selected to
 provision its volume. `n` is a node's index, N the number of nodes, and `v` an index into `Storage.volumes`.
+Free volumes are kept in *groups* (`g`), each of which is accessible from the same nodes.
 
 Source: kube-scheduler 1.34.1 plugins/volumebinding/binder.go (FindPodVolumes).
 """
@@ -83,7 +84,8 @@ class Binder:
         unmatched: list[Unbound] = []
         nodes: set[int] = set()
         for claim in claims.unbound:
-            # The binding of a claim that only one pod uses does not affect the other pods of its class.
+            # The result is reused for equivalent pods, each with its own unshared claims. It must therefore
+            # ignore what the round has assumed for an unshared claim.
             volume = assumed.volume_of.get(claim.key) if claim.shared else None
             node = assumed.node_of.get(claim.key, claim.selected) if claim.shared else claim.selected
             if volume is not None:
@@ -121,18 +123,19 @@ class Binder:
             selected = np.zeros(n_nodes, dtype=np.bool_)
             if request.node >= 0 and not request.split:  # a negative node does not exist
                 selected[request.node] = True
-                failures[request.node] = self._bind(request, request.node)[0]
+                failures[request.node], _ = self._bind(request, request.node)
             failures[~selected] = NO_VOLUME
         elif len(nodes_with_volume) == 1:  # a single claim has no competitor for its volume
             failures[nodes_with_volume[0]] = 0
         elif nodes_with_volume:
             for n in np.flatnonzero((failures != 0) & np.logical_or.reduce(nodes_with_volume)).tolist():
-                failures[n] = self._bind(request, n)[0]
+                failures[n], _ = self._bind(request, n)
         return request.bound_verdicts | failures
 
     def verdict(self, request: BindingRequest, n: int) -> int:
         """Return one node's verdict."""
-        return int(request.bound_verdicts[n]) | self._bind_unless_pinned_elsewhere(request, n)[0]
+        unbound_verdict, _ = self._bind_unless_pinned_elsewhere(request, n)
+        return int(request.bound_verdicts[n]) | unbound_verdict
 
     def bindings(self, request: BindingRequest, n: int) -> Bindings:
         """Return the bindings made by placing the pod on node n; none if the node is infeasible."""

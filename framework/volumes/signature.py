@@ -28,7 +28,7 @@ class VolumeSignatures:
     def __init__(self, cluster: "Cluster") -> None:
         self._uses = uses_of(cluster)
         self._storage = storage_of(cluster)
-        self._claims = claims_of(cluster)
+        self._parsed_claims = claims_of(cluster)
         self._attachments = attachments_of(cluster)
         self._unbound_volumes = unbound_volumes_of(cluster)
 
@@ -37,16 +37,21 @@ class VolumeSignatures:
         uses = self._uses.pods.get(i)
         if uses is None:
             return ()
-        exclusive = self._attachments.exclusive_and_shared(i).exclusive
-        return tuple(self._claim(i, use) for use in uses.claims), exclusive, uses.disks, uses.inline
+        return (
+            tuple(self._claim_key(i, use) for use in uses.claims),
+            self._attachments.exclusive_and_shared(i).exclusive,  # how many unshared volumes, by CSI driver
+            uses.disks,  # disks that can conflict with those of other pods on the node
+            uses.inline,  # in-tree volumes in the pod's spec, which count towards a driver's limit
+        )
 
-    def _claim(self, i: int, use: ClaimUse) -> Hashable:
+    def _claim_key(self, i: int, use: ClaimUse) -> Hashable:
         """Return the key of one claim: its properties, or `use` with its name if that matters."""
         claim = self._storage.claims.get(use.key)
-        claims = self._claims.of(i)
-        if claim is None or claims is None or claims.rejection_reason or not self._is_unshared(use, claim):
+        pod_claims = self._parsed_claims.of(i)  # all claims of the pod together; None if it has none
+        is_rejected = pod_claims is None or pod_claims.rejection_reason  # the message may name a claim
+        if claim is None or is_rejected or not self._is_unshared(use, claim):
             return use
-        attached = self._attachments.of_claim(claim)
+        attached = self._attachments.limited_volume_of_claim(claim)
         if attached is not None and not self._attachments.is_exclusive(attached):
             return use
         driver = None if attached is None else (attached.driver, attached.plugin)

@@ -57,7 +57,9 @@ class TreeCycle(PlacedCycle):
         keys = {i: leaf.key for leaf in root.leaves() for i in leaf.pending}
         reported: set[int] = set()
         if self.trial is not None:
-            for member in _MemberOutcomes(self, pdb_tracker).below(state.copy(), self.trial, ""):
+            for member in _MemberOutcomes(self, pdb_tracker).below(
+                state.copy(), self.trial, ancestor_reason=""
+            ):
                 reported.add(member.cycle.pod)
                 yield member
         for i in self.info.pods:
@@ -70,8 +72,8 @@ class TreeCycle(PlacedCycle):
         if group_entry is None:
             return None
         del group_entry["podGroup"]
-        entries = [_entry(node) for node in _tree_nodes(self.trial)]
-        return {"compositePodGroup": self.info.group.key, **group_entry, "groups": entries}
+        group_entries = [_entry(node) for node in _tree_nodes(self.trial)]
+        return {"compositePodGroup": self.info.group.key, **group_entry, "groups": group_entries}
 
 
 def schedule_tree(
@@ -82,25 +84,25 @@ def schedule_tree(
     evicted: Collection[int] = (),
 ) -> TreeCycle | None:
     """Try to place a tree; changes nothing. Parameters and result as for `schedule_group`."""
-    info = current_group_info(cluster, state, root, evicted)
+    info = current_group_info(cluster, state, root, evicted)  # `info.pods` are the members to place
     if not info.pods:
         return None
-    variant = variant_of_trees(cluster, info.pods[0])
+    variant = variant_of_trees(cluster, info.pods[0])  # the settings of the cycle for their profile
     if root.waiting_reason is not None:
-        return TreeCycle(variant, info, root.waiting_reason, error=True)
+        return TreeCycle(variant, info, rejection_reason=root.waiting_reason, error=True)
     if not cluster.n_nodes:
-        return TreeCycle(variant, info, NO_NODES, error=True)
+        return TreeCycle(variant, info, rejection_reason=NO_NODES, error=True)
     everywhere = Placement("", np.ones(cluster.n_nodes, dtype=np.bool_))
     tree_walk = TreeWalk(variant, pdb_tracker, evicted)
     trial = tree_walk.attempt(state, root, everywhere)
     if trial.error:
-        return TreeCycle(variant, info, trial.rejection_reason, error=True, trial=trial)
+        return TreeCycle(variant, info, rejection_reason=trial.rejection_reason, error=True, trial=trial)
     if trial.assignment:
         accepted = PlacementAttempt(trial.placement or everywhere, tuple(trial.accepted_cycles()), "")
-        return TreeCycle(variant, info, "", error=False, attempt=accepted, trial=trial)
+        return TreeCycle(variant, info, rejection_reason="", error=False, attempt=accepted, trial=trial)
     rejection_reason = trial.rejection_reason or NONE_SCHEDULABLE
-    if trial.hopeless:
-        return TreeCycle(variant, info, rejection_reason, error=False, trial=trial)
+    if trial.hopeless:  # members or groups are missing, which no eviction can change
+        return TreeCycle(variant, info, rejection_reason=rejection_reason, error=False, trial=trial)
 
     def place(emptied: "State") -> Assignment:
         return tree_walk.attempt(emptied, root, everywhere).assignment
@@ -110,8 +112,10 @@ def schedule_tree(
 
     preemption = find_victims(variant, state, info, pdb_tracker, place, in_other_domain)
     if isinstance(preemption, str):
-        return TreeCycle(variant, info, f"{rejection_reason}, {preemption}", error=False, trial=trial)
-    return TreeCycle(variant, info, WAITING, error=False, preemption=preemption, trial=trial)
+        return TreeCycle(
+            variant, info, rejection_reason=f"{rejection_reason}, {preemption}", error=False, trial=trial
+        )
+    return TreeCycle(variant, info, rejection_reason=WAITING, error=False, preemption=preemption, trial=trial)
 
 
 def _is_in_other_domain(
@@ -136,7 +140,11 @@ class _MemberOutcomes:
         self._pdb_tracker = pdb_tracker
 
     def below(self, state: "State", node: SubtreeOutcome, ancestor_reason: str) -> Iterator[Member]:
-        """Yield the members of a subtree and place them in `state`, given why an ancestor failed."""
+        """Yield the members of a subtree and place them in `state`, given why an ancestor failed.
+
+        The subtree is replayed on a copy of `state`, and only its accepted members are then placed in
+        `state` itself. Later siblings therefore do not see the members of a subtree that failed.
+        """
         rejection_reason = node.rejection_reason or ancestor_reason
         if isinstance(node.info.group, Composite):
             yield from self._children(state.copy(), node, rejection_reason)
@@ -162,6 +170,7 @@ class _MemberOutcomes:
         reported = 0
         if node.placement is not None:
             steps = place_members(cycle.variant, state, node.info, node.placement, self._pdb_tracker)
+            # Stop with the shorter of the two: members that the attempt did not reach are reported below.
             for member_cycle, attempted in zip(steps, node.cycles, strict=False):
                 reported += 1
                 fill_in_details(framework_for(cycle.variant.cluster, member_cycle.pod), state, member_cycle)

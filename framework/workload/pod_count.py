@@ -58,7 +58,9 @@ def pods_fitting(
             n_assigned[k] += 1
     demand = resource_demand(cluster, sample_pod)
     n_fitting = cluster.allowed_pods[nodes] - state.pod_count[nodes] - n_assigned
-    if demand is None:  # the profile does not filter by resources, so only the group's size is a limit
+    if demand is None:
+        # The profile does not filter by resources, so a node could take any number of pods. Each one counts
+        # for all unassigned members, which keeps the sum finite and still favours placements with more nodes.
         n_fitting = np.full(len(nodes), len(info.pods) - len(assignment), dtype=np.int64)
     for r, amount in enumerate(demand or ()):
         if amount > 0:
@@ -70,8 +72,10 @@ def pods_fitting(
 def max_fitting(cluster: "Cluster", state: "State", info: PodGroupInfo, placement: Placement) -> int:
     """Return an upper bound on `pods_fitting` for any assignment.
 
-    Free capacity is counted in pods of the group's largest pod set. A member that requests at least as much
-    as those, and can use no other nodes, displaces at least one of them. Any other may fit as well.
+    `pods_fitting` counts free capacity in copies of a sample pod, from the group's largest pod set. Assigning
+    a member adds 1 to it. Usually the member also takes the space of at least one copy, so the count does not
+    grow. The bound is therefore the count without any assignment, plus 1 for each member that may not take
+    such space.
     """
     sample_pod = max(info.pod_sets, key=len)[0]
     eligible = framework_for(cluster, sample_pod).static_mask(sample_pod)
@@ -80,11 +84,12 @@ def max_fitting(cluster: "Cluster", state: "State", info: PodGroupInfo, placemen
     for pod_set in info.pod_sets:
         demand = resource_demand(cluster, pod_set[0])
         extra_nodes = framework_for(cluster, pod_set[0]).static_mask(pod_set[0]) & ~eligible & placement.nodes
-        if (
-            extra_nodes.any()
-            or demand is None
-            or sample_demand is None
-            or any(amount < other for amount, other in zip(demand, sample_demand, strict=True))
-        ):
+        is_at_least_as_large = (
+            demand is not None
+            and sample_demand is not None
+            and all(amount >= other for amount, other in zip(demand, sample_demand, strict=True))
+        )
+        displaces_a_copy = is_at_least_as_large and not extra_nodes.any()
+        if not displaces_a_copy:
             n_additional += len(pod_set)
     return pods_fitting(cluster, state, info, placement, {}) + n_additional

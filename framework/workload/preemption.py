@@ -1,9 +1,9 @@
 """Preemption for a pod group in 1.37, which considers victims in the whole cluster at once.
 
-If the group fits without all lower-priority pods, its assignment is fixed and as many pods as possible are
-reprieved: first those whose eviction would violate a budget, then the others, each by descending importance.
-The rest are victims. A group that is evicted as a whole is one unit. As upstream, violations are not
-minimised.
+If the group fits once all lower-priority pods are removed, its assignment is fixed and as many pods as
+possible are reprieved: first those whose eviction would violate a budget, then the others, each by descending
+importance. The rest are victims. A *unit* is a pod, or a group that is evicted as a whole. As upstream,
+violations are not minimised.
 
 To *reprieve* a pod is to put it back, so that it is not evicted. A *budget* is a PodDisruptionBudget, and a
 *protected* pod may not be evicted at all (`reprieve_order`). The *assignment* maps the group's pods (its
@@ -12,7 +12,7 @@ To *reprieve* a pod is to put it back, so that it is not evicted. A *budget* is 
 Source: KEP-5710; kube-scheduler plugins/defaultpreemption (PodGroupPostFilter).
 """
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
@@ -113,22 +113,23 @@ def find_victims(
     evictable = [unit for unit in lower_priority_units if protected_pods.isdisjoint(unit.pods)]
     trial = state.copy()
     removed = [j for unit in evictable for j in unit.pods]
-    for j in removed:
-        trial.remove(j, devices=False)
+    remove_for_trial(trial, removed)
     assignment = place(trial)
     if not assignment:
         # To choose the message, test whether the group would fit without the protected pods, too.
         for unit in lower_priority_units:
             if not protected_pods.isdisjoint(unit.pods):
-                for j in unit.pods:
-                    trial.remove(j, devices=False)
+                remove_for_trial(trial, unit.pods)
         helpful = bool(protected_pods) and bool(place(trial))
         why = protected_victims_status(cluster, protected_pods) if helpful else NOT_HELPFUL
         return f"pod group preemption: {why.message}"
     violating_pods = violating(cluster, state, removed, priority, pdb_tracker)
     reprieve = _Reprieve(variant, state, trial, assignment, pdb_tracker)
     evicted: set[int] = set()
-    for unit in sorted(evictable, key=lambda unit: violating_pods.isdisjoint(unit.pods)):
+    # `units_of` returns the most important first, and both lists keep that order.
+    violating_units = [unit for unit in evictable if not violating_pods.isdisjoint(unit.pods)]
+    other_units = [unit for unit in evictable if violating_pods.isdisjoint(unit.pods)]
+    for unit in (*violating_units, *other_units):
         if any(in_other_domain(j, assignment) for j in unit.pods) or not reprieve.try_reprieve(unit.pods):
             evicted.update(unit.pods)
     victims = tuple(j for j in removed if j in evicted)
@@ -142,11 +143,25 @@ def _why_ineligible(cluster: "Cluster", state: "State", info: PodGroupInfo) -> s
     """Return why a group may not preempt; empty if it may."""
     if not all(cluster.pods[i].preempts for i in info.pods):
         return POLICY_NEVER_MESSAGE
+    return why_evictions_are_ruled_out(cluster, state, info)
+
+
+def why_evictions_are_ruled_out(cluster: "Cluster", state: "State", info: PodGroupInfo) -> str:
+    """Return why a queueing system or the eviction limit keeps a group from preempting; empty if neither.
+
+    These conditions are kubestow's own, and so are the same for every release.
+    """
     if not all(preempts_by_priority(cluster, i) for i in info.pods):
         return QUEUEING_SYSTEM_MESSAGE
     if cluster.snapshot.limits.evictions == 0 and not state.terminating.any():
         return NO_EVICTIONS
     return ""
+
+
+def remove_for_trial(trial: "State", pods: Iterable[int]) -> None:
+    """Remove potential victims. Their devices stay allocated, because upstream's dry runs free none."""
+    for j in pods:
+        trial.remove(j, devices=False)
 
 
 class _Reprieve:
@@ -189,8 +204,7 @@ class _Reprieve:
                 self._trial.mark_terminating(j)
         if self._all_pass(concerned):
             return True
-        for j in pods:
-            self._trial.remove(j, devices=False)
+        remove_for_trial(self._trial, pods)
         return False
 
     def _all_pass(self, members: list[int]) -> bool:
@@ -206,7 +220,7 @@ class _Reprieve:
             apply(trial, cycle, self._pdb_tracker)
             placed.append(i)
         for i in reversed(placed):
-            trial.take_back(i)
+            trial.take_back(i)  # unlike `remove_for_trial`, this also frees the devices that it was given
         return len(placed) == len(members)
 
 

@@ -2,13 +2,11 @@
 
 A gang that gains a member must end with at least `minCount`, excluding evicted members; one that gains none
 may have fewer. If a group gains a member, all its members, including running ones, must be in one domain of
-each required key. Blocked groups gain no member. A group or subtree with disruptionMode `all` is evicted as a
-whole or not at all, and gains no member if evicted. See also `composite_rules`.
+each required key. A *blocked* group, one with a `waiting_reason`, gains no member. A group or subtree with
+disruptionMode `all` is evicted as a whole or not at all, and gains no member if evicted. See also
+`composite_rules`.
 
 Sources: docs/reference/groups.md; KEP-4671, KEP-5732, KEP-5710, KEP-6012.
-
-`Group.evicted_together` lists the running pods that are evicted together, and `Group.waiting_reason` is why a
-group is blocked.
 """
 
 from collections.abc import Collection, Iterator, Mapping
@@ -71,13 +69,14 @@ def broken_groups(cluster: "Cluster", placed: Mapping[int, int], victims: Collec
     """Return the groups that gain members but violate a rule; arguments as for `group_violation_messages`."""
     evicted = frozenset(victims)
     gaining = _gaining(cluster, placed)
-    return [g for g, new in gaining if any(True for _ in _faults(cluster, g, new, placed, evicted))]
+    return [g for g, new in gaining if any(_faults(cluster, g, new, placed, evicted))]
 
 
 def _gaining(cluster: "Cluster", placed: Mapping[int, int]) -> Iterator[tuple[Group, list[int]]]:
     """Yield each group that gains members, with its new members; composite groups come last."""
-    trees = (item for root in composites(cluster) for item in root.composites_in_subtree())
-    for group in (*groups(cluster), *trees):
+    # Each subtree includes its root.
+    all_composites = (item for root in composites(cluster) for item in root.composites_in_subtree())
+    for group in (*groups(cluster), *all_composites):
         new = [i for i in group.members if i in placed]
         if new:
             yield group, new
@@ -87,9 +86,9 @@ def partly_evicted(cluster: "Cluster", victims: Collection[int]) -> list[Group]:
     """Return the groups that must be evicted as a whole but lose only some members."""
     evicted = frozenset(victims)
     return [
-        unit
-        for unit in eviction_units(cluster)
-        if 0 < len(evicted.intersection(unit.evicted_together)) < len(unit.evicted_together)
+        group
+        for group in eviction_units(cluster)
+        if not evicted.isdisjoint(group.evicted_together) and not evicted.issuperset(group.evicted_together)
     ]
 
 
@@ -102,12 +101,12 @@ def nodes_for_member(cluster: "Cluster", state: "State", i: int) -> Bools:
     group = group_of(cluster, i)
     if group is None:
         return np.ones(cluster.n_nodes, dtype=np.bool_)
-    members = sum(state.node_of[j] >= 0 for j in group.members)
+    n_placed = sum(state.node_of[j] >= 0 for j in group.members)
     atomic_group = eviction_unit_of(cluster, group)
-    evicted = atomic_group is not None and any(
+    is_evicted = atomic_group is not None and any(
         state.node_of[j] < 0 or state.terminating[j] for j in atomic_group.evicted_together
     )
-    if group.waiting_reason is not None or members + 1 < group.quorum or evicted:
+    if group.waiting_reason is not None or n_placed + 1 < group.quorum or is_evicted:
         return np.zeros(cluster.n_nodes, dtype=np.bool_)
     return nodes_in_domains(cluster, state, group) & nodes_allowed_by_ancestors(cluster, state, group)
 
@@ -147,7 +146,7 @@ def placements_of(
     evicted = frozenset(victims)
     placements: list[DomainOfGroup] = []
     for group, new in _gaining(cluster, placed):
-        if not group.topology_keys or any(True for _ in _faults(cluster, group, new, placed, evicted)):
+        if not group.topology_keys or any(_faults(cluster, group, new, placed, evicted)):
             continue
         for key in group.topology_keys:
             domains = cluster.domains(key)

@@ -32,12 +32,15 @@ if TYPE_CHECKING:
 @cached(Dependency.STRUCTURE, key=lambda cluster, pod: cluster.pods[pod].cls_ignoring_claims)
 def has_soft_constraints(cluster: Cluster, pod: int) -> bool:
     """Whether a pod states a preference, or does not tolerate a PreferNoSchedule taint."""
-    static = (_raw_scores(cluster, pod, name).any() for name in (names.NODE_AFFINITY, names.TAINT_TOLERATION))
-    return bool(_declared_spread(cluster, pod)) or any(preferred_terms(cluster, pod)) or any(static)
+    has_node_scores = (
+        _raw_scores(cluster, pod, name).any() for name in (names.NODE_AFFINITY, names.TAINT_TOLERATION)
+    )
+    return bool(_declared_spread(cluster, pod)) or any(preferred_terms(cluster, pod)) or any(has_node_scores)
 
 
 def unmet_soft_constraints(cluster: Cluster, end: State, placed: Mapping[int, int]) -> UnmetSoftConstraints:
     """Count the newly placed pods that miss each kind of soft constraint in the end state."""
+    # ResourceClaims have no soft constraints, so pods that differ only in them are equivalent here.
     classes: dict[int, list[int]] = {}
     for pod in placed:
         if has_soft_constraints(cluster, pod):
@@ -49,8 +52,8 @@ def unmet_soft_constraints(cluster: Cluster, end: State, placed: Mapping[int, in
         best = affinity[framework_for(cluster, pod).static_mask(pod)].max(initial=0)
         totals["node_affinity"] += int((affinity[nodes] < best).sum())
         totals["taints"] += int((_raw_scores(cluster, pod, names.TAINT_TOLERATION)[nodes] > 0).sum())
-        totals["pod_affinity"] += _missed_terms(cluster, end, pod, nodes, 1)
-        totals["pod_anti_affinity"] += _missed_terms(cluster, end, pod, nodes, -1)
+        totals["pod_affinity"] += _missed_terms(cluster, end, pod, nodes, sign=1)
+        totals["pod_anti_affinity"] += _missed_terms(cluster, end, pod, nodes, sign=-1)
         totals["topology_spread"] += _beyond_skew(cluster, end, pod, nodes)
     return UnmetSoftConstraints(**totals)
 
@@ -74,9 +77,10 @@ def _missed_terms(cluster: Cluster, end: State, pod: int, nodes: Ints, sign: int
     for term, term_sign in preferred_terms(cluster, pod):
         if term_sign == sign and (matcher := term_matcher(cluster, term)) is not None:
             domains = cluster.domains(term.topology_key)
-            matches = domains.to_nodes(end.tally(matcher, domains.bins))[nodes]
-            self_match = int(incoming_term_matches(cluster, term, pod))
-            has_other_match = matches > self_match
+            matches_by_domain = end.tally(matcher, domains.bins)
+            matches_near_pod = domains.to_nodes(matches_by_domain)[nodes]  # in the domain of each pod's node
+            own_matches = 1 if incoming_term_matches(cluster, term, pod) else 0  # the pod itself is counted
+            has_other_match = matches_near_pod > own_matches
             missed |= ~has_other_match if sign > 0 else has_other_match
     return int(missed.sum())
 
@@ -85,14 +89,14 @@ def _beyond_skew(cluster: Cluster, end: State, pod: int, nodes: Ints) -> int:
     """Count the pods above maxSkew or without the topology key, for the constraint that has most."""
     worst = 0
     for constraint in _declared_spread(cluster, pod):
-        now = domain_counts(cluster, end, pod, constraint)
-        limit = now.minimum + constraint.max_skew
-        received = Counter(now.domain_of[nodes].tolist())
+        spread = domain_counts(cluster, end, pod, constraint)
+        limit = spread.minimum + constraint.max_skew
+        n_new_by_domain = Counter(spread.domain_of[nodes].tolist())
         n_violating = 0
-        for domain, n_new in received.items():
+        for domain, n_new in n_new_by_domain.items():
             if domain < 0:  # the nodes lack the topology key
                 n_violating += n_new
             else:
-                n_violating += min(n_new, max(0, now.counts.get(domain, 0) - limit))
+                n_violating += min(n_new, max(0, spread.counts.get(domain, 0) - limit))
         worst = max(worst, n_violating)
     return worst

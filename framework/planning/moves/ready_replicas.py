@@ -39,8 +39,8 @@ def workload_name(pod: Pod) -> str:
     owner = pod.metadata.controller
     if owner is None or owner.kind == "Job":
         return ""
-    if custom_workload := _KINDS.workload_unit_of(pod):
-        kind_spec, workload_key, _ = custom_workload
+    if operator_workload := _KINDS.workload_unit_of(pod):  # such as a LeaderWorkerSet
+        kind_spec, workload_key, _replica_number = operator_workload
         if kind_spec.units:  # the kind has replicas, each of which is a group of pods
             return f"{kind_spec.kind} {workload_key}"
     if owner.kind == "ReplicaSet":
@@ -73,8 +73,9 @@ def _protected_by_budget(cluster: Cluster, ready: Mapping[str, list[int]]) -> li
 class ReadyReplicas:
     """The workloads whose ready pods are all movable. A ready pod's replacement is ready once it is bound.
 
-    An unready pod and its replacement may never become ready. Neither prevents an outage, unless the
-    workload's own PodDisruptionBudget blocks the eviction of its last ready pod until one of them is ready.
+    An unready pod may never become ready, and nor may its replacement, so they do not count as replicas. The
+    exception is a workload with its own PodDisruptionBudget: that blocks the eviction of the last ready pod
+    until an unready one has become ready, so the workload cannot have an outage.
 
     Attributes
     ----------
@@ -92,7 +93,8 @@ class ReadyReplicas:
             info = cluster.pods[i]
             workload = workload_name(info.pod)
             if workload and not info.terminating:
-                healthy = is_healthy(info.pod, {}, cluster.snapshot.now)
+                # No budget is involved here, so no pod counts as already granted an eviction (`disrupted`).
+                healthy = is_healthy(info.pod, disrupted={}, now=cluster.snapshot.now)
                 (ready if healthy else unready)[workload].append(info.index)
         self.unready: list[int] = []
         for workload, pods in unready.items():
@@ -100,7 +102,7 @@ class ReadyReplicas:
                 self.unready += pods
         partly_ready = {workload: ready[workload] for workload in unready if workload in ready}
         for workload in _protected_by_budget(cluster, partly_ready):
-            del ready[workload]
+            del ready[workload]  # the exception above: its budget prevents an outage
         # Only a workload whose ready pods are all movable can have an outage. Its *members* are these pods
         # and their replacements.
         self._ready = {key: pods for key, pods in ready.items() if all(i in replacement for i in pods)}
@@ -160,8 +162,9 @@ class ReadyReplicas:
                     return better
         # Otherwise keep the workloads that have no outage, and try to add one more at a time.
         if len(with_outage) > 2:  # with two, the loop above has tried both cases
-            for workload in sorted(with_outage)[:_MAX_RETRIES]:
-                if workload not in with_outage:
+            to_try = sorted(with_outage)[:_MAX_RETRIES]
+            for workload in to_try:
+                if workload not in with_outage:  # an order found in an earlier iteration has fixed it too
                     continue
                 if (better := attempt((replicated - with_outage) | {workload})) is not None:
                     order = better

@@ -37,7 +37,8 @@ class MoveRules:
     allowances : Allowances
         The limits on evictions. It receives, and describes, the arguments `quotas` and `restarting`.
     spread : DrainSpread
-        The spread constraints whose meaning changes during a drain.
+        The hard spread constraints that the filters cannot check during a drain: those that stop counting a
+        node once it is cordoned, and those that can fall back to soft.
     volume_sharers : list of tuple
         Sets of running pods that share a volume, and so must move to the same node.
     evicted_together : list of tuple
@@ -108,7 +109,11 @@ class MoveRules:
         return finest.ids.astype(np.int64)
 
     def nodes(self, state: State, pod: int, uncordoned: Bools | None = None) -> Bools:
-        """Return where a replacement's group, shared volumes and changing spread constraints allow it."""
+        """Return the nodes that a replacement's group and shared volumes allow; bool[N].
+
+        A drain passes `uncordoned`, the mask of the nodes that are not cordoned now. Only then is the result
+        also limited to these nodes, and by the constraints in `spread`.
+        """
         mask = np.ones(self.cluster.n_nodes, dtype=np.bool_)
         for _, allowed in self._restrictions(state, pod):
             mask &= allowed
@@ -129,11 +134,14 @@ class MoveRules:
             yield "its ReadWriteOnce volume cannot be attached", np.arange(self.cluster.n_nodes) == node
 
     def why_binding_refused(self, state: State, pod: int, node: int, uncordoned: Bools | None = None) -> str:
-        """Return why a replacement that passes the filters may not be bound to a node; empty if it may."""
+        """Return why a replacement that passes the filters may not be bound to a node; empty if it may.
+
+        `uncordoned` is as in `nodes`: without it, the constraints in `spread` are not checked.
+        """
         for reason, allowed in self._restrictions(state, pod):
             if not allowed[node]:
                 return reason
-        if pod in self.spread.original_pods:
+        if pod in self.spread.original_pods:  # the pods that have such constraints
             with self.reserving_nominees(state):
                 if not self.nodes(state, pod, uncordoned)[node]:
                     return "it breaks a topology spread constraint"

@@ -6,6 +6,10 @@ is simulated in full.
 A group's pods are its *members*. A *placement* is a candidate set of nodes for the group, such as one rack.
 `variant` holds 1.36's plugins and feature gates.
 
+There are two kinds of preemption. With the gate WorkloadAwarePreemption, the group preempts as one after all
+placements have failed (`_preempt`). Without it, each member may look for its own victims while a placement is
+tried, unless the group has topology keys.
+
 Source: kube-scheduler 1.36.2 schedule_one_podgroup.go (podGroupSchedulingPlacementAlgorithm, podGroupCycle).
 """
 
@@ -51,6 +55,8 @@ def try_group(
                 result=GroupResult.ERROR,
             )
         return _preempt(variant, state, info, pdb_tracker, placements.message, outcomes=(), chosen=None)
+    # `trial` differs from `state` only in that the members have left the queue, so that their nominations
+    # reserve no resources. Filtering needs that; scoring does not, and `find_victims` makes its own copy.
     trial = with_members_in_flight(state, info)
     # Counting ignores preemption. It also saves nothing for one placement, which is simulated in any case.
     members_may_preempt = not variant.why_members_cannot_preempt(info)
@@ -83,13 +89,13 @@ def try_group(
     if not feasible:
         rejection_reason = no_placement_message(variant, len(placements))
         return _preempt(variant, state, info, pdb_tracker, rejection_reason, tuple(outcomes), chosen)
-    waits = chosen.verdict is Verdict.WAITING
+    awaits_victims = chosen.verdict is Verdict.WAITING
     return ExhaustiveCycle(
         variant=variant,
         info=info,
-        rejection_reason=WAITING if waits else "",
+        rejection_reason=WAITING if awaits_victims else "",
         error=False,
-        result=GroupResult.WAITING if waits else GroupResult.SCHEDULED,
+        result=GroupResult.WAITING if awaits_victims else GroupResult.SCHEDULED,
         placement_outcomes=tuple(outcomes),
         chosen=chosen,
     )
@@ -107,7 +113,7 @@ def _count(
 
 
 def _generate(variant: "V1_36", state: "State", info: PodGroupInfo) -> Sequence[Placement] | Status:
-    """Return the placements by their names; a status if there is none."""
+    """Return the placements in name order; a status if there is none."""
     placements: Sequence[Placement] = (Placement("", np.ones(variant.cluster.n_nodes, dtype=np.bool_)),)
     if variant.by_placement:
         for generator in variant.generators:

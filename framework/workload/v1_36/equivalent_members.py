@@ -44,7 +44,8 @@ class _NodeCapacities(NamedTuple):
     devices : RepeatedAllocation or None
         Counts the members that can get devices on a node; None if they need none.
     unsure : bool[N] or None
-        Nodes whose count is unknown, because other pods are nominated to them; None if there are none.
+        Nodes whose count is unknown, because other pods are nominated to them. None without `devices`,
+        because the count then allows for nominated pods.
     """
 
     members: Ints
@@ -68,7 +69,7 @@ class EquivalentMembers:
         ----------
         variant : V1_36
         trial : State
-            With the members in flight; its nominations are those that count.
+            The state after the members have left the queue (`with_members_in_flight`).
         info : PodGroupInfo
         """
         cluster, first = variant.cluster, info.pods[0]
@@ -118,29 +119,28 @@ class EquivalentMembers:
         """Evaluate every node; None if the filters cannot be evaluated independently."""
         i, framework = self._info.pods[0], self._framework
         members = np.zeros(framework.cluster.n_nodes, dtype=np.int64)
-        view = framework.class_view(
-            state, i
-        )  # cached filter results; None if the pod is rejected or needs devices
+        # Cached filter results, which allow for nominated pods; None if the pod is rejected or needs devices.
+        view = framework.class_view(state, i)
         if view is not None:
             nodes = framework.feasible_nodes(view, state, i, None)
             members[nodes] = self._n_fitting_by_node(state, nodes)
             return _NodeCapacities(members)
-        cycle = framework.pre_filter(state, i)
-        if cycle.rejected is not None:
+        pre_filter = framework.pre_filter(state, i)
+        if pre_filter.rejected is not None:
             return None
         devices: RepeatedAllocation | None = None
         passed = np.ones(len(members), dtype=np.bool_)
-        if cycle.excluded_nodes is not None:
-            passed &= ~cycle.excluded_nodes
-        for plugin, data in cycle.active_filters:
-            if (
-                not plugin.skips_rejected_nodes
-            ):  # of the expensive (`skips_rejected_nodes`) filters, only devices can be counted
+        if pre_filter.excluded_nodes is not None:
+            passed &= ~pre_filter.excluded_nodes
+        for plugin, data in pre_filter.active_filters:
+            if not plugin.skips_rejected_nodes:  # a cheap filter, which runs on all nodes at once
                 passed &= plugin.filter_all(data, state, i) == 0
                 continue
+            # Of the expensive filters, only the one for devices can count how often a pod fits.
             devices = plugin.repetition_counter(data) if isinstance(plugin, DynamicResources) else None
             if devices is None:
                 return None
+        # Unlike the view, the filters above ran without the nominated pods.
         unsure = np.zeros(len(members), dtype=np.bool_)
         unsure[list(state.nominated.values())] = True
         nodes = np.flatnonzero(passed)
@@ -154,16 +154,16 @@ class EquivalentMembers:
         demand = resource_demand(cluster, i)
         if demand is None:
             return n_fitting
-        expected = state.nominations.competing_usage(i) if state.nominated else None
+        nominated = state.nominations.competing_usage(i) if state.nominated else None
         slots = cluster.allowed_pods[nodes] - state.pod_count[nodes]
-        if expected is not None:
-            slots = slots - expected.count[nodes]
+        if nominated is not None:
+            slots = slots - nominated.count[nodes]
         n_fitting = np.minimum(n_fitting, slots)
         for r, amount in enumerate(demand):
             if amount > 0:
                 free = cluster.allocatable[r, nodes] - state.requested[r, nodes]
-                if expected is not None:
-                    free = free - expected.usage[r, nodes]
+                if nominated is not None:
+                    free = free - nominated.usage[r, nodes]
                 n_fitting = np.minimum(n_fitting, free // amount)
         return np.asarray(n_fitting)
 
@@ -187,8 +187,8 @@ def _equivalence_key(cluster: "Cluster", i: int) -> Hashable | None:
         specs = tuple(index.spec(claim.key).number for claim in claims)
     # Labels matter only if another pod's anti-affinity can match them.
     is_repelled = bool(matching_term_groups(cluster, "required_anti_affinity", i))
-    labels_class = info.count_class if is_repelled else None
-    return signature(info, volumes=(), claims=()), labels_class, specs
+    count_class = info.count_class if is_repelled else None
+    return signature(info, volumes=(), claims=()), count_class, specs
 
 
 def _claims_are_free(cluster: "Cluster", state: "State", info: PodGroupInfo) -> bool:

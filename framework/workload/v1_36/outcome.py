@@ -54,7 +54,7 @@ class ExhaustiveCycle(GroupCycle):
     ----------
     result : GroupResult
     placement_outcomes : tuple of PlacementOutcome
-        One for each placement that was tried, by name.
+        One for each placement that was tried, in name order.
     chosen : SimulatedOutcome or None
         The attempt that applies to the members: the first one if no placement is feasible, None if there was
         none.
@@ -138,7 +138,8 @@ class ExhaustiveCycle(GroupCycle):
                 member_cycle, outcome="unschedulable", node=-1, error=text, keeps_nomination=False
             )
             return failed, "" if member_cycle.error else self.rejection_reason
-        if attempt.permit is None or self.result is GroupResult.SCHEDULED:
+        found_no_node = attempt.permit is None
+        if found_no_node or self.result is GroupResult.SCHEDULED:
             return member_cycle, ""
         if self.result is GroupResult.UNSCHEDULABLE:
             unscheduled = replace(member_cycle, outcome="unschedulable", node=-1, keeps_nomination=False)
@@ -151,7 +152,7 @@ class ExhaustiveCycle(GroupCycle):
         return replace(waiting, preemption=no_victims), self.rejection_reason
 
     def _untried(self, i: int) -> Cycle:
-        """Return the cycle of a member that was not tried: without a placement it keeps its nomination."""
+        """Return the cycle of a member that was not tried; it keeps its nomination except after an error."""
         error = self.rejection_reason if self.error else ""
         return Cycle(i, error=error, keeps_nomination=not self.error)
 
@@ -171,6 +172,8 @@ class ExhaustiveCycle(GroupCycle):
         newly_evicted = dict.fromkeys(j for j, _ in self.evictions() if not state.terminating[j])
         for j in newly_evicted:
             state.mark_terminating(j)
+        # Victims that protect their PDBs (KEP-4664) go through the Eviction API, which charges them at once.
+        # The others are charged at the end of the pass.
         pdb_tracker.charge(
             j for j in newly_evicted if state.cluster.pods[j].min_priority_to_violate_pdb is not None
         )
@@ -194,9 +197,9 @@ class ExhaustiveCycle(GroupCycle):
     def document(self, state: "State", pdb_tracker: "PdbTracker") -> dict[str, Any] | None:
         """Describe every placement that was tried, with the members' nodes in it."""
         cluster = self.variant.cluster
-        placed = self.result is GroupResult.SCHEDULED or (
-            self.result is GroupResult.WAITING and self.preemption is None
-        )
+        # Members that preempt one by one wait on nodes of the chosen placement. Group preemption has none.
+        members_preempt = self.result is GroupResult.WAITING and self.preemption is None
+        placed = self.result is GroupResult.SCHEDULED or members_preempt
         by_placement = self.variant.by_placement
         document: dict[str, Any] = {
             "podGroup": self.info.group.key,

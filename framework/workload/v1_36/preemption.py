@@ -1,15 +1,14 @@
 """Workload-aware preemption: a group preempts, with the whole cluster as one domain.
 
-If the group fits without all lower-priority units, they are reprieved one at a time, rerunning the group
-algorithm for each: first those that would violate a budget, then the others, each by descending importance.
-The rest are victims. The trial's assignment is discarded.
-
+A *unit* is a running pod, or a group that can only be evicted as a whole. To *reprieve* it is to put it back.
 The *group algorithm* tries the group's pods one by one (`try_placement`). A *budget* is a
 PodDisruptionBudget, and a *protected* pod may not be evicted at all (`reprieve_order`).
 
-Source: kube-scheduler 1.36.2 framework/preemption, schedule_one_podgroup.go; KEP-5710.
+All lower-priority units are removed from a copy of the state, the *trial*. If the group then fits, they are
+reprieved one at a time, rerunning the group algorithm for each: first those that would violate a budget, then
+the others, each by descending importance. The rest are victims. The trial's assignment is discarded.
 
-A *unit* is a running pod, or a group that can only be evicted as a whole. To *reprieve* it is to put it back.
+Source: kube-scheduler 1.36.2 framework/preemption, schedule_one_podgroup.go; KEP-5710.
 """
 
 from collections.abc import Iterator, Sequence
@@ -21,9 +20,7 @@ import numpy as np
 from ...cycle.group_victims import VictimUnit
 from ...cycle.preemption import (
     EVICTION_LIMIT_MESSAGE,
-    NO_EVICTIONS,
     POLICY_NEVER_MESSAGE,
-    QUEUEING_SYSTEM_MESSAGE,
     protected_victims_status,
 )
 from ...cycle.reprieve_order import protected
@@ -31,8 +28,8 @@ from ...definitions import names
 from ...definitions.default_plugins import POST_FILTER
 from ...definitions.status import Code
 from ...rules.groups import Group, group_of
-from ...rules.queue_preemption import preempts_by_priority
 from ..placement import Placement, PodGroupInfo
+from ..preemption import remove_for_trial, why_evictions_are_ruled_out
 from .attempt import group_fits, is_error_free, try_placement, with_members_in_flight
 from .equivalent_members import EquivalentMembers
 from .messages import NO_VICTIMS, NOT_REGISTERED, NOT_WITH_CONSTRAINTS, no_placement_message
@@ -132,11 +129,11 @@ def find_victims(
         cluster, state, [j for unit in lower_priority_units for j in unit.pods], priority, pdb_tracker
     )
     evictable = [unit for unit in lower_priority_units if protected_pods.isdisjoint(unit.pods)]
+    # The members have left the queue (they are *in flight*), so their nominations reserve no resources.
     trial = with_members_in_flight(state, info)
     everywhere = Placement("", np.ones(cluster.n_nodes, dtype=np.bool_))
     for unit in evictable:
-        for j in unit.pods:
-            trial.remove(j, devices=False)
+        remove_for_trial(trial, unit.pods)
     first = try_placement(variant, trial, info, everywhere, pdb_tracker, post_filter=False)
     if not first.feasible:
         if first.error:
@@ -144,8 +141,7 @@ def find_victims(
         # To choose the message, test whether the group would fit without the protected pods, too.
         for unit in lower_priority_units:
             if not protected_pods.isdisjoint(unit.pods):
-                for j in unit.pods:
-                    trial.remove(j, devices=False)
+                remove_for_trial(trial, unit.pods)
         if (
             protected_pods
             and try_placement(variant, trial, info, everywhere, pdb_tracker, post_filter=False).feasible
@@ -170,11 +166,7 @@ def _why_ineligible(cluster: "Cluster", state: "State", info: PodGroupInfo) -> s
         return NOT_WITH_CONSTRAINTS
     if any(cluster.pods[i].pod.spec.preemption_policy == "Never" for i in info.pods):
         return POLICY_NEVER_MESSAGE
-    if not all(preempts_by_priority(cluster, i) for i in info.pods):
-        return QUEUEING_SYSTEM_MESSAGE
-    if cluster.snapshot.limits.evictions == 0 and not state.terminating.any():
-        return NO_EVICTIONS
-    return ""
+    return why_evictions_are_ruled_out(cluster, state, info)
 
 
 def _reprieve_in_order(
@@ -191,14 +183,14 @@ def _reprieve_in_order(
     error_free = is_error_free(variant, trial, info)
     equivalent = EquivalentMembers.of(variant, trial, info)  # if not None, counting can replace the algorithm
     evicted: set[int] = set()
-    for position in sorted(range(len(units)), key=lambda k: (k not in violating_positions, k)):
+    other_positions = [k for k in range(len(units)) if k not in violating_positions]
+    for position in (*sorted(violating_positions), *other_positions):
         _reprieve(state, trial, units[position])
         fits = None if equivalent is None else equivalent.fit(trial)
         if fits is None:
             fits = group_fits(variant, trial, info, everywhere, pdb_tracker, error_free=error_free)
         if not fits:
-            for j in units[position].pods:
-                trial.remove(j, devices=False)
+            remove_for_trial(trial, units[position].pods)
             evicted.add(position)
     return tuple(j for position in sorted(evicted) for j in units[position].pods)
 

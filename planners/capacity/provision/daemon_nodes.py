@@ -76,7 +76,7 @@ def _nodes_for_spread(
                 continue
             # The fullest domain holds at most all matching pods, plus the daemons of the other new nodes.
             # Each node that is bought for its daemons adds at least one, so this many fill an empty domain.
-            matching_count_classes = matcher.units
+            matching_count_classes = matcher.count_classes
             matching_pods = int(pods_by_count_class[matching_count_classes].sum())
             needed = matching_pods + max(counted_daemons) * other_nodes
             if constraint.topology_key == HOSTNAME:
