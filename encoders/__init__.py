@@ -6,10 +6,10 @@ interface to the model, the decomposition and the step ordering.
 
 The formulas in this package share a notation:
 
-    y[c,n]        the number of pods of class c that are placed on node n
-    evicted[v]    the number of evicted pods of victim class v
-    lands(c, n)   a Boolean that is true if a pod of class c is placed on n (`Context.placement_literal`)
-    a -> b        a implies b
+    y[c,n]           the number of pods of class c that are placed on node n
+    evicted[v]       the number of evicted pods of victim class v
+    is_placed(c,n)   true if a pod of class c is placed on n (`Context.placement_literal`)
+    a -> b           a implies b
 """
 
 from __future__ import annotations

@@ -2,13 +2,14 @@
 
 For each node n and resource r, where y[c,n] counts the pods of class c placed on n:
 
-    Σ request_r(c)·y[c,n] − Σ usage_r(v)·evicted[v] <= allocatable_r(n) − requested_r(n)
+    Σ request_r(c)·y[c,n] − Σ usage_r(v)·evicted[v] <= allocatable_r(n) − initial usage_r(n)
 
 For the pod limit (*slots*), request and usage are 1. An overcommitted node rejects only pods that request the
 resource, so its row is enforced only if such a pod is placed there. Checking the final state is enough,
 because the last pod to be bound sees all others, and no victim leaves after its preemptor.
 
-A class is `checks_resources` if its scheduler profile checks resources and slots at all.
+A pod's *usage* is what it occupies on its node. Its *request* is the part of that which its scheduler profile
+checks: 0 for a resource that the profile ignores, and for all resources if the profile lacks this filter.
 
 Units: milli-CPU, bytes, integer counts. Source: kube-scheduler 1.34.1 noderesources/fit.go.
 """
@@ -44,9 +45,7 @@ def encode(ctx: Context) -> None:
     problem = ctx.problem
     resources = problem.cluster.resources
     for node, node_name in enumerate(problem.cluster.node_names):
-        classes = problem.classes_filtered_by(
-            name, ctx.classes_on(node)
-        )  # those whose profile has this filter
+        classes = problem.classes_filtered_by(name, ctx.classes_on(node))
         if not classes:
             continue
         victims = problem.victims_on.get(node, ())
@@ -64,14 +63,8 @@ def encode(ctx: Context) -> None:
             if requesting:
                 terms = ctx.placed(requesting, [node]).weighted(list(amounts.values()))
                 terms.extend(evicted.weighted([-amount for amount in usage]))
-                _add_capacity_row(
-                    ctx,
-                    node,
-                    requesting,
-                    terms,
-                    int(problem.initial_free[r, node]),
-                    f"{resource}[{node_name}]",
-                )
+                free = int(problem.initial_free[r, node])
+                _add_capacity_row(ctx, node, requesting, terms, free, f"{resource}[{node_name}]")
         slots = ctx.placed(classes, [node]).extend(evicted, -1)
         _add_capacity_row(ctx, node, classes, slots, int(problem.initial_slots[node]), f"pods[{node_name}]")
 
@@ -80,7 +73,8 @@ def _add_capacity_row(
     ctx: Context, node: int, requesting: Sequence[PodClass], terms: Terms, free: int, label: str
 ) -> None:
     """Add `terms <= free`; on an overcommitted node, only if a pod of `requesting` is placed there."""
-    if node in ctx.bought and free > 0:  # a node that is not bought has no capacity
+    if node in ctx.bought and free > 0:
+        # Provisioning may or may not buy this node, so the row becomes `terms <= free·bought[n]`.
         terms = Terms().extend(terms).add(ctx.bought[node], upper=1, coefficient=-free)
         free = 0
     args = (ctx.model, terms.coefficients, terms.variables, terms.uppers, free)
@@ -97,12 +91,17 @@ def _is_served_by_devices(cls: PodClass, r: int, node: int) -> bool:
 
 
 def must_bind_last(problem: Problem, cls: PodClass, others: Sequence[PodClass]) -> bool:
-    """Whether a class uses capacity that its own profile does not check but another's does."""
-    unchecked = (problem.cluster.usage[cls.pod] > 0) & (cls.request == 0)
-    return any(
-        (c.checks_resources and not cls.checks_resources) or bool((unchecked & (c.request > 0)).any())
-        for c in others
-    )
+    """Whether a class uses capacity that its own profile does not check, but that of one of `others` does.
+
+    If it were bound first, it could take capacity that the others need to pass their check. Bound last, it
+    still passes its own.
+    """
+    uses_without_check = (problem.cluster.usage[cls.pod] > 0) & (cls.request == 0)  # by resource
+    for other in others:
+        only_other_checks_slots = other.checks_resources and not cls.checks_resources
+        if only_other_checks_slots or (uses_without_check & (other.request > 0)).any():
+            return True
+    return False
 
 
 def limit(problem: Problem, cls: PodClass) -> Ints | None:
@@ -119,4 +118,5 @@ def limit(problem: Problem, cls: PodClass) -> Ints | None:
     return max_pods
 
 
+# `heedless` is the hook for classes that must be bound last.
 FAMILY = Family(name, applies, encode, limit=limit, heedless=must_bind_last)

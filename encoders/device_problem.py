@@ -23,7 +23,6 @@ import numpy as np
 from ..framework.dra.candidates import candidates
 from ..framework.dra.claims import MAX_RESULTS
 from ..framework.dra.extended import claim_for, device_backed_resources, served_resources
-from ..framework.dra.index import DeviceIndex
 from ..framework.dra.taints import tolerated
 from ..framework.rules.preemptor_priority import min_preemptor_priority
 
@@ -88,6 +87,10 @@ class DeviceProblem:
 
     Attributes
     ----------
+    index : DeviceIndex
+        The cluster's claims, device classes and devices.
+    claims : ClaimState
+        The initial allocations, and the *consumers* of each claim: the entries of its `status.reservedFor`.
     movable : container of int, optional
         The running pods that may move, in a round in which none is preempted.
     private_claims : dict
@@ -99,7 +102,7 @@ class DeviceProblem:
     distinct_devices : bool
         Whether each device is its own kind, because it matters which one a claim gets (`devices.identity`).
     ignores_identity : bool
-        Whether identity matters but devices are still aggregated.
+        Whether that matters, but there are too many devices to give each its own kind.
     """
 
     cluster: Cluster
@@ -140,7 +143,8 @@ class DeviceProblem:
         for device in self.matching(alternative, node):
             if self.usable(alternative, device):
                 kind = self.kind(device)
-                by_kind.setdefault(kind.index, (kind, []))[1].append(device)
+                _, devices = by_kind.setdefault(kind.index, (kind, []))
+                devices.append(device)
         return list(by_kind.values())
 
     def matching(self, alternative: Alternative, node: int) -> list[Device]:
@@ -164,7 +168,7 @@ class DeviceProblem:
     def is_rejected(self, spec: ClaimSpec, node: int) -> bool:
         """Whether the allocator rejects a claim on a node before it searches for devices."""
         view = self.index.inventory.view(node)
-        key = ("refused", spec.number)
+        key = ("rejected", spec.number)
         if key not in view.cache:
             view.cache[key] = self._is_rejected(spec, view)
         return bool(view.cache[key])
@@ -190,7 +194,7 @@ class DeviceProblem:
             min(self._min_devices(alternative, view) for alternative in request.alternatives)
             for request in spec.requests
         )
-        return min_devices > MAX_RESULTS
+        return min_devices > MAX_RESULTS  # the API's limit on the devices of one claim
 
     def _min_devices(self, alternative: Alternative, view: View) -> int:
         if not alternative.all_devices:
@@ -241,10 +245,10 @@ class DeviceProblem:
         # Neither `adminAccess` nor a share uses up a device.
         if alternative.admin or any(kind.shared and self.may_be_free(kind) for kind, _ in options):
             return UNBOUNDED if options else 0
-        if alternative.all_devices and not all(
-            self.usable(alternative, device) for device in self.all_devices(alternative, node)[0]
-        ):
-            return 0
+        if alternative.all_devices:
+            exclusive, _ = self.all_devices(alternative, node)
+            if not all(self.usable(alternative, device) for device in exclusive):
+                return 0
         available = sum(len(devices) for kind, devices in options if self.may_be_free(kind))
         return min(available, 1) if alternative.all_devices else available // alternative.count
 
@@ -253,14 +257,24 @@ class DeviceProblem:
         if kind.holder is None:
             return True
         consumers = self.claims.reserved.get(kind.holder, frozenset())
-        if kind.holder in self.index.kept_by_post_filter and not self.is_released_with(consumers):
+        if not self.can_be_deallocated_when_unused(kind.holder):
             return False
-        return all(isinstance(i, int) and self._may_leave(i) for i in consumers)
+        # A consumer is a pod's index, or the name of something else, such as a pod group, which never leaves.
+        return all(isinstance(consumer, int) and self._may_leave(consumer) for consumer in consumers)
 
-    def is_released_with(self, consumers: frozenset[Consumer]) -> bool:
-        """Whether a claim is released with its consumers: it has at least one, and all are running."""
-        pods = self.cluster.pods
-        return bool(consumers) and all(isinstance(i, int) and pods[i].initial_node >= 0 for i in consumers)
+    def can_be_deallocated_when_unused(self, key: str) -> bool:
+        """Whether anything would deallocate an allocated claim once its consumers are gone.
+
+        The scheduler's PostFilter does, unless the profiles disable that. Independently of the scheduler, a
+        claim is deallocated when the last running pod that has reserved it is evicted.
+        """
+        if key not in self.index.kept_by_post_filter:
+            return True
+        consumers = self.claims.reserved.get(key, frozenset())
+        return bool(consumers) and all(map(self._is_running_pod, consumers))
+
+    def _is_running_pod(self, consumer: Consumer) -> bool:
+        return isinstance(consumer, int) and self.cluster.pods[consumer].initial_node >= 0
 
     @cached_property
     def max_preemptor_priority(self) -> int | None:
@@ -269,7 +283,7 @@ class DeviceProblem:
         return max((pods[i].priority for i in self.cluster.pending if pods[i].preempts), default=None)
 
     def _may_leave(self, pod: int) -> bool:
-        """Whether a pod is pending, may move, or a preemptor could remove it."""
+        """Whether a pod may give up its reservation: it is pending, may move, or could be preempted."""
         if self.cluster.pods[pod].initial_node < 0:
             return True
         if self.movable is not None:
@@ -297,7 +311,7 @@ class DeviceProblem:
         visible = self._visible_devices()
         self.distinct_devices = identity_matters and len(visible) <= MAX_DISTINCT_DEVICES
         self.ignores_identity = identity_matters and not self.distinct_devices
-        for device, nodes in visible.values():
+        for device, seen_from in visible.values():
             accessible_nodes = self._accessible_nodes(device)
             holder = holders.get(device.identity)
             kind_key: Hashable
@@ -312,7 +326,7 @@ class DeviceProblem:
                     device.counters,
                     device.needs_disabled_gate,
                     holder,
-                    nodes,
+                    seen_from,
                     access,
                 )
             if kind_key not in kinds:
@@ -326,12 +340,14 @@ class DeviceProblem:
         holders: dict[int, str] = {}
         for key, allocation in self.claims.allocations.items():
             for result in allocation.results:
+                # With DRAConsumableCapacity disabled, a share holds its whole device.
                 is_share = result.share and self.index.sharing_enabled
                 if not result.admin and not is_share:
                     holders[self.index.inventory.identify(result.id)] = key
         return holders
 
     def _accessible_nodes(self, device: Device) -> Bools | None:
+        """Return the nodes that the node selectors of a device and its slice allow; None for all."""
         masks = [mask for mask in (device.slice.nodes, device.nodes) if mask is not None]
         return np.logical_and.reduce(masks) if masks else None
 
@@ -342,8 +358,9 @@ class DeviceProblem:
         for node in range(self.cluster.n_nodes):
             for pool in inventory.view(node).pools:
                 for device in pool.devices:
-                    visible.setdefault(device.number, (device, []))[1].append(node)
-        return {number: (visible[number][0], tuple(visible[number][1])) for number in sorted(visible)}
+                    _, seen_from = visible.setdefault(device.number, (device, []))
+                    seen_from.append(node)
+        return {number: (device, tuple(seen_from)) for number, (device, seen_from) in sorted(visible.items())}
 
 
 def _has_enough_capacity(alternative: Alternative, device: Device) -> bool:

@@ -1,10 +1,10 @@
 """Encode NodePorts: two pods whose host ports conflict never share a node.
 
-lands(c, n) is true if a pod of class c is placed on node n, and y[c,n] counts those pods:
+is_placed(c,n) is true if a pod of class c is placed on node n, and y[c,n] counts those pods:
 
-    Σ lands(c, n) <= 1                        over classes c that all conflict with each other
+    Σ is_placed(c,n) <= 1                      over classes c that all conflict with each other
     y[c,n] <= 1                               for a class with any host port (`PodClass.limit`)
-    lands(c, n) -> every conflicting running pod of n is evicted
+    is_placed(c,n) -> every conflicting running pod of n is evicted
 
 Source: kube-scheduler 1.34.1 nodeports/node_ports.go.
 """

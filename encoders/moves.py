@@ -18,9 +18,8 @@ A node n is *free* if no movable pod stays or is placed on it:
 The second row is implied by the first and the capacity constraint, but makes the linear relaxation as tight
 as the aggregate bound. It is scaled, with requests rounded down.
 
-`Mobility` holds the movable pods, the limits and the goal. Capacity rows cover only classes that are
-`checks_resources` (their profile checks resources) and not `served_by_devices` (they request no resource that
-DRA devices may provide).
+`Mobility` holds the movable pods, the limits and the goal. The rows on capacity in this module omit classes
+whose profile does not check resources, and those with a resource that DRA devices may provide.
 
 Source: docs/rebalance.md; docs/model.md, "Moves".
 """
@@ -49,6 +48,7 @@ if TYPE_CHECKING:
     from .mobility import Mobility
     from .problem import PodClass, Problem, VictimClass
 
+# Built-in families are named after plugins. No plugin moves pods; this family replaces that of preemption.
 name = names.DEFAULT_PREEMPTION
 
 #: The largest capacity of a node in the scaled rows; sums of Booleans stay far below 2^31.
@@ -66,15 +66,15 @@ def encode_move_rules(ctx: Context, mobility: Mobility) -> None:
     for limit in mobility.retry_limits:
         victims = {victim_of[i].index: victim_of[i] for i in limit.pods}
         ctx.at_most(ctx.evicted(victims.values()), limit.retries, name=f"retries[{limit.job}]")
-    for quota, growth, free in rules.allowances.quotas:
+    for quota, growth, headroom in rules.allowances.quotas:
         # `growth` is the additional quota that each pod's replacement uses. One pod represents its class.
         representatives = {victim_of[i].index: i for i in growth}.values()
         added = ctx.evicted([victim_of[i] for i in representatives]).weighted(
             [growth[i] for i in representatives]
         )
-        ctx.at_most(added, free, name=f"quota[{quota}]")
+        ctx.at_most(added, headroom, name=f"quota[{quota}]")
     for pods in rules.evicted_together:  # all of these pods move, or none
-        all_move = ctx.model.new_bool_var(f"whole[{pods[0]}]")
+        all_move = ctx.model.new_bool_var(f"all_move[{pods[0]}]")
         for i in pods:
             ctx.model.add(ctx.evictions[victim_of[i].index] == victim_of[i].size * all_move)
     for pods in rules.volume_sharers:  # these pods move to the same node
@@ -83,13 +83,15 @@ def encode_move_rules(ctx: Context, mobility: Mobility) -> None:
                 ctx.model.add(
                     ctx.placed([one], [node]).expression() == ctx.placed([other], [node]).expression()
                 )
-    if not mobility.schedules_pending:  # otherwise a nominated pod may be placed elsewhere
+    # A nominated pod that stays pending keeps capacity reserved on its node. If the round schedules pending
+    # pods, it is placed like any other instead.
+    if not mobility.schedules_pending:
         nominations = {(node, problem.cluster.pods[i].priority) for i, node in rules.nominees.items()}
         for node, priority in sorted(nominations):
-            _reserve(ctx, mobility, node, priority)
+            _reserve_for_nominees(ctx, mobility, node, priority)
 
 
-def _reserve(ctx: Context, mobility: Mobility, node: int, priority: int) -> None:
+def _reserve_for_nominees(ctx: Context, mobility: Mobility, node: int, priority: int) -> None:
     """Reserve capacity on a node for its nominated pods of at least this priority.
 
     As in kube-scheduler, the reservation applies only to pods of at most this priority.
@@ -110,7 +112,9 @@ def _reserve(ctx: Context, mobility: Mobility, node: int, priority: int) -> None
         add_at_most(ctx.model, amounts, terms.variables, terms.uppers, max(int(free), 0))
 
 
-def add_floors(model: cp_model.CpModel, mobility: Mobility, free: Mapping[int, cp_model.IntVar]) -> None:
+def add_min_group_sizes(
+    model: cp_model.CpModel, mobility: Mobility, free: Mapping[int, cp_model.IntVar]
+) -> None:
     """Keep node groups at their minimum size, given a literal for each node that may become free."""
     for nodes, max_emptied in mobility.max_emptied_by_group:
         model.add(sum(free[n] for n in nodes if n in free) <= max_emptied)
@@ -132,9 +136,9 @@ def encode(ctx: Context) -> None:
         if moved:
             label = problem.cluster.pods[cls.pod].key
             unreplaced = ctx.evicted(moved).extend(ctx.placed([cls]), -1)
-            ctx.at_most(unreplaced, 0, name=f"returns[{label}]")
+            ctx.at_most(unreplaced, 0, name=f"unreplaced[{label}]")
             newly_placed = ctx.placed([cls]).extend(ctx.evicted(moved), -1)
-            ctx.at_most(newly_placed, n_pending(problem, cls), name=f"comes[{label}]")
+            ctx.at_most(newly_placed, n_pending(problem, cls), name=f"newly_placed[{label}]")
     all_moved = ctx.evicted(problem.victims)
     if mobility.requested_max_moves is not None:
         ctx.at_most(all_moved, mobility.requested_max_moves, name="limit[moves]")
@@ -160,7 +164,7 @@ def movable_by_class(problem: Problem) -> dict[int, list[VictimClass]]:
             by_class.setdefault(class_of[problem.mobility.replacement_by_pod[v.pod]], []).append(v)
         return by_class
 
-    return problem.memo("leavers", find)
+    return problem.memo("movable by class", find)
 
 
 def n_pending(problem: Problem, cls: PodClass) -> int:
@@ -179,24 +183,22 @@ def _add_goal_tiers(ctx: Context, mobility: Mobility, movable: dict[int, list[Vi
             for cls in classes:
                 newly_placed.extend(ctx.evicted(movable.get(cls.index, ())), -1)
             ctx.goal(tiers.scheduled(level), "max", newly_placed, least=0, most=upper)
-    if mobility.goal in PREFERENCES:
+    if mobility.goal in PREFERENCES:  # the same objectives as those of `--prefer`
         PREFERENCES[mobility.goal].encode(ctx)
     elif mobility.goal == tiers.SKEW:
         skew_repair.encode(ctx)
-    elif mobility.goal != "admit":
-        _free_nodes(ctx, mobility)
+    elif mobility.goal != "admit":  # that goal is only to schedule pending pods, which has its tiers above
+        _add_free_node_tiers(ctx, mobility)
 
 
-def _free_nodes(ctx: Context, mobility: Mobility) -> None:
+def _add_free_node_tiers(ctx: Context, mobility: Mobility) -> None:
     """Add free[n] for each node that may be emptied, and the tiers for the price and the free nodes."""
     cluster = ctx.problem.cluster
     n_free, price = Terms(), Terms()
-    emptiable_nodes = np.flatnonzero(
-        ~mobility.has_unmovable_pod
-    ).tolist()  # `has_unmovable_pod` nodes have an unmovable pod
+    emptiable_nodes = np.flatnonzero(~mobility.has_unmovable_pod).tolist()
     for node in emptiable_nodes:
         is_free = ctx.model.new_bool_var(f"free[{cluster.node_names[node]}]")
-        if node in ctx.bought:  # every purchase is paid for
+        if node in ctx.bought:  # a node that can be bought is free exactly if it is not bought
             ctx.model.add(is_free + ctx.bought[node] == 1)
         victims = ctx.problem.victims_on.get(node, ())
         for v in victims:  # size(v)·free[n] <= moved[v]
@@ -205,11 +207,12 @@ def _free_nodes(ctx: Context, mobility: Mobility) -> None:
             upper = int(cls.limit[node])
             add_row(ctx.model, (1, upper), (ctx.counts[cls.index, node], is_free), LOWEST, upper)
         _add_load_rows(ctx, node, victims, is_free)
-        n_free.add(is_free, 1)
+        n_free.add(is_free, upper=1)
         if mobility.prices is not None:
-            price.add(is_free, 1, -int(mobility.prices[node]))
-    add_floors(ctx.model, mobility, dict(zip(emptiable_nodes, n_free.variables, strict=True)))
+            price.add(is_free, upper=1, coefficient=-int(mobility.prices[node]))
+    add_min_group_sizes(ctx.model, mobility, dict(zip(emptiable_nodes, n_free.variables, strict=True)))
     if mobility.prices is not None:
+        # The price of the nodes in use is that of all nodes, minus that of the free ones.
         price.constant = int(mobility.prices.sum())
         ctx.goal(tiers.PRICE, "min", price)
     ctx.goal(tiers.FREE_NODES, "max", n_free)
@@ -249,12 +252,16 @@ def _add_load_rows(ctx: Context, node: int, victims: Sequence[VictimClass], is_f
             moved.weighted([-usage for usage in scaled_usages])
         )
         row.constant = sum(usage * v.size for usage, v in zip(scaled_usages, victims, strict=True))
-        row.add(is_free, 1, capacity // scale)
-        ctx.at_most(row, capacity // scale, name=f"free.room[{problem.cluster.node_names[node]}]")
+        row.add(is_free, upper=1, coefficient=capacity // scale)
+        ctx.at_most(row, capacity // scale, name=f"free.load[{problem.cluster.node_names[node]}]")
 
 
 def couplings(problem: Problem) -> Iterator[Tie]:
-    """Couple each moved pod to its replacement; a limit on moves couples them all."""
+    """Couple each moved pod to its replacement, and the pods that share a volume or a limit.
+
+    The solver never decomposes a round of moves. To do so, it would also have to couple the pods that are
+    evicted together, and the nodes of a group with a minimum size.
+    """
     if problem.mobility is None:
         return
     for index, victims in movable_by_class(problem).items():

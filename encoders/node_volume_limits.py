@@ -1,23 +1,22 @@
 """Encode NodeVolumeLimits: each CSI driver attaches a limited number of distinct volumes to a node.
 
-For each node n and driver D with a limit, own_D counts a pod's unshared volumes, and attached[s,n] is true if
-the shared volume s is attached in the final state. y[c,n] counts the pods of class c placed on n, and
-lands(c, n) is true if there are any:
+A volume is *exclusive* if only one pod uses it, and otherwise *shared*. For each node n and driver D with a
+limit, own_D counts a pod's exclusive volumes, and attached[s,n] is true if the shared volume s is attached in
+the final state. y[c,n] counts the pods of class c placed on n, and is_placed(c,n) is true if there are any:
 
     Σ_c own_D(c)·y[c,n] + Σ_s attached[s,n] - Σ_v own_D(v)·evicted[v] <= limit - attached now
-    lands(c, n) -> attached[s,n]            for a class c that uses s
+    is_placed(c,n) -> attached[s,n]         for a class c that uses s
     attached[s,n] or all of v are evicted   for victims v that use s; "attached now" then excludes s
 
 Only pods whose profile has the filter count, because the others may be bound later. Those may also be bound
 first, and so attach shared volumes in advance:
 
-    lands(c, n) -> attached[s,n] or lands(d, n)        for classes d that use s and lack the filter
+    is_placed(c,n) -> attached[s,n] or is_placed(d,n)  for classes d that use s and lack the filter
 
 A node already over its limit rejects only pods that need a new attachment, so its row is enforced only if
 such a pod is placed there.
 
-A volume's *identity* is its driver and handle. An *unfiltered* class is one whose profile lacks this filter;
-`Problem.classes_filtered_by` selects the others.
+A volume's *identity* is its driver and handle. An *unfiltered* class is one whose profile lacks this filter.
 
 Source: kube-scheduler 1.34.1 plugins/nodevolumelimits/csi.go.
 """
@@ -83,7 +82,7 @@ class _DriverLimit:
         over_limit = n_attached > limit
         terms = Terms()
         pending_users: dict[tuple[str, str], list[PodClass]] = {}
-        attaching: list[PodClass] = []  # the classes whose placement needs a new attachment
+        attaching: list[PodClass] = []  # the classes whose placement certainly needs a new attachment
         for cls in classes:
             n_exclusive, shared = self._volumes_of(cls.pod)
             if n_exclusive:
@@ -100,18 +99,23 @@ class _DriverLimit:
                 evictable_users.setdefault(volume.identity, []).append(victim)
         always_attached = self._always_attached()
         for identity in dict.fromkeys((*pending_users, *evictable_users)):
-            if identity in always_attached:
+            if identity in always_attached:  # `n_attached` counts it, in every plan
                 continue
-            holders = evictable_users.get(identity, [])
-            terms.add(self._attached(identity, pending_users.get(identity, []), holders), 1)
-            if holders:
-                n_attached -= 1  # the literal now counts this volume
-            elif not self._unfiltered_users(identity):
-                attaching += pending_users[identity]
+            users, victims = pending_users.get(identity, []), evictable_users.get(identity, [])
+            terms.add(self._attached(identity, users, victims), upper=1)
+            if victims:
+                n_attached -= 1  # attached now, but counted by its literal instead of the constant
+            # If a victim or an unfiltered pod has the volume, it may be attached when a user is bound.
+            may_be_attached_already = bool(victims or self._unfiltered_users(identity))
+            if not may_be_attached_already:
+                attaching += users
         self._add_row(terms, limit - n_attached, over_limit=over_limit, attaching=attaching)
 
     def _volumes_of(self, pod: int) -> tuple[int, list[Attached]]:
-        """Return the number of a pod's unshared volumes, and its shared volumes."""
+        """Return the number of a pod's exclusive volumes of this driver, and its shared ones.
+
+        `counts_on` omits the volumes of an in-tree plugin on a node where its CSI driver does not count them.
+        """
         attachments = attachments_of(self.ctx.problem.cluster)
         pod_volumes = attachments.exclusive_and_shared(pod)
         n_exclusive = sum(
@@ -130,6 +134,7 @@ class _DriverLimit:
         """Return the volumes that a non-evictable pod or a VolumeAttachment keeps attached in every plan."""
         problem = self.ctx.problem
         attachments = attachments_of(problem.cluster)
+        # `held` lists the handles that VolumeAttachments name, by driver and node.
         attached = {
             (self.driver, handle) for handle in attachments.held.get(self.driver, {}).get(self.node, ())
         }
@@ -145,11 +150,10 @@ class _DriverLimit:
     def _attached(
         self, identity: tuple[str, str], users: list[PodClass], victims: list[VictimClass]
     ) -> cp_model.IntVar:
-        """Return a literal that is true whenever the volume is attached in the end."""
+        """Return attached[s,n] for a shared volume, given its pending `users` and its evictable ones."""
         model = self.ctx.model
-        literal = model.new_bool_var(
-            f"attached[{identity[1]},{self.ctx.problem.cluster.node_names[self.node]}]"
-        )
+        _, handle = identity
+        literal = model.new_bool_var(f"attached[{handle},{self.ctx.problem.cluster.node_names[self.node]}]")
         attached_by_unfiltered = self._unfiltered_users(identity) if users else []
         for cls in users:
             is_placed = self.ctx.placement_literal(cls, [self.node])
@@ -214,7 +218,9 @@ def _relations_to_unfiltered(problem: Problem, filtered_classes: list[PodClass])
 def _relations_by_driver(problem: Problem, filtered_classes: list[PodClass]) -> Iterator[Relation]:
     """Relate a class to all users of a driver, if one of its volumes of that driver is already attached.
 
-    This covers volumes that a VolumeAttachment names, and those that a victim uses on a node over its limit.
+    A pod that needs no new attachment passes the filter even on a node over its limit, so its result depends
+    on what is attached at its own step. This covers volumes that a VolumeAttachment names, and those that a
+    victim uses on a node over its limit.
     """
     attachments = attachments_of(problem.cluster)
     victims = [v for v in problem.victims if attachments.limited_volumes(v.pod)]
@@ -242,7 +248,9 @@ def _relations_by_driver(problem: Problem, filtered_classes: list[PodClass]) -> 
                 [c for c in filtered_classes if uses_any(drivers, c.pod)],
                 [v for v in victims if uses_any(drivers, v.pod)],
             )
-        yield Relation(cls, *users_by_drivers[drivers], supporting=True)
+        pending_users, evictable_users = users_by_drivers[drivers]
+        # `supporting`: the class may pass only while a victim still runs and keeps its volume attached.
+        yield Relation(cls, pending_users, evictable_users, supporting=True)
 
 
 def _is_over_limit(problem: Problem, node: int, driver: str) -> bool:
@@ -253,9 +261,14 @@ def _is_over_limit(problem: Problem, node: int, driver: str) -> bool:
 
 
 def must_bind_last(problem: Problem, cls: PodClass, others: Sequence[PodClass]) -> bool:
-    """Whether a class attaches volumes that only other profiles count."""
+    """Whether a class has volumes and is unfiltered, while one of `others` has the filter.
+
+    If it were bound first, its volumes could use up the limit for the others. Bound last, it still passes,
+    because nothing checks it.
+    """
     uses = uses_of(problem.cluster).of(cls.pod)
     return bool(uses.claims or uses.inline) and lacks_filter(problem, name, cls, others)
 
 
+# `heedless` is the hook for classes that must be bound last.
 FAMILY = Family(name, applies, encode, order_sensitive=order_sensitive, heedless=must_bind_last)

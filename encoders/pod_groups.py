@@ -137,7 +137,7 @@ def _new_starts_literal(ctx: Context, group: Group) -> cp_model.IntVar:
 
 
 def _evict_atomically(ctx: Context, unit: Group) -> None:
-    """Add whole[g] for a `unit`: a group or subtree whose pods are evicted all together or not at all."""
+    """Add whole[g] for a group or subtree whose pods are evicted all together or not at all."""
     is_evicted = ctx.model.new_bool_var(f"whole[{unit.key}]")
     for v in ctx.problem.eviction_units[unit.index]:
         ctx.model.add(ctx.evictions[v.index] == v.size * is_evicted)

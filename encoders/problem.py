@@ -32,6 +32,11 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
+# `select` reports its effort to `checkpoint`, so that a time limit can interrupt a long build. These are
+# rough estimates; one unit of work takes a few microseconds.
+_SELECT_WORK = 4
+_LABEL_CLASSES_PER_WORK = 8
+
 
 @with_released_names
 @dataclass(frozen=True, eq=False)
@@ -100,7 +105,7 @@ class VictimClass:
     charges : tuple of int
         The PodDisruptionBudgets that an eviction counts against, as indices into `Problem.budgets`.
     unit : int or None
-        The group with which they are evicted as a whole; None if they are evicted individually.
+        The index of the pod group with which they are evicted as a whole, if there is one.
     """
 
     index: int
@@ -148,7 +153,8 @@ class Problem:
         Nodes that exist only if the solution buys them (`planners/capacity/provision`). They start with only
         DaemonSet pods.
     partial : bool
-        Whether some pending pods are omitted. They may be the preemptors of any victim.
+        Whether this is a subproblem that omits some pending pods. An eviction then needs no preemptor in the
+        model, because an omitted pod may be that preemptor.
     """
 
     cluster: Cluster
@@ -189,7 +195,11 @@ class Problem:
         )
 
     def charged_level(self, priority: int, guard: int | None = None) -> int | None:
-        """Return the level to which a victim is charged, or None; pass its `guard` if it violates a PDB."""
+        """Return the level whose tiers count a victim's eviction: the lowest one above its `priority`.
+
+        If the eviction violates a PDB, pass the victim's `min_priority_to_violate_pdb` as `guard`; the level
+        must then also reach that. Return None if there is no such level.
+        """
         return charged_level(self.levels, priority, guard)
 
     @cached_property
@@ -257,7 +267,7 @@ class Problem:
 
     @cached_property
     def staying_pods(self) -> frozenset[int]:
-        """The `fixed_pods` as a set."""
+        """The `fixed_pods` as a set, for membership tests."""
         return frozenset(self.fixed_pods)
 
     @cached_property
@@ -286,25 +296,31 @@ class Problem:
         among: CompiledSelector | None = None,
         namespaces: frozenset[str] | None = None,
     ) -> Matching:
-        """Return the pods that satisfy `ask`, a predicate that depends only on a pod's namespace and labels.
+        """Return the pods that satisfy a predicate.
 
-        It is evaluated once for each distinct set of labels. With ``terminating=False``, pods that are
-        terminating in the input are excluded, as in topology spread. `among` is an optional selector that
-        every such pod matches, in `namespaces` if given; the label index then avoids scanning the other pods.
+        Parameters
+        ----------
+        ask : function
+            The predicate, which takes a pod's index. It may depend only on the pod's namespace and labels,
+            because it is evaluated once for each distinct set of those.
+        terminating : bool
+            Whether to include pods that are terminating in the input; topology spread does not.
+        among, namespaces : optional
+            A selector that all the wanted pods match, and their namespaces. They only save scanning the rest.
         """
         groups = self._by_label_class
         # A label class (`PodInfo.label_cls`) holds the pods whose labels no selector can distinguish.
         label_classes = groups if among is None else self.cluster.matchers.select(namespaces, among)
         selected = [groups[k] for k in label_classes if k in groups and ask(groups[k].pod)]
-        fixed: list[int] = []  # the node of each matching pod that cannot be evicted
+        fixed_nodes: list[int] = []  # the node of each matching pod that cannot be evicted
         for group in selected:
-            fixed += group.running_nodes
+            fixed_nodes += group.running_nodes
             if terminating:
-                fixed += group.terminating_nodes
+                fixed_nodes += group.terminating_nodes
         victims = sorted((v for group in selected for v in group.victims), key=lambda v: v.index)
-        checkpoint(4 + len(label_classes) // 8)
+        checkpoint(_SELECT_WORK + len(label_classes) // _LABEL_CLASSES_PER_WORK)
         return Matching(
-            fixed_nodes=np.array(fixed, dtype=np.int64),
+            fixed_nodes=np.array(fixed_nodes, dtype=np.int64),
             n_nodes=self.cluster.n_nodes,
             victims=tuple(v for v in victims if terminating or not v.terminating),
             classes=tuple(sorted((c for group in selected for c in group.classes), key=lambda c: c.index)),
@@ -323,7 +339,8 @@ class Problem:
 
         for p in self.fixed_pods:
             group = group_of(p)
-            (group.terminating_nodes if pods[p].terminating else group.running_nodes).append(int(node_of[p]))
+            nodes = group.terminating_nodes if pods[p].terminating else group.running_nodes
+            nodes.append(int(node_of[p]))
         for v in self.victims:
             group_of(v.pod).victims.append(v)
         for c in self.classes:
@@ -333,7 +350,7 @@ class Problem:
 
 @dataclass(eq=False)
 class _LabelGroup:
-    """The pods of one namespace that have equal labels, of which `pod` is a representative.
+    """The pods of one label class, of which `pod` is a representative.
 
     The two lists of nodes have an entry for each pod that cannot be evicted.
     """

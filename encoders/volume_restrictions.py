@@ -1,12 +1,12 @@
 """Encode VolumeRestrictions: no disk conflicts on a node, and one pod per ReadWriteOncePod claim.
 
-y[c,n] counts the pods of class c placed on node n, and lands(c, n) is true if there are any:
+y[c,n] counts the pods of class c placed on node n, and is_placed(c,n) is true if there are any:
 
-    lands(c, n) + lands(d, n) <= 1                  for classes c, d whose disks conflict
+    is_placed(c,n) + is_placed(d,n) <= 1            for classes c, d whose disks conflict
     y[c,n] <= 1                                     for a class whose own pods' disks conflict
-    lands(c, n) -> every running pod of n with a conflicting disk is evicted
+    is_placed(c,n) -> every running pod of n with a conflicting disk is evicted
     Σ_c Σ_n y[c,n] <= 1                             over the classes that use a ReadWriteOncePod claim
-    lands(c, anywhere) -> every running pod that uses the claim is evicted
+    is_placed(c,any node) -> every running pod that uses the claim is evicted
 
 Checking the final state is enough: conflicts are symmetric, and victims may be evicted before any binding.
 

@@ -88,14 +88,14 @@ class ClaimAssignment:
     alternatives : dict
         (value, request, rank of the alternative) -> how many pods take it.
     device_counts : list of DeviceCount
-    optional_devices : list of OptionalDevice
+    skippable_devices : list of SkippableDevice
     """
 
     spec: ClaimSpec
     node: int
     alternatives: dict[tuple[Attribute | None, int, int], Terms]
     device_counts: list[DeviceCount]
-    optional_devices: list[SkippableDevice]
+    skippable_devices: list[SkippableDevice]
 
     def variables(self) -> list[cp_model.IntVar]:
         """Return the variables of alternatives and devices, some of them more than once."""
@@ -242,7 +242,7 @@ class _AssignmentBuilder:
                 self._ctx.model.add(variable <= pods.expression())
                 self._assignment.device_counts.append(DeviceCount(value, r, alternative, rank, kind, count))
                 shared_count.extend(count)
-            self._assignment.optional_devices.append(SkippableDevice(alternative, kind, pods, count))
+            self._assignment.skippable_devices.append(SkippableDevice(alternative, kind, pods, count))
         if not exclusive:
             self._ctx.model.add(shared_count.expression() >= pods.expression())
 

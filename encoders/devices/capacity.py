@@ -18,9 +18,10 @@ rejects only claims that request it.
 
 Source: KEP-4815, KEP-5075; k8s.io/dynamic-resource-allocation/structured.
 
-A *kind* is a set of equivalent devices (`DeviceKind`). An allocation is *retained* if the plan does not
-deallocate its claim. A device's `identity` is the number that the inventory gives its ID. `key` is a claim's
-key, and `name` the name of a capacity.
+A *kind* is a set of equivalent devices (`DeviceKind`). Its *holder* is the claim that has them exclusively in
+the input, if any. An allocation of the input is *retained* if the plan does not deallocate its claim. A
+device's `identity` is the number that the inventory gives its ID. `key` is a claim's key, and `name` the name
+of a capacity.
 """
 
 from __future__ import annotations
@@ -84,6 +85,7 @@ class _CapacityRows:
             for assignment in assignments
             for device_count in assignment.device_counts
         ]
+        # Each counts the devices of one kind that one request gets. `adminAccess` consumes none.
         self._device_counts = [
             device_count for device_count in device_counts if not device_count.alternative.admin
         ]
@@ -99,12 +101,13 @@ class _CapacityRows:
                 used.setdefault(device_count.kind.index, Terms()).extend(device_count.count)
         for kind_index, terms in with_checkpoints(used.items()):
             kind = self._devices.kinds[kind_index]
-            # The shares of a device are limited elsewhere, so here they need only a bound that never binds.
+            # A shared device has no limit on its number of shares. Its `max_uses` is only the big-M that
+            # forbids all shares until its holder is deallocated.
             max_uses = max(terms.high, 1) if kind.shared else len(kind.devices)
             if kind.holder is None:  # no claim of the input holds these devices
                 if terms.high > max_uses:
                     self._ctx.model.add(terms.expression() <= max_uses)
-            elif kind.holder in self._released:
+            elif kind.holder in self._released:  # usable only if the plan deallocates the holder
                 self._ctx.model.add(terms.expression() <= max_uses * self._released[kind.holder])
             else:
                 self._ctx.model.add(terms.expression() <= 0)
@@ -113,25 +116,25 @@ class _CapacityRows:
 
     def limit_shared_capacities(self) -> None:
         """Keep the consumption of a shared device within each of its capacities."""
-        consumers: dict[int, list[DeviceCount]] = {}
+        shares_by_kind: dict[int, list[DeviceCount]] = {}
         for device_count in with_checkpoints(self._device_counts):
             if device_count.kind.shared:
-                consumers.setdefault(device_count.kind.index, []).append(device_count)
-        for kind_index, counts in with_checkpoints(consumers.items()):
+                shares_by_kind.setdefault(device_count.kind.index, []).append(device_count)
+        for kind_index, counts in with_checkpoints(shares_by_kind.items()):
             for name, value in self._capacities(kind_index).items():
                 label = f"capacity[{kind_index},{name}]"
                 self._add_limit(
                     _amounts(counts, name), self._allocated_capacity(kind_index, name), value, label
                 )
         for assignments in self._assignments_by_pod:
-            pod_counts = {
+            own_share_ids = {
                 id(device_count) for assignment in assignments for device_count in assignment.device_counts
             }
             for assignment in assignments:
-                for optional in assignment.optional_devices:
-                    device_users = consumers.get(optional.kind.index, ())
-                    of_other_pods = [count for count in device_users if id(count) not in pod_counts]
-                    self._skip_only_if_full(optional, of_other_pods)
+                for skippable in assignment.skippable_devices:
+                    shares = shares_by_kind.get(skippable.kind.index, ())
+                    of_other_pods = [share for share in shares if id(share) not in own_share_ids]
+                    self._skip_only_if_full(skippable, of_other_pods)
             self._capacity_for_admin(assignments)
 
     def _capacities(self, kind_index: int) -> dict[str, Fraction]:
@@ -139,7 +142,7 @@ class _CapacityRows:
         return {name: item.value for name, item in capacities(device.spec, device.id.driver).items()}
 
     def _allocated_capacity(self, kind_index: int, name: str) -> list[ScaledTerms]:
-        """Return the amount of a capacity that earlier allocations still consume."""
+        """Return, for each share of a device in the input, whether it is retained and what it consumes."""
         device = self._devices.kinds[kind_index].device
         return [
             (self._is_retained(key), dict(result.consumed).get(name, Fraction(0)))
@@ -147,27 +150,32 @@ class _CapacityRows:
             if result.share
         ]
 
-    def _skip_only_if_full(self, optional: SkippableDevice, others: Sequence[DeviceCount]) -> None:
-        """Let a request skip a device only if other claims leave too little of one of its capacities."""
-        # An allocated request needs one of these: it gets the device, or one of the capacities is full.
-        reasons = Terms().extend(optional.count)
-        for name, value in self._capacities(optional.kind.index).items():
-            before = sum(
-                (amount for _, amount in self._allocated_capacity(optional.kind.index, name)), Fraction(0)
+    def _skip_only_if_full(self, skippable: SkippableDevice, others: Sequence[DeviceCount]) -> None:
+        """Let a request for all devices skip a shared device only if one of its capacities is too full.
+
+        `others` are the shares of the device that other pods may newly get.
+        """
+        kind = skippable.kind
+        is_allocated, gets_device = skippable.pods, skippable.count  # both are 0 or 1
+        gets_device_or_full = Terms().extend(gets_device)
+        for name, value in self._capacities(kind.index).items():
+            # This includes allocations that are not retained: they may still exist at the request's step.
+            held_before = sum(
+                (amount for _, amount in self._allocated_capacity(kind.index, name)), Fraction(0)
             )
             new = _amounts(others, name)
             # The most that new allocations of other pods may consume for the request to still fit.
-            max_usage = value - _amount(optional.alternative, optional.kind, name) - before
-            full = self._ctx.model.new_bool_var(f"full[{optional.kind.device.id},{name}]")
+            max_usage = value - _amount(skippable.alternative, kind, name) - held_before
+            full = self._ctx.model.new_bool_var(f"full[{kind.device.id},{name}]")
             scale = lcm(max_usage.denominator, *(amount.denominator for _, amount in new))
             terms = Terms()
             for count, amount in new:
                 terms.extend(count, -int(amount * scale))
-            # The other claims must exceed that by at least one unit: −usage <= −(max_usage + 1).
+            # full -> usage > max_usage, which in scaled integers is −usage <= −(max_usage + 1).
             bound = -(int(max_usage * scale) + 1) - terms.constant
             add_at_most(self._ctx.model, terms.coefficients, terms.variables, terms.uppers, bound, when=full)
-            reasons.add(full, 1)
-        self._ctx.model.add(reasons.expression() >= optional.pods.expression())
+            gets_device_or_full.add(full, upper=1)
+        self._ctx.model.add(gets_device_or_full.expression() >= is_allocated.expression())
 
     def _capacity_for_admin(self, assignments: Sequence[ClaimAssignment]) -> None:
         """Allow an `adminAccess` share only if the retained allocations leave enough of the device."""
@@ -177,9 +185,8 @@ class _CapacityRows:
             for device_count in assignment.device_counts
             if device_count.kind.shared
         ]
-        for kind in {
-            chosen.kind.index: chosen.kind for chosen in device_counts if chosen.alternative.admin
-        }.values():
+        admin_kinds = {chosen.kind.index: chosen.kind for chosen in device_counts if chosen.alternative.admin}
+        for kind in admin_kinds.values():
             pod_counts = [device_count for device_count in device_counts if device_count.kind is kind]
             for name, value in self._capacities(kind.index).items():
                 label = f"admin[{kind.index},{name}]"
@@ -215,7 +222,7 @@ class _CapacityRows:
         for counter, new in with_checkpoints(new_usage.items()):
             self._add_limit(
                 new,
-                self._allocated_counter(counter, shared_identities),
+                self._allocated_counter(counter, without=shared_identities),
                 values[counter],
                 f"counter[{counter}]",
             )
@@ -230,18 +237,21 @@ class _CapacityRows:
             self._ctx.model.add(count.expression() <= count.high * literal)
         for key in dict(self._allocations_of.get(device.id, ())):
             self._ctx.model.add(literal >= self._is_retained(key).expression())
-        return Terms().add(literal, 1)
+        return Terms().add(literal, upper=1)
 
     def _allocated_counter(self, counter: int, without: Iterable[int] = ()) -> list[ScaledTerms]:
         """Return what earlier allocations still consume of a counter, except on the devices `without`."""
         inventory = self._devices.index.inventory
-        consumers = inventory.counters.consumers[counter]
-        holders: dict[int, list[str]] = {}
+        amount_by_device = inventory.counters.consumers[counter]
+        claims_by_device: dict[int, list[str]] = {}
         for key, allocation in self._allocations.items():
             for identity in {inventory.identify(r.id) for r in allocation.results if not r.admin}:
-                if identity in consumers and identity not in without:
-                    holders.setdefault(identity, []).append(key)
-        return [(self._is_held(identity, keys), consumers[identity]) for identity, keys in holders.items()]
+                if identity in amount_by_device and identity not in without:
+                    claims_by_device.setdefault(identity, []).append(key)
+        return [
+            (self._is_held(identity, keys), amount_by_device[identity])
+            for identity, keys in claims_by_device.items()
+        ]
 
     def _is_held(self, identity: int, keys: Sequence[str]) -> Terms:
         """Return a literal that is true if any of the given claims keeps a device."""
@@ -255,7 +265,7 @@ class _CapacityRows:
         literal = self._ctx.model.new_bool_var(f"held[{identity}]")
         for key in keys:
             self._ctx.model.add(literal >= self._is_retained(key).expression())
-        return Terms().add(literal, 1)
+        return Terms().add(literal, upper=1)
 
     def _counters_for_admin(self, assignments: Sequence[ClaimAssignment]) -> None:
         """Allow `adminAccess` partitions only if the retained allocations leave enough of the counters."""
@@ -265,10 +275,9 @@ class _CapacityRows:
             for chosen in assignment.device_counts
             if not chosen.kind.shared
         ]
-        counters = {
-            n for chosen in device_counts if chosen.alternative.admin for n, _ in chosen.kind.device.counters
-        }
-        for counter in sorted(counters):
+        admin_kinds = [chosen.kind for chosen in device_counts if chosen.alternative.admin]
+        admin_counters = {counter for kind in admin_kinds for counter, _ in kind.device.counters}
+        for counter in sorted(admin_counters):
             new = [
                 (chosen.count, dict(chosen.kind.device.counters).get(counter, Fraction(0)))
                 for chosen in device_counts

@@ -7,11 +7,11 @@ pods of a class on a node together. Any other claim C is *common*, and has these
 - A user can be placed on node m only if C's new devices, or the old ones that it keeps, are accessible from
   m.
 - It may be deallocated at no cost (released[C]), but only if every running consumer is evicted and it has at
-  most one pending consumer.
+  most one pending consumer. If the scheduler profiles disable deallocation, it must have running consumers
+  only, whose eviction then releases it.
 
-`devices.capacity` limits the total consumption of devices, capacities and counters. `ctx.placement_literal`
-gives the literal that a pod of a class is placed on a node, and `ctx.all_evicted` that a whole victim class
-is evicted.
+A *user* is a pending pod that needs the claim. A *consumer* is an entry of the claim's `status.reservedFor`.
+`devices.capacity` limits the total consumption of devices, capacities and counters.
 
 Source: docs/reference/dra.md; KEP-4381, KEP-4815, KEP-5075, KEP-5729.
 """
@@ -52,7 +52,7 @@ def applies(problem: Problem) -> bool:
 
 def encode(ctx: Context) -> None:
     """Add the device assignments, the device capacity rows, and the tier `firstAvailable`."""
-    ranks = Terms()
+    ranks = Terms()  # the sum of the chosen alternatives' positions in their `firstAvailable` lists
     devices = ctx.problem.devices
     if devices is not None:
         variables = ctx.extras[name] = DeviceVariables()
@@ -88,13 +88,11 @@ class _ClaimEncoder:
             n_pending_consumers = len(consumers) - len(must_be_evicted)
             if n_pending_consumers > 1 or any(i not in victim_of for i in must_be_evicted):
                 continue
-            if key in self._devices.index.kept_by_post_filter and not self._devices.is_released_with(
-                consumers
-            ):
+            if not self._devices.can_be_deallocated_when_unused(key):
                 continue
             literal = ctx.model.new_bool_var(f"released[{key}]")
             for i in must_be_evicted:
-                assert isinstance(i, int)
+                assert isinstance(i, int)  # it is a victim, so a pod and not another kind of consumer
                 ctx.model.add_implication(literal, ctx.all_evicted(victim_of[i]))
             self._variables.released[key] = literal
 
@@ -102,16 +100,16 @@ class _ClaimEncoder:
         """Choose devices for the private claims of each class on each node."""
         ctx, devices = self._ctx, self._devices
         for cls in ctx.problem.classes:
-            if cls.pod in devices.blocked:
+            if cls.pod in devices.blocked:  # one of its claims does not exist
                 _forbid_placement(ctx, cls)
                 continue
             if not devices.index.needs_devices(cls.pod):
                 continue
             for node in np.flatnonzero(cls.mask).tolist():
-                active = ctx.placed([cls], [node])
+                n_placed = ctx.placed([cls], [node])
                 label = f"{ctx.problem.cluster.pods[cls.pod].key},{ctx.problem.cluster.node_names[node]}"
                 assignments = [
-                    assign_devices(ctx, devices, spec, node, active, f"{label},{k}")
+                    assign_devices(ctx, devices, spec, node, n_placed, f"{label},{k}")
                     for k, spec in enumerate(devices.private_specs(cls.pod, node))
                 ]
                 forbid_admin_reuse(ctx, assignments)
@@ -125,21 +123,22 @@ class _ClaimEncoder:
                 continue
             classes = list({self._class_of[i].index: self._class_of[i] for i in users}.values())
             released = self._variables.released.get(key)
-            allocated = key in self._devices.claims.allocations
-            chosen: dict[int, cp_model.IntVar] = {}
-            if not allocated or released is not None:
-                chosen = self._allocate(key, classes)
+            was_allocated = key in self._devices.claims.allocations
+            allocated: dict[int, cp_model.IntVar] = {}
+            if not was_allocated or released is not None:
+                allocated = self._allocate(key, classes)
                 total = Terms()
-                for literal in chosen.values():
-                    total.add(literal, 1)
+                for literal in allocated.values():
+                    total.add(literal, upper=1)
+                # At most one new allocation, and none while the old one remains.
                 self._ctx.model.add(total.expression() <= (1 if released is None else released))
-            self._restrict_user_nodes(key, classes, chosen)
+            self._restrict_user_nodes(key, classes, allocated)
             self._limit_consumers(key, classes)
 
     def _allocate(self, key: str, classes: list[PodClass]) -> dict[int, cp_model.IntVar]:
         """Return a literal for each node that the claim may be allocated for: that of its first user."""
         ctx = self._ctx
-        chosen: dict[int, cp_model.IntVar] = {}
+        allocated: dict[int, cp_model.IntVar] = {}
         spec = self._devices.spec(key)
         for node in np.flatnonzero(np.logical_or.reduce([c.mask for c in classes])).tolist():
             if self._devices.is_rejected(spec, node):
@@ -147,43 +146,46 @@ class _ClaimEncoder:
             node_name = ctx.problem.cluster.node_names[node]
             literal = ctx.model.new_bool_var(f"allocated[{key},{node_name}]")
             ctx.model.add(literal <= ctx.placed(classes, [node]).expression())
-            active = Terms().add(literal, 1)
-            assignment = assign_devices(ctx, self._devices, spec, node, active, f"{key},{node_name}")
+            is_allocated = Terms().add(literal, upper=1)
+            assignment = assign_devices(ctx, self._devices, spec, node, is_allocated, f"{key},{node_name}")
             forbid_admin_reuse(ctx, [assignment])
             self._variables.common[key, node] = (assignment, literal)
-            chosen[node] = literal
-        return chosen
+            allocated[node] = literal
+        return allocated
 
     def _restrict_user_nodes(
-        self, key: str, classes: list[PodClass], chosen: dict[int, cp_model.IntVar]
+        self, key: str, classes: list[PodClass], allocated: dict[int, cp_model.IntVar]
     ) -> None:
         """Restrict a claim's users to the nodes from which its devices are accessible.
 
-        `chosen` holds the literal allocated[C,n] of each node n for which the claim may be newly allocated.
+        `allocated` has the literal allocated[C,n] of each node n for which C may be newly allocated.
         """
         ctx, devices = self._ctx, self._devices
         old = devices.claims.allocations.get(key)
         old_nodes = None if old is None else devices.index.accessible_nodes(old)
         released = self._variables.released.get(key)
-        multi_node = {node for node in chosen if self._may_use_multi_node_devices(key, node)}
+        multi_node = {node for node in allocated if self._may_use_multi_node_devices(key, node)}
         for cls in classes:
             for node in np.flatnonzero(cls.mask).tolist():
                 is_placed = ctx.placement_literal(cls, [node])
                 if is_placed is None:
                     continue
-                # A user needs a new allocation that the node can access, or the old one.
+                # The other nodes whose allocation could also serve a user on this node.
+                remote = [n for n in multi_node if n != node and self._may_be_accessible(key, n, node)]
+                serving = {node, *remote}
+                # First, a user needs an allocation: one for this node, a remote one, or the old one.
                 n_usable = Terms()
-                for allocated_for in {node, *multi_node} & chosen.keys():
-                    if allocated_for == node or self._may_be_accessible(key, allocated_for, node):
-                        n_usable.add(chosen[allocated_for], 1)
+                for allocated_for in {node, *multi_node} & allocated.keys():
+                    if allocated_for in serving:
+                        n_usable.add(allocated[allocated_for], upper=1)
                 if old is not None and (old_nodes is None or old_nodes[node]):
                     if released is None:  # the claim keeps its old allocation in every plan
                         continue
                     n_usable.extend(Terms(constant=1).add(released, upper=1, coefficient=-1))
                 ctx.model.add(is_placed <= n_usable.expression())
-                for allocated_for in multi_node:
-                    if allocated_for != node:
-                        self._exclude_inaccessible(key, allocated_for, node, is_placed)
+                # Second, a remote allocation must then choose only devices that this node can access.
+                for allocated_for in remote:
+                    self._exclude_inaccessible(key, allocated_for, node, is_placed)
 
     def _may_use_multi_node_devices(self, key: str, allocated_for: int) -> bool:
         """Whether a claim's allocation for one node may include devices that other nodes can access too."""
@@ -193,6 +195,7 @@ class _ClaimEncoder:
     def _may_be_accessible(self, key: str, allocated_for: int, node: int) -> bool:
         """Whether an allocation for one node can consist of devices that another node can access."""
         assignment, _ = self._variables.common[key, allocated_for]
+        # The alternatives, as (request, position in `firstAvailable`), that have an accessible device.
         servable = {
             (device_count.request, device_count.rank)
             for device_count in assignment.device_counts
@@ -208,14 +211,11 @@ class _ClaimEncoder:
     ) -> None:
         """Exclude the devices that a node cannot access, if a user of the claim is placed there."""
         assignment, _ = self._variables.common[key, allocated_for]
-        if not self._may_be_accessible(key, allocated_for, node):
-            return
         for device_count in with_checkpoints(assignment.device_counts):
-            if not device_count.kind.is_accessible_from(node) and device_count.count.high:
-                self._ctx.model.add(
-                    device_count.count.expression()
-                    <= device_count.count.high - device_count.count.high * is_placed
-                )
+            count = device_count.count
+            if not device_count.kind.is_accessible_from(node) and count.high:
+                # is_placed -> count = 0, with the count's upper bound as the big-M
+                self._ctx.model.add(count.expression() <= count.high - count.high * is_placed)
 
     def _limit_consumers(self, key: str, classes: list[PodClass]) -> None:
         """Keep the number of pods and pod groups that reserve a claim within `MAX_CONSUMERS`."""
@@ -230,15 +230,16 @@ class _ClaimEncoder:
         for cls in classes:
             # A pod reserves the claim for itself or its group; in a profile without PreBind, not at all.
             consumer = dict(self._devices.index.consumers_of(cls.pod, ())).get(key)
-            if isinstance(consumer, int):
+            if isinstance(consumer, int):  # the pod's own index; a group has a name instead
                 consumers.extend(ctx.placed([cls]))
             elif consumer is not None:
                 classes_by_group.setdefault(consumer, []).append(cls)
         for group, members in classes_by_group.items():
             placed = ctx.placed(members)
             reserves = ctx.model.new_bool_var(f"reserves[{key},{group}]")
-            ctx.at_most(placed.add(reserves, 1, -placed.high), 0)  # a placed member implies `reserves`
-            consumers.add(reserves, 1)
+            # A placed member implies `reserves`.
+            ctx.at_most(placed.add(reserves, upper=1, coefficient=-placed.high), 0)
+            consumers.add(reserves, upper=1)
         ctx.at_most(consumers, MAX_CONSUMERS)
 
 
@@ -260,7 +261,7 @@ FAMILY = Family(
     applies,
     encode,
     limit=limit,
-    ties=couplings,
+    ties=couplings,  # the classes that decomposition must keep together
     order_sensitive=order_sensitive,
-    own_moves=may_deallocate,
+    own_moves=may_deallocate,  # the classes that may need steps other than bindings and evictions
 )

@@ -9,11 +9,13 @@ every order if they suffice in the final state. The exceptions depend on what is
 - a selector error, or an all-devices request that breaks a constraint, which aborts the allocator only if it
   reaches that device;
 - allocated claims of victims, which keep their devices only if a new consumer is bound first;
-- shared claims, for which the first pod's node determines the accessible devices;
+- common claims, for which the first pod's node determines the accessible devices;
 - pods whose profile has no device filter, but that use claims which other pods allocate
   (`DeviceIndex.needs_allocated_claims`).
 
-If any such claim exists, the order of all classes that need devices is searched together.
+A *private* claim is unallocated and belongs to one pending pod. Any other claim is *common*.
+
+If any of these exceptions occurs, the order of all classes that need devices is searched together.
 """
 
 from __future__ import annotations
@@ -50,15 +52,17 @@ def order_sensitive(problem: Problem) -> Iterator[Relation]:
     index, claims = device_index(problem.cluster), problem.state.claims
     if index is None or claims is None:
         return
-    following = [c for c in problem.classes if index.needs_allocated_claims(c.pod)]
-    order_matters = bool(following) or (
-        problem.devices is not None and any(_order_dependence(problem, problem.devices))
+    without_filter = [c for c in problem.classes if index.needs_allocated_claims(c.pod)]
+    order_matters = bool(without_filter) or (
+        problem.devices is not None and _has_order_dependent_claim(problem, problem.devices)
     )
     if not order_matters:
         return
     consumer_pods = {i for consumers in claims.reserved.values() for i in consumers}
     holding = [v for v in problem.victims if consumer_pods.intersection(v.pods)]
-    claiming = [*following, *(c for c in problem.classes if index.needs_devices(c.pod))]
+    claiming = [*without_filter, *(c for c in problem.classes if index.needs_devices(c.pod))]
+    # The result also depends on the chosen devices (`choosing`), and a binding may be valid only while a
+    # victim still runs and keeps its claim allocated (`supporting`).
     for cls in claiming:
         yield Relation(cls, claiming, holding, supporting=True, choosing=True)
 
@@ -69,8 +73,16 @@ def may_deallocate(problem: Problem, cls: PodClass) -> bool:
     return index is not None and index.needs_devices(cls.pod)
 
 
-def _order_dependence(problem: Problem, devices: DeviceProblem) -> Iterator[bool]:
-    """Yield the outcome of each test for order dependence, lazily, so that the first true one ends them."""
+def _has_order_dependent_claim(problem: Problem, devices: DeviceProblem) -> bool:
+    if _has_order_dependent_private_claim(problem, devices):
+        return True
+    victims = {i for v in problem.victims for i in v.pods}
+    return any(_is_common_claim_order_dependent(devices, key, victims) for key in devices.common)
+
+
+def _has_order_dependent_private_claim(problem: Problem, devices: DeviceProblem) -> bool:
+    # Equal claims share a `spec.number`, and nodes that see the same devices share a view. Each pair of those
+    # is tested once.
     seen: set[tuple[int, int]] = set()
     for cls in (c for c in problem.classes if devices.index.needs_devices(c.pod)):
         for node in np.flatnonzero(cls.mask).tolist():
@@ -78,24 +90,27 @@ def _order_dependence(problem: Problem, devices: DeviceProblem) -> Iterator[bool
             for spec in devices.private_specs(cls.pod, node):
                 if (spec.number, view) not in seen:
                     seen.add((spec.number, view))
-                    yield _depends_on_other_claims(devices, spec, node)
-    victims = {i for v in problem.victims for i in v.pods}
-    nodes = range(problem.cluster.n_nodes)
-    for key in devices.common:
-        yield any(i in victims for i in devices.claims.reserved.get(key, ()))
-        spec = devices.spec(key)
-        yield any(
-            _depends_on_other_claims(devices, spec, node) or _depends_on_first_node(devices, spec, node)
-            for node in nodes
-        )
-        yield is_admin(spec) or any(
-            is_admin(devices.spec(private_key))
-            for i in devices.common[key]
-            for private_key in devices.private_claims[i]
-        )
+                    if _depends_on_other_claims(devices, spec, node):
+                        return True
+    return False
+
+
+def _is_common_claim_order_dependent(devices: DeviceProblem, key: str, victims: set[int]) -> bool:
+    is_reserved_for_victim = any(i in victims for i in devices.claims.reserved.get(key, ()))
+    if is_reserved_for_victim:
+        return True
+    spec = devices.spec(key)
+    for node in range(devices.cluster.n_nodes):
+        if _depends_on_other_claims(devices, spec, node) or _depends_on_first_node(devices, spec, node):
+            return True
+    # With `adminAccess`, it matters whether the claim is allocated in the same step as a user's other claims.
+    users = devices.common[key]
+    private_specs = (devices.spec(private_key) for i in users for private_key in devices.private_claims[i])
+    return is_admin(spec) or any(map(is_admin, private_specs))
 
 
 def _depends_on_other_claims(devices: DeviceProblem, spec: ClaimSpec, node: int) -> bool:
+    """Whether the devices in use decide if the allocator aborts on a claim, or which devices it gets."""
     alternatives = [alternative for request in spec.requests for alternative in request.alternatives]
     return may_break_constraint(devices, spec, node) or any(
         may_fail(devices, alternative, node) or _depends_on_usage(devices, alternative, node)

@@ -94,22 +94,22 @@ def group_types(problem: Problem, with_domain_choice: Collection[int], within: B
     types: dict[Hashable, GroupType] = {}
     for index, classes in pending_group_classes(problem).items():
         group = groups(cluster)[index]
-        parents = ancestors_of(cluster, group)  # its ancestors, nearest first
-        chooser = next((item for item in parents if item.index in with_domain_choice), None)
+        ancestors = ancestors_of(cluster, group)  # nearest first
+        choosing_ancestor = next((item for item in ancestors if item.index in with_domain_choice), None)
         ordered = sorted(((shapes.of(cls), cls) for cls in classes), key=lambda pair: pair[0])
         type_key = (
             index if group.running else (),  # a group with running members is unique
             group.quorum,
-            frozenset(key for ancestor in (group, *parents) for key in ancestor.topology_keys),
-            None if chooser is None else chooser.index,
+            frozenset(key for ancestor in (group, *ancestors) for key in ancestor.topology_keys),
+            None if choosing_ancestor is None else choosing_ancestor.index,
             tuple(shape for shape, _ in ordered),
         )
         existing = types.get(type_key)
         if existing is None:
             member_classes = tuple(cls for _, cls in ordered)
-            types[type_key] = GroupType((group,), member_classes, chooser)
+            types[type_key] = GroupType((group,), member_classes, choosing_ancestor)
         else:
-            types[type_key] = GroupType((*existing.groups, group), existing.classes, chooser)
+            types[type_key] = GroupType((*existing.groups, group), existing.classes, choosing_ancestor)
     return list(types.values())
 
 

@@ -2,29 +2,31 @@
 
 A group type t is a set of equivalent groups with pending members (`domains.group_types`). Its domains d are
 the intersections of the domains of its own and its ancestors' required topology keys, or the whole cluster if
-there are no keys. count[t,d] is the number of its groups in d, stand[t,c] the number of its scheduled groups
-with parent c (None outside trees), and members[k,d] the number of pods of its k-th class placed in d:
+there are no keys. A group's *quorum* is the number of members that it needs. The variables are:
 
-    Σ_d count[t,d] = Σ_c stand[t,c],      stand[t,c] <= groups of the type below c
+    count[t,d]       the number of groups of type t in domain d
+    scheduled[t,p]   the number of its scheduled groups whose parent is CompositePodGroup p, or None
+    members[k,d]     the number of pods of its k-th class that are placed in d
+
+With limit(k,n) as the most pods of class k that fit on node n, the rows of a type are:
+
+    Σ_d count[t,d] = Σ_p scheduled[t,p],      scheduled[t,p] <= groups of the type with parent p
     members[k,d] <= min(size(k), Σ_{n in d} limit(k,n))·count[t,d]
-    Σ_k members[k,d] + running(t) >= quorum(t)·count[t,d]
+    Σ_k members[k,d] >= (quorum(t) − running members(t))·count[t,d]
 
-and for each domain D, over the domains d within it:
+A *region* R is the set of nodes of a domain of any type. It has these rows, over the domains d within it:
 
-    Σ request·members[k,d] <= Σ_{n in D} maximum free capacity of n    for pod slots and each resource
+    Σ request·members[k,d] <= Σ_{n in R} maximum free capacity of n    for pod slots and each resource
                                                                        that the members' profiles check
-    Σ floor(request/a)·members[k,d] <= Σ_{n in D} floor(free/a)        for each requested amount a,
+    Σ floor(request/a)·members[k,d] <= Σ_{n in R} floor(free/a)        for each requested amount a,
                                                                        since a pod cannot be split
-    Σ count·members[k,d] <= devices in D that match a request, summed over it and all narrower requests,
-                            and the same rounding for each requested count
+    Σ devices requested·members[k,d] <= matching devices in R          for each device request, counting
+                                                                       narrower ones too; rounded likewise
 
 `domains.tree` adds the rows of CompositePodGroups. The node-level model (`pod_groups`,
 `composite_pod_groups`, `capacity`, `dynamic_resources`) implies all of these, so the optimum is an upper
 bound on placed members, with only one variable per type and domain. Counting loses nothing: a type's members
 in a domain can be divided among its groups so that each is between its quorum and its size.
-
-`ancestors_of` lists a group's ancestors, nearest first. In `PlacedPods`, the number of pods is `unit *
-variable`.
 
 Source: docs/reference/groups.md.
 """
@@ -83,8 +85,8 @@ class DomainMaster:
         Priority -> placed group members.
     max_ungrouped_pods : dict
         Priority -> an upper bound on placed pods outside groups.
-    arrivals : list
-        The nodes and the newly scheduled pods of each domain, until `refine` has used them.
+    placed_by_region : list
+        The node mask and the newly scheduled pods of each region, until `refine` has used them.
     """
 
     problem: Problem
@@ -95,7 +97,7 @@ class DomainMaster:
     scheduled: dict[tuple[int, int | None], ScheduledChildren] = field(default_factory=dict)
     placed_members: dict[int, Terms] = field(default_factory=dict)
     max_ungrouped_pods: dict[int, int] = field(default_factory=dict)
-    arrivals: list[tuple[Bools, list[PlacedPods]]] = field(default_factory=list)
+    placed_by_region: list[tuple[Bools, list[PlacedPods]]] = field(default_factory=list)
     _type_of: dict[int, int] = field(init=False)
 
     def __post_init__(self) -> None:
@@ -126,22 +128,26 @@ class DomainMaster:
         return assignment
 
     def refine(self) -> None:
-        """Distribute the pods of overlapping domains, such as blocks and racks, over their intersections.
+        """Distribute the pods of overlapping regions, such as blocks and racks, over their intersections.
 
         The capacity of each intersection then applies to all pods in it. This is tighter but larger.
         """
-        arrivals, self.arrivals = self.arrivals, []
-        if not arrivals:
+        placed_by_region = self.placed_by_region
+        self.placed_by_region = []  # a second call adds nothing
+        if not placed_by_region:
             return
-        domains_per_node = np.sum([nodes for nodes, _ in arrivals], axis=0)
-        if domains_per_node.max() <= 1:
+        masks = [nodes for nodes, _ in placed_by_region]
+        regions_per_node = np.sum(masks, axis=0)
+        if regions_per_node.max() <= 1:
             return
-        # A *cell* is a set of nodes that lie in exactly the same domains.
-        cell_of = np.unique([nodes for nodes, _ in arrivals], axis=1, return_inverse=True)[1].reshape(-1)
+        # A *cell* is a set of nodes that lie in exactly the same regions.
+        _, cell_of = np.unique(masks, axis=1, return_inverse=True)
+        cell_of = cell_of.reshape(-1)
         placed_in_cell: dict[int, list[PlacedPods]] = {}
-        for nodes, placed in arrivals:
+        for nodes, placed in placed_by_region:
             cells = np.unique(cell_of[nodes]).tolist()
             for equivalent in self._by_equal_requests(placed):
+                # A variable counts pods or whole gangs, so its number of pods is `variable * unit`.
                 max_pods = sum(pods.upper * pods.unit for pods in equivalent)
                 cell_counts = [self.model.new_int_var(0, max_pods, "") for _ in cells]
                 self.model.add(sum(cell_counts) == sum(pods.variable * pods.unit for pods in equivalent))
@@ -207,7 +213,8 @@ def _alternative_regions(problem: Problem) -> list[Bools]:
     everywhere = np.ones(cluster.n_nodes, dtype=np.bool_)
     if not keys:
         return [everywhere]
-    ids = cluster.domains(keys[-1]).ids
+    topmost_key = keys[-1]  # ancestors are listed nearest first
+    ids = cluster.domains(topmost_key).ids  # each node's domain; negative if it lacks the label
     reachable = np.any([cls.mask for classes in classes_by_group.values() for cls in classes], axis=0)
     return [np.asarray(ids == domain) for domain in np.unique(ids[reachable & (ids >= 0)])] or [everywhere]
 
@@ -216,24 +223,27 @@ def domain_master(problem: Problem, within: Bools) -> DomainMaster:
     """Build the domain-level model for the nodes in `within`, bool[N]."""
     from ortools.sat.python import cp_model
 
-    choices = domains_to_choose(problem, within)
+    choices = domains_to_choose(problem, within)  # CompositePodGroup index -> its candidate domains
     master = DomainMaster(problem, cp_model.CpModel(), within, group_types(problem, choices.keys(), within))
-    # A region is a set of nodes that gets capacity rows. Its key is the bytes of its node mask.
-    arrivals: dict[bytes, list[PlacedPods]] = {}
+    # These dictionaries identify a region by the bytes of its node mask.
+    placed_by_region: dict[bytes, list[PlacedPods]] = {}
     regions: dict[bytes, Bools] = {}
     for t in range(len(master.types)):
         for nodes, placed_pods in _add_group_type(master, t):
-            arrivals.setdefault(nodes.tobytes(), []).extend(placed_pods)
+            placed_by_region.setdefault(nodes.tobytes(), []).extend(placed_pods)
             regions.setdefault(nodes.tobytes(), nodes)
-    master.arrivals = [(regions[region_key], placed_pods) for region_key, placed_pods in arrivals.items()]
+    master.placed_by_region = [
+        (regions[region_key], placed_pods) for region_key, placed_pods in placed_by_region.items()
+    ]
+    # The domains that CompositePodGroups may choose are regions too.
     options: dict[bytes, list[DomainOption]] = {}
     for option in _add_trees(master, choices):
         regions.setdefault(option.nodes.tobytes(), option.nodes)
         options.setdefault(option.nodes.tobytes(), []).append(option)
     capacity = DomainCapacity(problem, master.model)
     for number, (region_key, region) in enumerate(regions.items()):
-        subregions = [key for key in arrivals if not (regions[key] & ~region).any()]
-        placed = [pods for key in subregions for pods in arrivals[key]]
+        subregions = [key for key in placed_by_region if not (regions[key] & ~region).any()]
+        placed = [pods for key in subregions for pods in placed_by_region[key]]
         capacity.add(region, placed, f"region-{number}", options.get(region_key, ()))
     master.max_ungrouped_pods = _max_ungrouped_pods(problem)
     return master
@@ -253,8 +263,8 @@ def _by_parent(problem: Problem, group_type: GroupType) -> dict[int | None, list
     """Return the groups of a type by the index of their parent CompositePodGroup; None if they have none."""
     children: dict[int | None, list[int]] = {}
     for group in group_type.groups:
-        parents = ancestors_of(problem.cluster, group)
-        children.setdefault(parents[0].index if parents else None, []).append(group.index)
+        ancestors = ancestors_of(problem.cluster, group)  # nearest first
+        children.setdefault(ancestors[0].index if ancestors else None, []).append(group.index)
     return children
 
 
@@ -264,13 +274,13 @@ def _add_group_type(master: DomainMaster, t: int) -> Iterator[tuple[Bools, list[
     Groups that are placed completely or not at all need no member counts.
     """
     problem, model, group_type = master.problem, master.model, master.types[t]
-    key = group_type.first.key
-    n_scheduled = Terms()  # Σ_c stand[t,c]
+    key = group_type.first.key  # `first` is a representative group
+    n_scheduled = Terms()  # Σ_p scheduled[t,p]
     n_in_domains = Terms()  # Σ_d count[t,d]
     for parent, siblings in _by_parent(problem, group_type).items():
-        variable = model.new_int_var(0, len(siblings), f"stand[{key},{parent}]")
-        has_quorum = len(group_type.first.running) >= group_type.first.quorum
-        master.scheduled[t, parent] = ScheduledChildren(variable, len(siblings), has_quorum)
+        variable = model.new_int_var(0, len(siblings), f"scheduled[{key},{parent}]")
+        already_has_quorum = len(group_type.first.running) >= group_type.first.quorum
+        master.scheduled[t, parent] = ScheduledChildren(variable, len(siblings), already_has_quorum)
         n_scheduled.add(variable, len(siblings))
     placed_by_class = [Terms() for _ in group_type.classes]
     for domain, nodes in _domains(problem, group_type, master.within):
@@ -285,15 +295,13 @@ def _add_group_type(master: DomainMaster, t: int) -> Iterator[tuple[Bools, list[
         master.counts[t, domain] = count
         n_in_domains.add(count.variable, group_type.size)
         if group_type.is_atomic:
-            members = [
-                PlacedPods(
-                    group_type.classes[0], count.variable, group_type.size, group_type.n_missing_members
-                )
-            ]
+            [cls] = group_type.classes
+            gang_size = group_type.n_missing_members
+            members = [PlacedPods(cls, count.variable, upper=group_type.size, unit=gang_size)]
         else:
             members = list(_add_member_counts(master, group_type, count, max_pods, f"{key},{domain}"))
         for terms, pods in zip(placed_by_class, members, strict=True):
-            terms.add(pods.variable, pods.upper, pods.unit)
+            terms.add(pods.variable, upper=pods.upper, coefficient=pods.unit)
         yield nodes, members
     model.add(n_in_domains.expression() == n_scheduled.expression())
     for terms, cls in zip(placed_by_class, group_type.classes, strict=True):
@@ -307,13 +315,13 @@ def _add_member_counts(
 ) -> Iterator[PlacedPods]:
     """Count the members placed in a domain; `max_pods` limits each class of one group there."""
     model = master.model
-    present = Terms(constant=0)
+    n_placed = Terms()
     for k, (cls, upper) in enumerate(zip(group_type.classes, max_pods, strict=True)):
         variable = model.new_int_var(0, upper * group_type.size, f"members[{label},{k}]")
         model.add(variable <= upper * count.variable)
-        present.add(variable, upper * group_type.size)
-        yield PlacedPods(cls, variable, upper * group_type.size, 1)
-    model.add(present.expression() >= group_type.n_missing_members * count.variable)
+        n_placed.add(variable, upper * group_type.size)
+        yield PlacedPods(cls, variable, upper=upper * group_type.size, unit=1)
+    model.add(n_placed.expression() >= group_type.n_missing_members * count.variable)
 
 
 def _domains(problem: Problem, group_type: GroupType, within: Bools) -> Iterator[tuple[int, Bools]]:
@@ -330,9 +338,10 @@ def _add_trees(master: DomainMaster, choices: dict[int, list[Bools]]) -> list[Do
     counts: dict[int, list[DomainCount]] = {}
     scheduled: dict[int, list[ScheduledChildren]] = {}
     for (t, _), count in master.counts.items():
-        chooser = master.types[t].domain_choosing_ancestor
-        if chooser is not None:
-            counts.setdefault(chooser.index, []).append(count)
+        # The nearest ancestor that chooses a domain must enclose the domain of these groups.
+        ancestor = master.types[t].domain_choosing_ancestor
+        if ancestor is not None:
+            counts.setdefault(ancestor.index, []).append(count)
     for (_, parent), children in master.scheduled.items():
         if parent is not None:
             scheduled.setdefault(parent, []).append(children)

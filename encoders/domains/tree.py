@@ -1,15 +1,24 @@
 """Constraints of the domain-level model (`domains.master`) that link pod groups to their ancestors.
 
-Let c be a CompositePodGroup with quorum M (`minGroupCount`, or 1 without a gang policy). The Boolean
-stands[c] means that it has its quorum, and in[c,D] that it chooses domain D, if it has a choice. For a type t
-of equivalent PodGroups, count[t,d] is the number in domain d, and stand[t,c] the number of scheduled children
-of c. A group's *chooser* is its nearest ancestor that has a choice of domain.
+A *composite* is a CompositePodGroup. Its *quorum* is the number of scheduled children that it needs:
+`minGroupCount`, or 1 without a gang policy. A *type* is a set of equivalent PodGroups. The variables are:
 
-    Σ_D in[c,D] <= 1
-    count[t,d] <= size(t)·Σ in[c,D] over the D that share nodes with d    c is the chooser of t
-    in[b,d] -> one of the in[c,D] that share nodes with d                 c is the chooser of b
-    Σ stands[composite children of c] + Σ stand[t,c] >= M·stands[c]
-    stand[t,b] <= size(t)·stands[c]                                       for b = c and every b below it
+    has_quorum[p]    whether composite p has its quorum
+    in[p,e]          whether p chooses domain e; only if it has a topology key and a choice of domains
+    count[t,d]       the number of groups of type t in domain d
+    scheduled[t,p]   the number of scheduled groups of type t that are children of p
+
+Groups are scheduled only if each composite p above them has its quorum:
+
+    Σ has_quorum[q] over p's composite children q + Σ_t scheduled[t,p] >= quorum(p)·has_quorum[p]
+    scheduled[t,q] <= size(t)·has_quorum[p]       for q = p and every composite q below p
+
+A composite p chooses at most one domain. That restricts each type t and composite q for which p is the
+nearest ancestor with a choice:
+
+    Σ_e in[p,e] <= 1
+    count[t,d] <= size(t)·Σ in[p,e]               over the e that share nodes with d
+    in[q,d] <= Σ in[p,e]                          over the e that share nodes with d
 
 A group with enough running members always counts as scheduled. A group cannot use a domain if it has
 non-evictable members elsewhere. Source: KEP-6012.
@@ -50,12 +59,12 @@ class DomainCount(NamedTuple):
 class ScheduledChildren(NamedTuple):
     """The number of a CompositePodGroup's scheduled children of one type, at most `upper`.
 
-    `has_quorum` is true if they reach their quorum without new pods.
+    `already_has_quorum` is true if each of them has enough running members without new pods.
     """
 
     variable: cp_model.IntVar
     upper: int
-    has_quorum: bool
+    already_has_quorum: bool
 
 
 class DomainOption(NamedTuple):
@@ -104,7 +113,8 @@ def _reachable_nodes(problem: Problem, composite: Composite) -> Bools:
 
 
 def _domains(problem: Problem, composite: Composite, reachable: Bools) -> Iterator[Bools]:
-    ids = joint_domains(problem.cluster, composite)
+    """Yield the node mask of each domain that has a reachable node and that a composite may use."""
+    ids = joint_domains(problem.cluster, composite)  # each node's domain; negative if it lacks a label
     for domain in np.unique(ids[reachable & (ids >= 0)]).tolist():
         nodes = np.asarray(ids == domain)
         if may_use_domain(problem, composite, nodes):
@@ -117,7 +127,7 @@ class TreeRows:
     Attributes
     ----------
     options : list of DomainOption
-        The domains in which a tree's groups share capacity.
+        The candidate domains of all composites added so far, for the caller's capacity rows.
     """
 
     def __init__(self, model: cp_model.CpModel, domains: Mapping[int, Sequence[Bools]]) -> None:
@@ -147,21 +157,21 @@ class TreeRows:
         self, composite: Composite, scheduled: Mapping[int, Sequence[ScheduledChildren]]
     ) -> Terms:
         """Add the rows of a CompositePodGroup and all below it; return the literal for its quorum."""
-        children = Terms()
+        n_scheduled = Terms()
         for child in composite.children:
             if isinstance(child, Composite):
-                children.extend(self._add_quorum(child, scheduled))
+                n_scheduled.extend(self._add_quorum(child, scheduled))
             elif len(child.running) >= child.quorum:
-                children.constant += 1
+                n_scheduled.constant += 1
         for count in scheduled.get(composite.index, ()):
-            if not count.has_quorum:
-                children.add(count.variable, count.upper)
-        has_quorum = self._model.new_bool_var(f"stands[{composite.key}]")
-        self._model.add(children.expression() >= composite.needed_groups * has_quorum)
+            if not count.already_has_quorum:  # those that have are in the constant
+                n_scheduled.add(count.variable, count.upper)
+        has_quorum = self._model.new_bool_var(f"has_quorum[{composite.key}]")
+        self._model.add(n_scheduled.expression() >= composite.needed_groups * has_quorum)
         for below in composite.composites_in_subtree():
             for count in scheduled.get(below.index, ()):
                 self._model.add(count.variable <= count.upper * has_quorum)
-        return Terms().add(has_quorum, 1)
+        return Terms().add(has_quorum, upper=1)
 
     def _add_domain_choice(
         self, composite: Composite, counts: Mapping[int, Sequence[DomainCount]]
@@ -177,16 +187,16 @@ class TreeRows:
         if domains is None:
             return below
         choices = [
-            DomainCount(self._model.new_bool_var(f"in[{composite.key},{k}]"), 1, nodes)
+            DomainCount(self._model.new_bool_var(f"in[{composite.key},{k}]"), upper=1, nodes=nodes)
             for k, nodes in enumerate(domains)
         ]
-        self._model.add_at_most_one(count.variable for count in choices)
+        self._model.add_at_most_one(choice.variable for choice in choices)
         for count in (*below, *counts.get(composite.index, ())):
             enclosing = Terms()
-            for other in choices:
-                if (other.nodes & count.nodes).any():
-                    enclosing.add(other.variable, 1, count.upper)
+            for choice in choices:
+                if (choice.nodes & count.nodes).any():
+                    enclosing.add(choice.variable, upper=1, coefficient=count.upper)
             self._model.add(count.variable <= enclosing.expression())
         members = frozenset(composite.pending)
-        self.options += [DomainOption(count.variable, count.nodes, members) for count in choices]
+        self.options += [DomainOption(choice.variable, choice.nodes, members) for choice in choices]
         return choices
