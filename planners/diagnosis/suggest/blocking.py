@@ -2,7 +2,8 @@
 
 The *subject* is the pending pod or group in question, and a *step* is one elementary change to the cluster. A
 *core* is a set of rules that keeps the subject pending whatever happens to all other rules, as reported by
-`explain --why`. Every set of steps that gets the subject placed must therefore affect the core.
+`explain --why`. Every set of steps that gets the subject placed must therefore affect the core. A
+`Reason` is one such rule.
 """
 
 from __future__ import annotations
@@ -32,8 +33,12 @@ _PERMANENT: Final = ("schedulingGate", "schedulerName", "claim")
 _STATIC: Final = ("taint", "nodeSelector", "nodeAffinity", "unschedulable", "volumeReach")
 """Kinds of rules that do not depend on other pods."""
 _BY_LABELS: Final = ("nodeSelector", "volumeReach")
-"""Kinds of rules that depend only on a node's labels, so uncordoning or copying a node cannot help."""
-_NEW_NODES: Final = (step_costs.UNCORDON, step_costs.ADD_NODE)
+"""Kinds of rules that depend only on a node's labels, so uncordoning or copying a node cannot help.
+
+Node affinity is not one of them: it can exclude a node by name, and a copy has another name.
+"""
+_NEW_NODE_STEPS: Final = (step_costs.UNCORDON, step_costs.ADD_NODE)
+"""Kinds of steps that make one more node available."""
 _RELAXED: Final = {
     step_costs.TOLERATION: ("taint", "unschedulable"),
     step_costs.NODE_SELECTOR: ("nodeSelector",),
@@ -46,25 +51,32 @@ _RELAXED: Final = {
     step_costs.MATCH_LABEL_KEYS: (),
     step_costs.NODE_TAINTS_POLICY: (),
 }
-"""For each kind of step that changes the pod's own spec, the kinds of rules that it can relax."""
+"""For each kind of step that changes the pod's own spec, the kinds of rules that it can relax.
+
+Steps on pod affinity and topology spread list none: a core with such a rule restricts no step at all.
+"""
 
 
-def core_of(subject: Subject, options: SolveOptions | None, cutoff: Deadline) -> tuple[Reason, ...]:
+def core_of(
+    subject: Subject, options: SolveOptions, cutoff: Deadline, *, counting_only: bool
+) -> tuple[Reason, ...]:
     """Return a proven core, or an empty tuple if none is found.
 
-    If `options` is None, only counting proofs are tried and no round is solved.
+    With `counting_only`, only the quick proofs by counting capacity are tried, and no round is solved.
     """
     reasons, cluster = reasons_of(subject), subject.cluster
     if len(subject.pods) == 1 and (permanent := next(filter(_is_permanent, reasons), None)):
         return (permanent,)
     counting_core = core_by_counting(subject, reasons) or group_core_by_counting(subject, reasons)
-    if counting_core or options is None or cutoff.expired:
-        return tuple(counting_core or ())
+    if counting_core:
+        return tuple(counting_core)
+    if counting_only or cutoff.expired:
+        return ()
     snapshot = replace(cluster.snapshot, asked=tuple(sorted(subject.keys)))
     if placeable(snapshot, options, cluster).verdict is not Verdict.NO:
         return ()
     try:
-        core = CoreSearch(snapshot, reasons, options, cluster, cutoff).first(None)
+        core = CoreSearch(snapshot, reasons, options, cluster, cutoff).first(start=None)
     except OutOfTime:
         return ()
     return core.reasons if core.proven else ()
@@ -73,21 +85,30 @@ def core_of(subject: Subject, options: SolveOptions | None, cutoff: Deadline) ->
 def steps_affecting(core: Sequence[Reason], steps: Sequence[Step]) -> list[Step] | None:
     """Return the steps that may relax a core.
 
-    Return None if any step may, as when the core includes topology spread.
+    Return None if any step may: if there is no core, or if it has a rule such as topology spread, for which
+    a change anywhere in the cluster can matter.
     """
     if not core or any(reason.kind in NON_MONOTONE_KINDS for reason in core):
         return None
-    kinds = {reason.kind for reason in core if not _is_permanent(reason)}
+    core_kinds = {reason.kind for reason in core if not _is_permanent(reason)}
 
     def affects(step: Step) -> bool:
         if step.kind in _RELAXED:
-            return not kinds.isdisjoint(_RELAXED[step.kind])
-        if isinstance(step.change, AddNodes) and not step.change.source.startswith(COPY_OF_NODE_PREFIX):
-            return bool(kinds)  # a node from a node group may differ from all existing nodes
-        unaffected = _BY_LABELS if step.kind in _NEW_NODES else _STATIC
-        return not kinds.issubset(unaffected)
+            return any(kind in core_kinds for kind in _RELAXED[step.kind])
+        if _adds_node_from_group(step):  # such a node may differ from all existing ones in any way
+            return bool(core_kinds)
+        if step.kind in _NEW_NODE_STEPS:
+            return any(kind not in _BY_LABELS for kind in core_kinds)
+        # The other steps concern other pods, claims, priorities, PDBs, quotas or the pod group. None of them
+        # changes a node, or the subject's selectors and tolerations.
+        return any(kind not in _STATIC for kind in core_kinds)
 
     return list(filter(affects, steps))
+
+
+def _adds_node_from_group(step: Step) -> bool:
+    """Whether a step adds a node of a node group, as opposed to a copy of an existing node."""
+    return isinstance(step.change, AddNodes) and not step.change.source.startswith(COPY_OF_NODE_PREFIX)
 
 
 def _is_permanent(reason: Reason) -> bool:

@@ -3,7 +3,9 @@
 They uncordon a node, force-delete a terminating pod, deallocate an unused ResourceClaim, relax a
 PodDisruptionBudget or add a node.
 
-The *subject* is the pending pod or group in question. `Step` explains the fields of a step.
+The *subject* is the pending pod or group in question. A *step* is one elementary change, and steps that relax
+the same rule further and further form a *series*. A step's `may_harm` says whether it could also make some
+pending pod harder to place, and `may_harm_subject` says the same of the subject alone.
 """
 
 from __future__ import annotations
@@ -40,7 +42,9 @@ def cluster_steps(inputs: MenuInputs) -> Iterator[Step]:
 
 
 def _uncordon_steps(inputs: MenuInputs) -> Iterator[Step]:
-    cost = inputs.costs.of(step_costs.UNCORDON)
+    cost = inputs.costs.of(step_costs.UNCORDON)  # None if this kind of step is disabled
+    # A cordoned node is tainted. Without the taint, it counts in spread constraints that honour taints, and
+    # may lower their minimum.
     may_harm = changes_spread_counts(inputs, inputs.subject.cluster.pending, honours_taints)
     may_harm_subject = changes_spread_counts(inputs, placeable_pods(inputs), honours_taints)
     if cost is not None:
@@ -62,6 +66,8 @@ def _force_delete_steps(inputs: MenuInputs) -> Iterator[Step]:
     """Yield a step that force-deletes each terminating pod."""
     cost = inputs.costs.of(step_costs.TERMINATING)
     cluster = inputs.subject.cluster
+    # PDBs are recounted without the pod, and may then allow fewer disruptions. The pod may also be the one
+    # that satisfies a pending pod's required affinity.
     affects_pdbs = bool(inputs.snapshot.pod_disruption_budgets)
     may_harm = affects_pdbs or any(cluster.pods[i].terms.required_affinity for i in cluster.pending)
     may_harm_subject = affects_pdbs or any(info.terms.required_affinity for info in inputs.subject.infos)
@@ -108,25 +114,24 @@ def _budget_steps(inputs: MenuInputs) -> Iterator[Step]:
     """Yield steps that allow more disruptions in the PodDisruptionBudgets of evictable pods."""
     cost = inputs.costs.of(step_costs.BUDGET)
     cluster = inputs.subject.cluster
-    movable = [cluster.pod_index[key] for key in sorted(inputs.movable) if key in cluster.pod_index]
-    if cost is not None:
-        for budget in budgets(cluster):
-            if any(budget.charges(cluster, v) for v in movable):
-                template = Step(
-                    kind=step_costs.BUDGET,
-                    object=f"PodDisruptionBudget {budget.key}",
-                    text="",
-                    cost=cost,
-                    series=f"{step_costs.BUDGET} {budget.key}",
-                )
-                variants = [
-                    (
-                        f"disruptions allowed {budget.allowed + extra} instead of {budget.allowed}",
-                        partial(_with_disruptions_allowed, budget.key, budget.allowed + extra),
-                    )
-                    for extra in range(1, inputs.costs.budget + 1)
-                ]
-                yield from inputs.graded_steps(template, cost, variants)
+    evictable = [cluster.pod_index[key] for key in sorted(inputs.movable) if key in cluster.pod_index]
+    if cost is None:
+        return
+    max_extra_disruptions = inputs.costs.budget
+    for budget in budgets(cluster):
+        if not any(budget.charges(cluster, v) for v in evictable):
+            continue  # no possible eviction counts against it
+        for extra in range(1, max_extra_disruptions + 1):
+            allowed = budget.allowed + extra
+            yield Step(
+                kind=step_costs.BUDGET,
+                object=f"PodDisruptionBudget {budget.key}",
+                text=f"disruptions allowed {allowed} instead of {budget.allowed}",
+                cost=cost * extra,
+                series=f"{step_costs.BUDGET} {budget.key}",
+                level=extra,
+                lift=partial(_with_disruptions_allowed, budget.key, allowed),
+            )
 
 
 def _with_disruptions_allowed(key: str, allowed: int, snapshot: Snapshot) -> Snapshot:
@@ -144,6 +149,8 @@ def _add_node_steps(inputs: MenuInputs) -> Iterator[Step]:
     cost = inputs.costs.of(step_costs.ADD_NODE)
     if cost is None:
         return
+    # The node gets DaemonSet pods, which a PDB may count as not yet healthy. It may also be a new, empty
+    # domain of any spread constraint.
     affects_pdbs = bool(inputs.snapshot.daemon_sets and inputs.snapshot.pod_disruption_budgets)
     may_harm = affects_pdbs or changes_spread_counts(
         inputs, inputs.subject.cluster.pending, lambda constraint: True
@@ -155,15 +162,14 @@ def _add_node_steps(inputs: MenuInputs) -> Iterator[Step]:
         COPY_OF_NODE_PREFIX + name for name in _distinct_nodes(inputs.snapshot)
     )
     for source in sources:
-        description = (
-            f"Node {source.removeprefix(COPY_OF_NODE_PREFIX)}"
-            if source.startswith(COPY_OF_NODE_PREFIX)
-            else f"node group {source}"
-        )
+        if source.startswith(COPY_OF_NODE_PREFIX):
+            description, text = f"Node {source.removeprefix(COPY_OF_NODE_PREFIX)}", "one more node like it"
+        else:
+            description, text = f"node group {source}", "add one node to it"
         yield Step(
             kind=step_costs.ADD_NODE,
             object=description,
-            text="one more node like it" if source.startswith(COPY_OF_NODE_PREFIX) else "add one node to it",
+            text=text,
             cost=cost,
             series=f"{step_costs.ADD_NODE} {source}",
             change=AddNodes(source),
@@ -177,8 +183,8 @@ def _distinct_nodes(snapshot: Snapshot) -> Iterator[str]:
     devices: dict[str, list[tuple[str, int]]] = {}
     for item in snapshot.resource_slices:
         if item.spec.node_name:
-            pool = item.spec.driver, len(item.spec.devices)
-            devices.setdefault(item.spec.node_name, []).append(pool)
+            driver_and_count = item.spec.driver, len(item.spec.devices)
+            devices.setdefault(item.spec.node_name, []).append(driver_and_count)
     seen = set()
     for node in snapshot.nodes:
         signature = _node_signature(node), tuple(sorted(devices.get(node.name, ())))
@@ -188,6 +194,7 @@ def _distinct_nodes(snapshot: Snapshot) -> Iterator[str]:
 
 
 def _node_signature(node: Node) -> object:
+    """Return the labels, taints and allocatable resources of a node, without labels that only name it."""
     labels = node.metadata.labels.items()
     return (
         frozenset((key, value) for key, value in labels if key != _HOST and value != node.name),

@@ -26,9 +26,11 @@ from .pod_steps import placeable_pods
 from .trial import Feasibility, StepTrial, TrialOutcome, TrialRunner
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
     from ....framework.index.cluster import Cluster
+    from ....framework.state.moves import Move
+    from ....framework.state.state import State
     from ....solver.plans.outcome import SolvedRound
     from .step import Menu, MenuInputs, Step
 
@@ -44,8 +46,8 @@ _GROUP_KINDS: Final = (step_costs.MIN_COUNT, step_costs.TOPOLOGY_WIDER, step_cos
 class IncrementalTrials:
     """A substitute for `TrialRunner` that only extends the plan of the unchanged round.
 
-    `before` is that solved round, and `keys` are the subject's pods.
-    A trial either helps or is undecided (OPEN).
+    `before` is that solved round, and `keys` are the subject's pods. A trial either helps or is undecided
+    (OPEN), so it never rules out other sets, and its `fixed_series` are not used.
     """
 
     def __init__(self, trials: TrialRunner, before: SolvedRound, keys: frozenset[str]) -> None:
@@ -54,7 +56,7 @@ class IncrementalTrials:
         self._subject_keys = keys
         # The search also calls these two methods of `TrialRunner`, which need no change.
         self.seconds_left = trials.seconds_left
-        self.after = trials.after
+        self.unvalidated_round = trials.unvalidated_round
 
     def candidates(self, inputs: MenuInputs, menu: Menu) -> list[tuple[Step, ...]]:
         """Return the sets to try, cheapest first."""
@@ -62,48 +64,69 @@ class IncrementalTrials:
 
     def feasibility(self, steps: Sequence[Step]) -> Feasibility:
         """Return FEASIBLE if the plan can be extended after the steps, and OPEN otherwise."""
-        return (
-            Feasibility.FEASIBLE if self.run(tuple(steps)).outcome is TrialOutcome.HELPS else Feasibility.OPEN
-        )
+        helps = self.run(tuple(steps)).outcome is TrialOutcome.HELPS
+        return Feasibility.FEASIBLE if helps else Feasibility.OPEN
 
     def run(self, steps: tuple[Step, ...]) -> StepTrial:
         """Try a set of steps."""
         changes = self._trials.change_set(steps)
-        changed = None if self._trials.cutoff.expired else self._trials.changed_round(changes)
+        changed = None if self._trials.cutoff.expired else self._trials.validated_round(changes)
         placed = None
         if changed is not None:
             self._trials.rounds += 1
             moved = [step.moved_pod for step in steps if step.moved_pod]
             placed = self._extend_plan(build_cluster(changed, like=self._before.cluster), moved)
         if placed is None:
-            return StepTrial(steps, TrialOutcome.OPEN, frozenset(), changes)
-        return StepTrial(steps, TrialOutcome.HELPS, frozenset(), changes, placed=placed, proven=False)
+            return StepTrial(steps, TrialOutcome.OPEN, fixed_series=frozenset(), changes=changes)
+        return StepTrial(
+            steps, TrialOutcome.HELPS, fixed_series=frozenset(), changes=changes, placed=placed, proven=False
+        )
 
     def _extend_plan(self, cluster: Cluster, moved: Sequence[str]) -> dict[str, str] | None:
-        """Extend the plan by the subject and the `moved` pods; return each pod's node, or None on failure."""
+        """Extend the plan by the subject, and then by the `moved` pods, which steps delete to be recreated.
+
+        Return the node of each placed pod, or None on failure.
+        """
         plan = start_from(self._before, cluster) or Outcome()  # the old plan, carried over to this cluster
         moves, allocations = plan.moves, dict(plan.allocations)
         placed = self._before.plan.placed()
         state, error = replay_moves(cluster, moves, allocations)
-        # Place the subject first and then each moved pod, each by the first admissible heuristic plan.
+        if error:
+            return None
         for keys in (self._subject_keys, *({key} for key in moved)):
-            targets = {cluster.pod_index.get(key, -1) for key in keys}.intersection(cluster.pending)
-            if error or not targets:
-                return None
-            to_place = [i for i in with_group_members(cluster, frozenset(targets)) if state.node_of[i] < 0]
-            to_place.sort(key=lambda i: i not in targets)
-            for extension in heuristic_plans(cluster, to_place, after=state):
-                places_target = not targets.isdisjoint(extension.placed)
-                if places_target and not next(inadmissible(cluster, moves + extension.moves), ""):
-                    break
-            else:
+            extension = _first_admissible_extension(cluster, keys, moves, state)
+            if extension is None:
                 return None
             moves, allocations = moves + extension.moves, allocations | dict(extension.allocations)
             placed = placed | {
                 cluster.pods[i].key: cluster.node_names[n] for i, n in extension.placed.items()
             }
             state, error = replay_moves(cluster, moves, allocations)
-        return None if error else placed
+            if error:
+                return None
+        return placed
+
+
+def _first_admissible_extension(
+    cluster: Cluster, keys: Iterable[str], moves: tuple[Move, ...], state: State
+) -> Outcome | None:
+    """Return a heuristic plan that places one of the pods `keys` after `moves`, which end in `state`.
+
+    Together, the two must follow the rules for preemption and pod groups.
+    """
+    indices = {cluster.pod_index[key] for key in keys if key in cluster.pod_index}
+    targets = indices.intersection(cluster.pending)
+    if not targets:
+        return None
+    to_place = [i for i in with_group_members(cluster, targets) if state.node_of[i] < 0]
+    to_place.sort(key=lambda i: i not in targets)  # the targets before the rest of their groups
+    for extension in heuristic_plans(cluster, to_place, after=state):
+        if targets.isdisjoint(extension.placed):
+            continue
+        violation = next(inadmissible(cluster, moves + extension.moves), None)
+        if not violation:
+            return extension
+    return None
 
 
 # -- choosing the sets to try --
@@ -118,9 +141,11 @@ def candidates(inputs: MenuInputs, menu: Menu, before: SolvedRound) -> list[tupl
     if not (pods := placeable_pods(inputs)):
         return []
     cluster = before.cluster
+    # The subject's first pod represents it.
     allowed = framework_for(cluster, pods[0]).static_mask(pods[0])
-    # A copy of a node that the pod may not use cannot help, unless that node is only cordoned.
-    useless = {
+    # A copy of a node that the pod may not use cannot help, unless that node is only cordoned. A step
+    # names the node to copy in its `source`.
+    useless_sources = {
         COPY_OF_NODE_PREFIX + node.name
         for n, node in enumerate(cluster.nodes)
         if not (allowed[n] or node.spec.unschedulable)
@@ -131,7 +156,7 @@ def candidates(inputs: MenuInputs, menu: Menu, before: SolvedRound) -> list[tupl
         for step in menu.steps
         if step not in own_steps
         and step.kind not in _KINDS_NEEDING_EVICTIONS
-        and not (isinstance(step.change, AddNodes) and step.change.source in useless)
+        and not (isinstance(step.change, AddNodes) and step.change.source in useless_sources)
     ]
     sets = (steps for size in range(1, _MAX_STEPS + 1) for steps in combinations(own_steps, size))
     # The steps of one series relax the same rule by different amounts, so a set needs at most one of them.
@@ -148,9 +173,10 @@ def _sets_that_fit(
     All sets are screened in one cluster, which has a changed copy of the pod for each set.
     """
     snapshot, pod = inputs.snapshot, before.cluster.pods[i].pod
-    alone = replace(snapshot, pods=(pod,))
+    only_this_pod = replace(snapshot, pods=(pod,))
     copies = [
-        renamed_pod(changed_fields(alone, steps).pods[0], f"{pod.name}~{k}") for k, steps in enumerate(sets)
+        renamed_pod(changed_fields(only_this_pod, steps).pods[0], f"{pod.name}~{k}")
+        for k, steps in enumerate(sets)
     ]
     cluster = build_cluster(replace(snapshot, pods=(*snapshot.pods, *copies)), like=before.cluster)
     plan = start_from(before, cluster) or Outcome()

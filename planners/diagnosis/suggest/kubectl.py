@@ -1,9 +1,9 @@
 """Translate a suggestion's changes into kubectl commands, one shell line each.
 
-A pod's spec is immutable, so the template of its workload is patched instead. Pods without a controller, and
-Jobs, whose template is also immutable, are replaced, but only after a server-side dry run has accepted the
-replacement. The list of containers is never patched as a whole, because kubestow keeps only the containers'
-resources and would erase their other fields.
+A pod's spec is mostly immutable, so the template of its workload is patched instead. Pods without a
+controller, and Jobs, whose template is also immutable, are replaced, but only after a server-side dry run has
+accepted the replacement. The list of containers is never patched as a whole, because kubestow keeps only the
+containers' resources and would erase their other fields.
 
 Sources: kubernetes pkg/apis/core/validation (ValidatePodUpdate), and kubectl patch, set resources and
 replace.
@@ -35,7 +35,7 @@ _CONTAINERS: Final = ("containers", "initContainers")
 _JOB_LABELS: Final = dict.fromkeys(
     prefix + name for prefix in ("", "batch.kubernetes.io/") for name in ("controller-uid", "job-name")
 )
-"""Removes the labels that the API server generates for a Job."""
+"""A merge patch that removes the labels that the API server generates for a Job; None deletes a key."""
 
 
 class _InvalidName(ValueError):
@@ -81,7 +81,8 @@ def _lines(snapshot: Snapshot, change: Change) -> Iterator[str]:
 
 
 def _is_terminating(snapshot: Snapshot, target: str) -> bool:
-    return any(pod.is_terminating for pod in snapshot.pods if pod.key == target.partition("/")[2])
+    _kind, _, key = target.partition("/")
+    return any(pod.is_terminating for pod in snapshot.pods if pod.key == key)
 
 
 def _name_arguments(target: str) -> str:
@@ -131,7 +132,11 @@ def _json(value: Any) -> str:
 
 
 def _tidy(value: Any) -> Any:
-    """Omit empty values in list items, except empty selectors and empty label values."""
+    """Shorten a patch by omitting the empty fields of its list items.
+
+    A merge patch repeats a changed list in full, with every default: a toleration `{"key": "a", "value": ""}`
+    becomes `{"key": "a"}`. Outside lists, an empty value is itself a change, and stays.
+    """
     if isinstance(value, dict):
         return {key: _tidy(item) for key, item in value.items()}
     if isinstance(value, list):
@@ -140,13 +145,21 @@ def _tidy(value: Any) -> Any:
 
 
 def _without_empty(item: Any) -> Any:
+    """Return a list item without its empty fields, at any depth, unless being empty has a meaning."""
     if not isinstance(item, dict):
         return item
-    return {
-        key: _without_empty(inner) if isinstance(inner, dict) and key != "matchLabels" else _tidy(inner)
-        for key, inner in item.items()
-        if inner not in ("", [], {}) or (key.endswith("Selector") and inner == {})
-    }
+    result = {}
+    for key, value in item.items():
+        selects_everything = key.endswith("Selector") and value == {}  # unlike an absent selector
+        if value in ("", [], {}) and not selects_everything:
+            continue
+        if key == "matchLabels":  # "" is a valid label value
+            result[key] = value
+        elif isinstance(value, list):
+            result[key] = [_without_empty(entry) for entry in value]
+        else:
+            result[key] = _without_empty(value)
+    return result
 
 
 def _budget_spec(budget: PodDisruptionBudget, allowed: int) -> dict[str, Any]:
@@ -161,35 +174,48 @@ def _budget_spec(budget: PodDisruptionBudget, allowed: int) -> dict[str, Any]:
 # -- pods --
 
 
-def _pod_lines(snapshot: Snapshot, pod: Pod, spec: Mapping[str, Any]) -> Iterator[str]:
-    """Yield the commands that apply a patch of a pod's spec: to the pod, its template or a new copy."""
-    changed = without_derived_terms({name: value for name, value in spec.items() if name not in _CONTAINERS})
-    if "priority" in changed:
-        if not changed.get("priorityClassName"):
-            changed["priorityClassName"] = f"priority-{changed['priority']}"
-            yield f"kubectl create priorityclass {changed['priorityClassName']} --value={changed['priority']}"
+def _pod_lines(snapshot: Snapshot, pod: Pod, spec_patch: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the commands that apply a patch of a pod's spec: to the pod, its template or a new copy.
+
+    The API server derives selector terms from `matchLabelKeys` and rejects a new pod that already has them,
+    so they are removed from everything that creates a pod (`without_derived_terms`).
+    """
+    # Containers are changed by `kubectl set resources`, and all other fields by `patch`.
+    patch = without_derived_terms(
+        {name: value for name, value in spec_patch.items() if name not in _CONTAINERS}
+    )
+    if "priority" in patch:
+        if not patch.get("priorityClassName"):
+            patch["priorityClassName"] = f"priority-{patch['priority']}"
+            yield f"kubectl create priorityclass {patch['priorityClassName']} --value={patch['priority']}"
         # Admission derives these from the class, and rejects other values.
-        changed |= {"priority": None, "preemptionPolicy": None}
+        patch |= {"priority": None, "preemptionPolicy": None}
     requests = [
         f"-c {_name(container)} --requests={quote(amounts)}"
-        for container, amounts in _changed_requests(pod, spec)
+        for container, amounts in _changed_requests(pod, spec_patch)
     ]
-    admitted = pod.spec.to_manifest()  # the spec after admission, as the API server stores it
-    owner, controller = owner_of(snapshot, pod), pod.metadata.controller
-    if changed.keys() == {"tolerations"} and not requests and (not owner or owner.workload.kind == "Job"):
+    stored_spec = pod.spec.to_manifest()  # as the API server stores it, after admission
+    controller = pod.metadata.controller  # a reference, whose object need not be in the input
+    owner = owner_of(snapshot, pod)  # the topmost workload that is in the input, with its pod template
+    has_mutable_template = owner is not None and owner.workload.kind != "Job"
+    only_adds_tolerations = patch.keys() == {"tolerations"} and not requests
+    if only_adds_tolerations and not has_mutable_template:  # the API allows this on an existing pod
         if controller:
             yield f"# later pods of {_escape(f'{controller.kind}/{controller.name}')} need the toleration too"
-        yield _toleration_command(pod, admitted["tolerations"], changed["tolerations"])
+        yield _toleration_command(pod, stored_spec["tolerations"], patch["tolerations"])
     elif owner:
-        patch = patch_for_template(changed, without_derived_terms(admitted), owner.spec.to_manifest())
-        yield from _workload_lines(owner.workload, pod, patch, requests)
+        # The template lacks what admission added to the pod, so its lists get only the items that change.
+        template_spec = owner.spec.to_manifest()
+        template_patch = patch_for_template(patch, without_derived_terms(stored_spec), template_spec)
+        yield from _workload_lines(owner.workload, pod, template_patch, requests)
     elif controller:
-        edits = " ".join([_json({"spec": changed}), *requests] if changed else requests)
+        edits = " ".join([_json({"spec": patch}), *requests] if patch else requests)
         workload = _escape(f"{controller.kind}/{controller.name}")
         yield f"# change the pod template of {workload}, which is not in the input: {edits}"
     else:
-        patches = (difference(admitted, without_derived_terms(admitted)), changed)
-        yield _replacement(pod, [{"spec": patch} for patch in patches if patch], requests)
+        removal_of_derived_terms = difference(stored_spec, without_derived_terms(stored_spec))
+        patches = [{"spec": each} for each in (removal_of_derived_terms, patch) if each]
+        yield _replacement(pod, patches, requests)
 
 
 def _object(item: KubeObject) -> str:
@@ -221,7 +247,8 @@ def _workload_lines(
     commands = [f"kubectl patch {target} {_merge({'spec': {'template': {'spec': patch}}})}"] if patch else []
     commands += [f"kubectl set resources {target} {request}" for request in requests]
     if not isinstance(workload, Deployment):
-        # These controllers may keep the old pending pod, so delete it, unless it has been bound meanwhile.
+        # A ReplicaSet, ReplicationController, StatefulSet or DaemonSet may keep the old pending pod. Wait
+        # until it has seen the new template, then delete the pod, unless that has been bound meanwhile.
         selector = f"metadata.name={_name(pod.name)},spec.nodeName="
         delete = f"kubectl delete pod -n {pod.namespace} --field-selector {selector} --ignore-not-found"
         generation = f"$(kubectl get {target} -o jsonpath={{.metadata.generation}})"

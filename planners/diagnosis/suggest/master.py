@@ -4,9 +4,11 @@ A *step* is one elementary change to the cluster. Steps that relax the same rule
 *series*, in which a step's position is its *level*. The CP-SAT model has one Boolean for each step. Ties in
 cost are broken by the number of steps, then by their levels.
 
-A failed trial also rules out the sets that relax no rule further, provided that they take the same step in
-some series (`StepTrial.fixed_series`). Its no-good cut therefore requires a higher level in any series, or a
-different level in one of those.
+A *trial* tests one set. If it fails, so does every set with the same or a lower level in each series, since
+that relaxes less. Some series are exceptions, because their steps can also make a pod harder to place, or
+change which plan is best: the trial's `fixed_series`. A set is ruled out only if it has exactly the trial's
+level in every one of those. For example, if maxSkew + 2 with a new node fails, and the new node is fixed,
+then maxSkew + 1 with the node is ruled out, but maxSkew + 1 without it is not.
 """
 
 from __future__ import annotations
@@ -31,6 +33,7 @@ class MasterProblem:
     Parameters
     ----------
     menu : Menu
+        All steps that can be taken.
     seed : int
     """
 
@@ -43,11 +46,13 @@ class MasterProblem:
             by_series.setdefault(step.series, []).append(step)
         for steps in by_series.values():
             self._model.add_at_most_one(self._selected[step] for step in steps)
-        # Minimise the cost, then the number of steps, then the sum of levels. Each scale exceeds the largest
-        # total of the criterion below it, given one step per series; larger scales could overflow.
-        cost_scale = len(by_series) + 1
-        count_scale = sum(max(step.level for step in steps) for steps in by_series.values()) + 1
-        weights = {step: (step.cost * cost_scale + 1) * count_scale + step.level for step in menu.steps}
+        # Minimise the cost, then the number of steps, then the sum of levels. Each weight just exceeds the
+        # largest total of the criteria after it; larger weights could overflow.
+        max_steps = len(by_series)
+        max_level_sum = sum(max(step.level for step in steps) for steps in by_series.values())
+        step_weight = max_level_sum + 1
+        cost_weight = (max_steps + 1) * step_weight
+        weights = {step: step.cost * cost_weight + step_weight + step.level for step in menu.steps}
         self._model.minimize(sum(weights[step] * selected for step, selected in self._selected.items()))
 
     def cheapest(self) -> tuple[Step, ...] | None:
@@ -66,26 +71,27 @@ class MasterProblem:
 
     def rule_out(self, levels: StepLevels, fixed_series: Collection[str]) -> None:
         """Rule out the sets with no higher level than a trial, and the same level in `fixed_series`."""
-        row: list[cp_model.LiteralT] = []
+        # A remaining set takes a higher step in any series, or omits the trial's step of a fixed series.
+        differences: list[cp_model.LiteralT] = []
         for step, selected in self._selected.items():
-            level = levels.level(step.series)
-            if step.level > level:
-                row.append(selected)
-            elif step.series in fixed_series and step.level == level:
-                row.append(selected.negated())
-        self._model.add_bool_or(row)
+            trial_level = levels.level(step.series)
+            if step.level > trial_level:
+                differences.append(selected)
+            elif step.series in fixed_series and step.level == trial_level:
+                differences.append(selected.negated())
+        self._model.add_bool_or(differences)
 
     def require_cheaper_than(self, steps: Sequence[Step]) -> None:
         """Require later sets to cost less than `steps` in at least one of the kinds of step that it uses."""
-        row: list[cp_model.LiteralT] = []
+        cheaper_in_kind: list[cp_model.LiteralT] = []
         for kind, cost in costs_by_kind(steps).items():
             cheaper = self._model.new_bool_var("")
             kind_cost = sum(
                 step.cost * selected for step, selected in self._selected.items() if step.kind == kind
             )
             self._model.add(kind_cost <= cost - 1).only_enforce_if(cheaper)
-            row.append(cheaper)
-        self._model.add_bool_or(row)
+            cheaper_in_kind.append(cheaper)
+        self._model.add_bool_or(cheaper_in_kind)
 
 
 def costs_by_kind(steps: Sequence[Step]) -> Counter[str]:

@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from .step import MenuInputs
 
 _REVISION_LABEL: Final = "pod-template-hash"
+"""The label that distinguishes the pods of a Deployment's revisions."""
 _STEP_KIND_BY_REASON: Final = {
     "taint": step_costs.TOLERATION,
     "nodeSelector": step_costs.NODE_SELECTOR,
@@ -41,7 +42,7 @@ _STEP_KIND_BY_REASON: Final = {
 def pod_steps(inputs: MenuInputs) -> Iterator[Step]:
     """Yield the steps that change the subject's own spec. A rule that its pods share gives one step."""
     subject = inputs.subject
-    for info in subject.representatives:
+    for info in subject.representatives:  # one pod of each class
         yield from _max_skew_steps(inputs, info)
     for reason in reasons_of(subject):
         yield from _lifting_steps(inputs, reason)
@@ -120,9 +121,13 @@ def _selects_flavor(inputs: MenuInputs, reason: Reason) -> bool:
     Such a rule must stay, because on other nodes the pod would not be charged to any quota.
     """
     queueings = (info.pod.spec.queueing for info in inputs.subject.representatives)
-    charges = (charge for item in queueings if item for choice in item.charges for charge in choice)
-    keys = {key for charge in charges for key, _ in charge.node_labels}
-    return bool(keys) and ("key" not in reason.facts or reason.facts["key"] in keys)
+    # Each entry of `charges` lists the flavors that are alternatives, each with its node labels.
+    choices = (alternatives for queueing in queueings if queueing for alternatives in queueing.charges)
+    flavor_keys = {
+        key for alternatives in choices for charge in alternatives for key, _ in charge.node_labels
+    }
+    is_whole_affinity = "key" not in reason.facts  # as opposed to a requirement on one label
+    return bool(flavor_keys) and (is_whole_affinity or reason.facts["key"] in flavor_keys)
 
 
 def _may_be_soft(info: PodInfo, index: int) -> bool:
@@ -150,33 +155,28 @@ _SPREAD_TEST_BY_REASON: Final = {
 
 
 def _max_skew_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
+    """Yield a series of steps for each hard spread constraint: maxSkew + 1, + 2, ..., at a growing cost."""
     cost = inputs.costs.of(step_costs.MAX_SKEW)
     constraints = info.pod.spec.topology_spread_constraints
-    if cost is None or info.scheduler not in inputs.subject.cluster.profiles:
+    if cost is None or info.scheduler not in inputs.subject.cluster.profiles or not constraints:
         return
-    if constraints:
-        for parsed in hard_constraints(inputs.subject.cluster, info.index):
-            constraint = constraints[parsed.index]
-            keys = inputs.subject.keys_of_class(info)
-            template = Step(
+    max_increase = inputs.costs.max_skew
+    for parsed in hard_constraints(inputs.subject.cluster, info.index):
+        constraint = constraints[parsed.index]  # as written in the spec
+        pod_keys = inputs.subject.keys_of_class(info)
+        pod_names = inputs.class_name(info)
+        for increase in range(1, max_increase + 1):
+            max_skew = constraint.max_skew + increase
+            yield Step(
                 kind=step_costs.MAX_SKEW,
-                object=inputs.class_name(info),
-                text="",
-                cost=cost,
+                object=pod_names,
+                text=f"maxSkew {max_skew} instead of {constraint.max_skew} over {constraint.topology_key}",
+                cost=cost * increase,
                 series=f"{step_costs.MAX_SKEW} {info.key} {parsed.index}",
+                level=increase,
                 subject_only=True,
+                lift=on_specs(pod_keys, partial(_with_fields, parsed.index, {"max_skew": max_skew})),
             )
-            variants = [
-                (
-                    f"maxSkew {constraint.max_skew + extra} instead of {constraint.max_skew} "
-                    f"over {constraint.topology_key}",
-                    on_specs(
-                        keys, partial(_with_fields, parsed.index, {"max_skew": constraint.max_skew + extra})
-                    ),
-                )
-                for extra in range(1, inputs.costs.max_skew + 1)
-            ]
-            yield from inputs.graded_steps(template, cost, variants)
 
 
 def _narrower_count_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
@@ -184,7 +184,7 @@ def _narrower_count_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
     cluster, spec = inputs.subject.cluster, info.pod.spec
     if info.scheduler not in cluster.profiles or not spec.topology_spread_constraints:
         return
-    revision = _REVISION_LABEL if _REVISION_LABEL in info.labels else ""
+    has_revision = _REVISION_LABEL in info.labels
     taints = {taint for node in cluster.nodes for taint in node.spec.taints if taint.effect in HARD_EFFECTS}
     has_untolerated_taint = not all(
         any(tolerates(t, taint, cluster.gates) for t in spec.tolerations) for taint in taints
@@ -192,9 +192,9 @@ def _narrower_count_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
     for parsed in hard_constraints(cluster, info.index):
         constraint = spec.topology_spread_constraints[parsed.index]
         options = []  # the kind, text and changed fields of each step
-        if revision and constraint.label_selector and revision not in str(constraint.to_manifest()):
-            keys: dict[str, Any] = {"match_label_keys": (*constraint.match_label_keys, revision)}
-            options.append((step_costs.MATCH_LABEL_KEYS, f"matchLabelKeys {revision}", keys))
+        if has_revision and constraint.label_selector and not _mentions_revision(constraint):
+            keys: dict[str, Any] = {"match_label_keys": (*constraint.match_label_keys, _REVISION_LABEL)}
+            options.append((step_costs.MATCH_LABEL_KEYS, f"matchLabelKeys {_REVISION_LABEL}", keys))
         if has_untolerated_taint and not honours_taints(parsed):
             policy = {"node_taints_policy": "Honor"}
             options.append((step_costs.NODE_TAINTS_POLICY, "nodeTaintsPolicy Honor", policy))
@@ -210,9 +210,14 @@ def _narrower_count_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
                     lift=on_specs(
                         inputs.subject.keys_of_class(info), partial(_with_fields, parsed.index, fields)
                     ),
-                    may_harm=True,
+                    may_harm=True,  # counting fewer pods or nodes can also lower the minimum
                     may_harm_subject=True,
                 )
+
+
+def _mentions_revision(constraint: TopologySpreadConstraint) -> bool:
+    """Whether any field of a constraint, such as its selector or matchLabelKeys, names the revision label."""
+    return _REVISION_LABEL in str(constraint.to_manifest())
 
 
 def _with_fields(index: int, fields: dict[str, Any], spec: PodSpec) -> dict[str, Any]:
@@ -221,5 +226,7 @@ def _with_fields(index: int, fields: dict[str, Any], spec: PodSpec) -> dict[str,
     def changed(position: int, item: TopologySpreadConstraint) -> TopologySpreadConstraint:
         return item.model_copy(update=fields) if position == index else item
 
-    constraints = tuple(changed(*each) for each in enumerate(spec.topology_spread_constraints))
+    constraints = tuple(
+        changed(position, item) for position, item in enumerate(spec.topology_spread_constraints)
+    )
     return {"topology_spread_constraints": constraints}

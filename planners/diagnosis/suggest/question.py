@@ -7,8 +7,8 @@ The method has four stages (docs/suggest.md):
 3. Find a blocking core, as `explain --why` does. Every set of steps that helps must affect it.
 4. Search for the cheapest sets of steps after which a best plan places the pod or group.
 
-The pod or group is the *subject*, and a *step* is one elementary change with a cost. Only one of several
-equivalent unscheduled pods is examined.
+The pod or group is the *subject*, and a *step* is one elementary change with a cost. A *trial* tests one set
+of steps. Only one of several equivalent unscheduled pods is examined.
 """
 
 from __future__ import annotations
@@ -60,15 +60,16 @@ _SCREENING_SHARE: Final = 0.5
 _CORE_SHARE: Final = 0.15
 """The share of a subject's time for finding a blocking core."""
 _SMALL_NODES: Final = 30
+"""Up to this many nodes, every trial solves the whole round."""
 _MIN_ROUNDS: Final = 20
-"""Above `_SMALL_NODES` nodes, trials solve the whole round only if there is time to do so this often."""
+"""With more nodes, quick trials come first unless there is time to solve the whole round this often."""
 
 
 def suggest(
     snapshot: Snapshot,
     names: Sequence[str] | None,
     options: SuggestOptions,
-    search: SolveOptions,
+    solve_options: SolveOptions,
     apply_changes: ApplyChanges,
     progress: ProgressCallback | None = None,
     *,
@@ -82,7 +83,7 @@ def suggest(
     names : sequence of str or None
         Pending pods or groups, as `planners.diagnosis.why` finds them; None for all that the best plan leaves
         unscheduled, with equivalent ones merged.
-    search : SolveOptions
+    solve_options : SolveOptions
         Its `time_limit` covers the whole command. Subjects that are not decided by then are reported as open.
     apply_changes : function
         Applies changes to a snapshot (`instances.what_if.apply.apply_changes`).
@@ -94,39 +95,51 @@ def suggest(
     KubestowError
         If a name matches nothing pending, or the round needs an unsupported feature.
     """
-    start, cutoff = monotonic(), Deadline.after(search.time_limit)
+    start, cutoff = monotonic(), Deadline.after(solve_options.time_limit)
     _group_names(options.node_groups)  # invalid groups are an error even if no time is left
-    if search.limits:
-        snapshot = replace(snapshot, limits=search.limits)
-    search = replace(search, limits=EvictionLimits(), prefer="none")
-    first_options = replace(search, time_limit=_FIRST_ROUND_SHARE * search.time_limit)
+    if solve_options.limits:  # move the eviction limits into the snapshot, so that every trial has them
+        snapshot = replace(snapshot, limits=solve_options.limits)
+    solve_options = replace(solve_options, limits=EvictionLimits(), prefer="none")
+    first_options = replace(solve_options, time_limit=_FIRST_ROUND_SHARE * solve_options.time_limit)
     before = solve_round(snapshot, first_options, progress, watch=watch)
     subjects = list(subjects_of(before, names))
     placed = before.plan.placed()
     answers = [_unexamined(subject, equivalent_pods, placed) for subject, equivalent_pods in subjects]
-    largest_first = sorted(range(len(answers)), key=lambda k: -len(answers[k].pods) - len(answers[k].alike))
+    n_pods = [len(subject.pods) + len(equivalent_pods) for subject, equivalent_pods in subjects]
+    largest_first = sorted(range(len(subjects)), key=lambda k: -n_pods[k])
     interrupted = before.plan.stats.interrupted
 
-    def examine(k: int, seconds: float) -> bool:
+    def examine(k: int, *, seconds: float) -> bool:
+        """Search for subject k and store its answer; return whether Ctrl-C ended the search."""
+        subject, equivalent_pods = subjects[k]
         question = question_of(
-            snapshot, before, *subjects[k], options, search, apply_changes, seconds, cutoff=cutoff
+            snapshot,
+            before,
+            subject,
+            equivalent_pods,
+            options,
+            solve_options,
+            apply_changes,
+            seconds,
+            cutoff=cutoff,
         )
         was_interrupted = question.run(watch)
         answers[k] = question.answer()
         return was_interrupted
 
     if len(subjects) > 1 and before.cluster.n_nodes > _SMALL_NODES:
-        # Counting settles many subjects at a fraction of the cost of one trial, so it goes first.
+        # With zero seconds, a question runs no trial. It only looks for a core by counting capacity, which
+        # shows for many subjects that no step can help, at a fraction of the cost of one trial.
         screening = cutoff.fraction(_SCREENING_SHARE)
         for k in largest_first:
             if interrupted or screening.expired:
                 break
-            interrupted = examine(k, 0.0)
+            interrupted = examine(k, seconds=0.0)
     undecided = [k for k in largest_first if not answers[k].complete]
     for examined, k in enumerate(undecided):
         if interrupted or cutoff.expired:
             break
-        interrupted = examine(k, cutoff.remaining / (len(undecided) - examined))
+        interrupted = examine(k, seconds=cutoff.remaining / (len(undecided) - examined))
     return SuggestDocument(
         instance=snapshot.name,
         status=before.plan.status,
@@ -170,8 +183,11 @@ def subjects_of(
     for unscheduled in before.plan.unschedulable:
         i = cluster.pod_index[unscheduled.pod]
         group = group_of(cluster, i)
-        whole = group is not None and placed.keys().isdisjoint(cluster.pods[j].key for j in group.members)
-        key = ("group", group.key) if whole and group else cluster.pods[i].cls
+        # A group of which no member is placed is one subject. Other pods are merged by class.
+        is_group_unplaced = group is not None and placed.keys().isdisjoint(
+            cluster.pods[j].key for j in group.members
+        )
+        key = ("group", group.key) if is_group_unplaced and group else cluster.pods[i].cls
         equivalent_pods.setdefault(key, []).append(unscheduled.pod)
     for group_or_class, pods in equivalent_pods.items():
         group = group_of(cluster, cluster.pod_index[pods[0]])
@@ -187,7 +203,7 @@ def question_of(
     subject: Subject,
     equivalent_pods: tuple[str, ...],
     options: SuggestOptions,
-    search: SolveOptions,
+    solve_options: SolveOptions,
     apply_changes: ApplyChanges,
     seconds: float,
     choose: Callable[[Menu], Menu] = lambda menu: menu,
@@ -203,14 +219,14 @@ def question_of(
     choose : function
         Returns the subset of the menu to search.
     cutoff : Deadline
-        The end of the whole command. A question may overrun its own seconds, but starts no step after this.
+        The end of the whole command. A question may overrun its own seconds, but solves no round after this.
     """
     plan, cluster = before.plan, before.cluster
     running = frozenset(cluster.pods[v].key for v in cluster.bound if not cluster.pods[v].terminating)
     on_nodes = (running - {item.pod for item in plan.evictions}) | plan.placed().keys()
     protected = frozenset[str]() if options.others_may_wait else on_nodes - subject.keys
-    names = _group_names(options.node_groups)
-    inputs = MenuInputs(snapshot, subject, options.costs, names, movable=running - protected)
+    group_names = _group_names(options.node_groups)
+    inputs = MenuInputs(snapshot, subject, options.costs, group_names, movable=running - protected)
     menu = choose(menu_of(inputs))
     deadline = min(Deadline.after(seconds), cutoff)
     trials = TrialRunner(
@@ -219,24 +235,22 @@ def question_of(
         subject.keys,
         protected,
         menu,
-        search,
+        solve_options,
         apply_changes,
         deadline,
         cutoff,
         options.node_groups,
     )
     is_slow = plan.status != "OPTIMAL" or _MIN_ROUNDS * plan.stats.wall_seconds > seconds
-    extensions = (
-        IncrementalTrials(trials, before, subject.keys)
-        if is_slow and cluster.n_nodes > _SMALL_NODES
-        else None
-    )
+    is_large = cluster.n_nodes > _SMALL_NODES
+    quick_trials = IncrementalTrials(trials, before, subject.keys) if is_slow and is_large else None
     return SuggestQuestion(
-        plan, inputs, equivalent_pods, menu, trials, search, options.alternatives, extensions
+        plan, inputs, equivalent_pods, menu, trials, solve_options, options.alternatives, quick_trials
     )
 
 
 def _group_names(groups: Sequence[Mapping[str, Any]]) -> tuple[str, ...]:
+    """Return the names of the node groups, each of which is given as a Node manifest."""
     names = tuple(item.get("metadata", {}).get("name") for item in groups if item.get("kind") == "Node")
     if not all(isinstance(name, str) for name in names):
         raise KubestowError("--node-groups: a Node has no name")
@@ -256,10 +270,11 @@ class SuggestQuestion:
         Keys of the other pending pods of the same class.
     menu : Menu
     trials : TrialRunner
-    options : SolveOptions
+    solve_options : SolveOptions
     alternatives : int
-    extensions : Extensions or None
-        Quicker trials for large rounds, which are tried before `trials`.
+        The maximum number of suggestions.
+    quick_trials : IncrementalTrials or None
+        For large rounds: trials that only extend `before`. If they find nothing, `trials` follows.
     results : SuggestResults
         The results so far.
     """
@@ -269,9 +284,9 @@ class SuggestQuestion:
     equivalent_pods: tuple[str, ...]
     menu: Menu
     trials: TrialRunner
-    options: SolveOptions
+    solve_options: SolveOptions
     alternatives: int
-    extensions: IncrementalTrials | None = None
+    quick_trials: IncrementalTrials | None = None
     results: SuggestResults = field(default_factory=SuggestResults)
 
     @property
@@ -298,26 +313,30 @@ class SuggestQuestion:
         def report_tried(n_tried: int) -> None:
             watch(phase, n_tried)
 
-        inputs, results, seed = self.inputs, self.results, self.options.seed
         try:
-            limited = options_for_step(self.options, self.trials.deadline, _CORE_SHARE)
-            results.core = core_of(self.subject, None if self.extensions else limited, self.trials.cutoff)
-            needed = steps_affecting(results.core, self.menu.steps)
-            # `needed` is None if any step may help, and empty if none can.
-            if self.extensions and needed != [] and self.trials.seconds_left() > 0:
-                sets = self.extensions.candidates(inputs, self.menu)
-                useful = (steps for steps in sets if needed is None or not set(steps).isdisjoint(needed))
-                search = StepSetSearch(inputs, self.menu, self.extensions, seed, results, report_tried)
-                search.run_among(useful, self.alternatives)
-            if not results.trials:
-                StepSetSearch(inputs, self.menu, self.trials, seed, results, report_tried).run(
-                    self.alternatives
-                )
+            self._search(report_tried)
         except BaseException as error:
             if not is_interrupt(error):
                 raise
             return True
         return False
+
+    def _search(self, report_tried: Callable[[int], None]) -> None:
+        """Find a core, and then sets of steps that help: by quick trials if possible, else by full ones."""
+        inputs, menu, results, seed = self.inputs, self.menu, self.results, self.solve_options.seed
+        core_options = options_for_step(self.solve_options, self.trials.deadline, _CORE_SHARE)
+        results.core = core_of(
+            self.subject, core_options, self.trials.cutoff, counting_only=self.quick_trials is not None
+        )
+        needed = steps_affecting(results.core, menu.steps)  # a set needs one of these; None if any will do
+        some_step_may_help = needed is None or len(needed) > 0
+        if self.quick_trials and some_step_may_help and self.trials.seconds_left() > 0:
+            sets = self.quick_trials.candidates(inputs, menu)
+            useful = (steps for steps in sets if needed is None or not set(steps).isdisjoint(needed))
+            quick_search = StepSetSearch(inputs, menu, self.quick_trials, seed, results, report_tried)
+            quick_search.run_among(useful, self.alternatives)
+        if not results.trials:  # no set has helped yet
+            StepSetSearch(inputs, menu, self.trials, seed, results, report_tried).run(self.alternatives)
 
     def answer(self) -> Suggestions:
         """Return the results so far."""

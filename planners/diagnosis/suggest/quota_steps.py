@@ -1,7 +1,8 @@
 """Build the steps of `suggest` that raise the quotas of job queues, such as those of Kueue or Volcano.
 
 The *subject* is the pending pod or group in question. A *demand* is the amount that it would charge to each
-quota, for one choice of resource flavors. `Step` explains the fields of a step.
+quota, for one choice of resource flavors. A *step* is one elementary change, and steps that relax the same
+rule further and further form a *series*.
 """
 
 from __future__ import annotations
@@ -19,10 +20,10 @@ from ....models.inputs import step_costs
 from .step import Step
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterable, Iterator, Sequence
 
     from ....instances.gangs.quota_edits import Increase
-    from ....models.quota_tree import Quota
+    from ....models.quota_tree import Quota, QuotaUsage
     from .step import MenuInputs
 
 
@@ -36,25 +37,19 @@ def quota_steps(inputs: MenuInputs) -> Iterator[Step]:
     quotas = State.initial(cluster).quotas if inputs.snapshot.quotas else None
     if cost is None or quotas is None:
         return
-    pods = pods_starting_together(cluster, inputs.subject.pods[0])  # the pods that must start together
+    pods = pods_starting_together(cluster, inputs.subject.pods[0])
     all_demands = demands(cluster, cluster.pending)
     for demand in demands(cluster, pods):
         # The roots of the demand's quota trees identify the series.
-        roots = {[name, *quotas.usage.path(name)][-1] for name in demand}
-        # The demand of all pending pods, under the choice of flavors that overlaps most with this one.
-        competing = max(all_demands, key=lambda total: sum(name in total for name in demand), default=demand)
-        combined_demand = Counter({name: max(n, competing[name]) for name, n in demand.items()})
-        # What the competing pods charge to other quotas counts as used already.
-        usage_with_others = quotas.usage.copy()
-        usage_with_others.charge((name, n) for name, n in competing.items() if name not in demand)
+        roots = {_root(quotas.usage, name) for name in demand}
         for_subject = tuple(increases_for(quotas.usage, demand))
-        for_all = tuple(increases_for(usage_with_others, combined_demand))
+        for_all = _increases_for_all_pending(quotas.usage, demand, all_demands)
         distinct = [increases for increases in dict.fromkeys((for_subject, for_all)) if increases]
         for level, increases in enumerate(distinct, start=1):
             step = Step(
                 kind=step_costs.QUOTA,
                 object=increases[0].quota.owner,
-                text="",
+                text="",  # set with the increases
                 cost=cost,
                 series=f"{step_costs.QUOTA} {sorted(roots)}",
                 level=level,
@@ -62,8 +57,34 @@ def quota_steps(inputs: MenuInputs) -> Iterator[Step]:
             yield with_quota_increases(step, increases)
 
 
+def _root(usage: QuotaUsage, name: str) -> str:
+    """Return the topmost ancestor of a quota; `name` itself if there is no such quota."""
+    path = list(usage.path(name))
+    return path[-1] if path else name
+
+
+def _increases_for_all_pending(
+    usage: QuotaUsage, demand: Counter[str], all_demands: Sequence[Counter[str]]
+) -> tuple[Increase, ...]:
+    """Return the increases with which the quotas of the subject's `demand` also hold the other pending pods.
+
+    `all_demands` has the total demand of the pending pods for each choice of flavors.
+    """
+
+    def n_shared_quotas(total: Counter[str]) -> int:
+        return sum(name in total for name in demand)
+
+    total_demand = max(all_demands, key=n_shared_quotas, default=demand)
+    # The total normally includes the subject, but not if that is gated or uses a quota that the total lacks.
+    on_own_quotas = Counter({name: max(amount, total_demand.get(name, 0)) for name, amount in demand.items()})
+    # What the pending pods charge to other quotas counts as used already.
+    usage_with_others = usage.copy()
+    usage_with_others.charge((name, amount) for name, amount in total_demand.items() if name not in demand)
+    return tuple(increases_for(usage_with_others, on_own_quotas))
+
+
 def with_quota_increases(step: Step, increases: Iterable[Increase]) -> Step:
-    """Return a copy of a step with the given quota increases."""
+    """Return a copy of a step that describes and applies (`lift`) the given quota increases."""
     needed = tuple(item for item in increases if item.amount)
     text = ", ".join(f"{quota.name} by {quota.text(amount)}" for quota, amount in needed)
     return replace(
@@ -75,5 +96,7 @@ def charge_unit(inputs: MenuInputs, quota: Quota) -> int:
     """Return the largest amount that divides every pod's charge of a quota's resource."""
     names = {item.name for item in inputs.snapshot.quotas if item.resource == quota.resource}
     queueings = (pod.spec.queueing for pod in inputs.snapshot.pods)
-    charges = (charge for item in queueings if item for choice in item.charges for charge in choice)
+    # Each entry of `charges` lists the flavors that are alternatives.
+    choices = (alternatives for queueing in queueings if queueing for alternatives in queueing.charges)
+    charges = (charge for alternatives in choices for charge in alternatives)
     return gcd(*(amount for charge in charges for name, amount in charge.amounts if name in names)) or 1

@@ -11,7 +11,7 @@ import math
 from dataclasses import replace
 from fractions import Fraction
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
 
@@ -32,15 +32,28 @@ if TYPE_CHECKING:
     from ....models.snapshot import Snapshot
     from .step import MenuInputs
 
-_UNITS: Final = {
-    "cpu": (1000, Fraction(1, 1000)),
-    "memory": (1, Fraction(2**20)),
-    "ephemeral-storage": (1, Fraction(2**20)),
-}
-"""The resources whose requests may be lowered.
 
-Each has the number of `Cluster` units in one manifest unit, and the granularity of suggested amounts.
-"""
+class _Measure(NamedTuple):
+    """How a resource is counted. Amounts in this module are in cores or bytes, as in manifests.
+
+    Attributes
+    ----------
+    scale : int
+        Converts an amount to the integers of `Cluster`: 1000 for cores to millicores.
+    unit : Fraction
+        Suggested amounts are multiples of this.
+    """
+
+    scale: int
+    unit: Fraction
+
+
+_MEASURES: Final = {
+    "cpu": _Measure(scale=1000, unit=Fraction(1, 1000)),
+    "memory": _Measure(scale=1, unit=Fraction(2**20)),
+    "ephemeral-storage": _Measure(scale=1, unit=Fraction(2**20)),
+}
+"""The resources whose requests may be lowered."""
 
 
 def request_steps(inputs: MenuInputs) -> Iterator[Step]:
@@ -53,10 +66,13 @@ def _lowering_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
     cost = inputs.costs.of(step_costs.REQUEST)
     if cost is None:
         return
-    for resource, (_, unit) in _UNITS.items():
+    min_share = inputs.costs.request  # of the part of a request that can change
+    for resource, measure in _MEASURES.items():
+        unit = measure.unit
         requested, fixed_part = _amounts(inputs, info, resource)
-        floor = fixed_part + (requested - fixed_part) * inputs.costs.request
-        min_units, max_units = math.ceil(floor / unit), math.ceil(requested / unit) - 1
+        min_amount = fixed_part + (requested - fixed_part) * min_share
+        min_units = math.ceil(min_amount / unit)
+        max_units = math.ceil(requested / unit) - 1  # the largest multiple below the current request
         request = RequestRange(
             pod=info.index, resource=resource, unit=unit, min_units=min_units, max_units=max_units
         )
@@ -64,7 +80,7 @@ def _lowering_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
             template = Step(
                 kind=step_costs.REQUEST,
                 object=inputs.class_name(info),
-                text="",
+                text="",  # set with the amount
                 cost=cost,
                 series=f"{step_costs.REQUEST} {info.key} {resource}",
                 subject_only=True,
@@ -76,20 +92,20 @@ def _lowering_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
 def _amounts(inputs: MenuInputs, info: PodInfo, resource: str) -> tuple[Fraction, Fraction]:
     """Return a pod's request for a resource, and its fixed part: overhead and injected sidecars."""
     row = inputs.subject.cluster.resources.index(resource)
-    requested = Fraction(int(info.request[row]), _UNITS[resource][0])
+    requested = Fraction(int(info.request[row]), _MEASURES[resource].scale)
     spec, injected = info.pod.spec, injected_containers(inputs.snapshot, info.pod)
     running = (*spec.containers, *(item for item in spec.init_containers if item.restart_policy == "Always"))
     sidecars = sum(item.resources.requests.get(resource, 0) for item in running if item.name in injected)
     return requested, spec.overhead.get(resource, Fraction(0)) + sidecars
 
 
-def with_amount(inputs: MenuInputs, step: Step, amount: int) -> Step:
-    """Return a copy of a step that lowers the request to `amount` times `step.request.unit`."""
+def with_amount(inputs: MenuInputs, step: Step, n_units: int) -> Step:
+    """Return a copy of a step that lowers the request to `n_units` times `step.request.unit`."""
     assert step.request is not None
     resource = step.request.resource
     info = inputs.subject.cluster.pods[step.request.pod]
     requested, fixed_part = _amounts(inputs, info, resource)
-    new_amount = amount * step.request.unit
+    new_amount = n_units * step.request.unit
     factor = (new_amount - fixed_part) / (requested - fixed_part)
     injected = injected_containers(inputs.snapshot, info.pod)
     lift = on_specs(inputs.subject.keys_of_class(info), partial(_lowered, resource, factor, injected))
@@ -97,18 +113,21 @@ def with_amount(inputs: MenuInputs, step: Step, amount: int) -> Step:
 
 
 def _describe(resource: str, before: Fraction, after: Fraction) -> str:
-    scale = _UNITS[resource][0]
+    scale = _MEASURES[resource].scale
     old, new = (format_rounded_amount(resource, int(value * scale)) for value in (before, after))
     return f"request {new} {resource} instead of {old}"
 
 
 def _lowered(resource: str, factor: Fraction, injected: frozenset[str], spec: PodSpec) -> dict[str, Any]:
     """Return the spec fields with each request scaled by `factor`, except in the `injected` containers."""
-    granularity = Fraction(1, 1000) if resource == "cpu" else Fraction(1)
+    scale = _MEASURES[resource].scale
+
+    def rounded_down(amount: Fraction) -> Fraction:  # to whole millicores or bytes
+        return Fraction(math.floor(amount * scale), scale)
 
     def scaled(amounts: Mapping[str, Fraction]) -> dict[str, Fraction]:
         return {
-            name: Fraction(value * factor // granularity * granularity) if name == resource else value
+            name: rounded_down(value * factor) if name == resource else value
             for name, value in amounts.items()
         }
 
@@ -148,15 +167,18 @@ def estimate_largest_request(inputs: MenuInputs, request: RequestRange, snapshot
     cluster = build_cluster(snapshot, like=base)
     i = cluster.pod_index[base.pods[request.pod].key]
     group = inputs.subject.group if inputs.subject.whole else None
+    # A gang needs enough copies of the pod to reach its minCount.
     copies = 1 if group is None else max(1, (group.min_count or 1) - len(group.running))
     requested = np.array(cluster.pods[i].request)
     free: Any = cluster.allocatable - State.initial(cluster).requested
     row = cluster.resources.index(request.resource)
+    # The nodes that pass the static filters, and have enough of the other resources.
     fits = framework_for(cluster, i).static_mask(i)
     for r in np.flatnonzero(requested).tolist():
         if r != row:
             fits = fits & (free[r] >= requested[r])
-    free_units = np.maximum(free[row][fits] // int(request.unit * _UNITS[request.resource][0]), 0)
+    scaled_unit = int(request.unit * _MEASURES[request.resource].scale)
+    free_units = np.maximum(free[row][fits] // scaled_unit, 0)
     # Bisect for the largest request of which the nodes hold enough copies.
     low, high = request.min_units, request.max_units
     while low < high:

@@ -4,8 +4,10 @@ The master problem holds a no-good cut for each failed trial, and its cheapest r
 The first set that helps is the cheapest of all, since every cheaper one was ruled out by a proof. Before a
 cut is added, it is strengthened by adding steps for as long as the same proof holds (docs/suggest.md).
 
-A *step* is one elementary change to the cluster; see `Step` for its *series* and *level*. A set of steps
-*helps* if a best plan of the changed round places the *subject*, the pending pod or group in question.
+A *step* is one elementary change to the cluster. Steps that relax the same rule further and further, such as
+maxSkew + 1 and maxSkew + 2, form a *series*, in which a step's position is its *level*. A set has at most one
+step of each series. It *helps* if a best plan of the changed round places the *subject*, the pending pod or
+group in question. A failed set also rules out those with lower levels, except in its `fixed_series`.
 """
 
 from __future__ import annotations
@@ -45,7 +47,7 @@ class SuggestResults:
     n_tried : int
         How many sets were tried.
     core : tuple of Reason
-        Rules that together keep the subject pending.
+        Rules that together keep the subject pending. The caller finds them before the search.
     """
 
     trials: list[StepTrial] = field(default_factory=list)
@@ -62,10 +64,12 @@ class StepSetSearch:
     ----------
     inputs : MenuInputs
     menu : Menu
-    trials : TrialRunner or Extensions
+    runner : TrialRunner or IncrementalTrials
+        Runs the trials. `IncrementalTrials` is quicker, but its failures prove nothing.
     seed : int
     results : SuggestResults
-        Receives each result as soon as it is found.
+        Receives each result as soon as it is found. Its `core` is an input: only sets that affect it are
+        proposed.
     on_progress : function
         Called with the number of sets tried.
     """
@@ -74,7 +78,7 @@ class StepSetSearch:
         self,
         inputs: MenuInputs,
         menu: Menu,
-        trials: TrialRunner | IncrementalTrials,
+        runner: TrialRunner | IncrementalTrials,
         seed: int,
         results: SuggestResults,
         on_progress: Callable[[int], None],
@@ -82,7 +86,7 @@ class StepSetSearch:
         self._results = results
         self._inputs = inputs
         self._menu = menu
-        self._trials = trials
+        self._runner = runner
         self._master = MasterProblem(menu, seed)
         self._on_progress = on_progress
         self._all_cuts_proven = True
@@ -100,20 +104,21 @@ class StepSetSearch:
             if steps is None:
                 results.complete = self._all_cuts_proven
                 break
-            if self._trials.seconds_left() <= 0:
+            if self._runner.seconds_left() <= 0:
                 break
             results.n_tried += 1
             self._on_progress(results.n_tried)
-            trial = self._trials.run(steps)
+            trial = self._runner.run(steps)
             if trial.outcome is TrialOutcome.HELPS:
                 results.trials.append(self._with_minimal_amounts(trial))
                 results.cheapest.append(self._all_cuts_proven)
-                if not steps:
+                if not steps:  # no change is needed, and nothing is cheaper
                     results.complete = True
                     break
                 self._master.require_cheaper_than(steps)
             else:
-                self._all_cuts_proven &= trial.outcome is not TrialOutcome.OPEN
+                if trial.outcome is TrialOutcome.OPEN:  # undecided, but excluded so that the search goes on
+                    self._all_cuts_proven = False
                 self._master.rule_out(StepLevels.of(self._strengthen_cut(trial)), trial.fixed_series)
 
     def run_among(self, sets: Iterable[tuple[Step, ...]], alternatives: int) -> None:
@@ -126,11 +131,13 @@ class StepSetSearch:
             kinds = {step.kind for step in steps}
             if any(kinds >= {step.kind for step in trial.steps} for trial in results.trials):
                 continue
-            if len(results.trials) == alternatives or (results.n_tried and self._trials.seconds_left() <= 0):
+            if len(results.trials) == alternatives:
+                return
+            if results.n_tried > 0 and self._runner.seconds_left() <= 0:  # the first set is always tried
                 return
             results.n_tried += 1
             self._on_progress(results.n_tried)
-            if (trial := self._trials.run(steps)).outcome is TrialOutcome.HELPS:
+            if (trial := self._runner.run(steps)).outcome is TrialOutcome.HELPS:
                 results.trials.append(self._with_minimal_amounts(trial))
                 results.cheapest.append(False)
 
@@ -139,7 +146,7 @@ class StepSetSearch:
     def _strengthen_cut(self, trial: StepTrial) -> tuple[Step, ...]:
         """Return the largest set found that contains a failed trial's steps and fails for the same reason.
 
-        The cut of a larger set rules out more. The last step of every series that the proof does not fix is
+        The cut of a larger set rules out more. The highest step of every series outside `fixed_series` is
         added, in chunks; a chunk that breaks the proof is split in half.
         """
         steps = {step.series: step for step in trial.steps}
@@ -152,7 +159,7 @@ class StepSetSearch:
             # Tried first, because the master would propose these next.
             [step for step in extra_steps if step.kind in kinds],
         ]
-        while chunks and self._trials.seconds_left() > 0:
+        while chunks and self._runner.seconds_left() > 0:
             chunk = chunks.pop()
             if not chunk:
                 continue
@@ -168,10 +175,10 @@ class StepSetSearch:
 
     def _furthest_ruled_out(self, trial: StepTrial, steps: dict[str, Step], last: Step) -> dict[str, Step]:
         """Bisect for the highest level of a series at which the proof still holds; return that set."""
-        first = steps[last.series].level
+        current_level = steps[last.series].level
         series = [step for step in self._menu.steps if step.series == last.series]
-        between = [step for step in series if first < step.level < last.level]
-        while between and self._trials.seconds_left() > 0:
+        between = [step for step in series if current_level < step.level < last.level]
+        while between and self._runner.seconds_left() > 0:
             half = len(between) // 2
             larger = {**steps, last.series: between[half]}
             if self._proof_holds(trial, self._in_menu_order(larger.values())):
@@ -184,7 +191,7 @@ class StepSetSearch:
         """Whether a larger set of steps fails in the same way as the trial."""
         if trial.outcome is TrialOutcome.INFEASIBLE:
             # The quick check only asks whether any plan places the subject, and often settles the question.
-            feasibility = self._trials.feasibility(steps)
+            feasibility = self._runner.feasibility(steps)
             both_infeasible = feasibility is Feasibility.INFEASIBLE and trial.feasibility is feasibility
             if feasibility is Feasibility.NEVER or both_infeasible:  # still no plan places the subject
                 return True
@@ -192,7 +199,7 @@ class StepSetSearch:
                 return False
             # The trial passed the quick check, and failed because it would displace other pending pods. Only
             # a full trial can show that again.
-        return self._trials.run(steps).outcome is trial.outcome
+        return self._runner.run(steps).outcome is trial.outcome
 
     def _in_menu_order(self, steps: Iterable[Step]) -> tuple[Step, ...]:
         chosen = set(steps)
@@ -212,14 +219,15 @@ class StepSetSearch:
     def _with_smallest_increase(self, trial: StepTrial, step: Step, increase: Increase) -> StepTrial:
         """Bisect for the smallest increase of one quota that helps."""
         unit = charge_unit(self._inputs, increase.quota)
-        low, high = 0, (increase.amount - 1) // unit  # the units that can be saved
-        while low < high and self._trials.seconds_left() > 0:
+        # Search for the most units that can be taken off the increase. Taking off none is known to help.
+        low, high = 0, (increase.amount - 1) // unit
+        while low < high and self._runner.seconds_left() > 0:
             middle = (low + high + 1) // 2
             smaller = increase._replace(amount=increase.amount - middle * unit)
             steps = (
                 _with_increase(each, smaller) if each.series == step.series else each for each in trial.steps
             )
-            attempt = self._trials.run(tuple(steps))
+            attempt = self._runner.run(tuple(steps))
             if attempt.outcome is TrialOutcome.HELPS:
                 low, trial = middle, attempt
             else:
@@ -229,43 +237,44 @@ class StepSetSearch:
     def _with_largest_request(self, trial: StepTrial, step: Step) -> StepTrial:
         """Return the helpful trial in which a step lowers its request as little as possible.
 
-        The bisection starts at the largest amount with which any plan places the subject.
+        Requests are counted in the units of `step.request`. The given trial has the minimum, and helps. The
+        bisection first tries the largest request with which any plan places the subject.
         """
         assert step.request is not None
-        if self._trials.seconds_left() <= 0:
-            return trial  # a larger amount counts only after a trial of its own
+        if self._runner.seconds_left() <= 0:
+            return trial  # a larger request counts only after a trial of its own
         best = trial
 
-        def steps_with(amount: int) -> tuple[Step, ...]:
-            other = with_amount(self._inputs, step, amount)
+        def steps_with(n_units: int) -> tuple[Step, ...]:
+            other = with_amount(self._inputs, step, n_units)
             return tuple(other if each.series == step.series else each for each in best.steps)
 
-        amount = self._largest_feasible(step.request, trial, steps_with)
-        low, high = step.request.min_units, amount
-        while low < high and self._trials.seconds_left() > 0:
-            attempt = self._trials.run(steps_with(amount))
+        n_units = self._largest_feasible(step.request, trial, steps_with)
+        low, high = step.request.min_units, n_units
+        while low < high and self._runner.seconds_left() > 0:
+            attempt = self._runner.run(steps_with(n_units))
             if attempt.outcome is TrialOutcome.HELPS:
-                low, best = amount, attempt
+                low, best = n_units, attempt
             else:
-                high = amount - 1
-            amount = (low + high + 1) // 2
+                high = n_units - 1
+            n_units = (low + high + 1) // 2
         return best
 
     def _largest_feasible(
         self, request: RequestRange, trial: StepTrial, steps_with: Callable[[int], tuple[Step, ...]]
     ) -> int:
-        """Return the largest amount with which the subject is placeable."""
+        """Return the largest request, in units, with which any plan places the subject."""
         low, high = request.min_units, request.max_units
-        guess = estimate_largest_request(self._inputs, request, self._trials.after(trial.steps))
-        for amount in (guess, guess + 1):
-            if low < amount <= high:
-                if self._trials.feasibility(steps_with(amount)) is Feasibility.FEASIBLE:
-                    low = amount
+        guess = estimate_largest_request(self._inputs, request, self._runner.unvalidated_round(trial.steps))
+        for n_units in (guess, guess + 1):  # if the guess is right, these two checks confirm it
+            if low < n_units <= high:
+                if self._runner.feasibility(steps_with(n_units)) is Feasibility.FEASIBLE:
+                    low = n_units
                 else:
-                    high = amount - 1
-        while low < high and self._trials.seconds_left() > 0:
+                    high = n_units - 1
+        while low < high and self._runner.seconds_left() > 0:
             middle = (low + high + 1) // 2
-            if self._trials.feasibility(steps_with(middle)) is Feasibility.FEASIBLE:
+            if self._runner.feasibility(steps_with(middle)) is Feasibility.FEASIBLE:
                 low = middle
             else:
                 high = middle - 1

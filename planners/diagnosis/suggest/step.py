@@ -5,13 +5,13 @@ The *subject* is the pending pod or pod group for which changes are suggested.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ..why.reasons.base import listed
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Collection, Iterable, Mapping
     from fractions import Fraction
 
     from ....framework.index.podinfo import PodInfo
@@ -168,8 +168,3 @@ class MenuInputs:
         """Name the pods of one class."""
         pods = sorted(self.subject.keys_of_class(info))
         return f"Pod {listed(pods)}"
-
-    def graded_steps(self, template: Step, cost: int, variants: Sequence[tuple[str, Lift]]) -> Iterator[Step]:
-        """Yield a copy of `template` for each (text, lift) pair; level k costs k times `cost`."""
-        for level, (text, lift) in enumerate(variants, start=1):
-            yield replace(template, cost=cost * level, level=level, text=text, lift=lift)

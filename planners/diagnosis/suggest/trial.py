@@ -1,18 +1,20 @@
 """Try one set of steps: apply it, and check whether a best plan of the changed round places the subject.
 
-The *subject* is the pending pod or group in question, and a *step* is one elementary change (see `Step`).
+The *subject* is the pending pod or group in question, and a *step* is one elementary change. Steps that relax
+the same rule further and further, such as maxSkew + 1 and maxSkew + 2, form a *series*.
 
 A set of steps *helps* if such a plan also harms no *protected* pod. The protected pods are those that the
 best plan of the unchanged round places or keeps running, unless `others_may_wait` is set. A set can fail in
-three ways, and the first two also rule out other sets (`StepTrial.fixed_series`):
+five ways. Only the first two also rule out other sets (`StepTrial.fixed_series`):
 
 - INFEASIBLE: no plan places the subject without harming a protected pod. The same then holds with fewer
   steps, because a step never invalidates a plan, unless it has `Step.may_harm`.
 - NOT_BEST: no best plan places the subject. The same then holds with fewer `subject_only` steps. A plan
   without the subject is valid in both rounds, and a plan that places it with fewer steps stays valid with all
   of them, again unless one has `Step.may_harm`.
-- AT_OTHERS_COST: the best plans that place the subject harm a protected pod. This implies nothing about other
-  sets.
+- AT_OTHERS_COST: the best plans that place the subject harm a protected pod.
+- INVALID: the API server would refuse the changes.
+- OPEN: time ran out before the trial was decided.
 """
 
 from __future__ import annotations
@@ -36,7 +38,7 @@ if TYPE_CHECKING:
 
     from ....framework.index.cluster import Cluster
     from ....models.inputs.changes import ChangedCluster, ChangeSet
-    from ....models.plan import Plan, Tier
+    from ....models.plan import Plan
     from ....models.snapshot import Snapshot
     from ....solver.options import SolveOptions
     from .step import Menu, Step
@@ -80,7 +82,8 @@ class StepTrial:
     steps : tuple of Step
     outcome : TrialOutcome
     fixed_series : frozenset of str
-        The series in which another set must have the same step to be ruled out with this one.
+        A failure also rules out the sets with fewer or weaker steps, but only those that agree with this set
+        in each of these series. If all series are fixed, it rules out this set alone.
     changes : ChangeSet
         The steps as a scenario for `what-if`.
     placed, evicted
@@ -88,7 +91,7 @@ class StepTrial:
     proven : bool
         Whether the plan is proven to be a best one.
     feasibility : Feasibility
-        The conclusion reached without solving the whole round.
+        The result of the first, quick check of whether any plan places the subject.
     """
 
     steps: tuple[Step, ...]
@@ -147,14 +150,14 @@ class TrialRunner:
         self._node_groups = node_groups
         self.deadline = deadline
         self.cutoff = cutoff
-        self.rounds = 0
-        series = menu.series.values()
-        self._harmful_series = frozenset(step.series for step in series if step.may_harm)
-        self._series_harmful_to_subject = frozenset(step.series for step in series if step.may_harm_subject)
-        self._series_affecting_others = frozenset(step.series for step in series if not step.subject_only)
-        self._all_series = frozenset(step.series for step in series)
+        self.rounds = 0  # how many rounds were solved
+        steps = menu.series.values()  # one step of each series; the others have the same flags
+        self._harmful_series = frozenset(step.series for step in steps if step.may_harm)
+        self._series_harmful_to_subject = frozenset(step.series for step in steps if step.may_harm_subject)
+        self._series_affecting_others = frozenset(step.series for step in steps if not step.subject_only)
+        self._all_series = frozenset(step.series for step in steps)
         running = {pod.key for pod in snapshot.pods if pod.spec.node_name}
-        self._menu = frozenset(menu.steps)
+        self._menu_steps = frozenset(menu.steps)
         self._feasible_sets: list[StepLevels] = []
         self._protected_running = protected & running
 
@@ -174,8 +177,9 @@ class TrialRunner:
         `may_harm` steps.
         """
         levels = StepLevels.of(steps)
-        # A step with a refined amount is not on the menu, and its level does not say how far it goes.
-        on_menu = self._menu.issuperset(steps)
+        # A step whose request or quota the search has adjusted is not on the menu, and its level does not
+        # say how far it goes.
+        on_menu = self._menu_steps.issuperset(steps)
         if on_menu and any(
             levels.goes_further(candidate, self._harmful_series) for candidate in self._feasible_sets
         ):
@@ -183,18 +187,19 @@ class TrialRunner:
         if self.cutoff.expired:
             return Feasibility.OPEN
         feasibility = self._feasibility_in(
-            self.after(steps), self._protected_running - {step.moved_pod for step in steps}
+            self.unvalidated_round(steps), self._protected_running - {step.moved_pod for step in steps}
         )
         if on_menu and feasibility is Feasibility.FEASIBLE:
             self._feasible_sets.append(levels)
         return feasibility
 
-    def after(self, steps: Sequence[Step]) -> Snapshot:
-        """Return the round after steps, whether or not the API server accepts them."""
+    def unvalidated_round(self, steps: Sequence[Step]) -> Snapshot:
+        """Return the changed round, without checking that the API server would accept the edited fields."""
+        # A step either edits fields of objects, or is a `change` such as adding a node or deleting a pod.
         changed = changed_fields(self._snapshot, steps)
-        others = [step for step in steps if step.change is not None]
-        if others:
-            changes = change_set_of(changed, others, "trial", self._node_groups)
+        change_steps = [step for step in steps if step.change is not None]
+        if change_steps:
+            changes = change_set_of(changed, change_steps, "trial", self._node_groups)
             changed, _ = with_daemons_and_budgets(changed, self._apply_changes(changed, changes))
         return changed
 
@@ -208,16 +213,18 @@ class TrialRunner:
 
     def _run(self, steps: tuple[Step, ...], changes: ChangeSet) -> StepTrial:
         """Try a set of steps with a sequence of increasingly expensive checks."""
-        changed = self.changed_round(changes)
+        changed = self.validated_round(changes)
         moved = {step.moved_pod for step in steps if step.moved_pod}
-        protected, running = tuple(sorted(self.protected | moved)), self._protected_running - moved
+        # A moved pod is deleted and recreated. It is no longer running, and its replacement must be placed.
+        protected = tuple(sorted(self.protected | moved))
+        running = self._protected_running - moved
 
         def trial(outcome: TrialOutcome, fixed_series: frozenset[str], plan: Plan | None = None) -> StepTrial:
             if plan is None:
                 return StepTrial(steps, outcome, fixed_series, changes)
             evicted = frozenset(item.pod for item in plan.evictions)
             return StepTrial(
-                steps, outcome, fixed_series, changes, plan.placed(), evicted, plan.status == "OPTIMAL"
+                steps, outcome, fixed_series, changes, plan.placed(), evicted, proven=plan.status == "OPTIMAL"
             )
 
         if changed is None:
@@ -238,17 +245,16 @@ class TrialRunner:
         if self._helps(best, protected, running):
             return trial(TrialOutcome.HELPS, self._all_series, best)
         # Third, force the subject and the protected pods into the plan, and compare it with the best one.
+        # `asked` and `kept` add a tier each, above all others.
         forced = self._solve(replace(changed, asked=self._subject_keys, kept=protected))
         forced_tiers = [tier for tier in forced.tiers if tier.name in (KEPT, ASKED)]
         # The tier KEPT counts the protected pending pods that are placed; ASKED is 1 if the subject is.
         required_values = {KEPT: len(protected) - len(running), ASKED: 1}
         missed_tier = next((tier for tier in forced_tiers if tier.value < required_values[tier.name]), None)
         if missed_tier is not None:
-            is_proven = missed_tier.proven
-            return trial(
-                TrialOutcome.INFEASIBLE if is_proven else TrialOutcome.OPEN,
-                self._harmful_series if is_proven else self._all_series,
-            )
+            if missed_tier.proven:
+                return trial(TrialOutcome.INFEASIBLE, self._harmful_series)
+            return trial(TrialOutcome.OPEN, self._all_series)
         is_also_best = _is_also_best(best, forced)
         if is_also_best is None:
             return trial(TrialOutcome.OPEN, self._all_series)
@@ -257,12 +263,12 @@ class TrialRunner:
         # Last, solve without the protection, to tell which of the two requirements made the plan worse.
         if protected:
             best_if_unprotected = _is_also_best(best, self._solve(replace(changed, asked=self._subject_keys)))
-            if best_if_unprotected is not False:
+            if best_if_unprotected is not False:  # NOT_BEST would need a proof
                 return trial(TrialOutcome.AT_OTHERS_COST, self._all_series)
         return trial(TrialOutcome.NOT_BEST, self._series_affecting_others | self._harmful_series)
 
-    def changed_round(self, changes: ChangeSet) -> Snapshot | None:
-        """Return the changed round; None if the API server refuses the changes."""
+    def validated_round(self, changes: ChangeSet) -> Snapshot | None:
+        """Return the changed round; None if the API server would refuse the changes."""
         try:
             changed = self._apply_changes(self._snapshot, changes)
         except KubestowError:
@@ -277,6 +283,7 @@ class TrialRunner:
         if self.cutoff.expired:
             return Feasibility.OPEN
         self.rounds += 1
+        # Ask for the subject, and forbid evicting the protected pods that are running.
         snapshot = replace(changed, asked=self._subject_keys, kept=tuple(sorted(running)))
         answer = placeable(snapshot, self._options_for_remaining_time(), self._cluster)
         match answer.verdict:
@@ -308,12 +315,7 @@ class TrialRunner:
 def _is_also_best(best: Plan, forced: Plan) -> bool | None:
     """Return whether the plan that forces the subject is optimal too; None if that is not proven."""
     forced_tiers = [tier for tier in forced.tiers if tier.name not in (KEPT, ASKED)]
-    for best_tier, candidate in zip(best.tiers, forced_tiers, strict=True):
-        if best_tier.value != candidate.value:
-            return False if _proven(best_tier, candidate) else None
+    for best_tier, forced_tier in zip(best.tiers, forced_tiers, strict=True):
+        if best_tier.value != forced_tier.value:
+            return False if best_tier.proven and forced_tier.proven else None
     return True
-
-
-def _proven(best_tier: Tier, candidate: Tier) -> bool:
-    """Whether two values of a tier that differ are both proven to be the best."""
-    return best_tier.proven and candidate.proven

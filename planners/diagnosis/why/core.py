@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 class Witness(NamedTuple):
     """The result of trying to place the pod with one reason of a core lifted.
 
-    If `alone` is true, all other reasons still applied. Otherwise only the other reasons of the core did.
+    With `only_this_lifted`, all other reasons still applied. Otherwise only those of the core did.
     """
 
     answer: Placeability
@@ -146,15 +146,15 @@ class CoreSearch:
 
     def _witness(self, reason: Reason, remaining: Sequence[Reason]) -> Witness | None:
         """Return the witness of a reason, or None if the `remaining` reasons are a core without it."""
-        alone = self.query([item for item in self.reasons if item is not reason])
-        if alone.verdict is Verdict.YES and self.monotone:
-            return Witness(alone, only_this_lifted=True)
+        without_this = self.query([item for item in self.reasons if item is not reason])
+        if without_this.verdict is Verdict.YES and self.monotone:
+            return Witness(without_this, only_this_lifted=True)
         answer = self.query(remaining)
         if answer.verdict is Verdict.NO:
             return None
         return (
-            Witness(alone, only_this_lifted=True)
-            if alone.verdict is Verdict.YES
+            Witness(without_this, only_this_lifted=True)
+            if without_this.verdict is Verdict.YES
             else Witness(answer, only_this_lifted=False)
         )
 

@@ -1,7 +1,7 @@
 """Prove by simple counting, node by node, that no plan places a pod.
 
 A *reason* is one rule that applies to the *subject*, the pod in question. A *core* is a set of reasons that
-keeps it pending.
+keeps it pending. The *active* reasons are those that apply; all others count as removed (*lifted*).
 
 For each node, the proof names one reason of the core: either a property of the node that excludes the pod, or
 a resource of which too little can ever be free. The most that can be free is the node's allocatable amount
@@ -72,26 +72,29 @@ def fixed_pods_of(subject: Subject, active: Collection[Reason]) -> FixedPods:
         for i in {*cluster.pending, *subject_pods}
         if cluster.pods[i].preempts or (i in subject_pods and "preemptionPolicy" not in kinds)
     ]
-    max_priority = max(priorities, default=None)
-    guards = {reason.facts["guard"] for reason in active if reason.kind == "guard"}
-    budget_keys = {reason.object.partition(" ")[2] for reason in active if reason.kind == "budget"}
-    exhausted = {b.index for b in budgets(cluster) if b.key in budget_keys and b.allowed <= 0}
+    max_priority = max(priorities, default=None)  # None if no pod may preempt
+    active_guards = {reason.facts["guard"] for reason in active if reason.kind == "guard"}
+    active_budgets = {reason.object for reason in active if reason.kind == "budget"}
+    exhausted = {
+        budget.index
+        for budget in budgets(cluster)
+        if f"PodDisruptionBudget {budget.key}" in active_budgets and budget.allowed <= 0
+    }
     fixed_pods = []
     for v in cluster.bound:
         info = cluster.pods[v]
         if info.terminating:
+            # Its capacity becomes usable only if a preemptor may wait for it, or if this reason is lifted.
             is_fixed = "terminating" in kinds and (
                 max_priority is None or min_preemptor_priority(cluster, v) > max_priority
             )
         elif max_priority is None or info.priority >= max_priority:
             is_fixed = True
         else:
-            guarded = (
-                info.min_priority_to_violate_pdb is not None
-                and info.min_priority_to_violate_pdb in guards
-                and max_priority < info.min_priority_to_violate_pdb
-            )
-            is_fixed = guarded and not exhausted.isdisjoint(charged_budgets(cluster, v))
+            # It is fixed if its eviction would violate a PDB, and no preemptor has the priority to do so.
+            guard = info.min_priority_to_violate_pdb
+            none_may_violate = guard is not None and guard in active_guards and max_priority < guard
+            is_fixed = none_may_violate and not exhausted.isdisjoint(charged_budgets(cluster, v))
         if is_fixed:
             fixed_pods.append(v)
     used: Any = np.zeros((len(cluster.resources), cluster.n_nodes), dtype=cluster.dtype)
@@ -177,22 +180,22 @@ def _row_figures(subject: Subject, reason: Reason, fixed: FixedPods, n: int) -> 
         return {} if bounds is None else bounds.figures(n)
     cluster = subject.cluster
     if reason.kind == "slot":
-        offered, used = int(cluster.allowed_pods[n]), int(fixed.count[n])
-        return {"resource": "pods", "wanted": "1", **_amounts("pods", offered, used)}
+        allocatable, used = int(cluster.allowed_pods[n]), int(fixed.count[n])
+        return {"resource": "pods", "wanted": "1", **_amounts("pods", allocatable, used)}
     if reason.kind != "request":
         return {}
     resource = reason.facts["resource"]
     r = cluster.resource_index[resource]
-    offered, used = int(cluster.allocatable[r, n]), int(fixed.used[r, n])
+    allocatable, used = int(cluster.allocatable[r, n]), int(fixed.used[r, n])
     return {
         "resource": resource,
         "wanted": reason.facts["wanted"],
-        **_amounts(resource, offered, used),
+        **_amounts(resource, allocatable, used),
     }
 
 
-def _amounts(resource: str, offered: int, used: int) -> dict[str, str]:
-    numbers = {"allocatable": offered, "held": used, "free": offered - used}
+def _amounts(resource: str, allocatable: int, used: int) -> dict[str, str]:
+    numbers = {"allocatable": allocatable, "held": used, "free": allocatable - used}
     return {name: format_amount(resource, number) for name, number in numbers.items()}
 
 
@@ -200,6 +203,7 @@ def _amounts(resource: str, offered: int, used: int) -> dict[str, str]:
 
 
 def _listed_nodes(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools:
+    """Return the nodes that the reason itself lists: those with its taint, or the cordoned ones."""
     return _node_mask(subject.cluster, reason.facts["nodes"])
 
 
@@ -225,11 +229,11 @@ def _affinity(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools | Non
     required = affinity.node_affinity.required if affinity and affinity.node_affinity else None
     if required is None:
         return None
-    if "key" not in reason.facts:
+    if "key" not in reason.facts:  # the reason is the whole affinity, not one requirement
         return _rejected_nodes(subject.cluster, required.matches)
     facts = reason.facts
     label_requirement = requirement(facts["key"], facts["operator"], tuple(facts["values"]))
-    if facts["ofFields"]:
+    if facts["ofFields"]:  # `matchFields`, whose only field is the node's name
         return _rejected_nodes(
             subject.cluster, lambda _, name: label_requirement.matches({label_requirement.key: name})
         )
@@ -239,7 +243,7 @@ def _affinity(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools | Non
 def _request(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools | None:
     cluster, resource, i = subject.cluster, reason.facts["resource"], subject.pods[0]
     if resource in device_backed_resources(cluster, i):
-        return None  # devices may serve it
+        return None  # DRA devices may provide it, beyond the allocatable amount
     r = cluster.resource_index[resource]
     short = cluster.pods[i].request[r] > cluster.allocatable[r] - fixed.used[r]
     return np.asarray(short, dtype=np.bool_)
@@ -261,6 +265,7 @@ def _nodes_of(cluster: Cluster, pods: Iterable[int]) -> Bools:
 
 
 def _volume_reach(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools | None:
+    """Return the nodes that cannot access a PersistentVolume of the pod."""
     if not subject.cluster.profile(subject.pods[0]).filters(names.VOLUME_BINDING):
         return None
     claims = claims_of(subject.cluster)

@@ -43,13 +43,13 @@ def domain_counts(subject: Subject, core: Sequence[Reason]) -> list[dict[str, An
         if counting shows none), `limitedBy` (the most limiting resource, or null).
     """
     group = subject.group
-    if group is None or group.min_count is None or not subject.whole:
+    if group is None or group.min_count is None or not subject.whole:  # the subject is not a whole gang
         return []
     fixed = fixed_pods_of(subject, core)
-    rows = [
-        {**row, "short": max(0, max(1, row["needed"] - row["running"]) - row["room"])}
-        for row in _rows(subject, group, core, fixed)
-    ]
+    rows = []
+    for row in _rows(subject, group, core, fixed):
+        n_new_needed = max(1, row["needed"] - row["running"])
+        rows.append({**row, "short": max(0, n_new_needed - row["room"])})
     return sorted(rows, key=lambda row: (row["key"], row["short"], row["domain"]))
 
 
@@ -57,7 +57,10 @@ def counting_proof_of_group(subject: Subject, core: Sequence[Reason]) -> dict[st
     """Return a JSON proof that a gang fits in no domain of some required key, or None."""
     rows = domain_counts(subject, core)
     kinds = {reason.kind for reason in core}
-    if "minCount" not in kinds and not (group_runs(subject) and "topology" in kinds):
+    # A proof needs one of two rules: the minCount, or a topology key by which running members tie the group
+    # to their domain.
+    is_tied_to_domain = group_runs(subject) and "topology" in kinds
+    if not ("minCount" in kinds or is_tied_to_domain):
         return None
     for key in dict.fromkeys(row["key"] for row in rows):
         key_rows = [row for row in rows if row["key"] == key]
@@ -89,9 +92,10 @@ def group_runs(subject: Subject) -> bool:
 def _rows(
     subject: Subject, group: Group, core: Collection[Reason], fixed: FixedPods
 ) -> Iterator[dict[str, Any]]:
+    """Yield the rows of `domain_counts`, without `short`."""
     cluster = subject.cluster
     capacity, by_resource = _member_capacity(subject, core, fixed)
-    running = np.array([cluster.pods[i].initial_node for i in group.running], dtype=np.int64)
+    running_nodes = np.array([cluster.pods[i].initial_node for i in group.running], dtype=np.int64)
     fixed_member_nodes = [cluster.pods[i].initial_node for i in set(group.running).intersection(fixed.pods)]
     # This includes gated members, because a scheduling gate is a separate reason.
     n_members = len(subject.pods)
@@ -99,7 +103,7 @@ def _rows(
         reason.facts["key"] for reason in core if reason.kind == "topology" and group.key in reason.object
     }
     keys = [key for key in group.topology_keys if key in required_keys]
-    for key in keys or [""]:
+    for key in keys or [""]:  # without a key, the whole cluster is the only domain
         ids = cluster.domains(key).ids if key else np.zeros(cluster.n_nodes, dtype=np.int32)
         names = cluster.domains(key).values if key else (ANYWHERE,)
         for d, name in enumerate(names):
@@ -109,7 +113,7 @@ def _rows(
                 "key": key,
                 "domain": name,
                 "needed": group.min_count,
-                "running": int(np.count_nonzero(inside[running])) if len(running) else 0,
+                "running": int(np.count_nonzero(inside[running_nodes])),
                 "room": 0 if has_member_elsewhere else int(min(n_members, capacity[inside].sum())),
                 "limitedBy": _limiting_resource(cluster.resources, by_resource, inside, n_members),
             }
@@ -118,10 +122,12 @@ def _rows(
 def _member_capacity(subject: Subject, core: Collection[Reason], fixed: FixedPods) -> tuple[Ints, list[Ints]]:
     """Return an upper bound on the members that fit on each node, int64[N], and one for each resource."""
     cluster = subject.cluster
+    # A reason names a request by its resource and its formatted amount, such as ("cpu", "500m").
     core_requests = {
         (reason.facts["resource"], reason.facts["wanted"]) for reason in core if reason.kind == "request"
     }
-    served = {name for i in subject.pods for name in device_backed_resources(cluster, i)}
+    # DRA devices may provide these extended resources, so the allocatable amount does not limit them.
+    device_backed = {name for i in subject.pods for name in device_backed_resources(cluster, i)}
     n_members = len(subject.pods)
     capacity = np.full(cluster.n_nodes, n_members, dtype=np.int64)
     by_resource: list[Ints] = []
@@ -132,7 +138,7 @@ def _member_capacity(subject: Subject, core: Collection[Reason], fixed: FixedPod
             number if (name, format_amount(name, number)) in core_requests else 0 for number in requests
         )
         fitting = np.full(cluster.n_nodes, n_members, dtype=np.int64)
-        if name not in served and min_request > 0:
+        if name not in device_backed and min_request > 0:
             free = np.maximum(cluster.allocatable[r] - fixed.used[r], 0)
             fitting = np.minimum(free // min_request, n_members).astype(np.int64)
         by_resource.append(fitting)

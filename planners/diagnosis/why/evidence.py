@@ -1,7 +1,8 @@
 """Serialise the plans that support an answer of `explain --why`, so that `kubestow check` can replay them.
 
 The *evidence* of a plan is its steps and its device allocations. The *subject* is the pod or group in
-question, whose pods `Snapshot.asked` names.
+question, whose pods `Snapshot.asked` names. A *core* is a set of rules that together keep it pending. The
+*witness* of one of these rules is a plan that places the subject once that rule is removed.
 """
 
 from __future__ import annotations
@@ -27,23 +28,24 @@ def evidence_of(plan: Plan) -> dict[str, Any]:
 
 def placement_fields(answer: Placeability) -> dict[str, Any]:
     """Return the subject's nodes, the victims and the evidence of the plan in `answer`."""
-    placed, evicted, evidence = _placement(answer)
-    return {"placed": placed, "evicted": evicted, "evidence": evidence}
+    return {**_placed_and_evicted(answer), "evidence": _evidence_of_answer(answer)}
 
 
 def witness_fields(witness: Witness) -> dict[str, Any]:
-    """Return the plan that places the subject once one rule is removed, or empty fields without a plan.
+    """Return the fields of a witness; they are empty if no plan was found.
 
-    The field `others` says whether all other rules still applied, or those outside the core were removed too.
+    The field `others` is "standing" if only the witness's own rule was removed, and "lifted" if all rules
+    outside the core were removed too.
     """
-    answer, others = witness.answer, "standing" if witness.only_this_lifted else "lifted"
+    answer = witness.answer
+    others = "standing" if witness.only_this_lifted else "lifted"
     if not answer.places:
         return {"others": others, "placed": {}, "evicted": [], "steps": [], "allocations": []}
-    placed, evicted, evidence = _placement(answer)
-    return {"others": others, "placed": placed, "evicted": evicted, **evidence}
+    return {"others": others, **_placed_and_evicted(answer), **_evidence_of_answer(answer)}
 
 
-def _placement(answer: Placeability) -> tuple[dict[str, str], list[str], dict[str, Any]]:
+def _placed_and_evicted(answer: Placeability) -> dict[str, Any]:
+    """Return the node of each placed pod of the subject, and the victims that are not terminating anyway."""
     cluster, outcome = answer.cluster, answer.outcome
     placed = {
         cluster.pods[i].key: cluster.node_names[n]
@@ -51,8 +53,12 @@ def _placement(answer: Placeability) -> tuple[dict[str, str], list[str], dict[st
         if cluster.pods[i].key in cluster.snapshot.asked
     }
     evicted = sorted(cluster.pods[v].key for v in outcome.victims if not cluster.pods[v].terminating)
-    evidence = {
-        "steps": [step.model_dump(by_alias=True) for step in steps_of(cluster, outcome)],
-        "allocations": list(allocation_documents(outcome.allocations)),
+    return {"placed": placed, "evicted": evicted}
+
+
+def _evidence_of_answer(answer: Placeability) -> dict[str, Any]:
+    """Return the same fields as `evidence_of`, for an answer's plan, which is not yet a `Plan` document."""
+    return {
+        "steps": [step.model_dump(by_alias=True) for step in steps_of(answer.cluster, answer.outcome)],
+        "allocations": list(allocation_documents(answer.outcome.allocations)),
     }
-    return placed, evicted, evidence

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 
 from ....encoders.build import build_problem
 from ....framework.build import build_cluster
+from ....framework.definitions.resources import CPU
 from ....framework.rules.groups import group_of
 from ....framework.rules.supported import require_supported
 from ....models.tiers import ASKED
@@ -33,12 +34,13 @@ from .witness import heuristic_plans, plans_after_another_pod
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ....encoders.problem import Problem
     from ....framework.index.cluster import Cluster
     from ....models.snapshot import Snapshot
 
 
 _FIRST_ENABLERS = 64
-"""How many counted pods, and how many preemptors, are tried first (`_likely_enablers`)."""
+"""How many enabling pods of each of the two sorts in `_likely_enablers` are tried first."""
 _FIRST_ENABLERS_SHARE = 0.4
 """The share of the remaining time for the search with those few pods."""
 MIN_SECONDS = 0.2
@@ -90,102 +92,111 @@ def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = 
     Parameters
     ----------
     snapshot : Snapshot
-        The round, with the pods in `queried_pods`. No plan places a pod that is not in the scheduling queue.
-        Of the pods in `protected_pods`, only running ones count.
+        The round. No plan places a pod that is not in the scheduling queue, such as a gated one.
+        `Snapshot.kept` may name running pods, which are then never evicted.
     options : SolveOptions
-        Its `time_limit` applies to this call.
+        Only `time_limit`, `workers` and `seed` are used. The time limit applies to this call.
     like : Cluster, optional
         The index of a round that differs little from this one.
     """
     start = monotonic()
     cluster = build_cluster(snapshot, like=like)
     require_supported(cluster)
-    targets = cluster.queried_pods.intersection(cluster.pending)
-    if not targets:
+    queried = cluster.queried_pods.intersection(cluster.pending)
+    if not queried:
         return Placeability(Verdict.NO, cluster, Outcome(), ignores_other_pending=True)
-    # Optimise only down to the tier ASKED. It is the second tier if `Snapshot.kept` protects some
-    # pods.
-    tiers = 2 if cluster.protected_pods else 1
+    # Optimise only down to the tier ASKED. If pods are protected, their tier precedes it.
+    n_tiers = 2 if cluster.protected_pods else 1
     options = SolveOptions(
-        time_limit=options.time_limit, workers=options.workers, seed=options.seed, tiers=tiers
+        time_limit=options.time_limit, workers=options.workers, seed=options.seed, tiers=n_tiers
     )
-    subject_pods = with_group_members(cluster, targets)
-    # First, try the subject as the only pending pods: by heuristics, and then with the solver.
-    for plan in heuristic_plans(cluster, sorted(subject_pods, key=lambda i: i not in targets)):
-        answer = _replayed(cluster, plan, alone=True)
+    pods_to_place = with_group_members(cluster, queried)  # a member may need the rest of its group
+    # First, try these as the only pending pods: by heuristics, and then with the solver.
+    queried_first = sorted(pods_to_place, key=lambda i: i not in queried)
+    for plan in heuristic_plans(cluster, queried_first):
+        answer = _replayed(cluster, plan, ignores_other_pending=True)
         if answer.verdict is Verdict.YES:
             return answer
-    subround = cluster.with_queue(subject_pods)
-    search = RoundSearch(build_problem(subround), options, None, start)
+    subround = cluster.with_queue(pods_to_place)
+    search = _searched(build_problem(subround), options, start)
+    if search.valuation.by_name()[ASKED]:
+        return _replayed(subround, search.best, ignores_other_pending=True)
+    # Second, add the pending pods that could enable it: one by heuristics, and then all with the solver.
+    enablers = enabling_pods(cluster, queried)
+    is_impossible_alone = search.bounds[ASKED] == 0
+    if is_impossible_alone and not enablers:
+        return Placeability(Verdict.NO, cluster, Outcome(), ignores_other_pending=True)
+    selected_enablers = frozenset(pods_selected_by_rules(cluster, pods_to_place, enablers))
+    if len(pods_to_place) == 1:
+        for plan in plans_after_another_pod(cluster, pods_to_place[0], enablers, selected_enablers):
+            answer = _replayed(cluster, plan, ignores_other_pending=False)
+            if answer.verdict is Verdict.YES:
+                return answer
+    return _with_enablers(cluster, pods_to_place, enablers, options, start)
+
+
+def _searched(problem: Problem, options: SolveOptions, start: float) -> RoundSearch:
+    """Search a round without progress reports or initial plans; `start` is when its time limit began."""
+    search = RoundSearch(problem, options, None, start)
     search.run([])
     if search.interrupted:
         raise KeyboardInterrupt
-    if search.valuation.by_name()[ASKED]:
-        return _replayed(subround, search.best, alone=True)
-    # Second, add the pending pods that could enable it: one by heuristics, and then all with the solver.
-    others = enabling_pods(cluster, targets)
-    if search.bounds[ASKED] == 0 and not others:
-        return Placeability(Verdict.NO, cluster, Outcome(), ignores_other_pending=True)
-    dependencies = frozenset(pods_selected_by_rules(cluster, subject_pods, others))
-    if len(subject_pods) == 1:
-        for plan in plans_after_another_pod(cluster, subject_pods[0], others, dependencies):
-            answer = _replayed(cluster, plan, alone=False)
-            if answer.verdict is Verdict.YES:
-                return answer
-    return _with_others(cluster, subject_pods, others, options, start)
+    return search
 
 
-def _with_others(
-    cluster: Cluster, subject_pods: Sequence[int], others: Sequence[int], options: SolveOptions, start: float
+def _with_enablers(
+    cluster: Cluster,
+    pods_to_place: Sequence[int],
+    enablers: Sequence[int],
+    options: SolveOptions,
+    start: float,
 ) -> Placeability:
     """Search the round of the subject and its enabling pods.
 
     If they are many, try a few likely ones first.
     """
-    likely_enablers = _likely_enablers(cluster, subject_pods, others)
+    likely_enablers = _likely_enablers(cluster, pods_to_place, enablers)
     if likely_enablers:
-        subround = cluster.with_queue([*subject_pods, *likely_enablers])
+        subround = cluster.with_queue([*pods_to_place, *likely_enablers])
         elapsed = monotonic() - start
         seconds = _FIRST_ENABLERS_SHARE * (options.time_limit - elapsed)
         limited = replace(options, time_limit=max(seconds, 0.1))
-        search = RoundSearch(build_problem(subround), limited, None, monotonic())
-        search.run([])
-        if search.interrupted:
-            raise KeyboardInterrupt
+        search = _searched(build_problem(subround), limited, monotonic())
         if search.valuation.by_name()[ASKED]:
-            return _replayed(subround, search.best, alone=False)
-    subround = cluster.with_queue([*subject_pods, *others])
+            return _replayed(subround, search.best, ignores_other_pending=False)
+    subround = cluster.with_queue([*pods_to_place, *enablers])
     result = search_round(subround, Outcome(), options, None, start)
     if result.interrupted:
         raise KeyboardInterrupt
     if result.valuation.by_name()[ASKED]:
-        return _replayed(subround, result.best, alone=False)
-    upper_bound = result.bounds[ASKED][0]
+        return _replayed(subround, result.best, ignores_other_pending=False)
+    upper_bound, _status = result.bounds[ASKED]
     verdict = Verdict.NO if upper_bound == 0 else Verdict.OPEN
     return Placeability(verdict, cluster, Outcome(), ignores_other_pending=False)
 
 
-def _likely_enablers(cluster: Cluster, subject_pods: Sequence[int], others: Sequence[int]) -> list[int]:
-    """Return the few other pods that are most likely to help.
+def _likely_enablers(cluster: Cluster, pods_to_place: Sequence[int], enablers: Sequence[int]) -> list[int]:
+    """Return the few enabling pods that are most likely to help; none if there are few enough to try all.
 
-    These are the pods that the subject's affinity terms or spread constraints count, and the preemptors with
+    These are the pods that the subject's affinity terms or spread constraints select, and the preemptors with
     the highest priority and the smallest CPU request.
     """
-    if len(others) <= 2 * _FIRST_ENABLERS:
+    if len(enablers) <= 2 * _FIRST_ENABLERS:
         return []
     pods = cluster.pods
-    dependencies = pods_selected_by_rules(cluster, subject_pods, others)
-    preemptors = [j for j in others if pods[j].preempts and group_of(cluster, j) is None]
-    preemptors.sort(key=lambda j: (-pods[j].priority, pods[j].request[0], pods[j].cls))
-    return [*dict.fromkeys((*dependencies[:_FIRST_ENABLERS], *preemptors[:_FIRST_ENABLERS]))]
+    selected_enablers = pods_selected_by_rules(cluster, pods_to_place, enablers)
+    preemptors = [j for j in enablers if pods[j].preempts and group_of(cluster, j) is None]
+    preemptors.sort(key=lambda j: (-pods[j].priority, pods[j].request[CPU], pods[j].cls))
+    return [*dict.fromkeys((*selected_enablers[:_FIRST_ENABLERS], *preemptors[:_FIRST_ENABLERS]))]
 
 
-def _replayed(cluster: Cluster, outcome: Outcome, *, alone: bool) -> Placeability:
+def _replayed(cluster: Cluster, outcome: Outcome, *, ignores_other_pending: bool) -> Placeability:
     """Return the answer YES if the plan passes its replay; a plan that fails proves nothing."""
     run = replay_moves(cluster, outcome.moves, outcome.allocations)
     valid = (
-        not (run.error or next(inadmissible(cluster, outcome.moves), ""))
+        not run.error
+        and not next(inadmissible(cluster, outcome.moves), "")  # it yields the violated rules
         and not cluster.queried_pods.isdisjoint(outcome.placed)
-        and evaluate_outcome(cluster, outcome, end=run.end).within_limits
+        and evaluate_outcome(cluster, outcome, end=run.end).within_limits  # the limits on evictions
     )
-    return Placeability(Verdict.YES if valid else Verdict.OPEN, cluster, outcome, alone)
+    return Placeability(Verdict.YES if valid else Verdict.OPEN, cluster, outcome, ignores_other_pending)

@@ -1,7 +1,7 @@
 """Find the other pending pods that a plan may have to place in order to place a given pod.
 
 To decide whether a pod can be placed, most other pending pods can be left out of the round: leaving a pod
-unscheduled is always admissible. The exceptions are the pods that it depends on. Pod A depends on pod B if
+unscheduled breaks no rule. The exceptions are the pods that it depends on. Pod A depends on pod B if
 
 - B matches a required affinity term of A, or can raise the minimum of a spread constraint of A;
 - B may share a ResourceClaim or a PersistentVolumeClaim with A; or
@@ -56,8 +56,9 @@ def enabling_pods(cluster: Cluster, targets: Iterable[int]) -> list[int]:
 def pods_selected_by_rules(cluster: Cluster, pods: Iterable[int], others: Iterable[int]) -> list[int]:
     """Return those of `others` that an affinity term or a spread constraint of one of `pods` selects."""
     graph = _PodDependencies(cluster)
-    needed = {j for i in {graph.class_of[i]: i for i in pods}.values() for j in graph.counted_by(i)}
-    return [j for j in others if j in needed]
+    one_of_each_class = {graph.class_of[i]: i for i in pods}.values()
+    selected = {j for i in one_of_each_class for j in graph.selected_by_rules(i)}
+    return [j for j in others if j in selected]
 
 
 class _PodDependencies:
@@ -69,18 +70,21 @@ class _PodDependencies:
         self.class_of = {i: self._pods[i].cls for i in cluster.pending}
         self._by_class: dict[int, frozenset[int]] = {}
         self._preemptors = [i for i in cluster.pending if self._pods[i].preempts]
-        self._labels: dict[int, list[int]] = {}
+        # Pods of one label class have the same namespace, and labels that no selector distinguishes.
+        self._by_label_class: dict[int, list[int]] = {}
         for i in cluster.pending:
-            self._labels.setdefault(self._pods[i].label_cls, []).append(i)
+            self._by_label_class.setdefault(self._pods[i].label_cls, []).append(i)
 
     def of(self, i: int) -> frozenset[int]:
         """Return the pending pods on which pod i may depend."""
         cls = self.class_of[i]
         if cls not in self._by_class:
-            self._by_class[cls] = frozenset((*self.counted_by(i), *self._sharing(i), *self._evicting(i)))
+            self._by_class[cls] = frozenset(
+                (*self.selected_by_rules(i), *self._sharing(i), *self._evicting(i))
+            )
         return self._by_class[cls]
 
-    def counted_by(self, i: int) -> list[int]:
+    def selected_by_rules(self, i: int) -> list[int]:
         """Return the pending pods that pod i's required affinity or hard spread constraints select."""
         constraints, terms = hard_constraints(self._cluster, i), self._pods[i].terms.required_affinity
         if not constraints and not terms:
@@ -96,7 +100,7 @@ class _PodDependencies:
 
     def _matching(self, predicate: Callable[[int], bool]) -> list[int]:
         """Return the pods that satisfy a predicate on namespace and labels."""
-        return [j for members in self._labels.values() if predicate(members[0]) for j in members]
+        return [j for members in self._by_label_class.values() if predicate(members[0]) for j in members]
 
     def _sharing(self, i: int) -> list[int]:
         """Return the pods that may share a claim with pod i: all pods with claims in its namespace."""
@@ -112,26 +116,27 @@ class _PodDependencies:
     def _evicting(self, i: int) -> list[int]:
         """Return the pending pods that may preempt a blocking pod that pod i cannot preempt itself.
 
-        Pod i may lack the priority to preempt that pod or to override its guard
-        (`allowDisruptionByPriorityGreaterThanOrEqual`), or that pod may block it from another node.
+        Pod i may lack the priority to preempt that pod, or to violate its PodDisruptionBudget. Or that pod
+        may block it from another node, whereas a pod preempts only on the node where it is placed.
         """
         pods = self._pods
-        priority = pods[i].priority if pods[i].preempts else None
+        info = pods[i]
         max_priority = max((pods[j].priority for j in self._preemptors), default=None)
         if max_priority is None:
             return []
-        running = [v for v in self._cluster.bound if v not in self._cluster.protected_pods]
+        evictable = [v for v in self._cluster.bound if v not in self._cluster.protected_pods]
         # The priorities from which another pod can do something that pod i cannot.
         thresholds = []
-        for v in running:
-            required = min_preemptor_priority(self._cluster, v)
-            if required <= max_priority and (
-                priority is None or required > priority or self._blocks_other_nodes(i, v)
-            ):
-                thresholds.append(required)
-            guard = pods[v].min_priority_to_violate_pdb
-            if guard is not None and priority is not None and guard > priority:
-                thresholds.append(guard)
+        for v in evictable:
+            priority_to_preempt = min_preemptor_priority(self._cluster, v)
+            some_pod_can_preempt = priority_to_preempt <= max_priority
+            i_can_preempt = info.preempts and priority_to_preempt <= info.priority
+            if some_pod_can_preempt and (not i_can_preempt or self._blocks_other_nodes(i, v)):
+                thresholds.append(priority_to_preempt)
+            # If pod i never preempts, the threshold above already covers this case.
+            priority_to_violate = pods[v].min_priority_to_violate_pdb
+            if info.preempts and priority_to_violate is not None and priority_to_violate > info.priority:
+                thresholds.append(priority_to_violate)
         if not thresholds:
             return []
         lowest = min(thresholds)
@@ -139,23 +144,24 @@ class _PodDependencies:
 
     def _blocks_other_nodes(self, i: int, v: int) -> bool:
         """Whether running pod v may exclude pod i from nodes other than its own."""
-        info, other = self._pods[i], self._pods[v]
-        return (
-            any(
-                term.matches_incoming_pod(info.namespace, info.labels, self._cluster.namespaces)
-                for term in other.terms.required_anti_affinity
-            )
-            or any(
-                term.matches_existing_pod(other.namespace, other.labels)
-                for term in info.terms.required_anti_affinity
-            )
-            or any(spread_matches(self._cluster, item, i, v) for item in hard_constraints(self._cluster, i))
-            or (_has_claims(self._cluster, i) and _has_claims(self._cluster, v))
-            or group_of(self._cluster, i) is not None
-            or bool(info.pod.spec.queueing or other.pod.spec.queueing)
-        )
+        cluster, pending, running = self._cluster, self._pods[i], self._pods[v]
+        # Anti-affinity, in either direction, and topology spread apply to a whole domain.
+        for term in running.terms.required_anti_affinity:
+            if term.matches_incoming_pod(pending.namespace, pending.labels, cluster.namespaces):
+                return True
+        for term in pending.terms.required_anti_affinity:
+            if term.matches_existing_pod(running.namespace, running.labels):
+                return True
+        if any(spread_matches(cluster, constraint, i, v) for constraint in hard_constraints(cluster, i)):
+            return True
+        # The remaining tests err on the side of True.
+        may_hold_volume_or_device = _has_claims(cluster, i) and _has_claims(cluster, v)
+        may_block_other_member = group_of(cluster, i) is not None
+        may_use_same_quota = bool(pending.pod.spec.queueing or running.pod.spec.queueing)
+        return may_hold_volume_or_device or may_block_other_member or may_use_same_quota
 
 
 def _has_claims(cluster: Cluster, i: int) -> bool:
+    """Whether a pod has volumes, ResourceClaims, or extended resources that DRA devices may provide."""
     spec = cluster.pods[i].pod.spec
     return bool(spec.volumes or spec.resource_claims or device_backed_resources(cluster, i))

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from .placeable import Placeability
 
 _BEST_PLAN_SHARE = 0.55
-"""The best plan's share of the time; the other plan gets the rest."""
+"""The best plan's share of the time; the forced plan gets the rest."""
 
 
 def cost_of_placing(
@@ -40,7 +40,7 @@ def cost_of_placing(
     Parameters
     ----------
     snapshot : Snapshot
-        The round, with the pods as `asked`.
+        The round; `Snapshot.asked` names the pods.
     answer : Placeability
         A plan that places one of them, used as the answer if no time is left.
 
@@ -57,19 +57,23 @@ def cost_of_placing(
         replace(snapshot, asked=()), options_for_step(options, deadline, _BEST_PLAN_SHARE), progress
     )
     if keys & best.placed().keys():
-        return {"answer": "placed", **_placed(best, greedy, keys), **_interruption(best)}
+        return {"answer": "placed", **_placed(best, best.status, greedy, keys), **_interruption(best)}
     if best.stats.interrupted or deadline.expired:
         return {**placeable, **_interruption(best)}
     forced = solve_round(snapshot, options_for_step(options, deadline), progress, known=answer.outcome).plan
     if not forced.stats.admissible:
-        # Greedy's inadmissible outcome beat every plan that was found.
+        # The solver returned greedy's outcome, which breaks a rule of the model and shows no cost.
         return {**placeable, **_interruption(forced)}
     # The forced plan has one more tier, ASKED, which requires the pod to be placed.
     tiers = list(zip(best.tiers, (tier for tier in forced.tiers if tier.name != ASKED), strict=True))
-    k = next((k for k, (one, other) in enumerate(tiers) if one.value != other.value), None)
-    if k is not None and _better(tiers[k][1], tiers[k][0]):
-        # The first search timed out.
-        return {"answer": "placed", **_placed(forced, greedy, keys), **_interruption(forced)}
+    k = next((k for k, (in_best, in_forced) in enumerate(tiers) if in_best.value != in_forced.value), None)
+    if k is not None:
+        in_best, in_forced = tiers[k]
+        if _better(in_forced, in_best):
+            # The first search timed out, so the forced plan is the best one known, but not proven to be.
+            return {"answer": "placed", **_placed(forced, "FEASIBLE", greedy, keys), **_interruption(forced)}
+    # Without a differing tier, the plans tie. The answer is still `atACost`, with `tier` null, because the
+    # plan that the solver returns for the round does not place the pod.
     return {"answer": "atACost", **_cost(best, forced, tiers, k, keys), **_interruption(forced)}
 
 
@@ -82,29 +86,30 @@ def _better(one: Tier, other: Tier) -> bool:
     return one.value > other.value if one.sense == "max" else one.value < other.value
 
 
-def _placed(best: Plan, greedy: Plan, keys: frozenset[str]) -> dict[str, Any]:
+def _placed(plan: Plan, status: str, greedy: Plan, keys: frozenset[str]) -> dict[str, Any]:
     """Return the answer's fields for pods that a plan places: their nodes, victims and greedy's outcome."""
     messages = {item.pod: item.message for item in greedy.unschedulable}
-    victims = {item.pod: list(item.victims) for item in best.nominations}
-    placed = {pod: node for pod, node in best.placed().items() if pod in keys}
+    victims = {item.pod: list(item.victims) for item in plan.nominations}
+    placed = {pod: node for pod, node in plan.placed().items() if pod in keys}
     greedy_nodes = greedy.placed()
     own_victims = {v for pod in placed for v in victims.get(pod, ())}
-    terminating = sorted(own_victims - {eviction.pod for eviction in best.evictions})
+    # Victims that are not evicted were terminating already.
+    terminating = sorted(own_victims - {eviction.pod for eviction in plan.evictions})
     return {
-        "status": best.status if all(tier.name != ASKED for tier in best.tiers) else "FEASIBLE",
+        "status": status,
         "placed": placed,
         "victims": sorted(own_victims),
         **({"terminating": terminating} if terminating else {}),
         "greedy": {pod: greedy_nodes.get(pod) for pod in placed},
         "greedyMessages": {pod: messages[pod] for pod in placed if pod in messages},
-        "evidence": evidence_of(best),
+        "evidence": evidence_of(plan),
     }
 
 
 def _cost(
     best: Plan, forced: Plan, tiers: Sequence[tuple[Tier, Tier]], k: int | None, keys: frozenset[str]
 ) -> dict[str, Any]:
-    """Compare the best plan with the best one that places the pods; tier k is the first that differs."""
+    """Compare the best plan with the forced one; tier k is the first that differs, or None for a tie."""
     best_placed, placed = best.placed(), forced.placed()
     return {
         "status": best.status if best.status == forced.status else "FEASIBLE",
@@ -119,24 +124,25 @@ def _cost(
 
 
 def placement_cost_at_tier(tiers: Sequence[tuple[Tier, Tier]], k: int) -> dict[str, Any]:
-    """Describe the first tier that differs, and how much of the difference is proven.
+    """Describe tier k, the first that differs; `tiers` pairs those of the best and the forced plan.
 
-    A bound holds given the values of the tiers above. If these are proven, every plan that places the pods is
-    worse in one of them or respects the second plan's bound.
+    `proven` means that the cost is exact. `certain` means only that there is some cost: the forced plan's
+    bound is already worse than the best plan's value. A tier's bound holds only given the values of the tiers
+    above, so bounds are reported only if those are proven.
     """
-    before, after = tiers[k]
-    higher_tiers_proven = all(one.proven and other.proven for one, other in tiers[:k])
-    limit = after.bound if higher_tiers_proven else None
-    is_certain = limit is not None and (
-        limit < before.value if before.sense == "max" else limit > before.value
+    best, forced = tiers[k]
+    higher_tiers_proven = all(in_best.proven and in_forced.proven for in_best, in_forced in tiers[:k])
+    forced_bound = forced.bound if higher_tiers_proven else None
+    is_certain = forced_bound is not None and (
+        forced_bound < best.value if best.sense == "max" else forced_bound > best.value
     )
     return {
-        "name": before.name,
-        "sense": before.sense,
-        "best": before.value,
-        "bestBound": before.bound if higher_tiers_proven else None,
-        "with": after.value,
-        "withBound": limit,
-        "proven": higher_tiers_proven and before.proven and after.proven,
+        "name": best.name,
+        "sense": best.sense,
+        "best": best.value,
+        "bestBound": best.bound if higher_tiers_proven else None,
+        "with": forced.value,
+        "withBound": forced_bound,
+        "proven": higher_tiers_proven and best.proven and forced.proven,
         "certain": is_certain,
     }

@@ -2,10 +2,10 @@
 
 1. Try to exclude every node by counting, which is quick in a round of any size.
 2. Otherwise, decide whether any plan places the pod. If none does, find a minimal core of blocking rules.
-3. If one does, report that at once, and use the remaining time to compute the cost to other pods
-   (`cost_of_placing`).
+3. If one does, report that at once, and use the remaining time to compute the cost to other pods.
 
-The pod or group is the *subject*, and each rule that applies to it is a *reason*.
+The pod or group is the *subject*, and each rule that applies to it is a *reason*. A *core* is a set of
+reasons that together keep it pending.
 """
 
 from __future__ import annotations
@@ -97,12 +97,12 @@ def why(
             preliminary = {"answer": "placeable", **placement_fields(answer)}
             if on_placeable is not None:
                 on_placeable({**document, **preliminary})
-            return {
-                **document,
-                **(preliminary if headline else cost_of_placing(query, answer, options, deadline, progress)),
-            }
+            if headline:
+                return {**document, **preliminary}
+            return {**document, **cost_of_placing(query, answer, options, deadline, progress)}
         if answer.verdict is Verdict.OPEN:
             return {**document, **_without_other_pending(query, subject, options, deadline)}
+    # No plan places it. A core found by counting still needs to be minimised, and to get its witnesses.
     search = CoreSearch(query, reasons, options_for_step(options, deadline), cluster)
     core = search.first(counting_core)
     document |= _impossible(subject, core)
@@ -132,6 +132,7 @@ def _impossible(subject: Subject, core: Core) -> dict[str, Any]:
 
 
 def _core(subject: Subject, core: Core) -> dict[str, Any]:
+    """Return a core's proof and reasons, each with its *witness*: a plan that works without that reason."""
     proof = counting_proof(subject, core.reasons) or counting_proof_of_group(subject, core.reasons)
     rows = [
         {**reason.document(), **counts_of(subject, reason), "without": witness_fields(witness)}
@@ -143,17 +144,20 @@ def _core(subject: Subject, core: Core) -> dict[str, Any]:
 def _without_other_pending(
     query: Snapshot, subject: Subject, options: SolveOptions, deadline: Deadline
 ) -> dict[str, Any]:
-    """Answer as if no other pod were pending, when the answer for the whole round is undecided.
+    """Look for a core as if no other pod were pending, when the whole round is undecided.
 
-    If the subject can be placed in that smaller round, it can in the whole round too, and the core is empty.
+    The answer remains `open` either way. A proven core holds only for this smaller round: another pending pod
+    may still enable the subject, for example by matching its affinity. The field `beside` marks such a core
+    with the value "what runs", meaning that only the running pods were considered.
     """
-    kept_keys = subject.keys.union(
+    subject_and_group = subject.keys.union(
         subject.cluster.pods[i].key for i in with_group_members(subject.cluster, subject.pods)
     )
-    pods = tuple(pod for pod in query.pods if pod.spec.node_name or pod.key in kept_keys)
+    pods = tuple(pod for pod in query.pods if pod.spec.node_name or pod.key in subject_and_group)
     smaller_round = replace(query, pods=pods)
     cluster = build_cluster(smaller_round, like=subject.cluster)
-    reindexed_subject = find_subject(cluster, subject.name.partition(" ")[2])
+    _kind, _, key = subject.name.partition(" ")  # such as "Pod shop/web-0"
+    reindexed_subject = find_subject(cluster, key)
     reasons = reasons_of(reindexed_subject)
     core = find_core(
         smaller_round,

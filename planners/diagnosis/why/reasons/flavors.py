@@ -21,46 +21,61 @@ if TYPE_CHECKING:
 
 def attributed(subject: Subject, reasons: Iterable[Reason]) -> list[Reason]:
     """Return the reasons, with each one that comes from a flavor rewritten to name that flavor."""
-    queueings = (info.pod.spec.queueing for info in subject.representatives)
-    charges = (charge for item in queueings if item for choice in item.charges for charge in choice)
-    labels = {charge.node_labels for charge in charges}  # those of each flavor that the pods could use
+    usable_labels = _labels_of_usable_flavors(subject)
     flavors = [
         item
         for item in subject.cluster.snapshot.custom_resources
-        if isinstance(item, ResourceFlavor) and tuple(item.spec.node_labels.items()) in labels
+        if isinstance(item, ResourceFlavor) and tuple(item.spec.node_labels.items()) in usable_labels
     ]
     return [_renamed(subject, reason, flavors) for reason in reasons]
+
+
+def _labels_of_usable_flavors(subject: Subject) -> set[tuple[tuple[str, str], ...]]:
+    """Return the `nodeLabels`, as (key, value) pairs, of each flavor that the subject's pods could use."""
+    labels = set()
+    for info in subject.representatives:
+        queueing = info.pod.spec.queueing
+        if queueing:
+            for alternatives in queueing.charges:  # a pod is charged to one flavor of each entry
+                labels |= {charge.node_labels for charge in alternatives}
+    return labels
 
 
 def _renamed(subject: Subject, reason: Reason, flavors: list[ResourceFlavor]) -> Reason:
     """Describe a reason in terms of the ResourceFlavors that it comes from; others are unchanged."""
     facts = reason.facts
-    key = facts.get("key", "")
-    sources = [item for item in flavors if key in item.spec.node_labels]
-    values = {item.spec.node_labels[key] for item in sources}
+    key = facts.get("key", "")  # the node label that the reason tests, if it tests just one
+    sources = [flavor for flavor in flavors if key in flavor.spec.node_labels]
+    values = {flavor.spec.node_labels[key] for flavor in sources}
+    is_whole_affinity = reason.kind == "nodeAffinity" and not key
     if reason.kind == "nodeSelector" and values == {facts["value"]}:
         text = f"the flavor's nodes have {key}={facts['value']}"
     elif reason.kind == "topology" and len(values) > 1:
+        # The label distinguishes the flavors, so to stay in one of its domains is to use one flavor.
         text = "each pod set uses a single flavor"
-    elif reason.kind == "nodeAffinity" and not key and len(flavors) > 1 and _selects_only(subject, flavors):
+    elif is_whole_affinity and len(flavors) > 1 and _affinity_comes_from(subject, flavors):
         sources, text = flavors, "only the nodes of its queue's flavors"
     else:
         return reason
-    names = listed([item.name for item in sources])
+    names = listed([flavor.name for flavor in sources])
     return replace(
         reason, object=f"ResourceFlavor {names}", field="spec.nodeLabels", text=text, translated_rule=reason
     )
 
 
-def _selects_only(subject: Subject, flavors: list[ResourceFlavor]) -> bool:
-    """Whether the pods' node affinity tests the values of the flavors' labels only."""
-    keys = {key for item in flavors for key in item.spec.node_labels}
-    has_levels = any(item.spec.topology_name for item in flavors)
+def _affinity_comes_from(subject: Subject, flavors: list[ResourceFlavor]) -> bool:
+    """Whether the flavors explain every requirement of the pods' node affinity.
+
+    The translation adds a requirement for each of a flavor's node labels. If the flavor has a Topology, it
+    also adds `Exists` requirements for the labels of that Topology's levels.
+    """
+    label_keys = {key for flavor in flavors for key in flavor.spec.node_labels}
+    has_topology = any(flavor.spec.topology_name for flavor in flavors)
     affinities = (info.pod.spec.affinity for info in subject.representatives)
     selectors = (item.node_affinity.required for item in affinities if item and item.node_affinity)
     return all(
-        item.key in keys or (has_levels and item.operator == "Exists")
+        requirement.key in label_keys or (has_topology and requirement.operator == "Exists")
         for selector in filter(None, selectors)
         for term in selector.node_selector_terms
-        for item in (*term.match_expressions, *term.match_fields)
+        for requirement in (*term.match_expressions, *term.match_fields)
     )

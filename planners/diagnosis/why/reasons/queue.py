@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 def reasons(subject: Subject) -> Iterator[Reason]:
     """Yield the rules of the queue and of groups."""
-    for info in subject.representatives:
+    for info in subject.representatives:  # one pod of each class
         yield from _gates(subject, info)
         yield from _profile(subject, info)
     for group in subject.groups:
@@ -42,6 +42,7 @@ def reasons(subject: Subject) -> Iterator[Reason]:
 
 
 def _gates(subject: Subject, info: PodInfo) -> Iterator[Reason]:
+    # If a queueing system such as Kueue holds the pod back, reading the input gave it the gate `HELD`.
     hold_reason = info.pod.spec.queueing.held if info.pod.spec.queueing else ""
     for gate in info.pod.spec.scheduling_gates:
         yield Reason(
@@ -62,13 +63,13 @@ def _without_gate(gate: PodSchedulingGate, spec: PodSpec) -> dict[str, Any]:
 def _profile(subject: Subject, info: PodInfo) -> Iterator[Reason]:
     profiles = subject.cluster.profiles
     if info.scheduler not in profiles:
-        first = next(iter(profiles))
+        first_profile = next(iter(profiles))
         yield Reason(
             kind="schedulerName",
             object=f"Pod {info.key}",
             field="spec.schedulerName",
             text=f"schedulerName {info.scheduler}, which matches no scheduler profile",
-            lift=on_specs(subject.keys_of_class(info), lambda spec: {"scheduler_name": first}),
+            lift=on_specs(subject.keys_of_class(info), lambda spec: {"scheduler_name": first_profile}),
         )
 
 
@@ -89,17 +90,17 @@ def _group(subject: Subject, group: Group) -> Iterator[Reason]:
             object=owner,
             field="spec.schedulingGroup" if not reference.workload else "spec.workloadRef",
             text=f"the group {group.key}, which is not in the input",
-            lift=on_specs(members, _without_group),
+            lift=on_specs(members, _without_group),  # no pod refers to the missing group any more
         )
         return
-    # `waiting_reason` says why the group is not ready. Too few members are reported below, as its minCount.
-    if group.waiting_reason not in (None, TOO_FEW) and not _lacks_groups(subject, group):
+    # Two causes of waiting have reasons of their own: too few members, and too few groups in its tree.
+    if group.waiting_reason not in (None, TOO_FEW) and not _waits_for_more_groups(subject, group):
         yield Reason(
             kind="podGroup",
             object=owner,
             field="(all of its members)",
             text=f"the group {group.key}, which is not ready for scheduling: {group.waiting_reason}",
-            lift=on_specs(subject.keys, _without_group),
+            lift=on_specs(subject.keys, _without_group),  # the subject leaves, and the group itself remains
         )
     if group.min_count is not None:
         yield Reason(
@@ -121,16 +122,16 @@ def _group(subject: Subject, group: Group) -> Iterator[Reason]:
         )
 
 
-def _lacks_groups(subject: Subject, group: Group) -> bool:
-    """Whether a group only waits for enough sibling groups, which `_parents` reports as its own reason."""
+def _waits_for_more_groups(subject: Subject, group: Group) -> bool:
+    """Whether a group waits only because its tree has too few groups, which `_parents` reports."""
     tree = hierarchy(subject.cluster)
-    path = [] if tree is None or not group.parent else tree.path(group.key)
-    return (
-        tree is not None
-        and bool(path)
-        and tree.complete(path)
-        and (group.waiting_reason or "").endswith(NO_QUORUM_SUFFIX)
-    )
+    if tree is None or not group.parent:
+        return False
+    # The cause is known only from the scheduler's message, which is the same if an ancestor does not exist.
+    has_no_quorum_message = (group.waiting_reason or "").endswith(NO_QUORUM_SUFFIX)
+    ancestors = tree.path(group.key)
+    all_ancestors_exist = bool(ancestors) and tree.complete(ancestors)
+    return has_no_quorum_message and all_ancestors_exist
 
 
 def _without_group(spec: PodSpec) -> dict[str, Any]:

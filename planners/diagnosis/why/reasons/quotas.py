@@ -20,8 +20,10 @@ from .base import Reason, on_specs
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
 
+    from .....framework.index.cluster import Cluster
+    from .....framework.index.podinfo import PodInfo
     from .....models.kubernetes.pod import PodSpec
-    from .....models.quota_tree import QuotaUsage
+    from .....models.quota_tree import Quota, QuotaUsage
     from .....models.snapshot import Snapshot
     from .base import Subject
 
@@ -41,19 +43,23 @@ def _preemption_policies(subject: Subject) -> Iterator[Reason]:
     cluster = subject.cluster
     if not any(info.pod.spec.queueing for info in cluster.pods):
         return
-    for info in subject.representatives:
-        lower = (v for v in cluster.bound if cluster.pods[v].priority < info.priority)
-        if info.preempts and not all(may_evict(cluster, info.index, v) for v in lower):
-            # A queue's policy lists the classes of victims that it may preempt. Lifting it allows them all.
-            classes = {(pod.spec.queueing or UNQUEUED).victim_class for pod in cluster.snapshot.pods}
-            classes.discard("")
-            yield Reason(
-                kind="limit",
-                object="the preemption policy",
-                field="preemption",
-                text="limit: the queues do not let it preempt every pod of lower priority",
-                lift=on_specs(subject.keys, partial(_preempting, tuple(sorted(classes)))),
-            )
+    if any(_is_restricted(cluster, info) for info in subject.representatives):
+        # A queue's policy lists the classes of victims that it may preempt. Lifting it allows them all.
+        victim_classes = {(pod.spec.queueing or UNQUEUED).victim_class for pod in cluster.snapshot.pods}
+        victim_classes.discard("")  # pods without a class need no permission
+        yield Reason(
+            kind="limit",
+            object="the preemption policy",
+            field="preemption",
+            text="limit: the queues do not let it preempt every pod of lower priority",
+            lift=on_specs(subject.keys, partial(_preempting, tuple(sorted(victim_classes)))),
+        )
+
+
+def _is_restricted(cluster: Cluster, info: PodInfo) -> bool:
+    """Whether a pod may preempt, but the queues protect some running pod of lower priority from it."""
+    lower = (v for v in cluster.bound if cluster.pods[v].priority < info.priority)
+    return info.preempts and not all(may_evict(cluster, info.index, v) for v in lower)
 
 
 def _quota_limits(subject: Subject) -> Iterator[Reason]:
@@ -63,14 +69,17 @@ def _quota_limits(subject: Subject) -> Iterator[Reason]:
     if quotas is None:
         return
     usage = quotas.usage
-    charged = (info.index for info in subject.representatives if is_charged(cluster, info.index))
-    leaves = (name for i in charged for _, amounts in charges_by_nodes(cluster, i) for name, _ in amounts)
-    ancestors = dict.fromkeys(quota_name for leaf in leaves for quota_name in usage.path(leaf))
-    yield from _lending_limits(usage, ancestors.keys())
-    for name in ancestors:
+    charged_pods = (info.index for info in subject.representatives if is_charged(cluster, info.index))
+    charged_quotas = (
+        name for i in charged_pods for _, amounts in charges_by_nodes(cluster, i) for name, _ in amounts
+    )
+    # These quotas and all their ancestors, each once.
+    own_quotas = dict.fromkeys(quota_name for name in charged_quotas for quota_name in usage.path(name))
+    yield from _lending_limits(usage, own_quotas.keys())
+    for name in own_quotas:
         quota, used = usage.quotas[name], usage.usage[name]
         if quota.limit is not None:
-            limit = f"{quota.text(quota.limit)} {quota.resource}" + (quota.flavor and f" ({quota.flavor})")
+            limit = f"{quota.text(quota.limit)} {_resource_name(quota)}"
             yield Reason(
                 kind="quota",
                 object=quota.owner,
@@ -81,17 +90,16 @@ def _quota_limits(subject: Subject) -> Iterator[Reason]:
             )
 
 
-def _lending_limits(usage: QuotaUsage, ancestors: Collection[str]) -> Iterator[Reason]:
-    """Yield the lending limits that keep other queues' idle quota from the quotas in `ancestors`."""
+def _lending_limits(usage: QuotaUsage, own_quotas: Collection[str]) -> Iterator[Reason]:
+    """Yield the lending limits that keep other queues' idle quota from the subject's `own_quotas`."""
     for name, quota in usage.quotas.items():
         idle = quota.retained - usage.usage[name]
-        if (
-            idle > 0
-            and name not in ancestors
-            and any(quota_name in ancestors for quota_name in usage.path(name))
-        ):
+        if idle <= 0 or name in own_quotas:
+            continue
+        is_in_same_tree = any(ancestor in own_quotas for ancestor in usage.path(name))
+        if is_in_same_tree:
             lent = quota.nominal - quota.retained
-            resource = quota.resource + (quota.flavor and f" ({quota.flavor})")
+            resource = _resource_name(quota)
             yield Reason(
                 kind="quota",
                 object=quota.owner,
@@ -102,20 +110,31 @@ def _lending_limits(usage: QuotaUsage, ancestors: Collection[str]) -> Iterator[R
             )
 
 
+def _resource_name(quota: Quota) -> str:
+    """Name a quota's resource, with its flavor if it has one: "cpu (spot)"."""
+    return f"{quota.resource} ({quota.flavor})" if quota.flavor else quota.resource
+
+
 def _lending_all(name: str, snapshot: Snapshot) -> Snapshot:
-    """Return the snapshot with a quota's lending limit removed, and its ancestors raised accordingly."""
+    """Return the snapshot with a quota's lending limit removed, and its ancestors raised accordingly.
+
+    A parent's nominal amount includes what its children lend, and its limit is that plus what it may borrow.
+    Both therefore rise by the amount that is newly lent.
+    """
     quotas = {quota.name: quota for quota in snapshot.quotas}
-    amount = quotas[name].retained
+    newly_lent = quotas[name].retained
     quotas[name] = replace(quotas[name], retained=0)
-    # Pass the amount up the tree, until an ancestor with a lending limit of its own retains it.
-    while amount and (name := quotas[name].parent):
-        quota = quotas[name]
-        retained = amount if quota.retained else 0
-        limit = None if quota.limit is None else quota.limit + amount
-        quotas[name] = replace(
-            quota, limit=limit, nominal=quota.nominal + amount, retained=quota.retained + retained
-        )
-        amount -= retained
+    parent_name = quotas[name].parent
+    while parent_name:
+        parent = quotas[parent_name]
+        limit = None if parent.limit is None else parent.limit + newly_lent
+        parent = replace(parent, limit=limit, nominal=parent.nominal + newly_lent)
+        if parent.retained:
+            # It already lends as much as its own lending limit allows, so nothing more reaches its ancestors.
+            quotas[parent_name] = replace(parent, retained=parent.retained + newly_lent)
+            break
+        quotas[parent_name] = parent
+        parent_name = parent.parent
     return replace(snapshot, quotas=tuple(quotas.values()))
 
 

@@ -371,7 +371,7 @@ def test_extension_keeps_the_best_plan_and_claims_no_proof():
     before = solve_round(snapshot, OPTIONS)
     [(subject, alike)] = subjects_of(before, ["p"])
     question = question_of(snapshot, before, subject, alike, SuggestOptions(), OPTIONS, apply_changes, 60.0)
-    question = replace(question, extensions=IncrementalTrials(question.trials, before, subject.keys))
+    question = replace(question, quick_trials=IncrementalTrials(question.trials, before, subject.keys))
     question.run(lambda *_: None)
     best = question.answer().suggestions[0]
     assert ([step.kind for step in best.steps], best.placed) == (["toleration"], {"default/p": "big"})
