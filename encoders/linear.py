@@ -80,6 +80,11 @@ def add_at_most(
         Any size, any sign.
     uppers : sequence of int
         Upper limit of each variable; every variable starts at 0.
+
+    Raises
+    ------
+    ValueError
+        If the row must be split, but `uppers` add up to 2**30 or more. Only coefficients can be split.
     """
     checkpoint(1 + len(variables) // 8)
     highest = sum(term for term in map(mul, coefficients, uppers) if term > 0)
@@ -102,6 +107,8 @@ def add_at_most(
         add_row(model, coefficients, variables, LOWEST, max(bound, lowest - 1), when=when, name=name)
         return
     count = sum(uppers)
+    if count >= LIMIT // 2:  # even in base 2, the carry's term alone would reach LIMIT
+        raise ValueError(f"row {name!r}: its variables' upper limits add up to {count}; use coarser units")
     # With count·base <= 2**29, the range of the low row, including the carry, is below LIMIT.
     bits = max(1, 29 - count.bit_length())
     base = 1 << bits

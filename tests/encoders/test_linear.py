@@ -153,3 +153,8 @@ def test_repeated_variable_is_merged_into_one_term():
     assert list(row.linear.vars) == [x.index, y.index]
     assert list(row.linear.coeffs) == [1, 5]
     assert all_solutions(model, [x, y]) == {(1, 1), (2, 1)}
+
+
+def test_variable_too_large_to_split_raises():
+    with pytest.raises(ValueError, match="upper limits"):
+        model_of(([1], [LIMIT], 5), enforced=False)
