@@ -99,8 +99,9 @@ def _rows(
     fixed_member_nodes = [cluster.pods[i].initial_node for i in set(group.running).intersection(fixed.pods)]
     # This includes gated members, because a scheduling gate is a separate reason.
     n_members = len(subject.pods)
+    owner = f"PodGroup {group.key}"
     required_keys = {
-        reason.facts["key"] for reason in core if reason.kind == "topology" and group.key in reason.object
+        reason.facts["key"] for reason in core if reason.kind == "topology" and reason.object == owner
     }
     keys = [key for key in group.topology_keys if key in required_keys]
     for key in keys or [""]:  # without a key, the whole cluster is the only domain

@@ -484,3 +484,20 @@ def test_report_of_an_undecided_answer_claims_no_proof(core):
     assert "Proven" not in report
     assert "No removable rule" not in report
     assert "--time-limit" in report
+
+
+IN_ONE_ZONE = {"topology": [{"key": "topology.kubernetes.io/zone"}]}
+
+
+def test_core_of_a_gang_does_not_depend_on_the_name_of_its_parent():
+    def core_with_parent(name):
+        objects = [
+            *(node(zone, cpu="2", zone=zone) for zone in "ab"),
+            composite(name, gang=1, schedulingConstraints=IN_ONE_ZONE),
+            group("g", gang=2, parent=name, schedulingConstraints=IN_ONE_ZONE),
+            MEMBER.times(2),
+        ]
+        document = why(cluster(*objects, release="1.37"), "g", OPTIONS)
+        return [(row["kind"], row["object"].split()[0]) for row in document["core"]]
+
+    assert core_with_parent("g-root") == core_with_parent("root")
