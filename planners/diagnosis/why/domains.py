@@ -64,7 +64,11 @@ def counting_proof_of_group(subject: Subject, core: Sequence[Reason]) -> dict[st
         return None
     for key in dict.fromkeys(row["key"] for row in rows):
         key_rows = [row for row in rows if row["key"] == key]
-        if all(row["short"] for row in key_rows):
+        if "minCount" in kinds:
+            fits_nowhere = all(row["short"] > 0 for row in key_rows)
+        else:  # with the minCount lifted, one new member would be enough
+            fits_nowhere = all(row["room"] == 0 for row in key_rows)
+        if fits_nowhere:
             return {"kind": "countingByDomain", "domains": key_rows}
     return None
 

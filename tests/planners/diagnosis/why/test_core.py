@@ -501,3 +501,18 @@ def test_core_of_a_gang_does_not_depend_on_the_name_of_its_parent():
         return [(row["kind"], row["object"].split()[0]) for row in document["core"]]
 
     assert core_with_parent("g-root") == core_with_parent("root")
+
+
+def test_core_has_min_count_if_one_more_member_fits_beside_the_running_one():
+    objects = [
+        node("a", cpu="4", zone="a"),
+        node("b", cpu="8", zone="b"),
+        group("g", gang=3, schedulingConstraints=IN_ONE_ZONE),
+        MEMBER.named("running").on("a"),
+        MEMBER.times(2),
+    ]
+    document = why(cluster(*objects, release="1.37"), "g", OPTIONS)
+    assert (document["answer"], sorted(kinds(document))) == (
+        "impossible",
+        ["minCount", "request", "topology"],
+    )
