@@ -64,7 +64,8 @@ class CelSelector:
             if self._tokens[token_index][0] in ("text", "odd")
         }
         self.opaque = _OPAQUE in self._string_roles.values() or any(
-            map(self._unsafe_call, range(len(self._significant)))
+            self._unsafe_call(position) or self._may_concatenate(position)
+            for position in range(len(self._significant))
         )
 
     def rewritten(self, domain: Callable[[str], str], value: Callable[[str], str]) -> str:
@@ -96,6 +97,13 @@ class CelSelector:
         is_word = self._tokens[self._significant[position]][0] == "word"
         return is_word and name != "in" and self._token(position + 1) == "(" and name not in _SAFE_CALLS
 
+    def _may_concatenate(self, position: int) -> bool:
+        """Whether the token at a position is a `+` that may join strings. Next to a number, it is a sum."""
+        if self._token(position) != "+":
+            return False
+        neighbours = (self._token(position - 1), self._token(position + 1))
+        return not any(token[:1].isdigit() for token in neighbours)
+
     def _string_role(self, position: int) -> str:
         """Return how a string literal is rewritten: kept, as a domain, as a value, or not at all (opaque)."""
         text, before, after = self._token(position), self._token(position - 1), self._token(position + 1)
@@ -107,7 +115,7 @@ class CelSelector:
         if after == "in":
             return self._member_role(position + 2)
         if before in ("==", "!=") or after in ("==", "!="):
-            return _OPAQUE if "+" in (before, after) else _VALUE
+            return _VALUE
         if before in ("[", "(", ",") and after in ("]", ")", ","):
             return self._element_role(position)
         return _OPAQUE
