@@ -135,7 +135,9 @@ def progress_display() -> Iterator[Listener]:
     elif is_verbose():
         from ..reports.terminal.verbose_log import VerboseLogger
 
-        yield VerboseLogger(print_stderr)
+        logger = VerboseLogger(print_stderr)
+        yield logger
+        logger.flush()
     else:
         with ProgressReport(sys.stderr) as progress:
             yield progress

@@ -71,15 +71,22 @@ class VerboseLogger:
         if same_tier and now < self._next_line_time:
             self._deferred_line = describe(progress, now - self._start)
             return
-        if self._deferred_line and not same_tier:
-            self._write(self._deferred_line)
+        if not same_tier:
+            self.flush()
         self._last_logged = state
         self._next_line_time = now + _LOG_INTERVAL
         self._deferred_line = ""
         self._write(describe(progress, now - self._start))
 
+    def flush(self) -> None:
+        """Write the update that was held back, if any; call this when the search has ended."""
+        if self._deferred_line:
+            self._write(self._deferred_line)
+            self._deferred_line = ""
+
     def watch(self, phase: str, done: int = 0, total: int = 0) -> None:
         """Record that a step has begun."""
         if phase != self._phase:
+            self.flush()
             self._phase = phase
             self._write(describe(Step(phase), time.monotonic() - self._start))

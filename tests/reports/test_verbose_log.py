@@ -57,3 +57,6 @@ def test_progress_is_logged_per_tier_and_throttled(monkeypatch):
     at(9.2, "b", 4)  # too soon, but the last update of its tier
     at(9.3, "c", 0)
     assert lines[3:] == ["9 s  b: best 4", "9 s  c: best 0"]
+    at(9.4, "c", 1)  # too soon, but the last update of the search
+    logger.flush()
+    assert lines[5:] == ["9 s  c: best 1"]
