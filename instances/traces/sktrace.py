@@ -144,7 +144,8 @@ class TraceReader:
                 raise InputError(self._name, "", f"{place}.{field}[{number}]", message)
             model = find_kind(kind, version)
             if model is None or not issubclass(model, KubeObject):
-                self.ignored[kind] += 1 if field == "applied_objs" else 0
+                if field == "applied_objs":
+                    self.ignored[kind] += 1
                 continue
             if model is Pod and isinstance(raw.get("spec"), dict):
                 raw = {**raw, "spec": {**raw["spec"], "nodeName": None}, "status": None}

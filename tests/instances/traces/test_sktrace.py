@@ -69,6 +69,11 @@ def test_ignored_kinds_are_noted_and_extend_trace(trace):
     assert (loaded.events, loaded.end) == ((), 60 * SECOND)
 
 
+def test_ignored_kind_that_is_only_deleted_is_not_noted(trace):
+    write_simkube_trace(trace, event(0, deleted=[CRON_JOB]))
+    assert load_sktrace(trace).notes == ()
+
+
 def test_a_scenario_runs_a_trace_to_a_minute_after_its_end(trace):
     lifecycles = {("v1.Pod", "shop/a"): [{"Finished": [START, START + 20]}]}
     write_simkube_trace(trace, event(0, pod("a")), event(30, DEPLOYMENT, CRON_JOB), lifecycles=lifecycles)
