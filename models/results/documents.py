@@ -85,10 +85,25 @@ class TracedPreemption(PlanModel):
     tries: int
 
 
-class TracedGroup(PlanModel):
-    """One pod group's scheduling cycle."""
+class TracedTreeGroup(PlanModel):
+    """The outcome of one group of a tree, which is named by `pod_group` or by `composite_pod_group`."""
 
-    pod_group: str
+    pod_group: str | None = None
+    composite_pod_group: str | None = None
+    placement: str | None
+    status: Literal["Success", "Unschedulable", "Error"]
+    message: str | None = None
+
+
+class TracedGroup(PlanModel):
+    """The scheduling cycle of a pod group, or of a tree of groups.
+
+    Instead of `pod_group`, a tree has its root in `composite_pod_group`, and those tried in `groups`.
+    """
+
+    pod_group: str | None = None
+    composite_pod_group: str | None = None
+    groups: list[TracedTreeGroup] | None = None
     pods: list[str]
     placements: list[TracedPlacement]
     placement: str | None

@@ -67,6 +67,7 @@ COMMANDS = [
     ("a trace with scores and victims", "trace", "trace zone-spread-dead-end"),
     ("a trace with groups", "trace", "trace rack-gang-dead-end"),
     ("a trace with a group that preempts", "trace", "trace group-evicted-whole"),
+    ("a trace with a tree of groups", "trace", "trace tree-two-blocks --kube-version 1.37"),
     ("a trace with devices", "trace", "trace rack-linked-cards"),
 ]
 
