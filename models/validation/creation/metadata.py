@@ -47,7 +47,8 @@ def map_errors(meta: ObjectMeta, path: str) -> FieldErrors:
     for key in meta.annotations:
         if problem := annotation_key_error(key):
             yield FieldError(f"{path}.annotations", problem)
-    if sum(len(key) + len(value) for key, value in meta.annotations.items()) > _MAX_ANNOTATION_BYTES:
+    n_bytes = sum(len((key + value).encode(errors="replace")) for key, value in meta.annotations.items())
+    if n_bytes > _MAX_ANNOTATION_BYTES:
         yield FieldError(f"{path}.annotations", "must have at most 256 KiB")
 
 
