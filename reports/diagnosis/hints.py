@@ -51,6 +51,8 @@ def hints_report(verdicts: Sequence[tuple[HintCase, Verdict]], view: View = EVER
 
 
 def _change(case: HintCase) -> str:
+    if case.time is not None:
+        return "time passed"
     item = case.new if case.new is not None else case.old
     if item is None:
         return "an object of a kind that the scheduler does not watch"
