@@ -221,7 +221,11 @@ class Controllers:
             allowed_surge = desired + max_surge - total
             if allowed_surge > 0:
                 self._resize(newest, min(desired, newest.spec.replicas + allowed_surge))
-        available = sum(self._available(replica_set) for replica_set in (newest, *old_sets))
+        # A ReplicaSet that was just shrunk still has its surplus pods, which are about to be deleted.
+        available = sum(
+            min(self._available(replica_set), replica_set.spec.replicas)
+            for replica_set in (newest, *old_sets)
+        )
         removable = available - (desired - max_unavailable)
         for replica_set in old_sets:
             # Removing unavailable pods does not reduce availability.

@@ -43,6 +43,14 @@ def test_change_of_template_metadata_rolls_out(tmp_path, field):
     assert len(run(tmp_path, [before], {"at": "1m", "add": [after]}).of("PodBound")) == 2
 
 
+def test_stalled_rollout_removes_at_most_max_unavailable_pods(tmp_path):
+    before, after = (workload("Deployment", "web", replicas=4) for _ in range(2))
+    after["spec"]["template"]["spec"]["nodeSelector"] = {"no": "node"}
+    result = run(tmp_path, [before], {"at": "1m", "add": [after]})
+    assert len(result.of("PodBound")) == 4
+    assert len(result.of("PodGone")) == 1  # 25 % by default
+
+
 def test_pod_that_ends_during_an_outage_finishes_afterwards(tmp_path):
     short = pod("p")
     short["metadata"]["annotations"] = {RUNS_FOR: str(30 * 10**9)}
