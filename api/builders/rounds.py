@@ -128,11 +128,14 @@ def snapshot_of(
 
 
 def manifest(snapshot: Snapshot) -> str:
-    """Return a snapshot's scheduling fields as YAML that loads as the same round."""
+    """Return a snapshot's scheduling fields as YAML that loads as the same round.
+
+    The quotas of job queues are not written, because loading derives them from the custom resources.
+    """
     documents: list[Document] = [
         {"apiVersion": item.api_version, "kind": item.kind}
         | item.model_dump(mode="json", by_alias=True, exclude_defaults=True)
-        for name in (*FIELDS.values(), *_CONTROLLER_FIELDS)
+        for name in (*FIELDS.values(), *_CONTROLLER_FIELDS, "custom_resources")
         for item in getattr(snapshot, name)
     ]
     if snapshot.configuration is not None:
