@@ -33,10 +33,11 @@ from .search import Search, search_options, with_search_keywords
 if TYPE_CHECKING:
     from ..models.eviction_limits import EvictionLimits
     from ..models.inputs.placements import Placements
+    from ..models.kubernetes.kube_version import KubeVersion
     from ..models.kubernetes.pod import Pod
-    from ..models.plan import Plan
+    from ..models.plan import Comparison, Plan, Upgrade
     from ..models.snapshot import Snapshot
-    from ..solver.options import ProgressCallback
+    from ..solver.options import ProgressCallback, SolveOptions
     from ..solver.plans.outcome import SolvedRound
 
 _PENDING_SECONDS: Final = 10.0
@@ -176,17 +177,27 @@ def compare(
     reschedule : bool, str or callable
         Treat the movable running pods as pending. `[NAMESPACE:]SELECTOR` or a predicate selects some.
     moves : MoveOptions, optional
-        Which pods `reschedule` regards as movable.
+        Which pods `reschedule` regards as movable. Without `reschedule` it is ignored, with a note.
+    without_evictions : bool
+        Also find the best plan that evicts no pod. With `reschedule` it is ignored, with a note.
     """
-    from ..planners.apply.preconditions import with_preconditions
-    from ..planners.comparison.compare import compare as compare_both
     from ..planners.comparison.hindsight import compare_rescheduled
-    from ..planners.comparison.upgrade import upgrade
 
     options = replace(search_options(search, one_round=True), certifier=certify)
     cluster = weighted(cluster_from(instance), weight_by)
     if sum((against is not None, placements is not None, bool(reschedule))) > 1:
         raise KubestowError("against, placements and reschedule cannot be combined; choose one")
+    notes = list(cluster.notes)
+    if moves is not None and not reschedule:
+        notes.append("moves is ignored, because it applies only with reschedule")
+    if without_evictions and reschedule:
+        notes.append("without_evictions is ignored, because reschedule evicts no pod")
+    if against is not None:
+        version = release(against, "against")
+        if without_evictions:
+            raise KubestowError("against: cannot be combined with without_evictions")
+        changes = _compare_releases(_with_limits(cluster, search.get("limits")), version, progress)
+        return Upgraded(with_notes_and_conditions(changes, notes, conditions_on(cluster.snapshot)))
     if reschedule:
         comparison = compare_rescheduled(
             cluster.snapshot,
@@ -196,31 +207,49 @@ def compare(
             progress,
             **progress_arguments(progress),
         )
-        return Compared(with_notes_and_conditions(comparison, cluster.notes))
-    if against is None:
-        given = None if placements is None else _read_placements(cluster.snapshot, placements)
-        comparison = compare_both(
-            cluster.snapshot,
-            options,
-            progress,
-            without_evictions=without_evictions,
-            given=given,
-            diagnose=pending_causes,
-            without_violations=True,
-            **progress_arguments(progress),
+    else:
+        comparison = _compare_schedulers(
+            cluster.snapshot, placements, options, progress, without_evictions=without_evictions
         )
-        plans = {
-            key: with_preconditions(getattr(comparison, key), cluster.snapshot)
-            for key in ("optimal", "greedy")
-        }
-        return Compared(with_notes_and_conditions(comparison.model_copy(update=plans), cluster.notes))
-    version = release(against, "against")
-    if without_evictions:
-        raise KubestowError("against: cannot be combined with without_evictions")
-    if version == cluster.snapshot.kube_version:
+    return Compared(with_notes_and_conditions(comparison, notes))
+
+
+def _compare_releases(snapshot: Snapshot, version: KubeVersion, progress: ProgressCallback | None) -> Upgrade:
+    """Compare kube-scheduler's results in the cluster's release and in another."""
+    from ..planners.comparison.upgrade import upgrade
+
+    if version == snapshot.kube_version:
         raise KubestowError(f"against: must differ from the cluster's release, {version}")
-    changes = upgrade(_with_limits(cluster, search.get("limits")), version, observer(progress).watch)
-    return Upgraded(with_notes_and_conditions(changes, cluster.notes, conditions_on(cluster.snapshot)))
+    return upgrade(snapshot, version, observer(progress).watch)
+
+
+def _compare_schedulers(
+    snapshot: Snapshot,
+    placements: object,
+    options: SolveOptions,
+    progress: ProgressCallback | None,
+    *,
+    without_evictions: bool,
+) -> Comparison:
+    """Compare the optimal plan with kube-scheduler's, and with another scheduler's `placements` if given."""
+    from ..planners.apply.preconditions import with_preconditions
+    from ..planners.comparison.compare import compare as compare_both
+
+    comparison = compare_both(
+        snapshot,
+        options,
+        progress,
+        without_evictions=without_evictions,
+        given=None if placements is None else _read_placements(snapshot, placements),
+        diagnose=pending_causes,
+        without_violations=True,
+        **progress_arguments(progress),
+    )
+    plans = {
+        "optimal": with_preconditions(comparison.optimal, snapshot),
+        "greedy": with_preconditions(comparison.greedy, snapshot),
+    }
+    return comparison.model_copy(update=plans)
 
 
 def _selection(reschedule: bool | str | Callable[[Pod], bool]) -> Callable[[Pod], bool]:

@@ -13,6 +13,7 @@ from kubestow.instances import catalogue
 from kubestow.instances.inputs.placements import named_placements
 from kubestow.instances.manifests import parse_snapshot
 from kubestow.instances.writing import snapshot_json
+from kubestow.models.moves import MoveOptions
 from kubestow.planners.comparison.compare import regressions
 from kubestow.planners.comparison.given import score_given
 from kubestow.planners.comparison.round_measures import measured
@@ -114,6 +115,13 @@ def test_reschedule_reports_pods_that_could_run(compare):
     }
     assert ks.check(document, cluster).holds
     assert measured(AFTER.snapshot, SolveOptions(workers=1)).admitted_by_moves == 1
+
+
+def test_compare_notes_the_arguments_that_it_ignores():
+    rescheduled = ks.compare(AFTER, reschedule=True, without_evictions=True, workers=1)
+    assert "without_evictions is ignored, because reschedule evicts no pod" in rescheduled.notes
+    plain = ks.compare(AFTER, moves=MoveOptions(), workers=1)
+    assert "moves is ignored, because it applies only with reschedule" in plain.notes
 
 
 def test_a_pod_on_a_cordoned_node_stays():
