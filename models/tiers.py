@@ -86,7 +86,8 @@ _MINIMISED = (
 def sense_of(name: str) -> Literal["max", "min"] | None:
     """Return whether a tier is maximised or minimised; None if the name is unknown."""
     if match := LEVEL_TIER_PATTERN.fullmatch(name):
-        return "max" if match[1] in ("weight", "scheduled") else "min"
+        kind = match[1]
+        return "max" if kind in ("weight", "scheduled") else "min"
     if name in _MAXIMISED:
         return "max"
     return "min" if name in _MINIMISED else None
@@ -96,9 +97,13 @@ _ORDER_WITHIN_LEVEL = ("weight", "scheduled", "violations", "evicted")
 
 
 def importance(name: str) -> tuple[int, int, int, int]:
-    """Return a sort key for tiers of several rounds: priority levels first, then all others as equals."""
+    """Return a sort key that merges the tiers of different plans, as when two are compared.
+
+    The tiers of levels come first, in the objective's order. All others follow and compare as equal. That
+    would be wrong for `KEPT` and `ASKED`, so this is not for the plans of queries.
+    """
     match = LEVEL_TIER_PATTERN.fullmatch(name)
     if match is None:
         return (1, 0, 0, 0)
-    kind, priority, victim = match.groups("0")
+    kind, priority, victim = match.groups(default="0")
     return (0, -int(priority), _ORDER_WITHIN_LEVEL.index(kind), -int(victim))

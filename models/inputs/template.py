@@ -83,7 +83,8 @@ class Template:
 
         The copies must rank just below existing pods of the same priority, and above all lower ones. To make
         space for that, every priority p becomes 2p and the copies get 2p − 1. Guards (the priorities needed
-        to violate a PDB, KEP-4664) are scaled to match.
+        to violate a PDB, KEP-4664) are scaled to match, and so is `queueing.evicts_below`, by which a job
+        queue lets a pod preempt only below some priority.
         """
         doubled = replace(
             snapshot,
@@ -134,7 +135,8 @@ class Template:
 
     def _as_pending(self, pod: Pod) -> Pod:
         """Return a pod as a pending one that has the copies' priority and has already failed an attempt."""
-        unbound = with_spec(pod, priority=self.level, node_name=None, queueing=_doubled(pod).spec.queueing)
+        scaled_queueing = _doubled(pod).spec.queueing
+        unbound = with_spec(pod, priority=self.level, node_name=None, queueing=scaled_queueing)
         return after_failed_attempt(unbound.model_copy(update={"status": PodStatus(phase="Pending")}))
 
     def _store_group_copies(
@@ -146,8 +148,9 @@ class Template:
         """Store one copy of each group, parents first, and return the copies' names by original name."""
         new_names: dict[str | None, str] = {}
         for group, meta in zip(groups, metadata, strict=False):
-            # A single group without a priority stays without one if its pods have a nonzero priority.
-            # Every other group gets the copies' priority, so that no copy preempts another.
+            # The group must have the copies' priority, or one copy could preempt another. A lone group that
+            # states none is left as it is, unless its pods have the default priority 0: their copies have -1,
+            # which is below the 0 that an unset priority counts as in preemption.
             stays_unset = group.spec.priority is None and self.pod.priority != 0 and not self.tree
             update: dict[str, object] = {} if stays_unset else {"priority": self.level}
             if parent := new_names.get(group.spec.parent_composite_pod_group_name):
@@ -174,7 +177,7 @@ class RoundWithCopies:
 
 
 def _doubled(item: _Prioritised) -> _Prioritised:
-    """Double the priority of a pod or group, which preserves the order of priorities."""
+    """Double the priority of a pod or group, and the thresholds that are compared with priorities."""
     change: dict[str, object] = {}
     if item.spec.priority is not None:
         change["priority"] = 2 * item.spec.priority
@@ -182,7 +185,7 @@ def _doubled(item: _Prioritised) -> _Prioritised:
     if guard is not None:  # 2p − 1, so that copies of priority p still meet a guard of p
         change["allow_disruption_by_priority_greater_than_or_equal"] = 2 * guard - 1
     queueing = item.spec.queueing if isinstance(item, Pod) else None
-    if queueing and queueing.evicts_below != ALL_PRIORITIES:
+    if queueing and queueing.evicts_below != ALL_PRIORITIES:  # its queue limits its victims' priority
         change["queueing"] = queueing.model_copy(update={"evicts_below": 2 * queueing.evicts_below})
     return item.model_copy(update={"spec": item.spec.model_copy(update=change)}) if change else item
 

@@ -96,7 +96,7 @@ READ_ANNOTATIONS: Final = frozenset(
         NEEDS_ADMISSION,
         # Devices
         *gpu_sharing.KAI_MARKS,
-        *(key for plugin in gpu_sharing.PLUGINS for key in (plugin.register, plugin.allocated)),
+        *(key for plugin in gpu_sharing.PLUGINS for key in (plugin.cards_annotation, plugin.allocated)),
         EXTENDED_RESOURCE_CLAIM,
         # Storage
         BIND_COMPLETED,

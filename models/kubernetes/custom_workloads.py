@@ -1,8 +1,8 @@
 """Convert operators' workloads, such as JobSets and RayClusters, to one common form: `CustomWorkload`.
 
-The table in `workload_kinds` says where each kind keeps its pod templates and replica counts. A *pod set* is
-a number of identical pods, and a *unit* is one copy of all of a workload's pod sets. An object that has been
-converted is called *reduced*. In a field path, `|` separates alternatives (`field_paths`).
+A kind's *row* in the table of `workload_kinds` says where it keeps its pod templates and replica counts. A
+*pod set* is a number of identical pods, and a *unit* is one copy of all of a workload's pod sets. An object
+that has been converted is called *reduced*. In a field path, `|` separates alternatives (`field_paths`).
 """
 
 from collections.abc import Iterator, Mapping
@@ -39,7 +39,11 @@ class CustomPodSet(CustomPart):
 
 
 class CustomWorkloadSpec(CustomPart):
-    """`units` copies of some pod sets. A dormant workload has finished, or runs in another cluster."""
+    """`units` copies of some pod sets.
+
+    A `dormant` workload has finished, or runs in another cluster. With `restarts_together`, losing one pod
+    makes the operator recreate all pods of that unit.
+    """
 
     reduced_pod_sets: tuple[CustomPodSet, ...] = ()
     units: Count = 1
@@ -72,7 +76,7 @@ def to_custom_workload(raw: Mapping[str, Any], table: KindTable) -> dict[str, An
         "units": _count(raw, row.units),
         "suspend": value_at(raw, "spec.suspend|spec.runPolicy.suspend") is True,
         "dormant": managed_by == MULTI_KUEUE or _has_finished(raw),
-        "restartsTogether": row.restarts_together and policy_name not in row.restarts_alone,
+        "restartsTogether": row.restarts_together_under(policy_name),
     }
     return {key: raw[key] for key in ("apiVersion", "kind", "metadata") if key in raw} | {"spec": spec}
 
@@ -118,11 +122,13 @@ def _pod_sets_at(raw: Mapping[str, Any], paths: PodSetPaths) -> Iterator[dict[st
         if not isinstance(template, dict):
             raise PathError(where + paths.template, "must be a pod template")
         factors = _count_factors(entry, paths, where)
+        # `less` pods of that size are in another pod set: a LeaderWorkerSet's size includes its leader.
+        count = max(prod(factors) - paths.less, 0)
         suspended = paths.suspend and value_at(entry, paths.suspend) is True
         name = paths.name or (paths.name_path and value_at(entry, paths.name_path)) or key
         yield {
             "name": str(name).lower(),
-            "count": 0 if suspended else max(prod(factors) - paths.less, 0),
+            "count": 0 if suspended else count,
             "sliceSize": factors[-1],
             "template": {part: template[part] for part in ("metadata", "spec") if part in template},
         }

@@ -31,14 +31,14 @@ class Plugin(NamedTuple):
 
     Attributes
     ----------
-    register, allocated : str
+    cards_annotation, allocated : str
         The node annotation that lists the cards, and the pod annotation that lists the pod's shares.
     number, memory, percentage, cores : str
         The resources that request a number of cards and, on each, MiB, a percentage of memory, and cores.
     """
 
     name: str
-    register: str
+    cards_annotation: str
     allocated: str
     number: str
     memory: str
@@ -48,7 +48,7 @@ class Plugin(NamedTuple):
 
 HAMI: Final = Plugin(
     name="hami",
-    register="hami.io/node-nvidia-register",
+    cards_annotation="hami.io/node-nvidia-register",
     allocated="hami.io/vgpu-devices-allocated",
     number=GPU,
     memory="nvidia.com/gpumem",
@@ -57,7 +57,7 @@ HAMI: Final = Plugin(
 )
 VOLCANO: Final = Plugin(
     name="volcano",
-    register="volcano.sh/node-vgpu-register",
+    cards_annotation="volcano.sh/node-vgpu-register",
     allocated="volcano.sh/vgpu-ids-new",
     number="volcano.sh/vgpu-number",
     memory="volcano.sh/vgpu-memory",

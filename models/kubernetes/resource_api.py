@@ -300,7 +300,7 @@ class AllocatedDeviceStatus(KubeModel):
     driver: str = ""
     pool: str = ""
     device: str = ""
-    share_id: str | None = Field(default=None, alias="shareID")
+    share_id: str | None = None
     conditions: tuple[Condition, ...] = ()
 
 

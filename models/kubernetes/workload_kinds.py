@@ -96,6 +96,10 @@ class WorkloadKindSpec(CustomPart):
     stops_with_node: Bool = False
     migrates: Bool = False
 
+    def restarts_together_under(self, policy: str) -> bool:
+        """Whether losing one pod recreates its unit, given the object's restart policy; empty if unset."""
+        return self.restarts_together and policy not in self.restarts_alone
+
 
 class WorkloadKind(ClusterResource):
     """A user's row of the table."""

@@ -18,7 +18,7 @@ class WorkloadUnit:
 
     Attributes
     ----------
-    row : WorkloadKindSpec
+    kind_spec : WorkloadKindSpec
         The description of the workload's kind.
     key : str
         The workload's `namespace/name`.
@@ -28,7 +28,7 @@ class WorkloadUnit:
         The workload object, or None if the input lacks it.
     """
 
-    row: WorkloadKindSpec
+    kind_spec: WorkloadKindSpec
     key: str
     number: str
     workload: CustomWorkload | None
@@ -45,8 +45,7 @@ class WorkloadUnit:
         """Whether losing one pod recreates all; without the object, the kind's default applies."""
         if self.workload:
             return self.workload.spec.restarts_together
-        # In `restarts_alone`, "" stands for a restart policy that is not set.
-        return self.row.restarts_together and "" not in self.row.restarts_alone
+        return self.kind_spec.restarts_together_under(policy="")
 
 
 def workload_units(pods: Iterable[Pod], custom_resources: Iterable[CustomResource]) -> list[WorkloadUnit]:
@@ -57,8 +56,10 @@ def workload_units(pods: Iterable[Pod], custom_resources: Iterable[CustomResourc
     units: dict[tuple[str, str, str], WorkloadUnit] = {}
     for pod in pods:
         if membership := table.workload_unit_of(pod):
-            row, key, number = membership
-            if (row.kind, key, number) not in units:
-                units[row.kind, key, number] = WorkloadUnit(row, key, number, workloads.get((row.kind, key)))
-            units[row.kind, key, number].pods.append(pod)
+            kind_spec, key, number = membership
+            if (kind_spec.kind, key, number) not in units:
+                units[kind_spec.kind, key, number] = WorkloadUnit(
+                    kind_spec, key, number, workloads.get((kind_spec.kind, key))
+                )
+            units[kind_spec.kind, key, number].pods.append(pod)
     return list(units.values())

@@ -2,6 +2,9 @@
 
 Webhooks cannot be run here. Their changes are inferred by comparing a *sibling*, an existing pod of the same
 workload, with the template that it was created from.
+
+Throughout, `new` is a part of the new pod, `observed` is that part of the sibling, and `template` is that
+part of the sibling's template.
 """
 
 from __future__ import annotations
@@ -10,7 +13,7 @@ from fractions import Fraction
 from typing import Final
 
 from ..kubernetes.annotations import VPA_UPDATES
-from ..kubernetes.pod import Container, Pod, PodSpec
+from ..kubernetes.pod import Container, Pod, PodSpec, ResourceRequirements
 from .daemons import is_daemon
 from .owners import with_spec
 
@@ -27,76 +30,83 @@ _COPIED_IF_UNSET: Final = (
 _UNSET: Final = PodSpec()
 
 
-def with_injected(pod: Pod, sibling: Pod, base: PodSpec) -> Pod:
-    """Apply to a new pod the differences between `sibling` and its template `base`."""
-    spec, observed = pod.spec, sibling.spec
+def with_injected(pod: Pod, sibling: Pod, template: PodSpec) -> Pod:
+    """Apply to a new pod the differences between `sibling` and the `template` that it was created from."""
+    new, observed = pod.spec, sibling.spec
     fields = {
         name: getattr(observed, name)
         for name in _COPIED_IF_UNSET
-        if getattr(spec, name) == getattr(base, name) == getattr(_UNSET, name)
+        if getattr(new, name) == getattr(template, name) == getattr(_UNSET, name)
     }
-    selector = {key: value for key, value in observed.node_selector.items() if key not in base.node_selector}
-    tolerations = [
-        item for item in observed.tolerations if item not in (*base.tolerations, *spec.tolerations)
+    added_selector = {
+        key: value for key, value in observed.node_selector.items() if key not in template.node_selector
+    }
+    added_tolerations = [
+        item for item in observed.tolerations if item not in (*template.tolerations, *new.tolerations)
     ]
     return with_spec(
         pod,
         **fields,
-        containers=_merged_containers(spec.containers, observed.containers, base.containers, sibling),
+        containers=_merged_containers(new.containers, observed.containers, template.containers, sibling),
         init_containers=_merged_containers(
-            spec.init_containers, observed.init_containers, base.init_containers, sibling
+            new.init_containers, observed.init_containers, template.init_containers, sibling
         ),
-        node_selector=selector | spec.node_selector,
-        tolerations=(*spec.tolerations, *tolerations),
+        node_selector=added_selector | new.node_selector,
+        tolerations=(*new.tolerations, *added_tolerations),
         # The controller that removed the sibling's gates will remove them again.
         scheduling_gates=tuple(
             gate
-            for gate in spec.scheduling_gates
-            if gate in observed.scheduling_gates or gate not in base.scheduling_gates
+            for gate in new.scheduling_gates
+            if gate in observed.scheduling_gates or gate not in template.scheduling_gates
         ),
     )
 
 
 def _merged_containers(
-    desired: tuple[Container, ...], observed: tuple[Container, ...], base: tuple[Container, ...], sibling: Pod
+    new: tuple[Container, ...], observed: tuple[Container, ...], template: tuple[Container, ...], sibling: Pod
 ) -> tuple[Container, ...]:
-    """Return the new pod's containers, with the containers and resources that were added to the sibling.
+    """Return the new pod's containers, with the containers and resources that were added to the sibling."""
+    new_by_name = {item.name: item for item in new}
+    observed_by_name = {item.name: item for item in observed}
+    template_by_name = {item.name: item for item in template}
+    if template_by_name.keys() - observed_by_name.keys():  # the sibling is from another revision
+        return new
+    for name in new_by_name.keys() & template_by_name.keys():
+        resources = _merged_resources(
+            new_by_name[name].resources,
+            observed_by_name[name].resources,
+            template_by_name[name].resources,
+            sibling,
+        )
+        new_by_name[name] = new_by_name[name].model_copy(update={"resources": resources})
+    removed = template_by_name.keys() - new_by_name.keys()
+    return tuple(item for name, item in (observed_by_name | new_by_name).items() if name not in removed)
 
-    `desired` are the new pod's containers, `observed` the sibling's, and `base` those of its template.
-    """
-    new = {item.name: item for item in desired}
-    running = {item.name: item for item in observed}
-    original = {item.name: item for item in base}
-    if original.keys() - running.keys():  # the sibling is from another revision
-        return desired
-    for name in new.keys() & original.keys():
-        current = new[name].resources
-        actual = running[name].resources
-        stated = original[name].resources
-        resources = {
-            "requests": _merged_amounts(
-                current.requests, actual.requests, stated.limits | stated.requests, sibling
-            ),
-            "limits": _merged_amounts(current.limits, actual.limits, stated.limits, sibling),
-        }
-        new[name] = new[name].model_copy(update={"resources": current.model_copy(update=resources)})
-    removed_from_template = original.keys() - new.keys()
-    return tuple(item for name, item in (running | new).items() if name not in removed_from_template)
+
+def _merged_resources(
+    new: ResourceRequirements, observed: ResourceRequirements, template: ResourceRequirements, sibling: Pod
+) -> ResourceRequirements:
+    """Merge the requests and limits of one container."""
+    template_requests = template.limits | template.requests  # a missing request defaults to the limit
+    requests = _merged_amounts(new.requests, observed.requests, template_requests, sibling)
+    limits = _merged_amounts(new.limits, observed.limits, template.limits, sibling)
+    return new.model_copy(update={"requests": requests, "limits": limits})
 
 
 def _merged_amounts(
-    current: dict[str, Fraction], actual: dict[str, Fraction], stated: dict[str, Fraction], sibling: Pod
+    new: dict[str, Fraction], observed: dict[str, Fraction], template: dict[str, Fraction], sibling: Pod
 ) -> dict[str, Fraction]:
-    """Merge the sibling's requests or limits (`actual`) into the new pod's (`current`).
+    """Merge the sibling's requests or limits into the new pod's.
 
-    `stated` are those of the sibling's template. A value in the template usually wins, because the sibling
-    may have been resized in place.
+    An amount that the template states usually wins, because the sibling may have been resized in place.
     """
     autoscaled = VPA_UPDATES in sibling.metadata.annotations
-    merged = dict(current)
-    for name, amount in actual.items():
-        if current.get(name) != stated.get(name):  # the template has changed since the sibling was created
+    merged = dict(new)
+    for name, amount in observed.items():
+        if new.get(name) != template.get(name):  # the template has changed since the sibling was created
             continue
-        if name not in current or autoscaled or (is_daemon(sibling) and amount > current[name]):
+        # A daemon takes capacity on every new node. Using the larger amount avoids overstating what is left.
+        is_larger_daemon = name in new and is_daemon(sibling) and amount > new[name]
+        if name not in new or autoscaled or is_larger_daemon:
             merged[name] = amount
     return merged

@@ -22,7 +22,14 @@ from ..kubernetes.annotations import VPA_UPDATES
 from ..kubernetes.defaulting import default_pod
 from ..kubernetes.gpu_sharing import SHARE_CLAIM
 from ..kubernetes.meta import Condition, KubeObject
-from ..kubernetes.pod import Pod, PodResourceClaim, PodResourceClaimStatus, PodStatus, PodTemplateSpec
+from ..kubernetes.pod import (
+    Pod,
+    PodResourceClaim,
+    PodResourceClaimStatus,
+    PodSpec,
+    PodStatus,
+    PodTemplateSpec,
+)
 from ..kubernetes.resource_api import ResourceClaim, ResourceClaimTemplateSpec
 from ..kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..kubernetes.storage import PersistentVolumeClaim
@@ -117,16 +124,8 @@ class PodFactory:
     def with_admission_changes(self, pod: Pod, sibling: Pod | None = None) -> Pod:
         """Apply LimitRange defaults, the RuntimeClass, and the webhook changes seen on a running sibling."""
         pod = with_default_resources(pod, self._ranges[pod.namespace])
-        if sibling is None and (owner := self.owners.of(pod)):
-            sibling = self._siblings.get((owner.kind, owner.key)) or self._siblings.get(owner_key(owner))
-        if sibling and (owner := self.owners.of(sibling)) and (template := self.owners.template(sibling)):
-            base = self._snapshot.original_templates.get((owner.kind, owner.key), template)
-            pod = with_injected(pod, sibling, base.spec)
-            name = pod.spec.priority_class_name
-            priority_class = self._priorities.get(name) if name else None
-            # If the input lacks the PriorityClass, the sibling shows what admission resolves it to.
-            if priority_class is None and name == base.spec.priority_class_name and sibling.spec.priority:
-                pod = with_spec(pod, **{field: getattr(sibling.spec, field) for field in _PRIORITY_FIELDS})
+        if sibling := sibling or self._sibling_of(pod):
+            pod = self._with_webhook_changes(pod, sibling)
         if runtime := self._runtimes.get(pod.spec.runtime_class_name or ""):
             pod = with_spec(
                 pod,
@@ -136,6 +135,28 @@ class PodFactory:
             )
         return pod
 
+    def _sibling_of(self, pod: Pod) -> Pod | None:
+        """Return a running pod of the same workload, or else of the workload above, such as a Deployment."""
+        owner = self.owners.of(pod)
+        if owner is None:
+            return None
+        return self._siblings.get((owner.kind, owner.key)) or self._siblings.get(owner_key(owner))
+
+    def _with_webhook_changes(self, pod: Pod, sibling: Pod) -> Pod:
+        """Give a pod what its sibling has beyond the sibling's template."""
+        owner, template = self.owners.of(sibling), self.owners.template(sibling)
+        if owner is None or template is None:
+            return pod
+        # If `what-if` has edited the template, the sibling still comes from the unedited one.
+        template = self._snapshot.original_templates.get((owner.kind, owner.key), template)
+        pod = with_injected(pod, sibling, template.spec)
+        name = pod.spec.priority_class_name
+        priority_class = self._priorities.get(name) if name else None
+        # If the input lacks the PriorityClass, the sibling shows what admission resolves it to.
+        if priority_class is None and name == template.spec.priority_class_name and sibling.spec.priority:
+            pod = with_spec(pod, **{field: getattr(sibling.spec, field) for field in _PRIORITY_FIELDS})
+        return pod
+
     def admitted(self, pod: Pod, file: str = "") -> Pod:
         """Return a pod after mutating admission; raise InputError if its priority cannot be known."""
         return admit(self.with_admission_changes(pod), self._priorities, file)
@@ -143,25 +164,18 @@ class PodFactory:
     def replacement(self, old: Pod) -> Pod:
         """Return the pod that replaces `old`, under the same name and without its generated claims."""
         pod = as_recreated(old, self._snapshot.now).model_copy(update={"status": _PENDING})
-        template, spec = self.owners.template(old), old.spec
+        template = self.owners.template(old)
         if template is None or is_daemon(old):
             return self.with_admission_changes(pod)
         key = _replacement_key(old, template)
         if key not in self._replacements:
             self._replacements[key] = old, self._from_current_template(old, template)
-        _, from_current = self._replacements[key]
-        gpu_share_claims = [claim for claim in spec.resource_claims if claim.name == SHARE_CLAIM]
-        volumes = {item.name: item for item in (*spec.volumes, *template.spec.volumes)}
-        from_current = with_spec(
-            from_current,
-            volumes=tuple(volumes.values()),
-            scheduling_group=spec.scheduling_group or from_current.spec.scheduling_group,
-            workload_ref=spec.workload_ref or from_current.spec.workload_ref,
-            queueing=spec.queueing,
-            resource_claims=tuple(dict.fromkeys((*from_current.spec.resource_claims, *gpu_share_claims))),
-        )
-        meta = pod.metadata.model_copy(update={"labels": from_current.metadata.labels})
-        pod = pod.model_copy(update={"metadata": meta, "spec": from_current.spec})
+        _, templated = self._replacements[
+            key
+        ]  # shared by the replicas, so it lacks what is specific to `old`
+        templated = _with_individual_fields(templated, old.spec, template.spec)
+        meta = pod.metadata.model_copy(update={"labels": templated.metadata.labels})
+        pod = pod.model_copy(update={"metadata": meta, "spec": templated.spec})
         if template.spec.volumes:
             pod, _ = with_volume_claims(pod, self.owners.of(old))
         return pod
@@ -279,10 +293,29 @@ class PodFactory:
         )
 
 
+def _with_individual_fields(pod: Pod, old: PodSpec, template: PodSpec) -> Pod:
+    """Give a replacement the fields that the old pod got from elsewhere than its template.
+
+    Its controller added volumes, such as a StatefulSet's claims, and its group. The translation of other
+    systems' jobs added `queueing` and the claim for a share of a GPU.
+    """
+    volumes = {item.name: item for item in (*old.volumes, *template.volumes)}
+    gpu_share_claims = [claim for claim in old.resource_claims if claim.name == SHARE_CLAIM]
+    return with_spec(
+        pod,
+        volumes=tuple(volumes.values()),
+        scheduling_group=old.scheduling_group or pod.spec.scheduling_group,
+        workload_ref=old.workload_ref or pod.spec.workload_ref,
+        queueing=old.queueing,
+        resource_claims=tuple(dict.fromkeys((*pod.spec.resource_claims, *gpu_share_claims))),
+    )
+
+
 def _replacement_key(old: Pod, template: PodTemplateSpec) -> Hashable:
     """Return a cache key for the pod that a template produces in place of `old`.
 
-    The loader shares equal parts between pods, so most replicas have parts with the same ids.
+    The loader shares equal parts between pods, so most replicas have parts with the same ids. The
+    template object stands for the workload that holds it, and so for the namespace.
     """
     spec = old.spec
     parts = (
@@ -298,7 +331,7 @@ def _replacement_key(old: Pod, template: PodTemplateSpec) -> Hashable:
         template,
     )
     return (
-        *(id(part or None) for part in parts),
+        *(id(part or None) for part in parts),  # all empty parts get the same id, that of None
         spec.priority,
         spec.scheduler_name,
         VPA_UPDATES in old.metadata.annotations,

@@ -161,7 +161,7 @@ class ExplainedNode(PlanModel):
     code: str | None = None
     reasons: list[str] | None = None
     missing: list[dict[str, Any]] | None = None
-    also: list[ExplainedRejection] | None = None
+    also: list[ExplainedRejection] | None = None  # the rejections by filters after the first
     nominated: list[str] | None = None
     preemption: ExplainedPreemption | None = None
     terminating: list[str] | None = None
@@ -341,7 +341,11 @@ class WhyCore(PlanModel):
 
 
 class WhyTier(PlanModel):
-    """The first tier that placing the pods worsens: its optimal value, and its best value with them."""
+    """The first tier that placing the pods worsens: its optimal value, and its best value with them.
+
+    `proven` says that both values are optimal, so the cost is exact. `certain` is weaker: the bounds show
+    that there is some cost.
+    """
 
     name: str
     sense: Literal["max", "min"]
@@ -354,7 +358,35 @@ class WhyTier(PlanModel):
 
 
 class WhyAnswer(DocumentModel):
-    """`kubestow explain --why`; the fields present depend on `answer` (docs/why.md)."""
+    """`kubestow explain --why`; the fields present depend on `answer` (docs/why.md).
+
+    The *subject* is the pod or group in question, and `pods` are its pods. If the optimal plan leaves them
+    pending, it is compared with the *forced* plan: the best one that places them.
+
+    Attributes
+    ----------
+    placed : dict
+        The node of each of the subject's pods.
+    victims, terminating : list of str
+        If the optimal plan places the subject: the pods evicted for it, and those that it waits for.
+    greedy, greedy_messages : dict
+        kube-scheduler's node for each of these pods, and its message for those that it leaves pending.
+    left_out : list of str
+        The pods that the optimal plan places and the forced plan does not.
+    evicted, spared : list of str
+        The pods that only the forced plan evicts, and those that only the optimal plan evicts. If the answer
+        is "placeable", `evicted` has the victims of the plan that was found.
+    evidence, best_evidence : PlanEvidence
+        The plan that places the subject, and the optimal plan if that is another.
+    core, proof
+        If no plan places the subject: a minimal set of rules that block it, and why they do.
+    beside : str
+        "what runs" if the core is proven only against the running pods, without the other pending pods.
+    other_cores, all_cores
+        Further such sets, and whether these are all that exist.
+    rounds_asked : int
+        The rounds solved to show that the core is minimal.
+    """
 
     instance: str
     subject: str
@@ -376,10 +408,10 @@ class WhyAnswer(DocumentModel):
     core: list[CoreRule] | None = None
     proof: WhyProof | None = None
     domains: list[dict[str, Any]] | None = None
-    beside: str | None = None  # set if the core is proven only without the other pending pods
+    beside: str | None = None
     other_cores: list[WhyCore] | None = None
     all_cores: bool | None = None
-    rounds_asked: int | None = None  # the rounds solved to show that the core is minimal
+    rounds_asked: int | None = None
     limits: Limits | None = None
 
 

@@ -107,8 +107,8 @@ def _volume_errors(volumes: Sequence[Volume], path: str) -> FieldErrors:
     for index, volume in enumerate(volumes):
         where = f"{path}[{index}]"
         yield from required_text(volume.name, f"{where}.name")
-        if volume.sources:
-            yield FieldError(where, f"must have one source, not {' and '.join(volume.sources)}")
+        if conflicting_sources := volume.sources:  # empty unless the volume has several
+            yield FieldError(where, f"must have one source, not {' and '.join(conflicting_sources)}")
         if volume.persistent_volume_claim is not None:
             yield from required_text(
                 volume.persistent_volume_claim.claim_name, f"{where}.persistentVolumeClaim.claimName"

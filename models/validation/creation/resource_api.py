@@ -76,7 +76,10 @@ def new_claim_template_errors(template: ResourceClaimTemplate) -> FieldErrors:
 def new_device_class_errors(item: DeviceClass) -> FieldErrors:
     """Validate a new device class."""
     name = item.spec.extended_resource_name
-    if name is not None and (not is_extended_resource(name) or resource_name_error(name)):
+    if name is None:
+        return
+    is_valid = is_extended_resource(name) and not resource_name_error(name)
+    if not is_valid:
         yield FieldError(
             "spec.extendedResourceName",
             f"must be <domain>/<name> outside kubernetes.io, such as nvidia.com/gpu, not {name!r}",

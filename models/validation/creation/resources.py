@@ -20,7 +20,8 @@ _HUGE_PAGES = "hugepages-"
 
 @lru_cache(maxsize=4096)
 def resource_name_error(name: str) -> str:
-    """Return why a string is not a container resource name."""
+    """Return why a string is not a container resource name; empty if it is one."""
+    # A ResourceQuota names an extended resource as `requests.<name>`, so that must be valid too.
     if is_extended_resource(name) and (problem := qualified_name_error(f"requests.{name}")):
         return problem
     return qualified_name_error(name)
