@@ -17,11 +17,17 @@ _OPTIONAL: Final = (_DEVICES, ("DeviceTaintRule",), *((kind,) for kind in _GROUP
 """Kinds that only some clusters serve, grouped by the feature that enables them."""
 
 
+def plural_of(kind: str) -> str:
+    """Return the usual name of a kind's resource, such as `podgroups` for `PodGroup`."""
+    name = kind.lower()
+    if name.endswith("y"):
+        return f"{name[:-1]}ies"
+    return f"{name}es" if name[-1] in "sx" else f"{name}s"
+
+
 def kubectl_resource_name(kind: str) -> str:
     """Return kubectl's name for a kind, qualified if other API groups use the same name."""
-    name = kind.lower()
-    plural = f"{name[:-1]}ies" if name.endswith("y") else f"{name}es" if name[-1] in "sx" else f"{name}s"
-    return f"{plural}.scheduling.k8s.io" if kind in _GROUPS else plural
+    return f"{plural_of(kind)}.scheduling.k8s.io" if kind in _GROUPS else plural_of(kind)
 
 
 def _get(kinds: Iterable[str]) -> str:

@@ -35,6 +35,11 @@ CATEGORIES: Final[dict[str, Callable[[str], str]]] = {
 }
 """The pseudonym format of each category. A string in several shared categories takes the first."""
 
+_RANK: Final = {category: rank for rank, category in enumerate(CATEGORIES)}
+
+_NEVER_COMPOSED: Final = frozenset(("node", "namespace", "uid", "driver"))
+"""Categories whose strings are numbered even if they are composite, because the pseudonym's form matters."""
+
 _SEPARATE_CATEGORIES: Final = frozenset(
     ("priority", "scheduler", "image", "ip", "iqn", "kind", "key", "identifier")
 )
@@ -46,6 +51,7 @@ _DEVICE_CATEGORIES: Final = frozenset(("driver", "attribute"))
 _SHARED_NUMBERING: Final = {"value": "attribute"}
 """Categories that share another's numbering, because their pseudonyms have the same form."""
 
+_SHARED: Final = ""  # stands for all shared categories in the keys of pseudonyms
 _MIN_DIGITS: Final = 3
 _PRESERVED: Final = frozenset(
     (
@@ -59,10 +65,13 @@ _PRESERVED: Final = frozenset(
 class Pseudonyms:
     """Collects strings, then returns a pseudonym for each.
 
+    It is used in two passes over the same objects. In the first, `collect` records every string. `assign`
+    then numbers them, and in the second pass `collect_or_get` returns their pseudonyms.
+
     Attributes
     ----------
     ambiguous : set of str
-        Strings that can be composed of others in two ways, and so are kept.
+        Strings that can be composed of originals in two ways, and so are kept.
     """
 
     def __init__(self) -> None:
@@ -72,7 +81,7 @@ class Pseudonyms:
         self._device_strings: set[str] = set()
         self._separate: dict[str, set[str]] = {category: set() for category in _SEPARATE_CATEGORIES}
         self._components: dict[str, tuple[str, str, str]] = {}  # a composite's head, separator and tail
-        # By (category, string), with "" for all shared categories; None until `assign` is called.
+        # By (separate category or `_SHARED`, string); None until `assign` is called.
         self._pseudonyms: dict[tuple[str, str], str] | None = None
 
     @property
@@ -84,19 +93,20 @@ class Pseudonyms:
         """Keep these strings unchanged."""
         self._preserved.update(texts)
 
-    def define_composite(self, text: str, head: str, separator: str, tail: str) -> None:
+    def define_composite(self, text: str, *, head: str, separator: str, tail: str) -> None:
         """Compose a string's pseudonym from those of its head and tail.
 
-        A string that is already composed differently, in another namespace, is kept unchanged, as are all its
-        parts.
+        A string may have two compositions: `a-b-c` can be pod `a` with volume `b-c` in one namespace, and pod
+        `a-b` with volume `c` in another. It is then kept unchanged, as are all its parts.
         """
         parts = (head, separator, tail)
         previous = self._components.setdefault(text, parts)
         if previous != parts:
             self.ambiguous.add(text)
-            self.preserve((text, head, tail, previous[0], previous[2]))
+            previous_head, _, previous_tail = previous
+            self.preserve((text, head, tail, previous_head, previous_tail))
 
-    def of(self, category: str) -> list[str]:
+    def strings_in(self, category: str) -> list[str]:
         """Return the collected strings whose category, among the shared ones, is this one."""
         return [text for text, text_category in self._category.items() if text_category == category]
 
@@ -104,34 +114,39 @@ class Pseudonyms:
         """Return the collected driver names and attribute values that are not preserved yet."""
         return self._device_strings - self._preserved
 
-    def get(self, category: str, text: str) -> str:
-        """Return the pseudonym of a string; during collection, record the string."""
-        if self._pseudonyms is not None:
-            if text in self._preserved:
-                return text
-            return self._pseudonyms[category if category in _SEPARATE_CATEGORIES else "", text]
+    def collect_or_get(self, category: str, text: str) -> str:
+        """Before `assign`, collect a string and return it unchanged. Afterwards, return its pseudonym."""
+        if self._pseudonyms is None:
+            self.collect(category, text)
+            return text
+        if text in self._preserved:
+            return text
+        return self._pseudonyms[category if category in _SEPARATE_CATEGORIES else _SHARED, text]
+
+    def collect(self, category: str, text: str) -> None:
+        """Record a string that needs a pseudonym."""
         if category in _SEPARATE_CATEGORIES:
             self._separate[category].add(text)
-            return text
+            return
         if category in _DEVICE_CATEGORIES:
             self._device_strings.add(text)
         previous = self._category.get(text)
         if previous is None or _RANK[category] < _RANK[previous]:
             self._category[text] = category
-        return text
 
     def assign(self) -> None:
         """Assign a pseudonym to every collected string."""
-        texts: dict[str, list[str]] = {}
+        to_number: dict[str, list[str]] = {}  # by category
         for text, category in self._category.items():
-            if not (text in self._components and category not in _NEVER_COMPOSED):
-                texts.setdefault(_SHARED_NUMBERING.get(category, category), []).append(text)
+            is_composed = text in self._components and category not in _NEVER_COMPOSED
+            if not is_composed:
+                to_number.setdefault(_SHARED_NUMBERING.get(category, category), []).append(text)
         pseudonyms: dict[str, str] = {}
-        for category, strings in texts.items():
+        for category, strings in to_number.items():
             pseudonyms.update(self._numbered(category, strings))
         for text in self._components:
             self._compose(text, pseudonyms)
-        self._pseudonyms = {("", text): pseudonym for text, pseudonym in pseudonyms.items()}
+        self._pseudonyms = {(_SHARED, text): pseudonym for text, pseudonym in pseudonyms.items()}
         for category, separate_strings in self._separate.items():
             for text, pseudonym in self._numbered(category, separate_strings).items():
                 self._pseudonyms[category, text] = pseudonym
@@ -139,15 +154,15 @@ class Pseudonyms:
     def _numbered(self, category: str, texts: Iterable[str]) -> dict[str, str]:
         """Number the strings in sorted order, skipping the numbers whose pseudonym is a preserved string."""
         template = CATEGORIES[category]
-        others = sorted(set(texts) - self._preserved)
-        digits = max(_MIN_DIGITS, len(str(len(others))))
+        originals = sorted(set(texts) - self._preserved)
+        digits = max(_MIN_DIGITS, len(str(len(originals))))
         while True:
             candidates = (template(str(number).zfill(digits)) for number in range(1, 10**digits))
             pseudonyms = list(
-                islice((text for text in candidates if text not in self._preserved), len(others))
+                islice((text for text in candidates if text not in self._preserved), len(originals))
             )
-            if len(pseudonyms) == len(others):
-                return dict(zip(others, pseudonyms, strict=True))
+            if len(pseudonyms) == len(originals):
+                return dict(zip(originals, pseudonyms, strict=True))
             digits += 1
 
     def _compose(self, text: str, pseudonyms: dict[str, str]) -> str:
@@ -161,9 +176,6 @@ class Pseudonyms:
             )
         return pseudonyms[text]
 
-
-_RANK: Final = {category: rank for rank, category in enumerate(CATEGORIES)}
-_NEVER_COMPOSED: Final = frozenset(("node", "namespace", "uid", "driver"))
 
 _ORDINAL: Final = re.compile(r"(?P<head>.+)-(?P<number>\d+)")
 

@@ -60,28 +60,31 @@ class Anonymiser:
 
     def _define_stateful_set_names(self) -> None:
         """Derive the pseudonyms of StatefulSets' pods and claims from the sets and claim templates."""
-        names = self._pseudonyms.of("name")
         set_names = {name for name, _ in self._stateful_sets}
-        claims = {
-            f"{claim}-{name}": (claim, name) for name, claims in self._stateful_sets for claim in claims
+        # A set's pods are named <set>-<ordinal>, and its claims <claim template>-<set>-<ordinal>.
+        claim_prefixes = {
+            f"{template}-{set_name}": (template, set_name)
+            for set_name, templates in self._stateful_sets
+            for template in templates
         }
-        for name in names:
+        for name in self._pseudonyms.strings_in("name"):
             parts = ordinal(name)
             if parts is None:
                 continue
-            head, number = parts
-            if head in set_names or head in claims:  # <set>-<ordinal>, or <claim>-<set>-<ordinal>
-                self._pseudonyms.define_composite(name, head, f"-{number}", "")
-        for joined, (claim, name) in claims.items():
-            self._pseudonyms.define_composite(joined, claim, "-", name)
+            prefix, number = parts
+            if prefix in set_names or prefix in claim_prefixes:
+                # Only the head and the tail get pseudonyms, so as part of the separator the ordinal is kept.
+                self._pseudonyms.define_composite(name, head=prefix, separator=f"-{number}", tail="")
+        for prefix, (template, set_name) in claim_prefixes.items():
+            self._pseudonyms.define_composite(prefix, head=template, separator="-", tail=set_name)
 
     def _define_replica_set_names(self) -> None:
         """Derive the pseudonyms of ReplicaSets, named `<deployment>-<hash>`, from their Deployments'."""
         for name in sorted(self._replica_sets):
-            head, _, last = name.rpartition("-")
-            if head in self._deployments:
-                self._pseudonyms.get("suffix", last)  # collects the hash
-                self._pseudonyms.define_composite(name, head, "-", last)
+            deployment, _, template_hash = name.rpartition("-")
+            if deployment in self._deployments:
+                self._pseudonyms.collect("suffix", template_hash)
+                self._pseudonyms.define_composite(name, head=deployment, separator="-", tail=template_hash)
 
     def _note_preserved_names(self) -> None:
         """Keep the strings whose spelling a device selector inspects, and report all names that stay."""
@@ -113,8 +116,9 @@ class Anonymiser:
             for volume in _maps(spec, "volumes"):
                 if isinstance(volume.get("ephemeral"), dict):
                     volume_name = str(volume.get("name", ""))
-                    self._pseudonyms.get("name", f"{name}-{volume_name}")
-                    self._pseudonyms.define_composite(f"{name}-{volume_name}", name, "-", volume_name)
+                    claim_name = f"{name}-{volume_name}"  # Kubernetes creates the claim under this name
+                    self._pseudonyms.collect("name", claim_name)
+                    self._pseudonyms.define_composite(claim_name, head=name, separator="-", tail=volume_name)
             owners = (owner for owner in _maps(meta, "ownerReferences") if owner.get("kind") == "ReplicaSet")
             self._replica_sets.update(str(owner.get("name", "")) for owner in owners)
         elif kind == "StatefulSet":

@@ -2,10 +2,10 @@
 
 `roles` assigns a role to each field. A role either has a rule in `StringRewriter`, or is directly a category
 of `Pseudonyms`, such as "node". The rules keep public names and the structure that scheduling depends on, and
-replace the rest with `Pseudonyms.get(category, text)`.
+replace the rest with pseudonyms.
 
-The same code runs twice. In the first pass, `get` only collects the strings. In the second, when
-`Pseudonyms.assigned` is true, it returns their pseudonyms.
+The same code runs twice. In the first pass, `_pseudonym(category, text)` only collects the string. In the
+second, when `Pseudonyms.assigned` is true, it returns the string's pseudonym.
 """
 
 from __future__ import annotations
@@ -112,41 +112,43 @@ class StringRewriter:
     numeric_keys : set of str
         Keys of labels and taints whose values are compared as numbers. Their numeric values are kept.
     string_inspecting_selectors : dict
-        The distinct device selectors that inspect parts of strings.
+        An ordered set of the device selectors that inspect parts of strings, such as with `startsWith`. They
+        could read any attribute, so if there is one, all attributes keep their names.
     """
 
     def __init__(self, pseudonyms: Pseudonyms) -> None:
         self.numeric_keys: set[str] = {gpu_sharing.CARD_MEMORY}
         self.string_inspecting_selectors: dict[str, None] = {}
         self._pseudonyms = pseudonyms
+        self._pseudonym = pseudonyms.collect_or_get
         self._words_in_selectors: set[str] = set()  # attribute names that CEL mentions have to stay
         self._string_rewriters: dict[str, Callable[[str], str]] = {
             "enum": lambda text: (
-                text if re.fullmatch(public.API_VALUES, text) else pseudonyms.get("kind", text)
+                text if re.fullmatch(public.API_VALUES, text) else self._pseudonym("kind", text)
             ),
             "resource_domain": self._resource_domain,
             "release": lambda text: f"v1.{minor}" if (minor := minor_of(text)) else "",
             "node_pattern": self._node_pattern,
             "group": self._group,
             "kind": self._kind,
-            "condition": lambda text: text if text in _CONDITIONS else self._pseudonyms.get("name", text),
-            "pod_image": lambda text: self._pseudonyms.get("image", normalized(text)) if text else text,
+            "condition": lambda text: text if text in _CONDITIONS else self._pseudonym("name", text),
+            "pod_image": lambda text: self._pseudonym("image", normalized(text)) if text else text,
             "key": self.key,
-            "request": lambda text: "/".join(self._pseudonyms.get("name", part) for part in text.split("/")),
+            "request": lambda text: "/".join(self._pseudonym("name", part) for part in text.split("/")),
             "resource": self._resource,
             "driver": self._driver,
             "attribute_name": self._qualified_name,
             "expression": self._expression,
             "ebs": self._ebs,
-            "consumer": lambda text: text if text in ("pods", "podgroups") else pseudonyms.get("name", text),
+            "consumer": lambda text: text if text in ("pods", "podgroups") else self._pseudonym("name", text),
             "priority": self._priority,
         }
         self._map_rewriters: dict[str, Callable[[str, Any], tuple[str, Any]]] = {
             "labels": lambda key, value: (self.key(key), self.label_value(key, value)),
             "amounts": lambda name, amount: (self._resource(name), amount),
-            "flavors": lambda name, flavor: (self._resource(name), pseudonyms.get("name", flavor or "")),
+            "flavors": lambda name, flavor: (self._resource(name), self._pseudonym("name", flavor or "")),
             "quotas": lambda name, amount: (self._quota(name), amount),
-            "named": lambda name, value: (self._pseudonyms.get("name", name), value),
+            "named": lambda name, value: (self._pseudonym("name", name), value),
             "qualified": lambda name, value: (self._qualified_name(name), value),
         }
 
@@ -170,7 +172,7 @@ class StringRewriter:
         if role == "reason":
             return value if value in _REASONS else None
         rewrite = self._string_rewriters.get(role)
-        return rewrite(value) if rewrite is not None else self._pseudonyms.get(role, value)
+        return rewrite(value) if rewrite is not None else self._pseudonym(role, value)
 
     def label_value(self, key: str, text: Any) -> Any:
         """Return the new value of a label or taint."""
@@ -182,7 +184,7 @@ class StringRewriter:
             return self._priority(text)
         if _ZONES.fullmatch(key) and well_known(key):
             return _ZONE_SEPARATOR.join(map(self._zone, text.split(_ZONE_SEPARATOR)))
-        return self._pseudonyms.get("value", text)
+        return self._pseudonym("value", text)
 
     def key(self, key: str) -> str:
         """Return the new key of a label or taint; well-known keys are kept."""
@@ -190,17 +192,22 @@ class StringRewriter:
             return key
         domain, _, name = key.rpartition("/")
         if domain in _PRESERVED_DOMAINS or domain == gpu_sharing.KAI_CARD:
-            return f"{domain}/{self._pseudonyms.get('key', name)}"
-        return self._pseudonyms.get("key", key)
+            return f"{domain}/{self._pseudonym('key', name)}"
+        return self._pseudonym("key", key)
 
     def _zone(self, text: str) -> str:
-        """Return the pseudonym of a zone or region; the number of hyphens distinguishes a region's zones."""
-        if text.count("-") == _HYPHENS_OF_A_ZONE and not self._pseudonyms.assigned:
-            region, _, last = text.rpartition("-")
-            self._pseudonyms.get("zone", region)
-            self._pseudonyms.get("suffix", last)
-            self._pseudonyms.define_composite(text, region, "-", last)
-        return self._pseudonyms.get("zone", text)
+        """Return the pseudonym of a zone or region.
+
+        A zone such as `us-central1-a` must stay within its region `us-central1`, so its pseudonym is the
+        region's followed by a suffix.
+        """
+        is_zone = text.count("-") == _HYPHENS_OF_A_ZONE
+        if is_zone and not self._pseudonyms.assigned:
+            region, _, suffix = text.rpartition("-")
+            self._pseudonyms.collect("zone", region)
+            self._pseudonyms.collect("suffix", suffix)
+            self._pseudonyms.define_composite(text, head=region, separator="-", tail=suffix)
+        return self._pseudonym("zone", text)
 
     def _group(self, text: str) -> str:
         """Anonymise an API group, or the group in an apiVersion."""
@@ -209,21 +216,19 @@ class StringRewriter:
             return text
         if slash and not re.fullmatch(r"v\d+((alpha|beta)\d+)?", version):
             version = "v1"
-        return (
-            f"{group if group in _PUBLIC_GROUPS else self._pseudonyms.get('driver', group)}{slash}{version}"
-        )
+        return f"{group if group in _PUBLIC_GROUPS else self._pseudonym('driver', group)}{slash}{version}"
 
     def _kind(self, text: str) -> str:
-        return text if text in _PUBLIC_KINDS else self._pseudonyms.get("kind", text)
+        return text if text in _PUBLIC_KINDS else self._pseudonym("kind", text)
 
     def _node_pattern(self, pattern: str) -> str:
         """Return a pattern that lists the new names of the matching nodes."""
         names = (
-            RegexMatch(pattern=pattern).select(self._pseudonyms.of("node"))
+            RegexMatch(pattern=pattern).select(self._pseudonyms.strings_in("node"))
             if self._pseudonyms.assigned
             else ()
         )
-        return f"^({'|'.join(self._pseudonyms.get('node', name) for name in names)})$"
+        return f"^({'|'.join(self._pseudonym('node', name) for name in names)})$"
 
     def _slice_layers(self, text: str) -> str:
         """Anonymise the label keys in Kueue's JSON annotation of topology slices; empty if it is invalid."""
@@ -238,12 +243,12 @@ class StringRewriter:
     def _resource(self, name: str) -> str:
         """Anonymise a resource name, unless it is a public one such as cpu."""
         if name.startswith(_CLASS_RESOURCE):
-            return _CLASS_RESOURCE + self._pseudonyms.get("name", name.removeprefix(_CLASS_RESOURCE))
+            return _CLASS_RESOURCE + self._pseudonym("name", name.removeprefix(_CLASS_RESOURCE))
         if re.fullmatch(public.RESOURCES, name):
             return name
         # The prefixes decide whether the scheduler counts a resource, and whether it is an extended one.
         domain, slash, _ = name.partition("/")
-        pseudonym = self._pseudonyms.get("key", name)
+        pseudonym = self._pseudonym("key", name)
         if slash:
             return (
                 f"kubernetes.io/{pseudonym}"
@@ -258,7 +263,7 @@ class StringRewriter:
             return name
         if match := _CLASS_QUOTA.fullmatch(name):
             class_name, infix, limited = match.groups()
-            return self._pseudonyms.get("name", class_name) + infix + self._quota(limited)
+            return self._pseudonym("name", class_name) + infix + self._quota(limited)
         kind, _, resource = name.partition(".")
         return (
             f"{kind}.{self._resource(resource)}" if kind in ("requests", "limits") else self._resource(name)
@@ -267,21 +272,22 @@ class StringRewriter:
     def _resource_domain(self, domain: str) -> str:
         if domain in public.RESOURCE_DOMAINS:
             return domain
-        return ("requests." if domain.startswith("requests.") else "") + self._pseudonyms.get("key", domain)
+        return ("requests." if domain.startswith("requests.") else "") + self._pseudonym("key", domain)
 
     def _driver(self, text: str) -> str:
         is_public = text in KNOWN_DRIVERS or text in public.PROVISIONERS
-        return text if is_public else self._pseudonyms.get("driver", text)
+        return text if is_public else self._pseudonym("driver", text)
 
     def _qualified_name(self, name: str) -> str:
         """Anonymise the name of a device attribute or capacity, and its driver's domain if it has one."""
         domain, slash, local_name = name.rpartition("/")
-        if (
-            not self.string_inspecting_selectors
-            and local_name not in self._words_in_selectors
-            and domain != STANDARD_ATTRIBUTES
-        ):
-            local_name = self._pseudonyms.get("identifier", local_name)
+        keeps_name = (
+            self.string_inspecting_selectors
+            or local_name in self._words_in_selectors
+            or domain == STANDARD_ATTRIBUTES
+        )
+        if not keeps_name:
+            local_name = self._pseudonym("identifier", local_name)
         return f"{self._driver(domain)}/{local_name}" if slash else local_name
 
     def _expression(self, text: str) -> str:
@@ -290,17 +296,17 @@ class StringRewriter:
         self._words_in_selectors.update(re.findall(r"\w+", text), re.findall(r"[\w-]+", text))
         if selector.opaque and not self._pseudonyms.assigned:
             self.string_inspecting_selectors[text] = None
-        return selector.rewritten(self._driver, lambda literal: self._pseudonyms.get("attribute", literal))
+        return selector.rewritten(self._driver, lambda literal: self._pseudonym("attribute", literal))
 
     def _ebs(self, text: str) -> str:
         """Return a volume's id; if it has a zone prefix, the driver uses only the last part."""
         if not text.startswith("aws://"):
-            return self._pseudonyms.get("ebs" if _EBS.fullmatch(text) else "name", text)
+            return self._pseudonym("ebs" if _EBS.fullmatch(text) else "name", text)
         last = text.removeprefix("aws://").partition("/")[2].strip("/")
-        return f"aws:///{self._pseudonyms.get('ebs' if _EBS.fullmatch(last) else 'name', last)}"
+        return f"aws:///{self._pseudonym('ebs' if _EBS.fullmatch(last) else 'name', last)}"
 
     def _priority(self, text: str) -> str:
-        return text if text in _SYSTEM_CLASSES else self._pseudonyms.get("priority", text)
+        return text if text in _SYSTEM_CLASSES else self._pseudonym("priority", text)
 
     def _annotations(self, annotations: dict[str, Any]) -> dict[str, Any]:
         return {
@@ -316,16 +322,15 @@ class StringRewriter:
                 holdings = gpu_sharing.read_holdings(text)
                 # The plugin's format is `id,vendor,memory,cores:` for each card; the vendor is omitted.
                 return "".join(
-                    f"{self._pseudonyms.get('uid', card)},,{memory},{cores}:"
-                    for card, memory, cores in holdings
+                    f"{self._pseudonym('uid', card)},,{memory},{cores}:" for card, memory, cores in holdings
                 )
-            if key == plugin.register:
+            if key == plugin.cards_annotation:
                 try:
                     cards = gpu_sharing.read_cards(plugin, text)
                 except ValueError:
                     return ""
                 return gpu_sharing.cards_text(
-                    [card._replace(id=self._pseudonyms.get("uid", card.id)) for card in cards]
+                    [card._replace(id=self._pseudonym("uid", card.id)) for card in cards]
                 )
         return None
 
@@ -336,19 +341,19 @@ class StringRewriter:
         if (shared := self._gpu_annotation(key, text)) is not None:
             return shared
         if key == SELECTED_NODE:
-            return self._pseudonyms.get("node", text)
+            return self._pseudonym("node", text)
         if key in GANG_LEVELS:
             return self.key(text)
         if key == SLICE_LAYERS:
             return self._slice_layers(text)
         if key == BETA_CLASS or key in GANG_NAMES:
-            return self._pseudonyms.get("name", text)
+            return self._pseudonym("name", text)
         if key == MIRROR:
-            return self._pseudonyms.get("uid", text)
+            return self._pseudonym("uid", text)
         if key in (IS_DEFAULT_CLASS, BETA_IS_DEFAULT_CLASS, EXTENDED_RESOURCE_CLAIM):
             return text if text == "true" else ""
         if key == SAFE_LOCAL_VOLUMES:
-            return ",".join(self._pseudonyms.get("name", name) for name in text.split(","))
+            return ",".join(self._pseudonym("name", name) for name in text.split(","))
         if key == DO_NOT_DISRUPT and re.fullmatch(r"([\d.]+(h|m|s|ms))+", text):
             return text
         if key == PREEMPTABLE:

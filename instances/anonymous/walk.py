@@ -27,6 +27,8 @@ from .strings import StringRewriter
 
 _RESOURCE_API_V1: Final = "resource.k8s.io/v1"
 _MODELS_WITH_VOLUME_SOURCES: Final = (Volume, PersistentVolumeSpec)
+_LABEL_VALUE_ROLES: Final = ("values", "tolerated")
+"""The roles of a selector's values and of a taint's value. How they are rewritten depends on their `key`."""
 _NUMERIC_OPERATORS: Final = ("Gt", "Lt", "Gte", "Lte")
 
 
@@ -35,7 +37,7 @@ class _FieldHandling(NamedTuple):
 
     role: str | None
     part: Part | None
-    text: bool
+    holds_text: bool
 
 
 def rewritten(rewriter: StringRewriter, model: type[BaseModel], raw: Mapping[str, Any]) -> dict[str, Any]:
@@ -47,6 +49,7 @@ def rewritten(rewriter: StringRewriter, model: type[BaseModel], raw: Mapping[str
     name_role = NAME_ROLES.get(kind)
     if name_role is not None and isinstance(name, str):
         written["metadata"]["name"] = rewriter.rewritten(name_role, name)
+    # This copies nothing from `raw`. It only sets a dummy resourceVersion if `raw` came from an API server.
     return preserve_stored_marker(raw, written)
 
 
@@ -63,7 +66,7 @@ def _as_current_version(model: type[BaseModel], raw: Mapping[str, Any]) -> Mappi
 
 
 def _rewrite_part(rewriter: StringRewriter, model: type[BaseModel], raw: Mapping[str, Any]) -> dict[str, Any]:
-    raw = _with_current_fields(model, raw)
+    raw = _normalised(model, raw)
     fields = _fields(model)
     written: dict[str, Any] = {}
     for name, value in raw.items():
@@ -72,11 +75,11 @@ def _rewrite_part(rewriter: StringRewriter, model: type[BaseModel], raw: Mapping
             if model in _MODELS_WITH_VOLUME_SOURCES and name in VOLUME_SOURCES and value is not None:
                 written[name] = {}
             elif name in UNMODELLED_FIELDS and value not in ([], {}):
-                written[name] = None
+                written[name] = None  # an explicit null, so that the loader still reports the field
             continue
         new = (
-            _rewrite_label_value(rewriter, raw, name, value)
-            if field.role in ("values", "tolerated")
+            _rewrite_label_value(rewriter, raw, value)
+            if field.role in _LABEL_VALUE_ROLES
             else _rewrite_field(rewriter, field, value)
         )
         if new is not None:
@@ -90,14 +93,17 @@ def _rewrite_part(rewriter: StringRewriter, model: type[BaseModel], raw: Mapping
     return written
 
 
-def _with_current_fields(model: type[BaseModel], raw: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Return a nested object with the fields of earlier API versions moved to their current location."""
+def _normalised(model: type[BaseModel], raw: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return a nested object in the form that `_fields` describes.
+
+    Fields of earlier API versions move to their current location. The other changes are explained below.
+    """
     if model is TopologyAssignment:  # expand names that are stored as prefix, root and suffix
         domains = [item.to_manifest() for item in TopologyAssignment.model_validate(raw).all_domains]
         return {"levels": raw.get("levels"), "domains": domains}
     if model in (PodSet, PodSetStatus):  # they are matched by name, so state the default
         return {"name": DEFAULT_POD_SET, **raw}
-    if model is PodSpec and "queueing" in raw:  # derived, and full of names
+    if model is PodSpec and "queueing" in raw:  # kubestow's own field, full of names: drop it
         return {name: value for name, value in raw.items() if name != "queueing"}
     if model is Device and isinstance(basic := raw.get("basic"), dict):
         return {**raw, **basic}
@@ -113,12 +119,12 @@ def _rewrite_field(rewriter: StringRewriter, field: _FieldHandling, value: Any) 
     if field.part is None:
         if field.role is not None:
             return rewriter.rewritten(field.role, value)
-        return None if field.text else value
+        return None if field.holds_text else value  # text without a role could be anything
     model = field.part.shape.model
     if isinstance(value, list):
         return [_rewrite_item(rewriter, model, item) for item in value]
     if not isinstance(value, dict):
-        return value if model is DeviceCapacity or not isinstance(value, str) else None
+        return _rewrite_item(rewriter, model, value)
     if field.part.is_map:
         items = {key: _rewrite_item(rewriter, model, item) for key, item in value.items()}
         return items if field.role is None else rewriter.rewritten(field.role, items)
@@ -132,7 +138,7 @@ def _rewrite_item(rewriter: StringRewriter, model: type[BaseModel], item: Any) -
     return item if model is DeviceCapacity or not isinstance(item, str) else None
 
 
-def _rewrite_label_value(rewriter: StringRewriter, raw: Mapping[str, Any], name: str, value: Any) -> Any:
+def _rewrite_label_value(rewriter: StringRewriter, raw: Mapping[str, Any], value: Any) -> Any:
     """Return the new value, or values, that belong to the key of a label or taint."""
     key = str(raw.get("key", ""))
     if raw.get("operator") in _NUMERIC_OPERATORS:

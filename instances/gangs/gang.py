@@ -45,14 +45,19 @@ class Gang:
         return running + sum(child.is_running for child in self.children) >= self.minimum
 
     def require_pods(self, total: int) -> None:
-        """Raise the minimums, starting with the first child, until `total` pods (or all) are required."""
-        for child in self.children:
-            if self.minimum == len(self.children):
-                child.require_pods(child.min_pods + total - self.min_pods)
-            elif self.min_pods < total:
-                self.minimum += 1
+        """Raise the minimums in the tree until at least `total` pods, or else all, are required.
+
+        A gang first requires more of its children. Once it requires all, it raises their own minimums.
+        """
         if not self.children:
             self.minimum = max(self.minimum, min(total, len(self.pods)))
+        for child in self.children:  # one step for each child, which changes `min_pods`
+            shortfall = total - self.min_pods
+            requires_all_children = self.minimum == len(self.children)
+            if requires_all_children:
+                child.require_pods(child.min_pods + shortfall)
+            elif shortfall > 0:
+                self.minimum += 1  # require one more child, whichever it is
 
     def simplified(self) -> Gang:
         """Return an equivalent gang with fewer levels; flat groups solve faster than trees."""

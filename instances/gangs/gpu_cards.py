@@ -21,29 +21,33 @@ if TYPE_CHECKING:
     from ...models.snapshot import Snapshot
 
 KAI: Final = "kai"
-_MAX_CARDS: Final = 128
+_DRIVER_SUFFIX: Final = ".gpu.kubestow"
+_MAX_CARDS: Final = 128  # the most devices that one ResourceSlice may have
 _UNKNOWN_MEMORY: Final = 100
 """The memory size that KAI assumes for a card without a memory label, so that fractions work."""
 
 
 def driver_of(system: str) -> str:
     """Return the name of a system's driver and DeviceClass."""
-    return f"{system}.gpu.kubestow"
+    return system + _DRIVER_SUFFIX
 
 
 def cards_of(node: Node, file: str) -> tuple[str, list[Card]]:
-    """Return the system that shares a node's GPUs, and its healthy cards; may raise InputError."""
+    """Return the system that shares a node's GPUs, and its healthy cards; may raise InputError.
+
+    KAI has no annotation on nodes, so it is the system of every node without a HAMi or Volcano annotation.
+    """
     system, cards = _all_cards(node, file)
     return system, [card for card in cards if card.healthy][:_MAX_CARDS]
 
 
 def _all_cards(node: Node, file: str) -> tuple[str, list[Card]]:
     for plugin in gpu_sharing.PLUGINS:
-        if text := node.metadata.annotations.get(plugin.register):
+        if text := node.metadata.annotations.get(plugin.cards_annotation):
             try:
                 cards = gpu_sharing.read_cards(plugin, text)
             except ValueError:
-                field = f"metadata.annotations[{plugin.register}]"
+                field = f"metadata.annotations[{plugin.cards_annotation}]"
                 raise InputError(
                     file, f"Node {node.name}", field, "must list cards as the device plugin does"
                 ) from None
@@ -63,11 +67,9 @@ def device_class(system: str) -> DeviceClass:
     )
 
 
-def with_cards(snapshot: Snapshot, cluster: Snapshot | None = None) -> Snapshot:
-    """Add the slices that nodes lack, for each system that has a DeviceClass in the snapshot or `cluster`."""
-    drivers = {
-        item.name for item in (cluster or snapshot).device_classes if item.name.endswith(driver_of(""))
-    }
+def with_cards(snapshot: Snapshot) -> Snapshot:
+    """Add the slices that nodes lack, for each system that has a DeviceClass in the snapshot."""
+    drivers = {item.name for item in snapshot.device_classes if item.name.endswith(_DRIVER_SUFFIX)}
     if not drivers:
         return snapshot
     nodes_with_slices = {
@@ -87,7 +89,8 @@ def with_cards(snapshot: Snapshot, cluster: Snapshot | None = None) -> Snapshot:
         slices.append(
             ResourceSlice.model_validate({"metadata": {"name": f"{node.name}-cards"}, "spec": spec})
         )
-        nodes[n] = _with_totals(node, *_all_cards(node, snapshot.name))
+        _, all_cards = _all_cards(node, snapshot.name)
+        nodes[n] = _with_totals(node, system, all_cards)
     return replace(snapshot, nodes=tuple(nodes), resource_slices=(*snapshot.resource_slices, *slices))
 
 

@@ -28,6 +28,11 @@ class Share(NamedTuple):
     fraction: Fraction = Fraction(1)
     cores: int = 0
 
+    @property
+    def is_whole(self) -> bool:
+        """Whether it asks for entire cards, without an amount of memory or cores."""
+        return not self.memory and self.fraction == 1 and not self.cores
+
     def memory_of(self, card_memory: int) -> int:
         """Return the MiB that the share takes from a card of this size."""
         return self.memory or max(int(self.fraction * card_memory), 1)

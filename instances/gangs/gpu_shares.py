@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import replace
+from itertools import zip_longest
 from typing import TYPE_CHECKING, Any
 
 from ...models.kubernetes import gpu_sharing
@@ -35,11 +36,11 @@ def translate(translation: Translation) -> None:
     """Give the nodes that share GPUs their cards, and each pod that uses them a claim."""
     snapshot = translation.snapshot
     has_fractions = bool(translation.pods_by_reference(gpu_sharing.KAI_FRACTION, gpu_sharing.KAI_MEMORY))
-    registers = [plugin.register for plugin in gpu_sharing.PLUGINS]
+    cards_annotations = [plugin.cards_annotation for plugin in gpu_sharing.PLUGINS]
     class_names = {item.name for item in snapshot.device_classes}
     uses_kai = has_fractions or driver_of(KAI) in class_names
     if not uses_kai and not any(
-        key in node.metadata.annotations for node in snapshot.nodes for key in registers
+        key in node.metadata.annotations for node in snapshot.nodes for key in cards_annotations
     ):
         return
     cards = {node.name: cards_of(node, snapshot.name) for node in snapshot.nodes}
@@ -110,7 +111,7 @@ class _ClaimBuilder:
                 node_system, _ = self._cards.get(pod.spec.node_name, ("", []))
                 is_hami = node_system == HAMI.name
             else:
-                is_whole = all(share == Share(share.cards) for share in shares)
+                is_whole = all(share.is_whole for share in shares)
                 is_hami = (
                     self._no_kai_cards
                     or not is_whole
@@ -195,13 +196,16 @@ class _ClaimBuilder:
         node = pod.spec.node_name or ""
         _, cards = self._cards[node]
         card_names = _card_names(pod)
-        # Both list the pod's cards in the order of its shares.
-        names, holdings = iter(card_names), iter(_holdings(pod))
+        # The pod records its cards in the order of its shares, so each card of a share takes the next record.
+        # KAI's labels give names without holdings.
+        records = zip_longest(card_names, _holdings(pod))
+        # A pod may request a huge number of cards. Beyond this many, no record and no card is left.
+        max_cards = len(card_names) + len(cards)
         results: list[dict[str, Any]] = []
         for k, share in enumerate(shares):
             used_cards: list[int] = []
-            for _ in range(min(share.cards, len(cards) + len(card_names))):
-                name, holding = next(names, ""), next(holdings, None)
+            for _ in range(min(share.cards, max_cards)):
+                name, holding = next(records, ("", None))
                 is_unhealthy_or_unknown = holding and system != KAI and name not in self._card_indexes[node]
                 if is_unhealthy_or_unknown or len(used_cards) == len(cards):
                     continue

@@ -6,10 +6,12 @@ are left to `kai_queues`. KAI can divide the nodes into *node pools* by a label,
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final
+from itertools import chain
+from typing import Final
 
 from ...models.kubernetes import kai
 from ...models.kubernetes.affinity import Affinity
+from ...models.kubernetes.controllers import Job, StatefulSet
 from ...models.kubernetes.custom import TopologySpec
 from ...models.kubernetes.kueue import KueueTopology
 from ...models.kubernetes.label_selectors import NodeSelectorRequirement
@@ -20,9 +22,6 @@ from .gang import Gang
 from .kai_queues import KaiJob, translate_queues
 from .node_affinity import with_required_terms
 from .translation import Translation, annotation_or_label, group_pods_by
-
-if TYPE_CHECKING:
-    from ...models.kubernetes.controllers import Job, StatefulSet
 
 # KAI treats groups of at least this priority as non-preemptible, unless they say otherwise.
 _NON_PREEMPTIBLE_FROM: Final = 100
@@ -43,7 +42,7 @@ def translate(translation: Translation) -> None:
         high_priority = any(
             priorities.get(spec.priority_class_name, pod.priority) >= _NON_PREEMPTIBLE_FROM for pod in pods
         )
-        preemptible = spec.preemptibility == "preemptible" or not (spec.preemptibility or high_priority)
+        preemptible = spec.preemptibility == "preemptible" if spec.preemptibility else not high_priority
         if not preemptible:
             translation.protect_from_eviction(pods)
         for pod in pods:
@@ -57,7 +56,7 @@ def translate(translation: Translation) -> None:
                 spec.queue or annotation_or_label(group, kai.QUEUE) or annotation_or_label(pods[0], kai.QUEUE)
             )
             running = sum(bool(pod.spec.node_name) for pod in pods)
-            spare = max(running - max(gang.min_pods, 1), 0)
+            spare = max(running - max(gang.min_pods, 1), 0)  # running pods beyond the minimum
             jobs.append(KaiJob(queue, priority, pods, preemptible=preemptible, spare=spare))
     translate_queues(translation, jobs)
 
@@ -77,7 +76,7 @@ def _groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Po
     for key, pods in translation.pods_by_reference(kai.GROUP_NAME).items():
         if key in groups:
             yield groups[key], pods
-        else:
+        else:  # not certain, because the PodGroup may exist in the cluster
             translation.keep_pending(
                 "the input lacks the gang's PodGroup; add podgroups.scheduling.run.ai", pods, certain=False
             )
@@ -92,44 +91,53 @@ def _future_groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, 
     table = KindTable(translation.snapshot.custom_resources)
     keys = (kai.QUEUE, kai.MIN_MEMBER, kai.REQUIRED, kai.PREFERRED)
     owners: list[Job | StatefulSet] = [*translation.snapshot.jobs, *translation.snapshot.stateful_sets]
-    jobs = [
-        job
-        for job in owners
-        if annotation_or_label(job, *keys) or annotation_or_label(job.spec.template, *keys)
+    annotated_owners = [
+        owner
+        for owner in owners
+        if annotation_or_label(owner, *keys) or annotation_or_label(owner.spec.template, *keys)
     ]
-    owned = group_pods_by(
-        (
-            pod
-            for pod in translation.pods
-            if (jobs or annotation_or_label(pod, kai.QUEUE)) and not annotation_or_label(pod, kai.GROUP_NAME)
-        ),
-        owner_key,
-    )
-    for job in jobs:
-        topology, required, preferred = (
-            annotation_or_label(job, key) or annotation_or_label(job.spec.template, key)
-            for key in (kai.TOPOLOGY, kai.REQUIRED, kai.PREFERRED)
-        )
-        constraint = kai.KaiConstraint(
-            topology=topology, required_topology_level=required, preferred_topology_level=preferred
-        )
-        spec = kai.KaiGroupSpec(
-            min_member=translation.read_count(job, kai.MIN_MEMBER) if job.kind == "Job" else None,
-            priority_class_name=annotation_or_label(job, kai.PRIORITY_CLASS)
-            or annotation_or_label(job.spec.template, kai.PRIORITY_CLASS),
-            topology_constraint=constraint,
-        )
-        yield kai.KaiPodGroup(metadata=job.metadata, spec=spec), owned.pop((job.kind, job.key), [])
+    pods = translation.pods
+    if not annotated_owners:  # a shortcut: only the pods that name a queue themselves can get a group
+        pods = [pod for pod in pods if annotation_or_label(pod, kai.QUEUE)]
+    owned = group_pods_by((pod for pod in pods if not annotation_or_label(pod, kai.GROUP_NAME)), owner_key)
+    for owner in annotated_owners:
+        group = kai.KaiPodGroup(metadata=owner.metadata, spec=_spec_from_annotations(translation, owner))
+        yield group, owned.pop((owner.kind, owner.key), [])
     # Every other pod that names a queue is a group of its own.
-    for pod in (pod for pods in owned.values() for pod in pods if annotation_or_label(pod, kai.QUEUE)):
-        spec = kai.KaiGroupSpec(priority_class_name=annotation_or_label(pod, kai.PRIORITY_CLASS))
-        # If the pod belongs to an operator's workload that starts together, `operators` adds its gang.
-        unit = table.workload_unit_of(pod)
-        has_operator_gang = unit and unit[0].starts_together
-        owner = pod.metadata.controller
-        if owner and owner.kind != "ReplicaSet" and not has_operator_gang:
+    for pod in chain.from_iterable(owned.values()):
+        if not annotation_or_label(pod, kai.QUEUE):
+            continue
+        controller = pod.metadata.controller
+        if controller and controller.kind != "ReplicaSet" and not _has_operator_gang(table, pod):
             translation.caveat("not modelled: the gang of pods that have no KAI PodGroup yet", [pod])
+        spec = kai.KaiGroupSpec(priority_class_name=annotation_or_label(pod, kai.PRIORITY_CLASS))
         yield kai.KaiPodGroup(metadata=pod.metadata, spec=spec), [pod]
+
+
+def _spec_from_annotations(translation: Translation, owner: Job | StatefulSet) -> kai.KaiGroupSpec:
+    """Return the spec of the PodGroup that KAI would create for a workload."""
+
+    def setting(key: str) -> str:
+        return annotation_or_label(owner, key) or annotation_or_label(owner.spec.template, key)
+
+    return kai.KaiGroupSpec(
+        min_member=translation.read_count(owner, kai.MIN_MEMBER) if owner.kind == "Job" else None,
+        priority_class_name=setting(kai.PRIORITY_CLASS),
+        topology_constraint=kai.KaiConstraint(
+            topology=setting(kai.TOPOLOGY),
+            required_topology_level=setting(kai.REQUIRED),
+            preferred_topology_level=setting(kai.PREFERRED),
+        ),
+    )
+
+
+def _has_operator_gang(table: KindTable, pod: Pod) -> bool:
+    """Whether a pod belongs to an operator's workload that starts together; `operators` adds that gang."""
+    membership = table.workload_unit_of(pod)
+    if membership is None:
+        return False
+    kind_spec, _workload_key, _unit_number = membership
+    return kind_spec.starts_together
 
 
 def _tree(

@@ -105,30 +105,43 @@ class _Adapter:
     def _constrain(
         self, gang: Gang, choices: list[FlavorChoice], pod_set: kueue.PodSet, request: kueue.TopologyRequest
     ) -> None:
-        """Give a pod set's gang its flavor and topology constraints, and remove Kueue's own gates."""
+        """Give a pod set's gang its flavor and topology constraints, and split it into slices."""
         pods = gang.pods
+        self._remove_pins_and_gates(pods, self._keys_set_by_kueue(choices, pod_set, request))
+        if request.pod_set_slice_required_topology and not request.layers and len(pods) > 1:
+            self._translation.keep_pending(f"a slice topology has no size; set {kueue.SLICE_SIZE}", pods)
+        keys_of_level = partial(self._flavors.label_keys_of_level, choices, pods)
+        flavor_keys: list[str] = []  # pods that agree on these node labels use the same flavor
+        for choice in choices:
+            flavor_keys += self._flavors.restrict(choice, pods)  # also confines the pods to the flavors
+        gang.required = tuple(flavor_keys) + keys_of_level(request.required)
+        gang.preferred = keys_of_level(request.preferred)
+        layers = [(layer.size, keys_of_level(layer.topology)) for layer in request.layers if layer.size > 1]
+        self._split_into_slices(gang, layers)
+
+    def _keys_set_by_kueue(
+        self, choices: list[FlavorChoice], pod_set: kueue.PodSet, request: kueue.TopologyRequest
+    ) -> set[str]:
+        """Return the node selector keys by which Kueue pins a pod set's pods to their domains."""
         flavors = [flavor.spec for choice in choices for flavor in choice.flavors]
-        assigned: set[str] = set()  # the node selector keys that Kueue set, not the template or a flavor
-        if request.levels or any(flavor.topology_name for flavor in flavors):
-            demanded = (pod_set.template.spec.node_selector, *(flavor.node_labels for flavor in flavors))
-            assigned = self._flavors.assigned_labels().union(request.levels).difference(*demanded)
+        uses_topology = request.levels or any(flavor.topology_name for flavor in flavors)
+        if not uses_topology:
+            return set()
+        topology_keys = self._flavors.assigned_labels() | set(request.levels)
+        flavor_keys = {key for flavor in flavors for key in flavor.node_labels}
+        return topology_keys - flavor_keys - set(pod_set.template.spec.node_selector)
+
+    def _remove_pins_and_gates(self, pods: list[Pod], pinning_keys: set[str]) -> None:
+        """Unpin running pods, whose replacements may get other domains, and ungate pending pods."""
         for pod in map(self._translation.current, pods):
-            if pod.spec.node_name:  # the domain is Kueue's choice, and a replacement gets a new one
+            if pod.spec.node_name:
                 selector = {
-                    key: value for key, value in pod.spec.node_selector.items() if key not in assigned
+                    key: value for key, value in pod.spec.node_selector.items() if key not in pinning_keys
                 }
                 self._translation.edit_at_admission(pod, node_selector=selector)
             else:
                 gates = tuple(gate for gate in pod.spec.scheduling_gates if gate.name not in kueue.GATES)
                 self._translation.edit_at_admission(pod, scheduling_gates=gates)
-        if request.pod_set_slice_required_topology and not request.layers and len(pods) > 1:
-            self._translation.keep_pending(f"a slice topology has no size; set {kueue.SLICE_SIZE}", pods)
-        keys_of_level = partial(self._flavors.label_keys_of_level, choices, pods)
-        same_flavor = tuple(key for choice in choices for key in self._flavors.restrict(choice, pods))
-        gang.required = same_flavor + keys_of_level(request.required)
-        gang.preferred = keys_of_level(request.preferred)
-        layers = [(layer.size, keys_of_level(layer.topology)) for layer in request.layers if layer.size > 1]
-        self._split_into_slices(gang, layers)
 
     def _split_into_slices(self, gang: Gang, layers: Sequence[tuple[int, tuple[str, ...]]]) -> None:
         """Replace a gang's pods by one child gang per slice.
@@ -136,7 +149,9 @@ class _Adapter:
         `layers` has the slice size and the domain's label keys for each level of slicing, outermost first.
         Pods that already have a domain are sliced with others in that domain.
         """
-        if not layers or len(gang.pods) < gang.minimum:
+        if not layers:
+            return
+        if len(gang.pods) < gang.minimum:  # it cannot start, and slices of the existing pods would hide that
             return
         size, keys = layers[0]
         domains = group_pods_by(gang.pods, partial(self._domain, keys=keys))
@@ -147,7 +162,7 @@ class _Adapter:
         while rest := list(islice(unassigned, size)):
             slices.append(rest)
         optional_slices = (len(gang.pods) - gang.minimum) // size
-        gang.minimum = len(slices) - optional_slices
+        gang.minimum = len(slices) - optional_slices  # from here on it counts slices, not pods
         gang.pods = []
         gang.children = [Gang(str(k), len(pods), pods, required=keys) for k, pods in enumerate(slices)]
         for child in gang.children:

@@ -96,6 +96,8 @@ class KueueAdmission:
                 for flavor in choice.flavors
             ),
         )
+        # The pods get the job's priority for ordering, but kube-scheduler preempts by their own priority.
+        # With topology, Kueue admits a job only onto free capacity, so kube-scheduler evicts nothing for it.
         for pod in job.pending:
             never_evicts = job.uses_topology or pod.spec.preemption_policy == "Never"
             translation.set_queueing([pod], evicts_below=NO_PRIORITY if never_evicts else pod.priority)
@@ -133,22 +135,30 @@ class KueueAdmission:
             return ""
         if missing := self._flavors.missing(queue):
             return f"{title} is inactive, because ResourceFlavor {missing} does not exist"
-        labels = {
-            "kubernetes.io/metadata.name": workload.namespace,
-            **self._namespaces.get(workload.namespace, {}),
-        }
-        if spec.namespace_selector is None or not spec.namespace_selector.matches(labels):
-            if spec.namespace_selector is None or workload.namespace in self._namespaces:
-                return f"the namespaceSelector of {title} does not select {workload.namespace}"
-            self._translation.caveat(f"the input lacks Namespace {workload.namespace}", pods, "placed")
+        if not self._accepts_namespace(queue, workload.namespace, pods):
+            return f"the namespaceSelector of {title} does not select {workload.namespace}"
         covered = {name for group in spec.resource_groups for name in group.covered_resources}
         uncovered = {name for pod in pods for name, amount in pod_requests(pod).items() if amount} - covered
         if not uncovered:
             return ""
-        if not workload.status.conditions:
+        if not workload.status.conditions:  # Kueue has not judged it yet, and might ignore those resources
             text = "not modelled: resources that Kueue's configuration excludes or transforms"
             self._translation.caveat(text, pods, "pending")
         return f"{title} has no quota for {', '.join(sorted(uncovered))}"
+
+    def _accepts_namespace(self, queue: ClusterQueue, namespace: str, pods: list[Pod]) -> bool:
+        """Whether a queue admits from a namespace. If its labels are unknown, assume so, with a caveat."""
+        selector = queue.spec.namespace_selector
+        if selector is None:  # Kueue then admits nothing
+            return False
+        if selector.matches(
+            {"kubernetes.io/metadata.name": namespace, **self._namespaces.get(namespace, {})}
+        ):
+            return True
+        if namespace in self._namespaces:
+            return False
+        self._translation.caveat(f"the input lacks Namespace {namespace}", pods, "placed")
+        return True
 
     def _add_caveats(self, workload: kueue.KueueWorkload, queue: ClusterQueue, job: KueueJob) -> None:
         """Report the unmodelled features of a queue, if the Workload still awaits admission."""
@@ -178,7 +188,7 @@ class KueueAdmission:
         self._prioritise_admitted()
         self._warn_borrowers()
         self._allow_preemption()
-        self._add_quotas()
+        self._add_quotas()  # last, because it depends on which pods may be preempted
 
     def _charge_pending(self) -> None:
         """Set the charges of all pending Workloads, in queue order."""
@@ -202,10 +212,12 @@ class KueueAdmission:
     def _add_quotas(self) -> None:
         """Add the quotas to the translation, each with the usage that admitted Workloads have reserved."""
         used = sum((entry.job.usage for entry in self._admitted), Counter[str]())
-        # Running pods that may be preempted carry their own charges, which must not count twice.
+        # `_allow_preemption` has cleared `reserved` on possible victims, so that evicting one frees quota.
+        # Such a pod is charged on its own, and must not also count in `used`.
         for pod in (self._translation.current(pod) for entry in self._admitted for pod in entry.job.running):
             if (queueing := pod.spec.queueing) and not queueing.reserved:
-                used.subtract(dict(pair for [charge] in queueing.charges for pair in charge.amounts))
+                for [charge] in queueing.charges:  # from `_fixed_charges`, so without alternatives
+                    used.subtract(dict(charge.amounts))
         self._translation.quotas += [
             replace(quota, used=max(used[name], 0)) for name, quota in self._usage.quotas.items()
         ]
@@ -216,40 +228,33 @@ class KueueAdmission:
         return Counter({name: n for name, n in amounts.items() if n and name in self._usage.quotas})
 
     def _reserve(self, entry: _QueueEntry, item: QueuedSet) -> None:
-        """Record the quota usage of an admitted pod set.
+        """Record the quota usage of an admitted pod set, in its job and on its pods."""
+        n_reserved, pod_amounts = self._reservation(entry, item)
+        entry.job.usage.update(_times(pod_amounts, n_reserved))
+        running_first = sorted(item.pods, key=lambda pod: not pod.spec.node_name)
+        charges = _fixed_charges(pod_amounts)
+        self._translation.set_queueing(running_first[:n_reserved], charges=charges, reserved=True)
+        is_elastic = annotation_or_label(entry.workload, kueue.WORKLOAD_SLICE_NAME)
+        if is_elastic:  # it may have grown since its admission, and the added pods still need quota
+            added = (pod for pod in running_first[n_reserved:] if not pod.spec.node_name)
+            self._translation.set_queueing(added, charges=charges)
 
-        An elastic job's extra pods are charged separately.
-        """
-        workload, job = entry.workload, entry.job
-        count = desired_pod_count(workload, item.pod_set)
+    def _reservation(self, entry: _QueueEntry, item: QueuedSet) -> tuple[int, Counter[str]]:
+        """Return for how many pods of an admitted pod set quota is reserved, and the amounts of one pod."""
+        n_desired = desired_pod_count(entry.workload, item.pod_set)
         requests = _requests(item.pods[0]) if item.pods else {}
-        admission = workload.status.admission
-        sets = admission.pod_set_assignments if admission else ()
-        if assigned := next((each for each in sets if each.name == item.pod_set.name), None):
-            size = assigned.count or item.pod_set.count
-            requests |= {
-                name: total // max(size, 1) for name, total in in_units(assigned.resource_usage).items()
-            }
-            flavors, count = assigned.flavors, min(count, size)
-        else:
-            labels = next(
-                (
-                    self._nodes.get(pod.spec.node_name or "", {})
-                    for pod in item.pods + job.running
-                    if pod.spec.node_name
-                ),
-                {},
-            )
-            flavors = self._flavors.of_node(entry.queue, labels)
-        amounts = self._amounts(job.queue, flavors, requests)
-        job.usage.update({name: count * amount for name, amount in amounts.items()})
-        pods = sorted(item.pods, key=lambda pod: not pod.spec.node_name)
-        self._translation.set_queueing(
-            pods[:count], charges=((Charge((), tuple(amounts.items())),),), reserved=True
-        )
-        if annotation_or_label(workload, kueue.WORKLOAD_SLICE_NAME):
-            added = (pod for pod in pods[count:] if not pod.spec.node_name)
-            self._translation.set_queueing(added, charges=((Charge((), tuple(amounts.items())),),))
+        admission = entry.workload.status.admission
+        assignments = admission.pod_set_assignments if admission else ()
+        assignment = next((each for each in assignments if each.name == item.pod_set.name), None)
+        if assignment is None:
+            # The input does not record Kueue's choice, so infer the flavors from the node of a running pod.
+            nodes = (pod.spec.node_name for pod in item.pods + entry.job.running if pod.spec.node_name)
+            flavors = self._flavors.of_node(entry.queue, self._nodes.get(next(nodes, ""), {}))
+            return n_desired, self._amounts(entry.job.queue, flavors, requests)
+        n_admitted = assignment.count or item.pod_set.count
+        totals = in_units(assignment.resource_usage)
+        requests |= {name: total // max(n_admitted, 1) for name, total in totals.items()}
+        return min(n_desired, n_admitted), self._amounts(entry.job.queue, assignment.flavors, requests)
 
     def _charge(self, entry: _QueueEntry, expected: QuotaUsage) -> None:
         """Set the quota charges of a pending Workload's pods, and its alternative total requests.
@@ -325,33 +330,43 @@ class KueueAdmission:
         Kueue does so for a Workload that waits for its own quota and cannot always reclaim it. The
         reservation lasts for one cycle, which tries one Workload per queue, so it affects only other queues.
         """
-        usage = self._usage
-
-        def borrows(request: Counter[str]) -> bool:
-            return any(usage.usage[name] + n > usage.quotas[name].nominal for name, n in request.items())
-
-        def could_preempt(request: Counter[str]) -> bool:
-            return all(n <= usage.quotas[name].nominal for name, n in request.items())
-
-        # The queues for which Kueue may keep quota free, each with its root cohort.
-        waiting_cohorts = {
-            job.queue: self._tree.path(job.queue)[-1]
-            for _workload, _sets, queue, job in self._pending
-            if queue.spec.preemption.reclaim_within_cohort != "Any"
-            and all(usage.exceeded(request.items()) for request in job.alternative_requests)
-            and (
-                queue.spec.preemption.borrow_within_cohort.policy != "Never"
-                or any(map(could_preempt, job.alternative_requests))
-            )
+        root_by_waiting_queue = {
+            entry.job.queue: self._tree.path(entry.job.queue)[-1]
+            for entry in self._pending
+            if self._keeps_quota_free(entry)
         }
         for job in (entry.job for entry in self._pending):
             root = self._tree.path(job.queue)[-1]
-            lenders = (
-                name for name in waiting_cohorts if waiting_cohorts[name] == root and name != job.queue
+            waiting_in_cohort = (
+                queue
+                for queue, its_root in root_by_waiting_queue.items()
+                if its_root == root and queue != job.queue
             )
-            if (lender := next(lenders, None)) and any(map(borrows, job.alternative_requests)):
-                text = f"not modelled: the quota that Kueue keeps free for a Workload of {lender}"
+            waiting_queue = next(waiting_in_cohort, None)
+            if waiting_queue and any(map(self._needs_to_borrow, job.alternative_requests)):
+                text = f"not modelled: the quota that Kueue keeps free for a Workload of {waiting_queue}"
                 self._translation.caveat(text, job.pods, "placed")
+
+    def _keeps_quota_free(self, entry: _QueueEntry) -> bool:
+        """Whether Kueue may keep other queues from borrowing the quota that a pending Workload waits for."""
+        usage, policy, requests = self._usage, entry.queue.spec.preemption, entry.job.alternative_requests
+        if policy.reclaim_within_cohort == "Any":  # it can always take its quota back later
+            return False
+        if not all(usage.exceeded(request.items()) for request in requests):  # it fits now
+            return False
+        # Kueue keeps quota only for a Workload that is entitled to preempt.
+        may_preempt_while_borrowing = policy.borrow_within_cohort.policy != "Never"
+        return may_preempt_while_borrowing or any(
+            all(amount <= usage.quotas[name].nominal for name, amount in request.items())
+            for request in requests
+        )
+
+    def _needs_to_borrow(self, request: Counter[str]) -> bool:
+        """Whether a request, on top of the current usage, exceeds a nominal quota."""
+        usage = self._usage
+        return any(
+            usage.usage[name] + amount > usage.quotas[name].nominal for name, amount in request.items()
+        )
 
     def _warn_early_preemption(self, entry: _QueueEntry) -> None:
         """Add a caveat if Kueue would preempt rather than admit fewer pods or use another flavor."""
@@ -394,12 +409,18 @@ class KueueAdmission:
         """Add a caveat if a queue's Workloads that preempt in others together exceed its nominal quota."""
         for queue, jobs in reclaiming.items():
             demand = sum((job.alternative_requests[0] for job in jobs), Counter[str]())
-            usage = self._usage
-            if len(jobs) > 1 and any(
-                usage.usage[name] + n > usage.quotas[name].nominal for name, n in demand.items()
-            ):
+            if len(jobs) > 1 and self._needs_to_borrow(demand):
                 text = f"approximated: each Workload of {queue} reclaims quota as if it were the only one"
                 self._translation.caveat(text, (pod for job in jobs for pod in job.pods), "placed")
+
+
+def _fixed_charges(amounts: Counter[str]) -> tuple[tuple[Charge, ...], ...]:
+    """Return the `Queueing.charges` of a pod that uses these amounts on whichever node it runs.
+
+    In general there is a tuple for each resource group of the queue, with an alternative for each flavor.
+    """
+    only_alternative = Charge(node_labels=(), amounts=tuple(amounts.items()))
+    return ((only_alternative,),)
 
 
 def _times(amounts: Counter[str], factor: int) -> Counter[str]:

@@ -81,15 +81,17 @@ class PreemptionCandidates:
         if not all(self._may_preempt_for(name, amount, policy) for name, amount in request.items()):
             return []
         exceeded = [name for name, amount in request.items() if usage.exceeded([(name, amount)])]
-        # The quota trees in which preemption can help. With topology, it may also free nodes.
-        contested = {
-            self._root(name) for name in (request if job.uses_topology and not exceeded else exceeded)
-        }
-        users = sorted(
-            {user for root in contested for user in self._users.get(root, ())}, key=self._order.__getitem__
+        # With topology, a Workload that has enough quota may still need to preempt in order to free nodes.
+        lacking = list(request) if job.uses_topology and not exceeded else exceeded
+        contested_roots = {self._root(name) for name in lacking}
+        candidates = sorted(
+            {user for root in contested_roots for user in self._users.get(root, ())},
+            key=self._order.__getitem__,
         )
         same_queue = [
-            v for v in users if v.queue == job.queue and _allows(policy.within_cluster_queue, job, v)
+            victim
+            for victim in candidates
+            if victim.queue == job.queue and _allows(policy.within_cluster_queue, job, victim)
         ]
         freed = sum((victim.usage for victim in same_queue), Counter[str]())
         stays_within_nominal = all(
@@ -97,45 +99,34 @@ class PreemptionCandidates:
             for name, amount in request.items()
         )
         advantaged = self._cohorts_with_advantage(request)
-        ancestors = {usage.quotas[step].owner for name in request for step in usage.path(name)}
+        job_ancestors = {usage.quotas[step].owner for name in request for step in usage.path(name)}
         usage_after = usage.copy()  # without the victims that are chosen in other queues
         other_queues = []
-        for victim in users:
+        for victim in candidates:
             if victim.queue == job.queue or not _allows(policy.reclaim_within_cohort, job, victim):
                 continue
-            # For each of the victim's quotas in a contested tree, the quotas from there up to the root.
-            paths = [
-                list(usage.path(name))
-                for root in contested
-                for name in victim.usage
-                if self._root(name) == root
-            ]
-            owners = [usage.quotas[step].owner for step in paths[0]]
-            # The victim's queue must be borrowing at every level below its common ancestor with the job's.
-            depth = next(k for k, owner in enumerate(owners) if owner in ancestors)
-            borrows = all(
-                any(usage_after.usage[path[k]] > usage.quotas[path[k]].nominal for path in paths)
-                for k in range(depth)
-            )
-            if borrows and (
-                owners[depth] in advantaged
-                or stays_within_nominal
-                or _preempts_while_borrowing(policy, job, victim)
+            contested_quotas = [name for name in victim.usage if self._root(name) in contested_roots]
+            cohort = _cohort_borrowed_from(usage_after, contested_quotas, job_ancestors)
+            if cohort is not None and (
+                cohort in advantaged or stays_within_nominal or _preempts_while_borrowing(policy, job, victim)
             ):
                 other_queues.append(victim)
                 usage_after.charge(victim.usage.items(), times=-1)
         return [*same_queue, *other_queues]
 
     def _may_preempt_for(self, name: str, amount: int, policy: QueuePreemption) -> bool:
-        """Whether a request fits now, or is small enough for its queue to preempt."""
+        """Whether the amount requested of one quota still allows the Workload to preempt.
+
+        It does if it fits now, if the queue may preempt while it borrows, or if it is within the queue's
+        nominal quota. It also does if it fits the free nominal quota of a cohort other than the root.
+        """
         usage = self._usage
-        below_root = list(usage.path(name))[:-1] or [name]
-        return (
-            not usage.exceeded([(name, amount)])
-            or policy.borrow_within_cohort.policy != "Never"
-            or amount <= usage.quotas[name].nominal
-            or any(self._fits_by_level(Counter({name: amount}))[: len(below_root)])
-        )
+        if not usage.exceeded([(name, amount)]) or policy.borrow_within_cohort.policy != "Never":
+            return True
+        if amount <= usage.quotas[name].nominal:
+            return True
+        fits_below_root = self._fits_by_level(Counter({name: amount}))[:-1]
+        return any(fits_below_root)
 
     def _fits_by_level(self, request: Counter[str]) -> list[bool]:
         """Return, from the queue up, whether a request fits the nominal quota at each level."""
@@ -148,8 +139,8 @@ class PreemptionCandidates:
                 quota = usage.quotas[step]
                 fits.append(usage.usage[step] + remaining <= quota.nominal)
                 # Free quota that this level never lends covers part of the request; the parent sees the rest.
-                free_retained = max(quota.retained - usage.usage[step], 0)
-                remaining = max(remaining - free_retained, 0)
+                free_unlendable = max(quota.retained - usage.usage[step], 0)
+                remaining = max(remaining - free_unlendable, 0)
             levels.append(fits)
         return list(map(all, zip(*levels, strict=True)))
 
@@ -161,6 +152,21 @@ class PreemptionCandidates:
         fits = self._fits_by_level(request)
         path = [self._usage.quotas[step].owner for step in self._usage.path(next(iter(request)))]
         return set(path[fits.index(True) + 1 :]) if any(fits) else set()
+
+
+def _cohort_borrowed_from(usage: QuotaUsage, victim_quotas: list[str], job_ancestors: set[str]) -> str | None:
+    """Return the lowest cohort that a victim shares with the preemptor, if the victim borrows from it.
+
+    It does if its queue, and each cohort below the shared one, is above nominal for one of `victim_quotas`.
+    """
+    # All quotas of one queue pass through the same cohorts, so their paths to the root run in parallel.
+    for quotas_of_level in zip(*map(usage.path, victim_quotas), strict=True):
+        owner = usage.quotas[quotas_of_level[0]].owner
+        if owner in job_ancestors:
+            return owner
+        if not any(usage.usage[name] > usage.quotas[name].nominal for name in quotas_of_level):
+            break
+    return None
 
 
 def _allows(policy: str, job: KueueJob, victim: KueueJob) -> bool:

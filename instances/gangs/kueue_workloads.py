@@ -1,8 +1,10 @@
 """Find Kueue's Workloads and their pods, and derive Workloads for Jobs and plain pods that have none.
 
 A *Workload* is Kueue's record of a job, and consists of *pod sets* of equal pods. An *elastic* job can be
-resized, and gets a new Workload (a *slice*) for each size. `workloads_with_pods` is the entry point;
-`Translation` explains `create`, `keep_pending` and `caveat`.
+resized, and gets a new Workload (a *workload slice*) for each size. The `kueue.SLICE_…` annotations are about
+something else: *topology slices*, subsets of a pod set that must share a rack or other domain.
+
+`workloads_with_pods` is the entry point; `Translation` explains `create`, `keep_pending` and `caveat`.
 """
 
 from collections.abc import Iterator, Mapping
@@ -56,9 +58,8 @@ def desired_pod_count(workload: KueueWorkload, pod_set: PodSet) -> int:
     status = workload.status
     admitted = status.admission.pod_set_assignments if status.admission else ()
     total = next((item.count for item in admitted if item.name == pod_set.name and item.count), pod_set.count)
-    if annotation_or_label(
-        workload, kueue.WORKLOAD_SLICE_NAME
-    ):  # an elastic job may grow beyond its admission
+    is_elastic = annotation_or_label(workload, kueue.WORKLOAD_SLICE_NAME)
+    if is_elastic:  # it may grow beyond its admission
         total = pod_set.count
     finished = sum(item.count or 0 for item in status.reclaimable_pods if item.name == pod_set.name)
     return max(min(total, pod_set.count - finished), 0)
@@ -123,7 +124,7 @@ def _merged_slices(workloads: list[KueueWorkload]) -> tuple[dict[str, KueueWorkl
         ).append(item)
     for first_slice_key, items in slices.items():
         active = list(filter(_is_active, items)) or items
-        newest = max(
+        newest = max(  # a slice that awaits admission is newer than the admitted one
             active, key=lambda item: (not item.status.admission, item.metadata.creation_timestamp or _EPOCH)
         )
         admitted = next((item for item in (newest, *active) if item.status.admission), newest)
@@ -165,7 +166,8 @@ class _WorkloadIndex:
                 self.workloads[key] = self._workload_of_job(job)
             if key:
                 self._workload_by_owner["Job", job.key] = key
-                if owner_key(job) not in self._workload_by_owner:
+                is_child_job = owner_key(job) in self._workload_by_owner  # such as one Job of a JobSet
+                if not is_child_job:
                     self._jobs[key] = job
 
     def workload_of(self, item: Pod | Job) -> str:
@@ -255,8 +257,13 @@ def _workloads_of_plain_pods(
 
     def inherited(pod: Pod, key: str) -> str:
         """Return a pod's label, or the one that Kueue's webhook copies from its top-level owner."""
-        owner = owners.of(pod) if owners and not annotation_or_label(pod, key) else None
-        return annotation_or_label((owners.of(owner) or owner) if owners and owner else pod, key)
+        own_value = annotation_or_label(pod, key)
+        if own_value or owners is None:
+            return own_value
+        owner = owners.of(pod)
+        if owner is None:
+            return ""
+        return annotation_or_label(owners.of(owner) or owner, key)  # for a ReplicaSet, its Deployment
 
     managed = (
         pod

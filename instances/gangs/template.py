@@ -45,20 +45,12 @@ def template_of_new_gang(
     job_snapshot = _translated_alone(snapshot, sources, pods, custom)
     if not job_snapshot.pods:
         return None
-    has_effect = (
-        job_snapshot.notes
-        or job_snapshot.pod_groups
-        or job_snapshot.pods[0].spec.queueing
-        or job_snapshot.resource_claim_templates
-    )
-    if pods and not has_effect:
+    only_custom_resources = not pods
+    if not only_custom_resources and not _is_affected_by_translation(job_snapshot):
         return None
-    if len(job_snapshot.pods) > 1 and not (pods or job_snapshot.pod_groups):  # each copy needs all its pods
-        translation = Translation(job_snapshot)
-        translation.add(
-            "Job", Gang(job_snapshot.pods[0].name, len(job_snapshot.pods), list(job_snapshot.pods))
-        )
-        job_snapshot = translation.result()
+    if only_custom_resources and len(job_snapshot.pods) > 1 and not job_snapshot.pod_groups:
+        job_snapshot = _as_one_gang(job_snapshot)  # a copy of the job counts only with all its pods
+    # Translation adds a DeviceClass only when it meets the first request for a fraction of a GPU.
     existing_classes = {item.name for item in snapshot.device_classes}
     if any(item.name not in existing_classes for item in job_snapshot.device_classes):
         message = "asks for a GPU fraction, but no pod of the cluster does; add one such pod to the input"
@@ -86,6 +78,24 @@ def template_of_new_gang(
         notes=job_snapshot.notes,
         claim_templates=job_snapshot.resource_claim_templates,
     )
+
+
+def _is_affected_by_translation(job_snapshot: Snapshot) -> bool:
+    """Whether translating a job gave it anything that a plain pod template would lack."""
+    return bool(
+        job_snapshot.pod_groups  # a gang
+        or job_snapshot.pods[0].spec.queueing  # a queue's quota or preemption rules
+        or job_snapshot.resource_claim_templates  # a share of a GPU
+        or job_snapshot.notes  # a warning that the user must see
+    )
+
+
+def _as_one_gang(job_snapshot: Snapshot) -> Snapshot:
+    """Put all pods of a snapshot in one gang that requires each of them."""
+    pods = list(job_snapshot.pods)
+    translation = Translation(job_snapshot)
+    translation.add("Job", Gang(pods[0].name, minimum=len(pods), pods=pods))
+    return translation.result()
 
 
 def _translated_alone(

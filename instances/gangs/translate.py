@@ -12,11 +12,16 @@ from ..profiles import with_default_profiles
 from . import coscheduling, gpu_shares, jobs, kai, kueue, operators, volcano
 from .translation import HELD, Translation
 
-# A pod joins only the first gang that claims it, so gang schedulers come before Kueue.
+# The order matters. Among other things, a pod joins only the first gang that claims it.
 _ADAPTERS: Final = (
-    operators.create_pods,
-    *(volcano.translate, kai.translate, coscheduling.translate, jobs.translate),
-    *(kueue.translate, operators.translate, gpu_shares.translate),
+    operators.create_pods,  # first, so that all others see these pods
+    volcano.translate,
+    kai.translate,
+    coscheduling.translate,
+    jobs.translate,
+    kueue.translate,  # after the gang schedulers, whose gangs take precedence
+    operators.translate,  # groups only the pods that are still in no gang
+    gpu_shares.translate,  # last, when all pods exist
 )
 
 
@@ -28,9 +33,13 @@ def translated(snapshot: Snapshot, creating: Collection[KubeObject] | None = Non
     creating : collection of KubeObject, or None
         The queued jobs whose missing pods are created. None means all jobs; an empty collection, no job.
     """
-    if _is_translated(snapshot):
-        # Kubestow writes snapshots without their quotas, so only those are computed again.
-        return replace(snapshot, quotas=retranslated(snapshot, creating=()).quotas)
+    if not _is_translated(snapshot):
+        return _run_adapters(snapshot, creating)
+    # Kubestow wrote this snapshot, with everything but its quotas. Translate it again only to get those.
+    return replace(snapshot, quotas=retranslated(snapshot, creating=()).quotas)
+
+
+def _run_adapters(snapshot: Snapshot, creating: Collection[KubeObject] | None) -> Snapshot:
     translation = Translation(replace(snapshot, quotas=()), creating)
     for adapter in _ADAPTERS:
         adapter(translation)
@@ -47,17 +56,17 @@ def _is_translated(snapshot: Snapshot) -> bool:
 def retranslated(snapshot: Snapshot, creating: Collection[KubeObject] | None = None) -> Snapshot:
     """Translate a snapshot again after its workloads changed; `creating` is as in `translated`.
 
-    The groups and `queueing` fields of the earlier translation are removed first, so `translated` does not
-    call this function again.
+    The groups and `queueing` fields of the earlier translation are removed first.
     """
-    old = {group.key for group in snapshot.pod_groups if group.spec.translated_from}
+    translated_groups = {group.key for group in snapshot.pod_groups if group.spec.translated_from}
     pods = (
         with_spec(pod, scheduling_group=None)
-        if (group := pod.spec.scheduling_group) and f"{pod.namespace}/{group.pod_group_name}" in old
+        if (group := pod.spec.scheduling_group)
+        and f"{pod.namespace}/{group.pod_group_name}" in translated_groups
         else pod
         for pod in map(unqueued, snapshot.pods)
     )
-    return translated(
+    return _run_adapters(
         replace(
             snapshot,
             pods=tuple(pods),
@@ -71,7 +80,7 @@ def retranslated(snapshot: Snapshot, creating: Collection[KubeObject] | None = N
 
 
 def unqueued(pod: Pod) -> Pod:
-    """Return a pod with its own priority, and without `queueing` and the gate that `keep_pending` adds."""
+    """Undo a pod's translation: restore its own priority, and remove `queueing` and kubestow's own gate."""
     if (queueing := pod.spec.queueing) is None:
         return pod
     priority = pod.spec.priority if queueing.pod_priority is None else queueing.pod_priority

@@ -45,7 +45,6 @@ if TYPE_CHECKING:
 
 _Object = TypeVar("_Object", bound=KubeObject)
 _Key = TypeVar("_Key", bound="Hashable")
-_WAITING_CONDITIONS: Final = ("QuotaReserved", "Admitted", "Unschedulable", "UnschedulableOnNodePool")
 HELD: Final = PodSchedulingGate(name="kubestow/gang-not-ready")
 """The scheduling gate by which `Translation.keep_pending` keeps a pod pending."""
 
@@ -91,7 +90,9 @@ class PodDemand(NamedTuple):
 
 
 class Translation:
-    """A snapshot under translation. `creating` limits the queued jobs that get pods.
+    """A snapshot under translation.
+
+    If `creating` is given, `create` adds pods only for the jobs in it. None means all jobs.
 
     Attributes
     ----------
@@ -109,11 +110,12 @@ class Translation:
         self._metadata_keys = _metadata_keys(self.pods)
         self.schedulers: set[str] = set()
         self.quotas: list[Quota] = []
-        self._gangs: list[tuple[str, Gang, bool]] = []  # the arguments of `add`
+        self._gangs: list[tuple[str, Gang, bool]] = []  # (system, gang, atomic), from `add`
         self._grouped: set[str] = set()
-        # Pods with equal `queueing` share one object. `_shared` has the ids of those objects.
+        # A cache for `set_queueing`, from an old `Queueing` and the changed fields to the new `Queueing`.
+        # Pods therefore share these objects, whose ids are in `_shared_ids`.
         self._queueings: dict[Hashable, Queueing] = {}
-        self._shared = {id(UNQUEUED)}
+        self._shared_ids = {id(UNQUEUED)}
         self._edited: dict[str, Pod] = {}
         self._groups: list[PodGroup | CompositePodGroup] = []
         self._group_keys = {item.key for item in (*snapshot.pod_groups, *snapshot.composite_pod_groups)}
@@ -167,10 +169,8 @@ class Translation:
         self, item: KubeObject, conditions: Iterable[Condition], pods: Iterable[Pod]
     ) -> None:
         """Record on a job's pending pods the reason for waiting that its status conditions give."""
-        # A job waits if an "Unschedulable…" condition is true, or if another one is not.
-        waiting = (c for c in conditions if (c.status == "True") == c.type.startswith("Unschedulable"))
-        if message := [c.message for c in waiting if c.message and c.type in _WAITING_CONDITIONS]:
-            status = f"{title(item)} reports: {' '.join(message[-1].split())}"
+        if messages := [c.message for c in conditions if c.message and _shows_waiting(c)]:
+            status = f"{title(item)} reports: {' '.join(messages[-1].split())}"
             self.set_queueing((pod for pod in pods if not pod.spec.node_name), status=status)
 
     def set_queueing(self, pods: Iterable[Pod], **fields: Hashable) -> None:
@@ -178,10 +178,11 @@ class Translation:
         for pod in map(self.current, pods):
             old = pod.spec.queueing or UNQUEUED
             # A shared object stays alive, so its id is a cheap substitute for hashing its fields.
-            key = (id(old) if id(old) in self._shared else old, *fields.items())
+            old_key = id(old) if id(old) in self._shared_ids else old
+            key = (old_key, *fields.items())
             if key not in self._queueings:
                 self._queueings[key] = old.model_copy(update=fields)
-                self._shared.add(id(self._queueings[key]))
+                self._shared_ids.add(id(self._queueings[key]))
             self.edit(pod, queueing=self._queueings[key])
 
     def set_priority(self, pods: Iterable[Pod], priority: int) -> None:
@@ -317,11 +318,16 @@ class Translation:
             return core
         return Gang(name, 0, children=[*needed, *optional])
 
-    def add(self, system: str, gang: Gang, *, atomic: bool = False) -> None:
-        """Add a gang. If `atomic` is set or its queue may preempt it, it is evicted only as a whole."""
+    def add(self, system: str, gang: Gang, *, atomic: bool = False, record_scheduler: bool = True) -> None:
+        """Add a gang; `system` names its origin in notes and in the group's `translatedFrom`.
+
+        If `atomic` is set or its queue may preempt it, it is evicted only as a whole. With
+        `record_scheduler`, the members' scheduler is added to `schedulers`, and so counts as modelled.
+        """
         gang = gang.simplified()
         members = list(map(self.current, gang.members))
-        self.schedulers.update(pod.spec.scheduler_name for pod in members)
+        if record_scheduler:
+            self.schedulers.update(pod.spec.scheduler_name for pod in members)
         atomic = atomic and len(members) > 1
         has_rule = gang.minimum > 1 or gang.children or gang.required or gang.preferred or atomic
         if not members or not has_rule:
@@ -387,8 +393,8 @@ class Translation:
 
     def result(self) -> Snapshot:
         """Return the translated snapshot."""
-        for entry in self._gangs:
-            self._emit_tree(*entry)
+        for system, gang, atomic in self._gangs:
+            self._emit_tree(system, gang, atomic)
         snapshot = self.snapshot
         notes = (with_pod_count(text, len(pods)) for text, pods in self._notes.items() if pods)
         return replace(
@@ -402,6 +408,13 @@ class Translation:
             quotas=(*snapshot.quotas, *self.quotas),
             notes=tuple(dict.fromkeys((*snapshot.notes, *notes))),
         )
+
+
+def _shows_waiting(condition: Condition) -> bool:
+    """Whether a status condition of Kueue, Volcano or KAI says that a job waits."""
+    if condition.type in ("Unschedulable", "UnschedulableOnNodePool"):
+        return condition.status == "True"
+    return condition.type in ("QuotaReserved", "Admitted") and condition.status != "True"
 
 
 def _live(snapshot: Snapshot) -> list[Pod]:

@@ -44,7 +44,7 @@ def translate(translation: Translation) -> None:
             translation.keep_pending(
                 "the input lacks the gang's PodGroup; add podgroups.scheduling.volcano.sh",
                 pods,
-                certain=False,
+                certain=False,  # the PodGroup may exist in the cluster
             )
             continue
         translation.inherit_priority(pods, spec.priority_class_name)
@@ -66,7 +66,7 @@ def translate(translation: Translation) -> None:
             for name, amount in in_units(spec.min_resources).items()
             if name in pod_requests(pods[0])
         ):
-            translation.caveat("not modelled: minResources above the pods' requests", pods, "placed")
+            translation.caveat("not modelled: minResources above the pods' requests", pods, verdict="placed")
     jobs += _jobs_of_ungrouped_pods(translation, members)
     translate_queues(translation, jobs)
 
@@ -253,14 +253,24 @@ def _split_gang(
     ]
     children.append(Gang("rest", 0, [pod for pods in tasks.values() for pod in pods]))
     children = [child for child in children if child.minimum or child.members]
-    tree = Gang(gang.name, len(children), children=children)
-    children_with_optional_pods = sum(child.min_pods < len(child.members) for child in children)
-    if tree.min_pods < gang.minimum < len(gang.pods) and children_with_optional_pods > 1:
+    _distribute_min_member(translation, gang, children)
+    return translation.all_of(gang.name, children)
+
+
+def _distribute_min_member(translation: Translation, gang: Gang, children: list[Gang]) -> None:
+    """Raise the children's minimums in place, until they add up to the minimum of the whole gang.
+
+    With minMember 3 and two tasks of two pods that need one each, Volcano takes the third pod from either
+    task. A tree of gangs cannot express that choice, so the first task has to supply it.
+    """
+    all_children = Gang(gang.name, minimum=len(children), children=children)
+    needs_some_optional_pods = all_children.min_pods < gang.minimum < len(gang.pods)
+    children_with_optional_pods = [child for child in children if child.min_pods < len(child.members)]
+    if needs_some_optional_pods and len(children_with_optional_pods) > 1:
         translation.caveat(
             "approximated: a minMember above the task minimums is taken from the first tasks", gang.pods
         )
-    tree.require_pods(gang.minimum)  # raises the minimums of `children` in place
-    return translation.all_of(gang.name, children)
+    all_children.require_pods(gang.minimum)
 
 
 def _with_topology(

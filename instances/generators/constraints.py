@@ -93,7 +93,7 @@ class PodAffinity:
     """Required inter-pod affinity.
 
     With probability `anti` an app is anti-affine to itself, by host. Otherwise it has zone affinity to
-    another app of the round, chosen uniformly.
+    an app of the round, chosen uniformly, which may be itself.
     """
 
     def __init__(self, base: BaseRound, anti: float) -> None:

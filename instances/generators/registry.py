@@ -232,7 +232,9 @@ FAMILIES: Final[Mapping[str, GeneratorFamily]] = {
                     description="Pending gangs, sized from a sixteenth of a rack's devices to all of them.",
                 ),
                 _share(
-                    "in_use", 0.5, "Nodes on which running pods hold devices; normal by rack, deviation 0.3."
+                    "in_use",
+                    0.5,
+                    "Mean share of nodes whose devices are in use; drawn per rack, with deviation 0.3.",
                 ),
             ),
         ),
@@ -408,7 +410,8 @@ FAMILIES: Final[Mapping[str, GeneratorFamily]] = {
                     _PODS, default=4, minimum=2, maximum=50, description="Pending pods per node, at most."
                 ),
                 replace(
-                    _APPS, description="Apps with log-normal replica counts; each node adds one of one pod."
+                    _APPS,
+                    description="Apps with log-normal replica counts, plus one single-pod app per node.",
                 ),
                 replace(
                     _UTILISATION,
@@ -481,9 +484,14 @@ def parameters_of(family: GeneratorFamily, parameters: dict[str, Value]) -> dict
     """Complete parameters with the defaults; raise KubestowError if they are invalid, alone or together."""
     values = {parameter.name: parameter.default for parameter in family.parameters}
     values |= {name: family.parameter(name).check(value) for name, value in parameters.items()}
-    # Limit the number of nodes (with "", which is no parameter), and then that of each object per node.
-    for per_node in ("", "pods_per_node", "devices", "volumes_per_node"):
-        factors = {name: int(values[name]) for name in ("racks", "nodes", per_node) if name in values}
+    # Limit the number of nodes, and then that of each kind of object on them.
+    for factor_names in (
+        ("racks", "nodes"),
+        ("racks", "nodes", "pods_per_node"),
+        ("racks", "nodes", "devices"),
+        ("racks", "nodes", "volumes_per_node"),
+    ):
+        factors = {name: int(values[name]) for name in factor_names if name in values}
         if (total := math.prod(factors.values())) > _MAX_OBJECTS:
             raise KubestowError(f"{' × '.join(factors)} is {total}; reduce it to at most {_MAX_OBJECTS}")
     return values

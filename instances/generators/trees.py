@@ -115,7 +115,8 @@ class _TreeGenerator:
             child_counts[parent] += 1
             objects += self._pod_group(f"group-{k:03d}", parent, pods, cpu)
         objects.insert(0, self._composite("root", None, topology_keys["root"]))
-        # Drop the composite groups without children, which could never be satisfied.
+        # Drop the composite groups without children. Their parents still count them, so a parent's
+        # `minGroupCount` can exceed its remaining children, and some trees cannot be placed at all.
         objects = [item for item in objects if child_counts.get(item["metadata"]["name"]) != 0]
         for item in objects:
             if item["kind"] == "CompositePodGroup":

@@ -45,10 +45,12 @@ def load_template(path: str | Path, snapshot: Snapshot) -> Template:
     InputError
         If the API server would reject an object, or the file does not have exactly one pod template.
     """
-    objects = Objects(resubmit=True)
-    name = str(path)
-    for file, content in read_files([path]):
-        objects.add_file(file, content)
+    objects = Objects(
+        resubmit=True
+    )  # even a suspended or existing CronJob stands for the Job that it creates
+    file = str(path)
+    for member, content in read_files([path]):
+        objects.add_file(member, content)
     groups = objects.of(PodGroup)
     # The file's pods, or else its topmost workloads.
     sources: list[Pod | PodOwner] = [*objects.of(Pod)] or [
@@ -65,36 +67,30 @@ def load_template(path: str | Path, snapshot: Snapshot) -> Template:
         priority_classes=(*snapshot.priority_classes, *objects.of(PriorityClass)),
         runtime_classes=(*snapshot.runtime_classes, *objects.of(RuntimeClass)),
     )
-    pods = [_new_pod(source, snapshot, name) for source in sources]
-    if gang := template_of_new_gang(replace(snapshot, name=name), sources, pods, objects.custom_resources()):
-        for member in gang.members or (gang.pod,):
-            _require_claim_sources(
-                name,
-                member,
-                replace(
-                    snapshot,
-                    resource_claim_templates=(*snapshot.resource_claim_templates, *gang.claim_templates),
-                ),
-            )
-        return replace(
-            gang,
-            claim_templates=(*templates, *_missing(gang.claim_templates, snapshot.resource_claim_templates)),
-            claims=claims,
-        )
+    pods = [_new_pod(source, snapshot, file) for source in sources]
+    # First case: a job of Kueue, Volcano or another system, which has to be translated.
+    translated = template_of_new_gang(replace(snapshot, name=file), sources, pods, objects.custom_resources())
+    if translated:
+        added_templates = _missing(translated.claim_templates, snapshot.resource_claim_templates)
+        available = (*snapshot.resource_claim_templates, *added_templates)
+        for pod in translated.members or (translated.pod,):  # `members` is empty if all pods are equal
+            _require_claim_sources(file, pod, replace(snapshot, resource_claim_templates=available))
+        return replace(translated, claim_templates=(*templates, *added_templates), claims=claims)
+    # Second case: one plain pod or workload, perhaps with a native PodGroup.
     if len(sources) != 1:
         raise InputError(
-            name, "", "", f"has {len(sources)} Pods or workloads; exactly one is needed as the template"
+            file, "", "", f"has {len(sources)} Pods or workloads; exactly one is needed as the template"
         )
     if len(groups) > 1:
-        raise InputError(name, "", "", f"has {len(groups)} PodGroups; expected one, the gang")
+        raise InputError(file, "", "", f"has {len(groups)} PodGroups; expected one, the gang")
     classes = PriorityClasses(snapshot.priority_classes)
     [pod] = pods
-    admitted = [admit(group, classes, name) for group in groups]
+    admitted = [admit(group, classes, file) for group in groups]
     if admitted and _group_of(pod) != admitted[0].key:
         message = f"has no member of PodGroup {admitted[0].key}; set podGroupName to {admitted[0].name}"
-        raise InputError(name, f"Pod {pod.key}", "spec.schedulingGroup", message)
+        raise InputError(file, f"Pod {pod.key}", "spec.schedulingGroup", message)
     return replace(
-        _template(name, pod, admitted, snapshot), owner=sources[0], claim_templates=templates, claims=claims
+        _template(file, pod, admitted, snapshot), owner=sources[0], claim_templates=templates, claims=claims
     )
 
 
@@ -127,32 +123,36 @@ def template_of(snapshot: Snapshot, name: str) -> Template:
     """
     matches = [pod for pod in snapshot.pods if name in (pod.key, pod.name)]
     if not matches and has_kind_prefix(name):
-        source = find(snapshot, name, ("Pod", *(kind.__name__ for kind in get_args(PodOwner))))
-        member = next(
-            (p for p in snapshot.pods if p is source or owner_key(p) == (source.kind, source.key)), None
-        )
-        pod = _new_pod(source, snapshot, snapshot.name)
-        gang = (
-            template_of_existing_gang(snapshot, member)
-            if member
-            else template_of_new_gang(snapshot, [source], [pod], ())
-        )
-        if gang:
-            return gang
-        return replace(_template(snapshot.name, pod, snapshot.pod_groups, snapshot), owner=source)
+        return _template_of_reference(snapshot, name)
     if not matches:
         raise KubestowError(f"--pod: '{name}' is neither a file nor a pod of {snapshot.name}")
     if len(matches) > 1:
         raise KubestowError(
             f"--pod: '{name}' is ambiguous; choose from {', '.join(pod.key for pod in matches)}"
         )
-    if gang := template_of_existing_gang(snapshot, matches[0]):
-        return gang
+    [pod] = matches
+    if translated := template_of_existing_gang(snapshot, pod):
+        return translated
     factory = PodFactory(snapshot)
-    template = _template(
-        snapshot.name, as_new_job(factory.replacement(matches[0])), snapshot.pod_groups, snapshot
-    )
-    return replace(template, owner=factory.owners.of(matches[0]))
+    new_pod = as_new_job(factory.replacement(pod))
+    template = _template(snapshot.name, new_pod, snapshot.pod_groups, snapshot)
+    return replace(template, owner=factory.owners.of(pod))
+
+
+def _template_of_reference(snapshot: Snapshot, reference: str) -> Template:
+    """Return the template of an object of the snapshot that is named with its kind, such as `deploy/web`."""
+    source = find(snapshot, reference, ("Pod", *(kind.__name__ for kind in get_args(PodOwner))))
+    its_pods = (pod for pod in snapshot.pods if pod is source or owner_key(pod) == (source.kind, source.key))
+    existing_pod = next(its_pods, None)
+    new_pod = _new_pod(source, snapshot, snapshot.name)
+    # If it is another system's gang, loading has translated its pods. Without pods, that is still to do.
+    if existing_pod:
+        translated = template_of_existing_gang(snapshot, existing_pod)
+    else:
+        translated = template_of_new_gang(snapshot, [source], [new_pod], custom=())
+    if translated:
+        return translated
+    return replace(_template(snapshot.name, new_pod, snapshot.pod_groups, snapshot), owner=source)
 
 
 def _group_of(pod: Pod) -> str:
@@ -161,7 +161,7 @@ def _group_of(pod: Pod) -> str:
     return "" if member_of is None else f"{pod.namespace}/{member_of.pod_group_name}"
 
 
-def _require_claim_sources(name: str, pod: Pod, snapshot: Snapshot) -> None:
+def _require_claim_sources(file: str, pod: Pod, snapshot: Snapshot) -> None:
     """Reject a pod whose copies could never get their claims, because a claim template is missing."""
     templates = {item.key for item in snapshot.resource_claim_templates}
     for number, entry in enumerate(pod.spec.resource_claims):
@@ -172,7 +172,7 @@ def _require_claim_sources(name: str, pod: Pod, snapshot: Snapshot) -> None:
                 f"names ResourceClaimTemplate {pod.namespace}/{template_name}, "
                 f"which {snapshot.name} does not have"
             )
-            raise InputError(name, f"Pod {pod.key}", field, message)
+            raise InputError(file, f"Pod {pod.key}", field, message)
     classes = {item.name for item in snapshot.storage_classes}
     for number, volume in enumerate(pod.spec.volumes):
         claim_template = None if volume.ephemeral is None else volume.ephemeral.volume_claim_template
@@ -180,23 +180,24 @@ def _require_claim_sources(name: str, pod: Pod, snapshot: Snapshot) -> None:
         if class_name and class_name not in classes:
             field = f"spec.volumes[{number}].ephemeral.volumeClaimTemplate.spec.storageClassName"
             message = f"names StorageClass {class_name}, which {snapshot.name} does not have"
-            raise InputError(name, f"Pod {pod.key}", field, message)
+            raise InputError(file, f"Pod {pod.key}", field, message)
 
 
-def _template(name: str, pod: Pod, groups: Iterable[PodGroup], snapshot: Snapshot) -> Template:
-    _require_claim_sources(name, pod, snapshot)
+def _template(file: str, pod: Pod, groups: Iterable[PodGroup], snapshot: Snapshot) -> Template:
+    """Return the template of a pod, with its native PodGroup if it names one of `groups`."""
+    _require_claim_sources(file, pod, snapshot)
     if pod.spec.workload_ref is not None:
         message = "belongs to a v1alpha1 Workload, which cannot be copied; use schedulingGroup"
-        raise InputError(name, f"Pod {pod.key}", "spec.workloadRef", message)
+        raise InputError(file, f"Pod {pod.key}", "spec.workloadRef", message)
     key = _group_of(pod)
     if not key:
         return Template(pod)
     group = next((group for group in groups if group.key == key), None)
     if group is None:
         message = f"names PodGroup {key}, which is missing; add it, because the whole gang is copied"
-        raise InputError(name, f"Pod {pod.key}", "spec.schedulingGroup", message)
+        raise InputError(file, f"Pod {pod.key}", "spec.schedulingGroup", message)
     gang = group.spec.scheduling_policy.gang
     if gang is None or gang.min_count is None:
         message = "is not a gang; set minCount, the number of pods in each copy"
-        raise InputError(name, f"PodGroup {group.key}", "spec.schedulingPolicy", message)
+        raise InputError(file, f"PodGroup {group.key}", "spec.schedulingPolicy", message)
     return Template(pod, group)

@@ -20,7 +20,7 @@ from .redaction import redacted
 
 MAX_ATTEMPTS: Final = 6
 MAX_INITIAL_ATTEMPTS: Final = 3
-"""Attempts before the server's first response; fewer, because it may not exist."""
+"""Attempts before the server's first successful response; fewer, because it may not exist."""
 
 LONGEST_WAIT: Final = 30.0
 """The longest wait before a retry, in seconds, even if the server requests more."""
@@ -88,7 +88,7 @@ class Client:
         ApiError
             If the server responds with an error that is not retried.
         KubestowError
-            If all attempts fail; there are fewer if the server has never responded.
+            If all attempts fail; there are fewer if no request has succeeded yet.
         """
         target = f"{path}?{urlencode(query)}" if query else path
         wait = _FIRST_WAIT

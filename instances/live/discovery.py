@@ -14,7 +14,7 @@ from ...models.kubernetes.kinds import CUSTOM_KINDS, KINDS, OPERATOR_KINDS
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.snapshot_info import SnapshotInfo
 from ...models.kubernetes.workload_kinds import WorkloadKind
-from ..dump import kubectl_resource_name
+from ..dump import plural_of
 from .client import ApiError, Client
 
 
@@ -31,14 +31,12 @@ def _requested_kinds() -> Iterator[RequestedKind]:
     for kind, model in KINDS.items():
         if issubclass(model, KubeObject) and model not in (KubeSchedulerConfiguration, SnapshotInfo):
             version: str = model.model_fields["api_version"].default
-            yield RequestedKind(
-                kind, version.rpartition("/")[0], kubectl_resource_name(kind).partition(".")[0], model
-            )
+            yield RequestedKind(kind, version.rpartition("/")[0], plural_of(kind), model)
     for (kind, group), custom in CUSTOM_KINDS.items():
         if custom is not WorkloadKind:
-            yield RequestedKind(kind, group, kubectl_resource_name(kind).partition(".")[0], custom)
+            yield RequestedKind(kind, group, plural_of(kind), custom)
     for kind, group in OPERATOR_KINDS:
-        yield RequestedKind(kind, group, kubectl_resource_name(kind), CustomWorkload)
+        yield RequestedKind(kind, group, plural_of(kind), CustomWorkload)
 
 
 REQUESTED_KINDS: Final = tuple(_requested_kinds())
@@ -73,9 +71,10 @@ def discover(client: Client, kinds: Sequence[WorkloadKind] = ()) -> list[ServedK
     KubestowError
         If discovery fails.
     """
-    rows = (item.spec for item in kinds if item.spec.pod_sets or item.spec.wraps)
+    # A user's kind is read only if it has pods, either its own or those of workloads that it wraps.
+    with_pods = (item.spec for item in kinds if item.spec.pod_sets or item.spec.wraps)
     user_kinds = (
-        RequestedKind(row.kind, row.group, kubectl_resource_name(row.kind), CustomWorkload) for row in rows
+        RequestedKind(spec.kind, spec.group, plural_of(spec.kind), CustomWorkload) for spec in with_pods
     )
     requested = tuple(dict.fromkeys((*REQUESTED_KINDS, *user_kinds)))
     try:
@@ -123,7 +122,9 @@ def _resources(
         requested, name = by_kind.get(str(item.get("kind"))), str(item.get("name"))
         if requested is None or "list" not in (item.get("verbs") or ()):
             continue
-        if name == requested.resource or (requested.model is CustomWorkload and name.isalnum()):  # any plural
+        # An operator may choose any plural for its kind. Only subresources, such as `x/status`, are skipped.
+        is_operator_resource = requested.model is CustomWorkload and name.isalnum()
+        if name == requested.resource or is_operator_resource:
             yield ServedKind(requested, version, bool(item.get("namespaced")), name)
 
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 from ...models.errors import KubestowError
 from ...models.inputs.purchases import PRICE_SCALE, Catalogue, GroupLimits, Offer
 from ...models.kubernetes.karpenter import NODE_POOL
-from ...models.kubernetes.node import HOSTNAME, ZONE, Node
+from ...models.kubernetes.node import HOSTNAME, ZONE, Node, Taint
 from ...models.lifecycle.node_factory import NodeFactory, is_control_plane
 from ...models.snapshot import Snapshot
 from ..gangs.gpu_cards import KAI, cards_of
@@ -44,8 +44,8 @@ def existing_shapes(snapshot: Snapshot) -> Catalogue:
     shapes: dict[Hashable, list[Node]] = defaultdict(list)
     for node in sorted(snapshot.nodes, key=lambda node: node.name):
         if not is_control_plane(node) and node.status.allocatable:
-            # A copy of the node has only those of its taints that a new node would have.
-            labels, taints = node.metadata.labels, NodeFactory(node, [node]).create(node.name).spec.taints
+            labels = node.metadata.labels
+            taints = _taints_of_copy(node)
             size = labels.get(INSTANCE_TYPE) or frozenset(node.status.allocatable.items())
             taint_set = frozenset((taint.key, taint.value, taint.effect) for taint in taints)
             shapes[size, taint_set, *map(labels.get, keys)].append(node)
@@ -65,13 +65,20 @@ def existing_shapes(snapshot: Snapshot) -> Catalogue:
     return Catalogue(offers, tuple(GroupLimits(name=offer.group) for offer in offers), notes=(_PRICES,))
 
 
+def _taints_of_copy(node: Node) -> tuple[Taint, ...]:
+    """Return those of a node's taints that a new node like it would have too."""
+    # A template that is among the `existing` nodes is copied as a real node, not read as a group's template.
+    factory = NodeFactory(template=node, existing=[node])
+    return factory.create(node.name).spec.taints
+
+
 def _price(node: Node, file: str) -> int:
     """Return a node's assumed price (see `_PRICES`), rounded to thousandths."""
     amounts = defaultdict(Fraction, node.status.allocatable | node.status.capacity)
     gpus = sum(amount for name, amount in amounts.items() if name.endswith("/gpu"))
     system, cards = cards_of(node, file)
-    # A sharing plugin advertises several slots per card. Without one, the system is KAI.
-    if system != KAI:
+    has_sharing_plugin = system != KAI  # `cards_of` defaults to KAI for a node without HAMi or Volcano vGPU
+    if has_sharing_plugin:  # it advertises each card as several GPUs, so count the physical cards
         gpus = Fraction(len(cards))
     price = amounts["cpu"] * Fraction("0.03") + amounts["memory"] / _GIB * Fraction("0.004") + gpus
     return max(round(price * 1000), 1) * PRICE_SCALE // 1000

@@ -42,38 +42,50 @@ def with_node_pools(catalogue: Catalogue, snapshot: Snapshot) -> tuple[Catalogue
     selected = selected_values(snapshot.pods)
     catalogue_keys = {key for offer in catalogue.offers for key in _labels(offer)}
     launchers = {name: _Launcher(pool, selected, catalogue_keys) for name, pool in pools.items()}
-    limits = {item.name: item for item in catalogue.limits}
+    group_limits = {item.name: item for item in catalogue.limits}
     offers: list[Offer] = []
-    stocks: list[tuple[Offer, range]] = []  # each original offer, and the indices of its variants
+    shared_limits: list[SharedLimit] = []
     for offer in catalogue.offers:
-        labels = _labels(offer)
-        first = len(offers)
-        if offer.copies:  # a copy of an existing node, which needs no pool
-            offers.append(offer)
-        elif launcher := launchers.get(labels.get(NODE_POOL, "")):
-            offers += launcher.variants(offer, prefix="")  # the offer names its pool
-        elif NODE_POOL not in labels and (catalogue.pools or INSTANCE_TYPE in labels):
-            for name, launcher in launchers.items():  # an instance type, which any pool may launch
-                offers += launcher.variants(offer, prefix=f"{name}-")
-        else:  # a node group outside the pools
-            offers.append(offer)
-        for item in offers[first:]:
-            limits.setdefault(item.group, replace(limits[offer.group], name=item.group))
-        stocks.append((offer, range(first, len(offers))))
-    shared = [
-        SharedLimit(f"the stock of {offer.name}", dict.fromkeys(variants, 1), offer.stock)
-        for offer, variants in stocks
-        if offer.stock is not None and len(variants) > 1
-    ]
+        variants = _variants(offer, launchers, catalogue_has_pools=bool(catalogue.pools))
+        for variant in variants:  # a new group inherits the limits of the one it came from
+            group_limits.setdefault(variant.group, replace(group_limits[offer.group], name=variant.group))
+        if offer.stock is not None and len(variants) > 1:  # the variants draw on one stock
+            weights = dict.fromkeys(range(len(offers), len(offers) + len(variants)), 1)
+            shared_limits.append(SharedLimit(f"the stock of {offer.name}", weights, offer.stock))
+        offers += variants
     notes = {note for launcher in launchers.values() for note in launcher.notes}
     for pool in pools.values():
         offers = _with_min_values(pool, offers, catalogue_keys, notes)
-        shared += _resource_limits(pool, offers, snapshot.nodes)
+        shared_limits += _resource_limits(pool, offers, snapshot.nodes)
         notes.update(_notes(pool, offers))
-    groups = tuple(limits[name] for name in dict.fromkeys(offer.group for offer in offers))
+    used_group_limits = tuple(group_limits[name] for name in dict.fromkeys(offer.group for offer in offers))
     pending = pending_pods(snapshot)
     counted = [with_pod_count(text, pending, at_most=True) for text in sorted(notes)]
-    return Catalogue(tuple(offers), groups, tuple(shared)), [*catalogue.notes, *counted]
+    return Catalogue(tuple(offers), used_group_limits, tuple(shared_limits)), [*catalogue.notes, *counted]
+
+
+def _variants(
+    offer: Offer, launchers: Mapping[str, "_Launcher"], *, catalogue_has_pools: bool
+) -> list[Offer]:
+    """Return an offer as the pools launch it, or the offer itself if no pool is responsible for it."""
+    if _copies_existing_node(offer):
+        return [offer]
+    labels = _labels(offer)
+    if own_launcher := launchers.get(labels.get(NODE_POOL, "")):
+        return list(own_launcher.variants(offer, prefix=""))
+    # A catalogue that brings its own pools lists instance types, even if they lack the label.
+    is_instance_type = catalogue_has_pools or INSTANCE_TYPE in labels
+    if NODE_POOL in labels or not is_instance_type:  # a node group outside the known pools
+        return [offer]
+    return [
+        variant
+        for pool_name, launcher in launchers.items()
+        for variant in launcher.variants(offer, prefix=f"{pool_name}-")
+    ]
+
+
+def _copies_existing_node(offer: Offer) -> bool:
+    return bool(offer.copies)  # the names of the nodes that it was derived from
 
 
 def with_pools_of(catalogue: Catalogue, snapshot: Snapshot) -> Snapshot:
@@ -157,21 +169,30 @@ class _Launcher:
             return [v for v in unique if all(item.matches({} if v is None else {key: v}) for item in items)]
 
         if key in labels or (describes_hardware(key) and key in self._catalogued):
-            return allowed([labels.get(key)])
-        if describes_hardware(key):
+            return allowed([labels.get(key)])  # the instance type or the pool's template decides
+        if describes_hardware(key):  # the instance type would decide, but the catalogue does not say
             self.notes.add(
                 f"not checked: {key} of NodePool {self._pool.name}, a label that the catalogue lacks"
             )
             return [None]
+        # For any other label, Karpenter chooses a value: one that the pool lists, if it does.
         if listed := [value for item in items if item.operator == "In" for value in item.values]:
             return allowed(listed)
-        # Karpenter sets the value that the pods select, and otherwise any number.
-        # One such fallback is enough. For operators such as Gt and Lt, a number next to a bound passes.
-        operands = (value for item in items for value in item.values)
-        bounds = [int(value) for value in operands if value.isdecimal() and len(value) <= _INT64_DIGITS]
-        near_bounds = (str(bound + step) for bound in bounds for step in (0, 1, -1) if bound + step > 0)
-        fallbacks = allowed([None, "0", *near_bounds])
-        return allowed([*sorted(self._selected.get(key, ())), *fallbacks[:1]])
+        # Otherwise it is a value that pods select, or an arbitrary one, for which one example is enough.
+        arbitrary = allowed(_example_values(items))[:1]
+        return allowed([*sorted(self._selected.get(key, ())), *arbitrary])
+
+
+def _example_values(requirements: Iterable[PoolRequirement]) -> list[str | None]:
+    """Return label values of which one is likely to meet requirements other than `In`.
+
+    No label (None) meets `NotIn` and `DoesNotExist`, and "0" meets `Exists`. A number at or next to a bound
+    meets `Gt`, `Lt` and the like. It must be positive: "0" is there already, and no label starts with "-".
+    """
+    operands = (value for item in requirements for value in item.values)
+    bounds = [int(value) for value in operands if value.isdecimal() and len(value) <= _INT64_DIGITS]
+    near_bounds = (bound + step for bound in bounds for step in (0, 1, -1))
+    return [None, "0", *(str(number) for number in near_bounds if number > 0)]
 
 
 def _with_min_values(
@@ -184,10 +205,14 @@ def _with_min_values(
     """
     result = list(offers)
     pool_indices = [
-        k for k, offer in enumerate(offers) if _labels(offer).get(NODE_POOL) == pool.name and not offer.copies
+        k
+        for k, offer in enumerate(offers)
+        if _labels(offer).get(NODE_POOL) == pool.name and not _copies_existing_node(offer)
     ]
-    required = [item for item in pool.spec.template.spec.requirements if item.min_values and pool_indices]
-    nodes = [read(Node, dict(offers[k].objects[0]), "node groups") for k in pool_indices if required]
+    required = [item for item in pool.spec.template.spec.requirements if item.min_values]
+    if not required or not pool_indices:
+        return result
+    nodes = [read(Node, dict(offers[k].objects[0]), "node groups") for k in pool_indices]
     resources = sorted({name for node in nodes for name in node.status.allocatable})
     # A row for each of the pool's offers, and a column for each resource.
     sizes = np.array([[float(node.status.allocatable.get(r, 0)) for r in resources] for node in nodes])

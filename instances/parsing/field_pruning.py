@@ -26,9 +26,10 @@ from .unknown_fields import shape_of
 
 FieldFilter = Callable[[type[BaseModel], str], bool]
 
-# Fields that are read although the models store nothing under that name.
-_ALSO_READ: Final = frozenset(("basic", "generateName"))
-_EARLY_REFERENCES: Final = ("podGroupTemplateRef", "workload")
+_READ_INDIRECTLY: Final = frozenset(("basic", "generateName"))
+"""Fields that no model stores but that the loader uses: a v1beta1 device's `basic`, and a name's prefix."""
+_LEGACY_WORKLOAD_REFERENCE: Final = ("podGroupTemplateRef", "workload")
+"""The alpha form of a PodGroup's `workloadRef`, and the field nested in it."""
 
 
 def pruned(
@@ -66,11 +67,15 @@ def _prune(
     shape, unread = shape_of(model), UNREAD_FIELDS.get(model.__name__, ())
     result: dict[str, Any] = {}
     for field, value in raw.items():
-        if field not in shape.known:  # in a partly modelled custom resource, keep only likely misspellings
+        if field not in shape.known:
+            # A `partial` model omits many valid fields, so there only likely misspellings are reported.
             if not shape.partial or shape.likely_intended_field(str(field)):
-                result[field] = [] if field in unread and value in ([], {}) else None
-        elif field in unread and field not in _ALSO_READ:
-            result |= _unread(model, field, value, drop)
+                # An unread field is also unknown if it would affect scheduling but is not modelled. The
+                # loader reports it unless it is empty, so an empty one must stay empty.
+                is_empty_unmodelled = field in unread and value in ([], {})
+                result[field] = [] if is_empty_unmodelled else None
+        elif field in unread and field not in _READ_INDIRECTLY:
+            result |= _remains_of_unread(model, field, value, drop)
         elif drop and drop(model, field):
             continue
         elif field == "volumeMounts":
@@ -99,11 +104,14 @@ def _prune(
     return result
 
 
-def _unread(model: type[BaseModel], field: str, value: Any, drop: FieldFilter | None) -> Any:
-    """Return what is kept of a field that no model reads: an older API's field, or a volume source's name."""
-    if model is DeviceRequest:
+def _remains_of_unread(model: type[BaseModel], field: str, value: Any, drop: FieldFilter | None) -> Any:
+    """Return the entries to keep for an unread field; usually there are none.
+
+    The exceptions are fields of older API versions, which the loader converts, and a volume source's name.
+    """
+    if model is DeviceRequest:  # in v1beta1, the fields of `exactly` are directly in the request
         return _prune(ExactDeviceRequest, {field: value}, drop)
-    if field in _EARLY_REFERENCES:
+    if field in _LEGACY_WORKLOAD_REFERENCE:
         return {field: _prune(WorkloadTemplateReference, value, drop)}
     is_source = model in (Volume, PersistentVolumeSpec) and field in VOLUME_SOURCES
     return {field: {}} if is_source and value is not None else {}

@@ -58,16 +58,24 @@ def read_files(
 def _contents(
     name: str, stream: IO[bytes], size: int, listener: ProgressListener
 ) -> Iterator[tuple[str, bytes]]:
-    """Yield the file itself, or the members of an archive."""
-    if not (size and stream.seekable() and is_archive(stream)):
-        content = _read(stream, name, size, listener)
-        if size:  # a file, which would otherwise stay open if the caller raises
-            stream.close()
-        stream = io.BytesIO(content)
-        if not is_archive(stream):
-            yield name, unpack(name, content)
-            return
-    for member, content in read_archive(name, stream):
+    """Yield the file itself, or the members of an archive. `size` is 0 for standard input and pipes."""
+    is_regular_file = size > 0
+    if is_regular_file and stream.seekable() and is_archive(stream):  # read in place, member by member
+        yield from _members(name, stream)
+        return
+    content = _read(stream, name, size, listener)
+    if is_regular_file:  # close it now, because it would stay open if the caller raises at a `yield`
+        stream.close()
+    # An archive from a pipe can only be recognised now, because that needs seeking.
+    in_memory = io.BytesIO(content)
+    if is_archive(in_memory):
+        yield from _members(name, in_memory)
+    else:
+        yield name, unpack(name, content)
+
+
+def _members(name: str, archive: IO[bytes]) -> Iterator[tuple[str, bytes]]:
+    for member, content in read_archive(name, archive):
         yield MemberName(member), content
 
 
@@ -130,9 +138,11 @@ def _manifests(folder: Path) -> Iterator[Path]:
             continue
         seen.add((status.st_dev, status.st_ino))
         folders[:] = [name for name in folders if not name.startswith(".")]
-        for path in (
-            Path(parent, name) for name in files if not name.startswith(".") and not name.endswith(".log")
-        ):
+        for name in files:
+            # Any other broken link is an error, as it may have led to a folder. One to a log is harmless.
+            if name.startswith(".") or name.endswith(".log"):
+                continue
+            path = Path(parent, name)
             try:
                 status = path.stat()
             except FileNotFoundError:

@@ -6,6 +6,7 @@ A duplicate key in a map is an error, as it is in YAML.
 import json
 import re
 from collections.abc import Iterator
+from itertools import pairwise
 from typing import Any, Final
 
 import orjson
@@ -18,7 +19,7 @@ _NON_FINITE: Final = re.compile(r"-?(?:NaN|Infinity|nan|inf)\b")
 _NUMBER: Final = re.compile(r"-?[0-9][0-9.eE+-]*")
 _SHOWN: Final = 24  # the most characters of a number that an error quotes
 _SPACE: Final = re.compile(r"[ \t\r\n]*")
-# Finds the end of a document while building as little of its content as possible.
+# Finds the end of a document without keeping its content: `len` is just a cheap way to discard each value.
 _SCANNER: Final = json.JSONDecoder(
     object_pairs_hook=len, parse_int=len, parse_float=len, parse_constant=len, strict=False
 )
@@ -41,19 +42,26 @@ def read_json_documents(file: str, content: bytes, *, in_slices: bool = False) -
     try:
         return [_read_part(file, content, start, end, in_slices) for start, end in _document_spans(content)]
     except InputError:
-        pass  # errors give positions in the whole file
+        pass  # its position is relative to one part; the next attempts give positions in the whole file
     try:
         return [read_json(file, content)]
     except InputError:
-        text = content.decode()
-        ends = list(_document_ends(text))
-        if not ends or not text[ends[0] :].strip():
+        documents = _read_concatenated(file, content.decode())
+        if documents is None:
             raise
-    # Text after the last complete document is read as one more, so that its error is reported.
-    starts = [0, *ends] if text[ends[-1] :].strip() else [0, *ends[:-1]]
+        return documents
+
+
+def _read_concatenated(file: str, text: str) -> list[Any] | None:
+    """Read documents that follow each other in any layout; None if nothing follows a first complete one."""
+    # Each complete document that is followed by more text marks the start of another, valid or not.
+    end_of_text = len(text.rstrip())
+    later_starts = [end for end in _document_ends(text) if end < end_of_text]
+    if not later_starts:
+        return None
     return [
         _read(file, "", text, start, text[start:end].encode())
-        for start, end in zip(starts, [*starts[1:], len(text)], strict=True)
+        for start, end in pairwise([0, *later_starts, len(text)])
     ]
 
 

@@ -48,6 +48,8 @@ T = TypeVar("T", bound=AnyObject)
 
 # The number of objects between two progress reports.
 PROGRESS_INTERVAL: Final = 256
+# The resourceVersion of an object that has none, or that is in a file which the user named.
+_NO_VERSION: Final = 0
 
 
 class Objects:
@@ -119,8 +121,10 @@ class Objects:
             for number, document in enumerate(
                 read_documents(file, content, self._listener, in_slices=True), 1
             ):
-                if document is None or (member and untyped_items(document) == []):
+                is_empty_list = untyped_items(document) == []  # `[]`, or `items: []` without a kind
+                if document is None or (member and is_empty_list):
                     continue
+                # `unwrap_export` turns a simulator's export into a List, and leaves other documents alone.
                 if member and not is_manifest(unwrap_export(file, document)):
                     foreign = foreign or (document, f"document {number}")
                 else:
@@ -188,7 +192,10 @@ class Objects:
         if model is None and (row := self._table.row(kind, version)):
             if row.submits and self._submit(file, place, row, {**raw, "apiVersion": version, "kind": kind}):
                 return
-            model = CustomWorkload if row.pod_sets or row.wraps else None
+            # A kind that has no pods and submitted nothing is counted as ignored below. For a JobFlow that
+            # awaits its template, `_add_job_template` takes that back.
+            if row.pod_sets or row.wraps:
+                model = CustomWorkload
         if (kind, version) == JOB_TEMPLATE:
             self._add_job_template(raw)
             return
@@ -279,17 +286,21 @@ class Objects:
         return self.unknown.scan(type(item), raw, lambda: f"{file}: {title(item)}")
 
     def _store(self, file: str, place: str, item: AnyObject, raw: dict[str, Any]) -> None:
-        if self._is_newest(file, place, item, raw):
+        if self._resolve_duplicate(file, place, item, raw):
             self.include(file, item, place)
             if self._on_object is not None:
                 self._on_object(item, raw)
 
-    def _is_newest(self, file: str, place: str, item: AnyObject, raw: dict[str, Any]) -> bool:
-        """Whether to keep an object. Collectors such as must-gather save some twice, at different times."""
+    def _resolve_duplicate(self, file: str, place: str, item: AnyObject, raw: dict[str, Any]) -> bool:
+        """Record an object's version, and return whether it is new or replaces an older copy.
+
+        Collectors such as must-gather save some objects twice, at different times. So in folders and
+        archives the higher resourceVersion wins. Any other two copies that differ are an InputError.
+        """
         key = (qualified_kind(item), item.key)
-        version = resource_version(raw) if isinstance(file, MemberName) else 0
-        before = self._versions.get(key, 0)
-        if version > before:
+        version = resource_version(raw) if isinstance(file, MemberName) else _NO_VERSION
+        newest_so_far = self._versions.get(key, _NO_VERSION)
+        if version > newest_so_far:
             self._versions[key] = version
         previous = self._by_key.get(key)
         if previous is None:
@@ -297,13 +308,13 @@ class Objects:
         previous_file, previous_place, previous_item = previous
         if previous_item == item:
             return False
-        if not version or not before or version == before:
+        if _NO_VERSION in (version, newest_so_far) or version == newest_so_far:
             earlier = " ".join(part for part in (previous_file, previous_place) if part)
             raise InputError(
                 file, title(item), "", f"conflicting definitions at {place} and in {earlier}; remove one"
             )
         self._changed.add(key)
-        return version > before
+        return version > newest_so_far
 
     def _named(self, kind: str, raw: dict[str, Any]) -> dict[str, Any]:
         """Return an object with a generated name, if its manifest has only `generateName`."""

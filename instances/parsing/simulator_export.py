@@ -14,7 +14,7 @@ from typing import Any, Final
 from ...models.errors import InputError
 from ...models.kubernetes.kai import KaiPodGroup, KaiQueue, KaiTopology
 from ...models.kubernetes.kinds import KINDS
-from ..dump import kubectl_resource_name
+from ..dump import plural_of
 
 _KINDS: Final = {
     "namespaces": ("v1", "Namespace"),
@@ -66,20 +66,19 @@ _MODELS: Final = (*(KINDS[kind] for kind in _NATIVE), KaiPodGroup, KaiQueue, Kai
 
 
 def kai_objects(file: str, document: Any) -> list[Any] | None:
-    """Return the objects of a snapshot, or None for any other document; raise InputError."""
+    """Return the objects of a KAI snapshot, or None for any other document; raise InputError."""
     lists = document.get("rawObjects") if isinstance(document, dict) and "kind" not in document else None
     if not isinstance(lists, dict):
         return None
-    fields = {str(field).lower(): field for field in lists}
+    # The field of a kind is its plural in camel case: `podGroups` for PodGroup, whose plural is `podgroups`.
+    field_by_plural = {str(field).lower(): field for field in lists}
     items = []
     for model in _MODELS:
-        head = {
-            "kind": model.model_fields["kind"].default,
-            "apiVersion": model.model_fields["api_version"].default,
-        }
-        field = fields.get(kubectl_resource_name(head["kind"]).partition(".")[0], "")
+        kind = model.model_fields["kind"].default
+        type_fields = {"kind": kind, "apiVersion": model.model_fields["api_version"].default}
+        field = field_by_plural.get(plural_of(kind), "")
         listed = lists.get(field) or []
         if not isinstance(listed, list):
             raise InputError(file, "", f"rawObjects.{field}", "must be a list, as KAI's snapshot has it")
-        items += [item | head if isinstance(item, dict) else item for item in listed]
+        items += [item | type_fields if isinstance(item, dict) else item for item in listed]
     return items

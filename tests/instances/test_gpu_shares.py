@@ -37,7 +37,7 @@ def kai_pod(name, fraction=None, memory=None, card=None, **spec):
 
 def hami_node(name, cards, slots=10):
     register = "".join(f"GPU-acme{k},{slots},16000,100,NVIDIA-acme,0,true:" for k in range(cards))
-    return gpu_node(name, {GPU: cards * slots}, annotations={HAMI.register: register})
+    return gpu_node(name, {GPU: cards * slots}, annotations={HAMI.cards_annotation: register})
 
 
 def hami_pod(name, card=None, **amounts):
@@ -58,13 +58,17 @@ VOLCANO_NODE = gpu_node(
     "n",
     {VOLCANO.number: 20},
     annotations={
-        VOLCANO.register: "GPU-acme0,10,16000,acme,true,hami-core:GPU-acme1,10,16000,acme,false,hami-core:"
+        VOLCANO.cards_annotation: (
+            "GPU-acme0,10,16000,acme,true,hami-core:GPU-acme1,10,16000,acme,false,hami-core:"
+        )
     },
 )
 ONE_UNHEALTHY = gpu_node(
     "n",
     {GPU: 20},
-    annotations={HAMI.register: "GPU-acme0,10,16000,100,acme,0,false:GPU-acme1,10,16000,100,acme,0,true:"},
+    annotations={
+        HAMI.cards_annotation: "GPU-acme0,10,16000,100,acme,0,false:GPU-acme1,10,16000,100,acme,0,true:"
+    },
 )
 ON_BOTH_CARDS = gpu_pod(
     "r",
@@ -169,7 +173,7 @@ def test_provisioned_nodes_get_shareable_cards(tmp_path):
         kai_pod("p", "1.5"),
         kai_pod("p", "half"),
         kai_pod("p", memory="1Gi"),
-        gpu_node("n", {}, None, {HAMI.register: "a,b:"}),
+        gpu_node("n", {}, None, {HAMI.cards_annotation: "a,b:"}),
     ],
 )
 def test_invalid_gpu_annotation_error_names_annotation(item):

@@ -33,7 +33,10 @@ def add_volume(objects: ObjectList, node: Node, *, local: bool) -> Manifest:
 
 
 def add_volume_claims(objects: ObjectList, workload: Workload, pod: Manifest, node: Node | None) -> None:
-    """Add and mount a pod's claims. A zonal volume outlives a lost node; a local one does not."""
+    """Add and mount a pod's claims. A zonal volume outlives a lost node; a local one does not.
+
+    A workload has either zonal volumes or one local volume, never both.
+    """
     n_claims = workload.zonal_volumes + (1 if workload.local_volume else 0)
     for number in range(n_claims):
         name = f"data{number}-{pod['metadata']['name']}"

@@ -46,25 +46,30 @@ def _add_node(fleet: FleetBuilder, pool: str, zone: str) -> None:
         fleet.make_unreachable(node)
     if pool == "nvme":
         # A lost node's disks have no PersistentVolume any more, so the claims of its pods are unbound.
+        # An empty manifest stands for such a disk.
         node.free_disks = [{} if node.lost else add_volume(fleet.objects, node, local=True) for _ in range(2)]
 
 
 def _add_team(fleet: FleetBuilder, team: int) -> None:
     """Add two databases, a cache, an API that must run near the cache, and workers."""
     choice, namespace = fleet.rng.choice, f"team-{team}"
-    cache = Workload(namespace, "redis", "ReplicaSet", "cache", choice((500, 1000)), choice((4096, 8192)))
+    replica_set = partial(Workload, namespace, kind="ReplicaSet")
+    cache = replica_set("redis", priority_class="cache", cpu=choice((500, 1000)), memory=choice((4096, 8192)))
     cache.anti_affinity_key = HOSTNAME
-    api = Workload(namespace, "api", "ReplicaSet", "app", choice((500, 750, 1500)), choice((1024, 3072)))
+    api = replica_set("api", priority_class="app", cpu=choice((500, 750, 1500)), memory=choice((1024, 3072)))
     api.affinity = (cache, choice((HOSTNAME, ZONE, ZONE)))
     databases = _databases(namespace, team, cpu=choice((2000, 3000, 4000)))
     for workload in (*fleet.rng.sample(databases, 2), cache, api):
-        if workload.anti_affinity_key == ZONE:
-            fleet.add_running(workload, len(ZONES))
-        elif fleet.add_running(workload, choice((3, 3, 5, 6)) * (2 if workload is api else 1)):
-            fleet.add_pending(workload, choice((0, 0, 0, 0, 1, 3)))
-        fleet.add_pdb([workload], 1)
-    worker = Workload(namespace, "worker", "ReplicaSet", "worker", choice((500, 1000, 2000)), 2048)
-    fleet.add_running(worker, choice((2, 4, 8)))
+        if workload.anti_affinity_key == ZONE:  # one pod per zone, so a further pod could never be placed
+            fleet.add_running(workload, count=len(ZONES))
+        else:
+            replicas = choice((3, 3, 5, 6)) * (2 if workload is api else 1)
+            n_started = fleet.add_running(workload, count=replicas)
+            if n_started > 0:
+                fleet.add_pending(workload, count=choice((0, 0, 0, 0, 1, 3)))
+        fleet.add_pdb([workload], max_unavailable=1)
+    worker = replica_set("worker", priority_class="worker", cpu=choice((500, 1000, 2000)), memory=2048)
+    fleet.add_running(worker, count=choice((2, 4, 8)))
 
 
 def _databases(namespace: str, team: int, cpu: int) -> list[Workload]:

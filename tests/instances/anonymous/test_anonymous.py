@@ -186,9 +186,9 @@ def test_anonymised_random_round_has_same_optimum(make, seed):
 def test_pseudonym_of_an_address_avoids_a_preserved_address():
     pseudonyms = Pseudonyms()
     pseudonyms.preserve(["10.0.0.1"])
-    pseudonyms.get("ip", "192.0.2.7")
+    pseudonyms.collect_or_get("ip", "192.0.2.7")
     pseudonyms.assign()
-    assert pseudonyms.get("ip", "192.0.2.7") == "10.0.0.2"
+    assert pseudonyms.collect_or_get("ip", "192.0.2.7") == "10.0.0.2"
 
 
 @settings(max_examples=40)
@@ -196,9 +196,9 @@ def test_pseudonym_of_an_address_avoids_a_preserved_address():
 def test_pseudonyms_are_unique_and_preserve_order(category_of):
     pseudonyms = Pseudonyms()
     for text, category in category_of.items():
-        pseudonyms.get(category, text)
+        pseudonyms.collect_or_get(category, text)
     pseudonyms.assign()
-    by_text = {text: pseudonyms.get(category, text) for text, category in category_of.items()}
+    by_text = {text: pseudonyms.collect_or_get(category, text) for text, category in category_of.items()}
     assert len(set(by_text.values())) == len(by_text)
     for category in CATEGORIES:
         renamed_texts = [
