@@ -25,8 +25,8 @@ from .claims import ClaimController
 from .disruptions import Disruptions
 from .world import World
 
-# A model records the names of its explicitly set fields. Marking the time as set in advance lets the copies
-# for all pods share that set, which saves memory.
+# `World.bind` copies this condition for each pod, and fills in the time. If the time is already in pydantic's
+# `model_fields_set`, those copies can share that set, which saves memory.
 _IS_SCHEDULED: Final = Condition(type="PodScheduled", status="True").model_copy(
     update={"last_transition_time": None}
 )
@@ -68,7 +68,8 @@ class Effects:
         metrics = world.record.metrics
         metrics.attempts[SCHEDULED] += 1
         started = item.initial_attempt if item.initial_attempt is not None else world.clock.now
-        metrics.bound(item.attempts, (world.clock.now - started) / 1e9)
+        seconds_to_bind = (world.clock.now - started) / 1e9
+        metrics.observe_binding(item.attempts, seconds_to_bind)
         if world.record.sink is not None:
             world.record.write("Attempt", pod=pod.key, attempt=item.attempts, result=SCHEDULED, node=node)
         if fallback_keys:
@@ -198,8 +199,9 @@ class Effects:
     def _evict_victims(
         self, key: str, uid: str, node: str, victims: Sequence[Pod], tried_nodes: set[str]
     ) -> None:
-        """Remove the victims of the preemptor with this key and uid, and ungate it just before the last one.
+        """Remove the victims of the preemptor with this key and uid, and ungate it.
 
+        It is ungated just before the last removal, so that the event of that removal can requeue it.
         If an eviction is refused, preempt on a node outside `tried_nodes` instead.
         """
         world = self.world
@@ -216,12 +218,12 @@ class Effects:
             if not self.disruptions.preempt(
                 victim, preemptor, guarded=self.may_not_violate_pdbs(victim, preemptor)
             ):
-                world.queue.preempting.add(uid)
+                world.queue.preempting.add(uid)  # in case it was just ungated: its preemption goes on
                 self._preempt_elsewhere(key, uid, tried_nodes)
                 return
-        world.queue.preempting.discard(uid)
+        world.queue.preempting.discard(uid)  # in case no victim was left to remove
         victims_remain = any(world.pod(v.key, v.metadata.uid) is not None for v in victims)
-        if not victims_remain:
+        if not victims_remain:  # no further deletion will requeue it
             world.queue.activate([preemptor])
 
     def may_not_violate_pdbs(self, victim: Pod, preemptor: Pod) -> bool:

@@ -5,8 +5,10 @@ Popping one member also pops the others from any queue, even during their backof
 
 A member that fails only because its group fails has no rejecting plugin, so it backs off as after an error.
 The other members wait for the events of their rejecting plugins, and the first to be requeued pops the rest.
-A group that preempts is not gated while its victims terminate, so it may be tried, and may preempt,
-repeatedly.
+
+kube-scheduler (`decide`, then `apply`) does not hold back a group while its victims terminate, so the group
+may be tried, and may preempt, repeatedly. The simulated optimal scheduler does hold it back, by calling
+`nominate_and_preempt` instead.
 
 A *tree* is a CompositePodGroup with all groups below it, and a `UnitName` names either a group or a tree.
 
@@ -82,7 +84,7 @@ class GroupDecision:
     victims : tuple of (Pod, Pod)
         The victims, each with its preemptor.
     condition : Condition or None
-        The group's new condition; None if no cycle ran.
+        The group's new condition; None if too few members were left to run a cycle.
     """
 
     name: UnitName
@@ -165,7 +167,7 @@ class GroupScheduler:
         require_supported(cluster)
         i = cluster.pod_index.get(item.key)
         group = None if i is None else group_in_cycle(cluster, i)
-        if group is None:
+        if group is None:  # the release has no group cycle for such a group, so requeue the other members
             for key, queued in items.items():
                 if key != item.key:
                     world.queue.fail(queued)
@@ -173,7 +175,7 @@ class GroupScheduler:
         self._count_cycle(name)
         state, pdb_tracker = initial_state(cluster), PdbTracker(cluster)
         cycle = schedule_group(cluster, state, group, pdb_tracker)
-        if cycle is None:
+        if cycle is None:  # no member is left to place, or there are too few
             return GroupDecision(name, tuple(items.values()), members=(), victims=(), condition=None)
         members = [_member_decision(cluster, member, items) for member in cycle.members(state, pdb_tracker)]
         victims = tuple(
@@ -253,7 +255,8 @@ class GroupScheduler:
         for victim, preemptor in victims:
             guarded = self._effects.may_not_violate_pdbs(victim, preemptor)
             removed = self._disruptions.preempt(victim, preemptor, guarded=guarded)
-            if not removed or not victim.spec.node_name:
+            only_nominated = not victim.spec.node_name  # such a victim just loses its nomination
+            if not removed or only_nominated:  # no deletion will follow, so do not wait for one
                 self._victim_gone(identity(victim))
 
     def write_condition(self, name: UnitName, condition: Condition, bound: Iterable[Pod]) -> None:
@@ -321,7 +324,9 @@ def write_conditions(world: World, unit: UnitName, condition: Condition, bound: 
         placed.
     """
     if isinstance(unit, GroupName):
-        group = world.objects.get(PodGroup, unit.key) if not unit.workload else None
+        if unit.workload:  # a group that is defined inside a v1alpha1 Workload has no object of its own
+            return
+        group = world.objects.get(PodGroup, unit.key)
         if group is not None:
             _set_condition(world, group, condition)
         return

@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Mapping
 from dataclasses import replace
 from datetime import datetime
-from enum import Enum
+from enum import Enum, auto
 from typing import Final, TypeGuard
 
 import numpy as np
@@ -46,14 +46,14 @@ _INDEXED: Final = frozenset(FIELDS) - {"Node", "Pod", "PodDisruptionBudget", "Pr
 class PodChange(Enum):
     """How a pod has changed."""
 
-    CREATED = "came"
+    CREATED = auto()
     """It is new and pending."""
-    BOUND = "bound"
+    BOUND = auto()
     """It was bound; only its node and status changed."""
-    STATUS_UPDATED = "ran"
+    STATUS_UPDATED = auto()
     """It is on a node, and only its status changed."""
-    DELETED = "gone"
-    OTHER = "other"
+    DELETED = auto()
+    OTHER = auto()
 
 
 class IndexUpdater:
@@ -125,7 +125,7 @@ class IndexUpdater:
         return key in self._slots.by_pod
 
     def key(self, i: int) -> str:
-        """Return the pod in a slot."""
+        """Return the key of the pod in slot i."""
         assert self._cluster is not None
         return self._cluster.pods[i].key
 
@@ -157,11 +157,12 @@ class IndexUpdater:
         self._dirty_pods[key] = PodChange.OTHER
 
     def fallback_keys(self, pod: Pod) -> list[str]:
-        """Return the topology keys of a waiting pod's constraints that have fallen back now."""
+        """Return the topology keys of a pending pod's constraints that have fallen back now."""
         if not self.shapes.may_fall_back(pod):
             return []
         if pod.key not in self._slots.by_pod:
-            self.current()  # a group is tried on an index of its own
+            # A group's cycle builds an index of its own, so this one may not have its new members yet.
+            self.current()
         assert self._cluster is not None
         # The profile's default constraints apply only to pods with a controller or a service.
         by_default = not self._cluster.pods[self.index_of(pod.key)].default_selector.is_empty
@@ -289,7 +290,8 @@ class IndexUpdater:
         if state.volumes is not None or state.claims is not None:
             return False
         first, count = len(cluster.pods), self._slots.growth(shape_slots)
-        if not cluster.grow(shape_slots.slots[:1] * count):
+        slot_to_copy = shape_slots.slots[0]
+        if not cluster.grow([slot_to_copy] * count):
             return False
         state.grow(count)
         self._slots.add(shape_slots, range(first, first + count))
@@ -417,11 +419,15 @@ def _is_group(item: KubeObject | None) -> TypeGuard[PodGroup | CompositePodGroup
 
 
 def _unbound(pod: Pod) -> Pod:
-    """Return the pending form of a pod, which the index stores in every slot."""
-    if pod.status.container_statuses or pod.status.resources:  # such a pod has a shape of its own
+    """Return a pod without its node and deletion time, as the model for the slots of its shape.
+
+    A pod whose status reports resources is returned as it is, because its usage depends on that status. No
+    other pod has its shape, so its slot is never reused.
+    """
+    if pod.status.container_statuses or pod.status.resources:
         return pod
     spec = pod.spec
-    if not (spec.node_name or spec.scheduling_gates or pod.metadata.deletion_timestamp):
+    if not (spec.node_name or pod.metadata.deletion_timestamp):
         return pod
     return pod.model_copy(
         update={

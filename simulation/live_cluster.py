@@ -97,6 +97,7 @@ class LiveCluster(Cluster):
             self.allowed_pods[n] = offered.get("pods", 0)
         self.nodes = tuple(nodes)
         # The order of names is unchanged, and the topology domains depend only on labels, so reuse them.
+        # `_forget_nodes` only drops the attributes, and leaves the saved objects intact.
         domains, ranks = self._domains, self.name_ranks
         self._forget_nodes()
         self.name_ranks = ranks
@@ -116,6 +117,8 @@ class LiveCluster(Cluster):
         """Add a slot equivalent to each of these slots; return whether that was possible."""
         usage = np.concatenate([self.usage, self.usage[sources]])
         nonzero = np.concatenate([self.nonzero, self.nonzero[sources]])
+        # `Cluster` switches to Python's integers at the limit. Half of it is a margin that asks for a rebuild
+        # early, which then decides exactly.
         if self.dtype is not object and float(usage.sum() + nonzero.sum()) >= _EXACT_IN_64_BITS / 2:
             return False
         first = len(self.pods)
@@ -156,7 +159,8 @@ class LiveCluster(Cluster):
             for n, node in changed.items()
             if self.nodes[n].spec.taints != node.spec.taints
         }
-        # Update in place: a copy would cost O(nodes) for each change.
+        # Copying the tuple would cost O(nodes) for each change, so `self.nodes` becomes a list here and is
+        # edited in place. `fork` must therefore copy it.
         nodes = self.nodes if isinstance(self.nodes, list) else list(self.nodes)
         self.nodes = nodes
         for n, node in changed.items():
@@ -252,6 +256,7 @@ class LiveState(State):
         self._pods_on = [old_pods_on[source] if source >= 0 else {} for source in sources.tolist()]
         self._counters = Counters(self.cluster.count_class_of, len(sources))
         self.dirty_nodes = DirtyNodes()
+        # Node numbers change, so go through `State`, whose methods also advance `nominations_version`.
         nominated = dict(self.nominated)
         for i in nominated:
             self.withdraw_nomination(i)
@@ -269,6 +274,8 @@ class LiveState(State):
         self.node_of = np.concatenate([self.node_of, np.full(slots, -1, dtype=self.node_of.dtype)])
         self.terminating = np.concatenate([self.terminating, np.zeros(slots, dtype=np.bool_)])
         self._counters.register_pods(self.cluster.count_class_of)
+        # Rebuild the nominations for the new number of pods. They do not change, so their version stays.
+        # No pod is in flight here: that is set only on the trial copies of a group's cycle.
         nominated = dict(self.nominated)
         self.nominations = Nominations(self.cluster)
         for i, node in nominated.items():

@@ -64,7 +64,7 @@ class Metrics:
     victims: Histogram = field(default_factory=lambda: Histogram(VICTIM_BUCKETS))
     evictions: Counter[tuple[str, str]] = field(default_factory=Counter)
 
-    def bound(self, attempts: int, seconds: float) -> None:
+    def observe_binding(self, attempts: int, seconds: float) -> None:
         """Count a pod that was bound."""
         self.tries.observe(attempts)
         label = str(attempts) if attempts < _MAX_ATTEMPTS_LABEL else f"{_MAX_ATTEMPTS_LABEL}+"

@@ -21,6 +21,7 @@ from ..models.lifecycle.new_claims import ephemeral_claims, with_volume_claims
 from ..models.lifecycle.owners import owned_by
 from ..models.lifecycle.pod_factory import PodFactory, from_template
 from ..models.lifecycle.quotas import Quotas
+from ..models.snapshot import Snapshot
 from .snapshots import objects_of, snapshot_of_store
 from .world import World
 
@@ -120,15 +121,17 @@ class OwnedPods:
             pod = pod.model_copy(update={"spec": pod.spec.model_copy(update=spec)})
         pod, claims = with_volume_claims(pod.model_copy(update={"metadata": meta}), item)
         claims = [claim for claim in claims if world.objects.get(PersistentVolumeClaim, claim.key) is None]
-        n_accepted, reason = self._headroom(pod, item)
+        n_accepted, reason = self._admissible_copies(pod, item)
         if n_accepted == 0:
             world.record.note(f"{item.kind} {item.key} cannot create a pod: {reason}")
             return False
-        for claim in claims:  # the claims of ephemeral volumes have an owner, and are stored after the pod
+        # A StatefulSet's claims have no owner, and are stored before the pod. The claims of ephemeral volumes
+        # are owned by the pod, so they are built again once storing it has given it a uid.
+        for claim in claims:
             if claim.metadata.controller is None:
                 world.put(claim)
         world.put(pod)
-        for claim in ephemeral_claims(world.pod(pod.key) or pod):  # they refer to the uid that it has now
+        for claim in ephemeral_claims(world.pod(pod.key) or pod):
             world.put(claim)
         return True
 
@@ -148,7 +151,7 @@ class OwnedPods:
         _, pod = self._templates[key]
         return pod
 
-    def _headroom(self, pod: Pod, owner: KubeObject) -> tuple[int, str]:
+    def _admissible_copies(self, pod: Pod, owner: KubeObject) -> tuple[int, str]:
         """Return how many copies of a pod admission accepts, and the reason for that limit."""
         world = self._world
         quotas = tuple(
@@ -156,19 +159,25 @@ class OwnedPods:
         )
         if not quotas:
             return world.factory.admissible_copies([pod])
-        # A quota's status describes the start: subtract the objects of that time, and add the current ones.
-        start = world.scenario.snapshot
-        current = snapshot_of_store(world.objects, start, world.now)
+        current = snapshot_of_store(world.objects, world.scenario.snapshot, world.now)
+        factory = self._factory_with_current_usage(current, quotas)
+        # Unlike LimitRanges, quotas can select pods by priority, and they also count claims.
+        with_priority = admit(pod, PriorityClasses(current.priority_classes))
+        return factory.admissible_copies(factory.with_claims(with_priority, owner))
+
+    def _factory_with_current_usage(self, current: Snapshot, quotas: tuple[ResourceQuota, ...]) -> PodFactory:
+        """Return a factory whose `quotas` are charged with the objects that exist now."""
         factory = PodFactory(current)
+        # The claim controller may not have created the claims of pending pods yet, but they must count.
+        for pod in current.pods:
+            if not pod.spec.node_name:
+                factory.store(factory.with_claims(pod))
+        # A quota's status describes the start: subtract the objects of that time, and add the current ones.
+        start = self._world.scenario.snapshot
         factory.quotas = Quotas(replace(start, resource_quotas=quotas))
         factory.quotas.charge(objects_of(start), -1)
-        for other in current.pods:
-            if not other.spec.node_name:  # the claim controller may not have seen it yet
-                factory.store(factory.with_claims(other))
         factory.quotas.charge(objects_of(factory.result()))
-        return factory.admissible_copies(
-            factory.with_claims(admit(pod, PriorityClasses(current.priority_classes)), owner)
-        )
+        return factory
 
 
 def _owner_uid_matches(pod: Pod, item: KubeObject) -> bool:
