@@ -47,17 +47,22 @@ def read_study(path: str | Path) -> tuple[str, StudyFile]:
 
 
 def _floats_as_text(value: Any, key: str = "") -> Any:
-    """Convert YAML floats to their text, as versions and quantities need, except in generator parameters."""
+    """Convert YAML floats to their text, as versions and quantities need: `1.30` must not become `1.3`.
+
+    The YAML loader returns a subclass of float that remembers its spelling. `key` is the field that holds
+    `value`. Under `with`, which holds a generator's arguments, floats stay numbers.
+    """
     if isinstance(value, list):
         return [_floats_as_text(item) for item in value]
     if not isinstance(value, dict):
-        return to_json_value(value)
+        return to_json_value(value)  # the spelling of a float; any other scalar as it is
     if key == "with":
         return {name: _generator_argument(item) for name, item in value.items()}
     return {name: _floats_as_text(item, name) for name, item in value.items()}
 
 
 def _generator_argument(value: Any) -> Any:
+    """Convert the loader's floats to built-in floats, without their spelling."""
     if isinstance(value, list):
         return [_generator_argument(item) for item in value]
     return float(value) if isinstance(value, float) else value

@@ -92,11 +92,11 @@ def _read(name: str, family: str, path: str) -> Instance:
 
 
 def _generated(source: Source) -> Iterator[Instance]:
-    family = family_of(source.generate or "")
+    generator = family_of(source.generate or "")
     for arguments in source.combinations():
-        parameters = {name: family.parameter(name).check(value) for name, value in arguments.items()}
-        parameters_of(family, parameters)
+        parameters = {name: generator.parameter(name).check(value) for name, value in arguments.items()}
+        parameters_of(generator, parameters)  # raises if the values are valid alone but not together
         for seed in source.seeds:
-            origin = Generated(family.name, (*parameters.items(), ("seed", seed)))
-            name = with_arguments(family.name, {**parameters, "seed": seed})
-            yield Instance(name, source.family or family.name, origin)
+            origin = Generated(generator.name, (*parameters.items(), ("seed", seed)))
+            name = with_arguments(generator.name, {**parameters, "seed": seed})
+            yield Instance(name, source.family or generator.name, origin)

@@ -55,9 +55,10 @@ def _spread_row(
             "counts": _domain_count_texts({domain_names[d]: number for d, number in current.counts.items()}),
             "skew": max(current.counts.values()) - current.minimum if current.counts else None,
         }
+    selector_text = describe_selector(constraint.selector)  # a phrase that may begin "with "
     return {
         "namespace": constraint.namespace,
-        "pods": describe_selector(constraint.selector).removeprefix("with "),
+        "pods": selector_text.removeprefix("with "),
         "key": constraint.topology_key,
         "when": constraint.when,
         "fallenBack": constraint.fallen_back,
@@ -90,7 +91,10 @@ def budget_rows(cluster: Cluster, plans: Mapping[str, Plan]) -> list[dict[str, A
 
 
 def groups_and_devices(rounds: Mapping[str, SolvedRound], key: str | None) -> dict[str, Any]:
-    """Return pod groups and devices after each plan, as `solve --show topology` has them."""
+    """Return pod groups and devices after each plan, as `solve --show topology` has them.
+
+    `key` is the node label whose values are the domains. If it is None, `topology` chooses one.
+    """
     topologies = {name: topology(solved, key) for name, solved in rounds.items()}
     return {
         "groups": _groups(topologies),
@@ -107,14 +111,14 @@ def _groups(topologies: Mapping[str, Topology]) -> list[dict[str, Any]]:
                 group.pod_group,
                 {
                     "group": group.pod_group,
-                    "waiting": group.waiting,
+                    "waiting": group.waiting,  # members that were pending before the round
                     "minCount": group.min_count,
                     "after": {},
                 },
             )
             row["after"][name] = {
                 "placed": group.placed,
-                "standing": group.standing,
+                "standing": group.standing,  # all members on nodes, including those that ran before
                 "domains": ["without the label" if d is None else d for d in group.domains],
             }
     return list(rows.values())

@@ -30,6 +30,12 @@ TIERS: Final = "tiers"
 TIMELINE: Final = "timeline"
 PROGRESS: Final = "progress"
 
+_WHY_UNAVAILABLE: Final = {
+    UTILISATION: "needs a plan and its --instance",
+    TIERS: "is not of a simulation",  # plans and studies always have this figure
+    TIMELINE: "needs a simulation and its --log",
+    PROGRESS: "needs a plan with recorded search progress (stats.progress)",
+}
 _COLOURS: Final = {BEFORE: "#8a97a8", "optimal": "#0a7f7a", "greedy": "#b8561c"}
 _MAX_PANELS: Final = 4
 
@@ -90,14 +96,10 @@ def _figure(
             available[TIMELINE] = lambda: timeline(timelines)
     else:
         available[TIERS] = lambda: gaps(document)
-    name = figure or next(iter(available), TIMELINE)
+    default = TIMELINE if isinstance(document, Simulated) else next(iter(available))
+    name = figure or default
     if name not in available:
-        requirements = {
-            UTILISATION: "needs a plan and its --instance",
-            TIMELINE: "needs a simulation and its --log",
-            PROGRESS: "needs a plan with recorded search progress (stats.progress)",
-        }
-        raise KubestowError(f"--figure {name}: {requirements.get(name, 'is not of a simulation')}")
+        raise KubestowError(f"--figure {name}: {_WHY_UNAVAILABLE[name]}")
     return available[name]()
 
 

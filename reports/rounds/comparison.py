@@ -153,7 +153,7 @@ def _soft_constraints(comparison: Comparison) -> list[RenderableType]:
         ("constraint", "optimal", "greedy"),
         rows,
         right_aligned=(1, 2),
-        plural_noun="tiers",
+        plural_noun="constraints",
     )
 
 
