@@ -3,6 +3,10 @@
 Planners are imported inside each function, to keep `import kubestow` fast. The decorator `collecting_errors`
 gathers a note on each internal error that the search survives, and `with_search_keywords` adds the search
 keywords to a function's signature.
+
+A caller's `progress` receives each tier's incumbent and bound. The command line passes an `Observer`, which
+also receives phases (`watch`) and status lines (`announce`). `observer(progress)` gives access to those,
+and is silent for a plain callback. `progress_arguments(progress)` passes `watch` on to a planner.
 """
 
 from __future__ import annotations
@@ -91,6 +95,7 @@ def solve(
         require_writable(str(export_model))
     elif export_tier is not None:
         raise KubestowError("export_tier: requires export_model")
+    # `follow_up` makes the search leave time for `with_alternative`, the best plan without PDB violations.
     solved = solve_round(
         cluster.snapshot, options, progress, follow_up=sparing_time_factor, **progress_arguments(progress)
     )
@@ -120,13 +125,14 @@ def greedy(
     return _solution(cluster, solved, topology)
 
 
-def _solution(cluster: Cluster, solved: SolvedRound, key: bool | str) -> Solution:
-    """Add preconditions, root causes and notes to a plan. `key` is the `topology` argument of `solve`."""
+def _solution(cluster: Cluster, solved: SolvedRound, topology: bool | str) -> Solution:
+    """Add preconditions, root causes and notes to a plan; `topology` is as in `solve`."""
     from ..planners.apply.preconditions import with_preconditions
     from ..planners.apply.unsteered import cascade_notes
-    from ..reports.placement.domains import topology
+    from ..reports.placement.domains import topology as by_domain
 
-    domains = topology(solved, None if key is True else key) if key else None
+    node_label = topology if isinstance(topology, str) else None
+    domains = by_domain(solved, node_label) if topology else None
     plan = with_preconditions(solved.plan, cluster.snapshot)
     plan = plan.model_copy(update={"pending_causes": pending_causes(solved)})
     return Solution(with_notes_and_conditions(plan, (*cluster.notes, *cascade_notes(solved))), domains)
@@ -188,7 +194,7 @@ def compare(
     if sum((against is not None, placements is not None, bool(reschedule))) > 1:
         raise KubestowError("against, placements and reschedule cannot be combined; choose one")
     notes = list(cluster.notes)
-    if moves is not None and not reschedule:
+    if moves not in (None, MoveOptions()) and not reschedule:
         notes.append("moves is ignored, because it applies only with reschedule")
     if without_evictions and reschedule:
         notes.append("without_evictions is ignored, because reschedule evicts no pod")
@@ -427,8 +433,10 @@ def fit(
         raise KubestowError(f"{pod!r} is not a pod; pass a builder, a pod name or a Path")
     request = FitOptions(most=most, evict=evict, ignore_pending=ignore_pending)
     answer = fit_copies(snapshot, template, request, options, progress, **progress_arguments(progress))
-    profiled = replace(snapshot, configuration=template.configuration or snapshot.configuration)
-    conditions = conditions_of(profiled, ((member, None) for member in template.members or (template.pod,)))
+    with_template_profile = replace(snapshot, configuration=template.configuration or snapshot.configuration)
+    # Each pod comes with whether it is placed. That is None here: some of its copies fit, and the next fails.
+    verdicts = ((member, None) for member in template.members or (template.pod,))
+    conditions = conditions_of(with_template_profile, verdicts)
     return Fitted(with_notes_and_conditions(answer, (*cluster.notes, *template.notes), conditions))
 
 

@@ -2,7 +2,7 @@
 
 A suite lists instances, and stores the best-known tier values and bounds of each. A *round* is one loaded
 instance. To *judge* a suite is to compare its new results with the stored ones. `first_run` serves `regress
-init`, and `judged_suite` serves `run` and `check`; nothing is written until `JudgedSuite.record`.
+init`, and `run_suite` serves `run` and `check`; nothing is written until `JudgedSuite.record`.
 """
 
 from collections.abc import Mapping, Sequence
@@ -63,10 +63,10 @@ class JudgedSuite:
 
     def record(self, *, accept_worse: bool = False) -> None:
         """Write the best-known values, and the suite's file if it is new or gains a scheduler."""
-        known = known_text(known_after(self, accept_worse=accept_worse))
+        known_content = known_text(known_after(self, accept_worse=accept_worse))
         content = self._new_suite_file()
         if content is None:
-            write_file(self.suite.known_file, known)
+            write_file(self.suite.known_file, known_content)
             return
         folder = Path(self.suite.file).parent
         try:
@@ -75,7 +75,7 @@ class JudgedSuite:
             raise KubestowError(f"{folder}: cannot be used as a folder: {error.strerror}") from None
         with output_file(self.suite.file) as file:  # kept only if both files are written
             file.write_bytes(content)
-            write_file(self.suite.known_file, known)
+            write_file(self.suite.known_file, known_content)
 
     def _new_suite_file(self) -> bytes | None:
         """Return the content to write to the suite's file, or None if the file stays as it is."""
@@ -101,18 +101,20 @@ def first_run(
     limit = {"timeLimit": cli_options["time_limit"]} if work_limit is None else {"workLimit": work_limit}
     effort = {**limit, "workers": cli_options["workers"], "seed": cli_options["seed"]}
     gates = FeatureGates.parse(cli_options["feature_gates"])
-    file, known, document = new_suite(
+    file, known_file, document = new_suite(
         name, instances, cli_options["kube_version"], gates.off, effort, gates.on
     )
-    suite = read_suite(str(file), str(known), document)
+    suite = read_suite(str(file), str(known_file), document)
     rounds = load_rounds(suite, progress)
     if load_error := next((each.error for each in rounds if each.error), None):
         raise KubestowError(load_error)
-    judged = solved_suite(name, suite, rounds, {}, whole=True, scheduler=scheduler, progress=progress)
+    judged = _solve_and_judge(
+        name, suite, rounds, {}, complete_suite=True, scheduler=scheduler, progress=progress
+    )
     return replace(judged, document=document)
 
 
-def judged_suite(
+def run_suite(
     argument: str,
     cli_options: Mapping[str, Any],
     scheduler: ExternalScheduler | None = None,
@@ -120,14 +122,14 @@ def judged_suite(
 ) -> JudgedSuite:
     """Read a suite, solve it and judge it, as the options of `run` and `check` ask.
 
-    A `scheduler` replaces the suite's own.
+    `argument` is the command's SUITE argument. A `scheduler` replaces the suite's own.
     """
-    against = cli_options["against"]  # the value of --against-install
+    against_install = cli_options["against"]
     against_scheduler = cli_options.get("against_scheduler")
     only = cli_options["only"]
-    if against is None and against_scheduler is None and cli_options["max_ratio"] is not None:
+    if against_install is None and against_scheduler is None and cli_options["max_ratio"] is not None:
         raise KubestowError("--max-ratio requires --against-scheduler or --against-install")
-    if against is not None and against_scheduler is not None:
+    if against_install is not None and against_scheduler is not None:
         raise KubestowError("--against-scheduler and --against-install time different programs; choose one")
     suite = load_suite(argument)
     known = load_known(suite.known_file)
@@ -138,13 +140,13 @@ def judged_suite(
         suite = replace(suite, instances=tuple(each for each in suite.instances if each.name in only))
     scheduler = scheduler or scheduler_in(suite, cli_options.get("timeout_override"))
     timing_baseline: Installed | ExternalScheduler | None = None
-    if against is not None:
-        timing_baseline = other_kubestow(against)
+    if against_install is not None:
+        timing_baseline = other_kubestow(against_install)
     elif against_scheduler is not None:
         timing_baseline = earlier_scheduler(scheduler, against_scheduler)
     rounds = load_rounds(suite, progress)
-    judged = solved_suite(
-        argument, suite, rounds, known, whole=not only, scheduler=scheduler, progress=progress
+    judged = _solve_and_judge(
+        argument, suite, rounds, known, complete_suite=not only, scheduler=scheduler, progress=progress
     )
     if timing_baseline is None or judged.regression.interrupted:
         return judged
@@ -161,20 +163,20 @@ def load_rounds(suite: Suite, progress: Observer = SILENT) -> list[SuiteRound]:
     return [load_round(suite, instance, progress.watch) for instance in suite.instances]
 
 
-def solved_suite(
+def _solve_and_judge(
     name: str,
     suite: Suite,
     rounds: Sequence[SuiteRound],
     known: Mapping[str, KnownInstance],
     *,
-    whole: bool,
+    complete_suite: bool,
     scheduler: ExternalScheduler | None = None,
     progress: Observer = SILENT,
 ) -> JudgedSuite:
     """Solve and judge a suite, announcing each finished round.
 
-    `whole` says that no instance was filtered out, so that a recorded instance without a round was dropped
-    from the suite.
+    `known` has the best-known values by instance. `complete_suite` is false if `--only` selected instances.
+    If it is true, an instance in `known` that has no round must have been removed from the suite.
     """
     options = SolveOptions(
         time_limit=suite.time_limit, work_limit=suite.work_limit, seed=suite.seed, prefer=suite.prefer
@@ -191,7 +193,7 @@ def solved_suite(
         progress.announce(f"{done} of {total}: {outcome}")
 
     solved = solve_suite(rounds, options, announce_row, scheduler)
-    judgements = judge_suite(solved, known, _VERSION, complete_suite=whole)
+    judgements = judge_suite(solved, known, _VERSION, complete_suite=complete_suite)
     result = Regression(suite=name, version=_VERSION, instances=judgements, interrupted=solved.interrupted)
     return JudgedSuite(suite, known, solved, result, scheduler=scheduler)
 
@@ -233,7 +235,11 @@ def _time_rounds(
 
 
 def _solve_arguments(suite: Suite, instance: SuiteInstance) -> list[str]:
-    """Return the arguments of `kubestow` that solve a round, with one thread as in the suite itself."""
+    """Return the arguments of `kubestow` that solve a round, for timing it.
+
+    A suite solves each round with one thread too; its `workers` is the number of rounds solved at a time.
+    The suite's work limit is not passed on, so a timed run is limited by `time_limit` alone.
+    """
     effort = {"time-limit": suite.time_limit, "workers": 1, "seed": suite.seed, "prefer": suite.prefer}
     rules = {"kube-version": instance.kube_version.value, "feature-gates": instance.gates}
     if instance.detect_release:

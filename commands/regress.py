@@ -190,13 +190,13 @@ def check(suite: str, printing: Printing, **cli_options: Any) -> None:
 
 
 def _judge_suite(suite: str, cli_options: dict[str, Any]) -> JudgedSuite:
-    from ..api.suites import judged_suite
+    from ..api.suites import run_suite
 
     # Here --scheduler-timeout is valid without --scheduler: it applies to the scheduler that the suite names.
     scheduler = None if cli_options["scheduler"] is None else scheduler_of(cli_options)
     timeout = cli_options["scheduler_timeout"] if was_given("scheduler_timeout") else None
     with observed(announce=status) as progress:
-        return judged_suite(suite, {**cli_options, "timeout_override": timeout}, scheduler, progress)
+        return run_suite(suite, {**cli_options, "timeout_override": timeout}, scheduler, progress)
 
 
 def _print(result: Regression, printing: Printing) -> None:

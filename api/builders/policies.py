@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from copy import deepcopy
 from dataclasses import dataclass, field, replace
-from typing import Any
+from typing import Any, Final
 
 from ...models.errors import KubestowError
 from ...models.kubernetes.controllers import Namespace
@@ -13,6 +13,9 @@ from ...models.kubernetes.policy import PodDisruptionBudget
 from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup, PriorityClass, Workload
 from .making import build_object
 from .values import Document, ago, selector
+
+_TREE_WORKLOAD: Final = "w"
+"""The groups of a tree refer to a Workload. Builders use this arbitrary name for it."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -80,7 +83,8 @@ def priority_class(
     preempts : bool
         Whether its pods may evict others.
     guard : int, optional
-        allowDisruptionByPriorityGreaterThanOrEqual (KEP-4664).
+        allowDisruptionByPriorityGreaterThanOrEqual (KEP-4664): the priority that a preemptor needs to violate
+        the PodDisruptionBudgets of its pods.
     """
     return build_object(
         PriorityClass,
@@ -104,7 +108,23 @@ def group(
     parent: str | None = None,
     **spec: Any,
 ) -> PodGroup:
-    """Return a PodGroup: a gang if a minimum count is given, and otherwise a basic group."""
+    """Return a PodGroup: a gang if a minimum count is given, and otherwise a basic group.
+
+    Parameters
+    ----------
+    *keys : str
+        Topology keys: node labels whose value all members must share.
+    gang : int, optional
+        The gang's `minCount`.
+    desired : int, optional
+        The basic group's `desiredCount`.
+    version : str
+        The API version. It is ignored with `parent`, which needs v1beta1.
+    parent : str, optional
+        The name of the CompositePodGroup above it.
+    **spec
+        Further fields of `spec`, spelled as in a manifest.
+    """
     if parent is not None:
         version, spec = "v1beta1", {**_tree_fields(name, parent), **spec}
     policy: Document = {"gang": {"minCount": gang}} if gang else {"basic": {"desiredCount": desired}}
@@ -128,7 +148,21 @@ def composite(
     minutes: float | None = None,
     **spec: Any,
 ) -> CompositePodGroup:
-    """Return a CompositePodGroup: a gang if a minimum count is given, and otherwise a basic group."""
+    """Return a CompositePodGroup: a gang if a minimum count is given, and otherwise a basic group.
+
+    Parameters
+    ----------
+    *keys : str
+        Topology keys: node labels whose value all pods below it must share.
+    gang : int, optional
+        The gang's `minGroupCount`.
+    parent : str, optional
+        The name of the CompositePodGroup above it.
+    minutes : float, optional
+        How long ago it was created.
+    **spec
+        Further fields of `spec`, spelled as in a manifest.
+    """
     created = {} if minutes is None else {"creationTimestamp": ago(minutes)}
     return build_object(
         CompositePodGroup,
@@ -147,7 +181,7 @@ def composite(
 
 def _tree_fields(name: str, parent: str | None) -> Document:
     """Return the fields that place a group in a tree."""
-    reference = {"workloadName": "w", "templateName": name}
+    reference = {"workloadName": _TREE_WORKLOAD, "templateName": name}
     return {"workloadRef": reference, "parentCompositePodGroupName": parent}
 
 

@@ -120,7 +120,7 @@ def test_reschedule_reports_pods_that_could_run(compare):
 def test_compare_notes_the_arguments_that_it_ignores():
     rescheduled = ks.compare(AFTER, reschedule=True, without_evictions=True, workers=1)
     assert "without_evictions is ignored, because reschedule evicts no pod" in rescheduled.notes
-    plain = ks.compare(AFTER, moves=MoveOptions(), workers=1)
+    plain = ks.compare(AFTER, moves=MoveOptions(ignore_host_path=True), workers=1)
     assert "moves is ignored, because it applies only with reschedule" in plain.notes
 
 
