@@ -1,16 +1,38 @@
 """The basic changes of local search: put an item on a node or take it out, and undo that.
 
+An *item* is a pod that the search decides on, and it is *absent* if it is on no node. Capacity has one
+dimension for each resource, and then one for each *card*, a device that pods share. A node may be overloaded
+for a while, at a penalty. `search_state` describes the arrays `s` and the other terms.
+
 Each change updates free capacities, counters and costs incrementally. There are two levels of undo: `undo`
 reverts the latest entries of the *journal*, and `commit_or_undo` commits or reverts the *log*, which holds
-everything since the last commit. `search_state` defines the arrays and the other terms.
+everything since the last commit.
 """
 
 from __future__ import annotations
 
+from typing import Final
+
 from .counters import blocking_counter, count_class
+from .items import (
+    class_on,
+    domain_list_of,
+    gang_of,
+    is_absent,
+    is_pending,
+    is_victim,
+    list_head,
+    region_list_of,
+)
 from .search_state import (
+    ANY_CARDS,
+    BUDGET,
+    BUDGET_USE,
     CARDS,
+    COST_AMOUNT,
+    COST_TIER,
     FOOTPRINT,
+    GANG,
     GANG_KEY,
     GANG_TIER,
     HARD,
@@ -18,70 +40,68 @@ from .search_state import (
     JOURNAL_LENGTH,
     LOG_LENGTH,
     MAX_FOOTPRINT,
+    MOVED_PODS,
     MOVES,
     N_OVERLOADED,
-    N_WEIGHTED,
+    N_PENALISED,
     NEW_PODS,
+    NO_KEY,
     NONE,
     OLD_CARDS,
     OLD_NODE,
     OVERFLOW,
-    PARENT,
     PRESENT,
     QUORUM,
-    SEED,
     STAYING_VICTIMS,
     TOTAL_OVERLOAD,
     SearchArrays,
 )
 
-
-def random_below(s: SearchArrays, count: int) -> int:
-    """Draw a random integer below `count`, with a linear congruential generator."""
-    s.scalars[SEED] = (s.scalars[SEED] * 1_664_525 + 1_013_904_223) & 0xFFFF_FFFF
-    return int(s.scalars[SEED] * count >> 32)  # scales the 32 random bits to the range
+# A footprint that grows by no more than this counts as unchanged.
+_FOOTPRINT_TOLERANCE: Final = 1e-9
 
 
-def class_on(s: SearchArrays, item: int, node: int) -> int:
-    """Return the class of an item on a node. A pod that moves is recreated, possibly with another spec."""
-    return int(s.item_class[item] if node == s.initial_node[item] else s.class_when_moved[item])
-
-
-def list_head(s: SearchArrays, node: int, kind: int) -> int:
-    """Return the entry of `next` that heads a node's items of a `kind`: `NEW_PODS` or `STAYING_VICTIMS`."""
-    return len(s.node) + 2 * node + kind
+def _added_overload(free: float, added: float) -> float:
+    """Return by how much a dimension's overload grows if load is added to its `free` capacity."""
+    return min(free, 0.0) - min(free - added, 0.0)
 
 
 def choose_cards(s: SearchArrays, node: int, cls: int, leaving: int) -> float:
-    """Choose the cards of a node that a pod overloads least, and return that weighted overload.
+    """Choose the cards of a node that a pod overloads least, and return the penalty for that overload.
 
-    Ties go to the card with the least free capacity. The load of the item `leaving`, which may be `NONE`,
-    counts as free. The cards are stored in the scalar `CARDS`.
+    Ties go to the card with the least free capacity. The load of the item `leaving` counts as free; `NONE`
+    has no load. The chosen cards are stored as a bit mask in the scalar `CARDS`.
     """
-    chosen, total = 0, 0.0
+    chosen_mask = 0
+    total_penalty = 0.0
     for _ in range(s.share_count[cls]):
-        best, best_overload, best_free = 0, 1e300, 0.0
+        best_bit, best_penalty, best_free = 0, 1e300, 0.0
         for d in range(s.first_card, s.free.shape[1]):
+            bit = 1 << (d - s.first_card)
             free = s.free[node, d] + s.load[leaving, d]
-            overload = s.overload_penalty[node, d] * (min(free, 0.0) - min(free - s.share[cls], 0.0))
-            better = overload < best_overload or (overload == best_overload and free < best_free)
-            if better and not chosen >> (d - s.first_card) & 1:
-                best, best_overload, best_free = 1 << (d - s.first_card), overload, free
-        chosen, total = chosen | best, total + best_overload
-    s.scalars[CARDS] = chosen
-    return total
+            penalty = s.overload_penalty[node, d] * _added_overload(free, s.share[cls])
+            better = penalty < best_penalty or (penalty == best_penalty and free < best_free)
+            if better and (chosen_mask & bit) == 0:
+                best_bit, best_penalty, best_free = bit, penalty, free
+        chosen_mask |= best_bit
+        total_penalty += best_penalty
+    s.scalars[CARDS] = chosen_mask
+    return total_penalty
 
 
 def overload_change(s: SearchArrays, node: int, cls: int, leaving: int) -> float:
-    """Return the change in a node's weighted overload and footprint if a pod enters and an item leaves."""
+    """Return the change in a node's overload penalty plus its footprint, the load at its dual prices.
+
+    A pod of class `cls` enters and the item `leaving` leaves. Either may be `NONE`.
+    """
     change = 0.0
     for d in range(s.free.shape[1]):
-        free, added = s.free[node, d], s.demand[cls, d] - s.load[leaving, d]
-        change += (
-            s.overload_penalty[node, d] * (min(free, 0.0) - min(free - added, 0.0))
-            + s.dual_price[node, d] * added
-        )
-    return change + choose_cards(s, node, cls, leaving) if s.share_count[cls] else change
+        added = s.demand[cls, d] - s.load[leaving, d]
+        penalty = s.overload_penalty[node, d] * _added_overload(s.free[node, d], added)
+        change += penalty + s.dual_price[node, d] * added
+    if s.share_count[cls]:
+        change += choose_cards(s, node, cls, leaving)
+    return change
 
 
 def fits(s: SearchArrays, cls: int, node: int) -> bool:
@@ -96,134 +116,151 @@ def is_allowed(s: SearchArrays, item: int, node: int) -> bool:
     """Whether the static filters allow an item on a node."""
     if node == s.initial_node[item]:
         return bool(s.open[node])
-    return bool(
-        s.class_when_moved[item] != NONE
-        and s.open[node]
-        and s.allowed[s.region[s.class_when_moved[item]], node]
-    )
+    if is_victim(s, item):
+        return False
+    return bool(s.open[node] and s.allowed[s.region[s.class_when_moved[item]], node])
 
 
 def admits(s: SearchArrays, item: int, node: int, leaving: int) -> bool:
-    """Whether an item passes a node's static filters and hard counters, ignoring capacity.
+    """Whether an item passes a node's static filters and hard constraints between pods, ignoring capacity.
 
-    The item `leaving`, unless it is `NONE`, is about to leave that node, so its counters are not tested.
+    The item `leaving`, unless it is `NONE`, is about to leave that node, so its constraints are not tested.
     """
     if not is_allowed(s, item, node):
         return False
-    other = NONE if leaving == NONE else class_on(s, leaving, node)
-    return blocking_counter(s, class_on(s, item, node), s.node[item], node, other, HARD) == NONE
+    leaving_class = NONE if leaving == NONE else class_on(s, leaving, node)
+    return blocking_counter(s, class_on(s, item, node), s.node[item], node, leaving_class, HARD) == NONE
 
 
 def node_list_index(s: SearchArrays, item: int) -> int:
     """Return the index in `node_lists` of the nodes to try for an item.
 
-    Those are its gang's topology domain if a member is already placed, and otherwise the item's region.
+    If its pod group (*leaf*) must stay in one topology domain and has a placed member, that is the domain.
     """
     leaf = s.leaf[item]
-    if leaf != NONE and s.leaves[leaf, GANG_KEY] and s.leaves[leaf, PRESENT]:
+    if leaf != NONE and s.leaves[leaf, GANG_KEY] != NO_KEY and s.leaves[leaf, PRESENT] > 0:
+        key = s.leaves[leaf, GANG_KEY]
         for k in range(s.leaf_items.start[leaf], s.leaf_items.start[leaf + 1]):
-            node, key = s.node[s.leaf_items.values[k]], s.leaves[leaf, GANG_KEY]
+            node = s.node[s.leaf_items.values[k]]
             if node != NONE and s.domain[key, node] >= 0:
-                return int(s.first_domain_list[key] + s.domain[key, node])
-    return int(s.region_list[s.region[s.class_when_moved[item]]])
+                return domain_list_of(s, key, node)
+    return region_list_of(s, s.class_when_moved[item])
 
 
 def can_move_alone(s: SearchArrays, item: int) -> bool:
     """Whether an item may leave or enter the plan by itself, without the rest of its gang."""
     if s.leaf[item] == NONE:
         return True
-    gang = s.leaves[s.leaf[item], PARENT]
-    present = s.gangs[gang, PRESENT] + (1 if s.node[item] == NONE else -1)
-    return bool(present >= s.gangs[gang, QUORUM] or s.gangs[gang, QUORUM] == 1)
+    gang = gang_of(s, item)
+    present_afterwards = s.gangs[gang, PRESENT] + (1 if is_absent(s, item) else -1)
+    return bool(present_afterwards >= s.gangs[gang, QUORUM] or s.gangs[gang, QUORUM] == 1)
 
 
 def add_absence_cost(s: SearchArrays, item: int, sign: int) -> None:
     """Add the cost of an item's absence (1), or take it back (-1). That includes exceeded budgets."""
     cls = s.item_class[item]
     for k in range(s.costs.start[cls], s.costs.start[cls + 1]):
-        s.cost[s.costs.values[k, 0]] += sign * s.costs.values[k, 1]
+        s.cost[s.costs.values[k, COST_TIER]] += sign * s.costs.values[k, COST_AMOUNT]
     for k in range(s.budgets.start[cls], s.budgets.start[cls + 1]):
-        budget, used = s.budgets.values[k, 0], sign * s.budgets.values[k, 1]
+        budget = s.budgets.values[k, BUDGET]
         excess_before = max(-s.budget_left[budget], 0)
-        s.budget_left[budget] -= used
+        s.budget_left[budget] -= sign * s.budgets.values[k, BUDGET_USE]
         added_excess = max(-s.budget_left[budget], 0) - excess_before
         for j in range(s.budget_costs.start[budget], s.budget_costs.start[budget + 1]):
-            s.cost[s.budget_costs.values[j, 0]] += added_excess * s.budget_costs.values[j, 1]
+            tier = s.budget_costs.values[j, COST_TIER]
+            s.cost[tier] += added_excess * s.budget_costs.values[j, COST_AMOUNT]
 
 
-def _set_absent(s: SearchArrays, item: int, sign: int) -> None:
-    """Update costs, peer groups and gangs when an item becomes absent (1) or present (-1)."""
-    add_absence_cost(s, item, sign)
-    # Swap the item to the border between the absent and the present items of its group.
+def _update_peers(s: SearchArrays, item: int, sign: int) -> None:
+    """Keep the absent items first in their part of `peers`, as one becomes absent (1) or present (-1)."""
     group = s.peer_group[item]
-    border = s.peer_start[group] + s.n_absent[group] - int(sign < 0)
+    first_present = s.peer_start[group] + s.n_absent[group]
+    border = first_present if sign > 0 else first_present - 1
     other, position = s.peers[border], s.peer_position[item]
     s.peers[position], s.peer_position[other] = other, position
     s.peers[border], s.peer_position[item] = item, border
     s.n_absent[group] += sign
-    if s.initial_node[item] != NONE:
+
+
+def _set_absent(s: SearchArrays, item: int, sign: int) -> None:
+    """Update costs, peers and gangs when an item becomes absent (1) or present (-1)."""
+    add_absence_cost(s, item, sign)
+    _update_peers(s, item, sign)
+    if not is_pending(s, item):
         s.evictions[s.initial_node[item]] += sign
     leaf = s.leaf[item]
     if leaf != NONE:
         was_empty = s.leaves[leaf, PRESENT] == 0
         s.leaves[leaf, PRESENT] -= sign
-        s.gangs[s.leaves[leaf, PARENT], PRESENT] -= sign
-        if s.leaves[leaf, GANG_TIER]:  # a tier counts the gang as a whole: it costs 1 if no pod is present
-            s.cost[s.leaves[leaf, GANG_TIER]] += int(s.leaves[leaf, PRESENT] == 0) - int(was_empty)
+        s.gangs[s.leaves[leaf, GANG], PRESENT] -= sign
+        is_empty = s.leaves[leaf, PRESENT] == 0
+        tier = s.leaves[leaf, GANG_TIER]
+        if tier > 0 and is_empty != was_empty:  # this tier counts the pod groups that have no pod
+            s.cost[tier] += 1 if is_empty else -1
 
 
 def _add_load(s: SearchArrays, item: int, node: int, sign: int) -> None:
     """Add an item's load to a node (1) or remove it (-1), and update the list of overloaded nodes."""
-    exceeded = 0
+    n_exceeded = 0
     for d in range(s.free.shape[1]):
-        free = s.free[node, d] - sign * s.load[item, d]
-        s.totals[TOTAL_OVERLOAD] += s.initial_penalty[d] * (min(s.free[node, d], 0.0) - min(free, 0.0))
-        s.totals[FOOTPRINT] += sign * s.dual_price[node, d] * s.load[item, d]
-        s.free[node, d] = free
-        exceeded += free < 0
-    if exceeded and not s.n_exceeded[node]:
-        s.overloaded[s.scalars[N_OVERLOADED]], s.overloaded_position[node] = node, s.scalars[N_OVERLOADED]
+        added = sign * s.load[item, d]
+        s.totals[TOTAL_OVERLOAD] += s.initial_penalty[d] * _added_overload(s.free[node, d], added)
+        s.totals[FOOTPRINT] += s.dual_price[node, d] * added
+        s.free[node, d] -= added
+        n_exceeded += int(s.free[node, d] < 0)
+    if n_exceeded and not s.n_exceeded[node]:
+        s.overloaded[s.scalars[N_OVERLOADED]] = node
+        s.overloaded_position[node] = s.scalars[N_OVERLOADED]
         s.scalars[N_OVERLOADED] += 1
-    elif s.n_exceeded[node] and not exceeded:
+    elif s.n_exceeded[node] and not n_exceeded:  # the last node of the list takes this node's position
         s.scalars[N_OVERLOADED] -= 1
         last = s.overloaded[s.scalars[N_OVERLOADED]]
-        s.overloaded[s.overloaded_position[node]], s.overloaded_position[last] = (
-            last,
-            s.overloaded_position[node],
-        )
-    s.n_exceeded[node] = exceeded
+        s.overloaded[s.overloaded_position[node]] = last
+        s.overloaded_position[last] = s.overloaded_position[node]
+    s.n_exceeded[node] = n_exceeded
+
+
+def _leave_node(s: SearchArrays, item: int, node: int) -> None:
+    """Remove an item from a node's load, list and counters."""
+    _add_load(s, item, node, -1)
+    s.next[s.previous[item]] = s.next[item]
+    s.previous[s.next[item]] = s.previous[item]
+    count_class(s, class_on(s, item, node), node, -1)
+    if not is_pending(s, item) and node != s.initial_node[item]:
+        s.cost[MOVED_PODS] -= 1
+
+
+def _enter_node(s: SearchArrays, item: int, node: int, cards: int) -> int:
+    """Add an item to a node's load, list and counters; return the cards that it uses."""
+    cls = class_on(s, item, node)
+    if cards == ANY_CARDS and s.share_count[cls]:
+        choose_cards(s, node, cls, NONE)
+        cards = s.scalars[CARDS]
+    for d in range(s.first_card):
+        s.load[item, d] = s.demand[cls, d]
+    for d in range(s.first_card, s.free.shape[1]):
+        uses_card = (cards >> (d - s.first_card)) & 1
+        s.load[item, d] = s.demand[cls, d] + (s.share[cls] if uses_card else 0.0)
+    _add_load(s, item, node, 1)
+    head = list_head(s, node, STAYING_VICTIMS if is_victim(s, item) else NEW_PODS)
+    s.previous[item], s.next[item] = head, s.next[head]
+    s.previous[s.next[head]] = item
+    s.next[head] = item
+    count_class(s, cls, node, 1)
+    if not is_pending(s, item) and node != s.initial_node[item]:
+        s.cost[MOVED_PODS] += 1
+    return cards
 
 
 def set_node(s: SearchArrays, item: int, node: int, cards: int) -> None:
-    """Put an item on a node, or take it out if that is `NONE`, without any check or undo record.
-
-    If `cards` is 0, the cards are chosen here. The last entry of `cost` counts pods away from their home.
-    """
-    old = s.node[item]
+    """Put an item on a node, or take it out if that is `NONE`, without any check or undo record."""
+    old_node = s.node[item]
     s.scalars[MOVES] += 1
-    if old != NONE:
-        _add_load(s, item, old, -1)
-        s.next[s.previous[item]], s.previous[s.next[item]] = s.next[item], s.previous[item]
-        count_class(s, class_on(s, item, old), old, -1)
-        s.cost[-1] -= s.initial_node[item] != NONE and old != s.initial_node[item]
-    if node != NONE:
-        cls = class_on(s, item, node)
-        if cards == 0 and s.share_count[cls]:
-            choose_cards(s, node, cls, NONE)
-            cards = s.scalars[CARDS]
-        for d in range(s.first_card):
-            s.load[item, d] = s.demand[cls, d]
-        for d in range(s.first_card, s.free.shape[1]):
-            s.load[item, d] = s.demand[cls, d] + s.share[cls] * (cards >> (d - s.first_card) & 1)
-        _add_load(s, item, node, 1)
-        head = list_head(s, node, STAYING_VICTIMS if s.class_when_moved[item] == NONE else NEW_PODS)
-        s.previous[item], s.next[item] = head, s.next[head]
-        s.previous[s.next[head]] = item
-        s.next[head] = item
-        count_class(s, cls, node, 1)
-        s.cost[-1] += s.initial_node[item] != NONE and node != s.initial_node[item]
-    s.node[item], s.cards[item] = node, cards
-    if (old == NONE) != (node == NONE):
+    if old_node != NONE:
+        _leave_node(s, item, old_node)
+    s.cards[item] = cards if node == NONE else _enter_node(s, item, node, cards)
+    s.node[item] = node
+    if (old_node == NONE) != (node == NONE):
         _set_absent(s, item, 1 if node == NONE else -1)
 
 
@@ -231,56 +268,62 @@ def move(s: SearchArrays, item: int, node: int, cards: int) -> None:
     """Call `set_node`, after recording the item's previous place in the log and the journal."""
     if not s.logged[item]:
         k = s.scalars[LOG_LENGTH]
-        s.logged[item], s.log[k, ITEM], s.log[k, OLD_NODE], s.log[k, OLD_CARDS] = (
-            True,
-            item,
-            s.node[item],
-            s.cards[item],
-        )
+        s.log[k, ITEM] = item
+        s.log[k, OLD_NODE] = s.node[item]
+        s.log[k, OLD_CARDS] = s.cards[item]
+        s.logged[item] = True
         s.scalars[LOG_LENGTH] += 1
     k = s.scalars[JOURNAL_LENGTH]
     if k < len(s.journal):
-        s.journal[k, ITEM], s.journal[k, OLD_NODE], s.journal[k, OLD_CARDS] = (
-            item,
-            s.node[item],
-            s.cards[item],
-        )
+        s.journal[k, ITEM] = item
+        s.journal[k, OLD_NODE] = s.node[item]
+        s.journal[k, OLD_CARDS] = s.cards[item]
         s.scalars[JOURNAL_LENGTH] += 1
     else:
         s.scalars[OVERFLOW] = 1
     set_node(s, item, node, cards)
 
 
-def undo(s: SearchArrays, length: int) -> None:
-    """Revert the changes after the first `length` entries of the journal."""
-    for k in range(s.scalars[JOURNAL_LENGTH] - 1, length - 1, -1):
+def undo(s: SearchArrays, checkpoint: int) -> None:
+    """Revert the changes after the first `checkpoint` entries of the journal."""
+    for k in range(s.scalars[JOURNAL_LENGTH] - 1, checkpoint - 1, -1):
         set_node(s, s.journal[k, ITEM], s.journal[k, OLD_NODE], s.journal[k, OLD_CARDS])
-    s.scalars[JOURNAL_LENGTH] = length
+    s.scalars[JOURNAL_LENGTH] = checkpoint
+
+
+def clear_journal(s: SearchArrays) -> int:
+    """Forget the journal, so that it cannot overflow, and return a checkpoint for `undo`. The log stays."""
+    s.scalars[JOURNAL_LENGTH] = 0
+    return 0
 
 
 def commit_or_undo(s: SearchArrays, keep: bool) -> bool:
-    """Commit or revert all logged changes, and reset the weights; return whether they were kept."""
+    """Commit or revert all logged changes; return whether they were kept.
+
+    The overload penalties that `repair` has raised return to their initial values.
+    """
     keep = keep and s.scalars[OVERFLOW] == 0
     for k in range(s.scalars[LOG_LENGTH]):
         item = s.log[k, ITEM]
         if not keep and (s.node[item] != s.log[k, OLD_NODE] or s.cards[item] != s.log[k, OLD_CARDS]):
             set_node(s, item, s.log[k, OLD_NODE], s.log[k, OLD_CARDS])
         s.logged[item] = False
-    for k in range(s.scalars[N_WEIGHTED]):
-        s.is_weighted[s.weighted[k]] = False
+    for node in s.penalised[: s.scalars[N_PENALISED]]:
+        s.is_penalised[node] = False
         for d in range(len(s.initial_penalty)):
-            s.overload_penalty[s.weighted[k], d] = s.initial_penalty[d]
-    s.scalars[LOG_LENGTH] = s.scalars[JOURNAL_LENGTH] = s.scalars[N_WEIGHTED] = s.scalars[OVERFLOW] = 0
+            s.overload_penalty[node, d] = s.initial_penalty[d]
+    s.scalars[LOG_LENGTH] = s.scalars[JOURNAL_LENGTH] = s.scalars[N_PENALISED] = s.scalars[OVERFLOW] = 0
     if s.scalars[N_OVERLOADED] == 0:
-        s.totals[TOTAL_OVERLOAD] = 0.0
+        s.totals[TOTAL_OVERLOAD] = 0.0  # discards rounding errors
     return keep
 
 
 def limit_to_current_cost(s: SearchArrays) -> None:
-    """Make the current cost and footprint the limits."""
-    s.totals[FOOTPRINT], s.totals[MAX_FOOTPRINT] = 0.0, 1e-9  # only differences matter
-    for t in range(len(s.cost)):
-        s.cost_limit[t] = s.cost[t]
+    """Make the current cost the limit, and count changes of the footprint from here."""
+    for tier in range(len(s.cost)):
+        s.cost_limit[tier] = s.cost[tier]
+    s.totals[FOOTPRINT] = 0.0
+    s.totals[MAX_FOOTPRINT] = _FOOTPRINT_TOLERANCE
 
 
 def is_no_worse(s: SearchArrays, tier: int) -> bool:

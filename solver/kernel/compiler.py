@@ -22,11 +22,18 @@ from . import (
     assignment,
     chains,
     counters,
+    gang_placement,
+    items,
     knapsack,
+    knapsack_bounds,
+    knapsack_items,
+    knapsack_search,
     master,
     node_rules,
+    pod_placement,
     relaxation,
     repair,
+    repair_moves,
     search,
     supporters,
     victims,
@@ -43,8 +50,20 @@ Kernel: TypeAlias = Callable[..., int]
 
 # The entry module of each kernel, and all modules that are compiled into it.
 _MODULES: Final = {
-    search: (counters, assignment, victims, supporters, repair, chains, search),
-    relaxation: (master, node_rules, knapsack, relaxation),
+    search: (
+        items,
+        counters,
+        assignment,
+        victims,
+        supporters,
+        repair_moves,
+        repair,
+        pod_placement,
+        gang_placement,
+        chains,
+        search,
+    ),
+    relaxation: (master, node_rules, knapsack_items, knapsack_bounds, knapsack_search, knapsack, relaxation),
 }
 # Numba's options: no reference counting, no checks for division by zero, and no rewrite passes.
 _OPTIONS: Final = {"_nrt": False, "error_model": "numpy", "no_rewrites": True}

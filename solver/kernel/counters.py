@@ -5,7 +5,8 @@ A *counter* is one such constraint (see `solver.arrays.counters`). For each topo
 the amount by which the rule is broken, is added to the cost of its tier.
 
 The counts of one domain form a *cell*. Each counter has a hash table of cells with linear probing, which
-holds only occupied domains, so that memory is linear in the number of pods.
+holds only occupied domains, so that memory is linear in the number of pods. `search_state` describes the
+arrays `s` and their columns.
 """
 
 from __future__ import annotations
@@ -14,16 +15,20 @@ from .search_state import (
     AFFINITY,
     AT_MINIMUM,
     CARRIERS,
+    CARRIES,
     CELL_MASK,
     COLOCATION,
+    COUNTER,
     DOMAIN,
     DOMAINS,
     EXCESS,
     FIRST_CELL,
     KEY,
     LIMIT,
+    MATCHES,
     MATCHING,
     MINIMUM,
+    N_CELL_COLUMNS,
     NONE,
     OCCUPIED,
     RULE,
@@ -47,16 +52,19 @@ def _release_cell(s: SearchArrays, counter: int, cell: int) -> None:
     first, mask = s.counters[counter, FIRST_CELL], s.counters[counter, CELL_MASK]
     hole = slot = cell - first
     s.cells[cell, DOMAIN] = NONE
-    while s.counters[counter, DOMAINS] > mask + 1:  # a table with a cell for every domain has no collisions
+    if s.counters[counter, DOMAINS] <= mask + 1:  # a table with a cell for every domain has no collisions
+        return
+    while True:
         slot = (slot + 1) & mask
         domain = s.cells[first + slot, DOMAIN]
         if domain == NONE:
             return
         if (slot - domain) & mask >= (slot - hole) & mask:  # the hole is on this domain's probe sequence
-            for column in range(3):
+            for column in range(N_CELL_COLUMNS):
                 s.cells[first + hole, column] = s.cells[first + slot, column]
                 s.cells[first + slot, column] = 0
-            s.cells[first + slot, DOMAIN], hole = NONE, slot
+            s.cells[first + slot, DOMAIN] = NONE
+            hole = slot
 
 
 def excess_of(s: SearchArrays, counter: int, matching: int, carriers: int) -> int:
@@ -64,7 +72,7 @@ def excess_of(s: SearchArrays, counter: int, matching: int, carriers: int) -> in
     if carriers == 0:
         return 0
     if s.counters[counter, RULE] == AFFINITY:
-        return carriers * int(matching == 0)
+        return carriers if matching == 0 else 0
     return int(max(matching - s.counters[counter, MINIMUM] - s.counters[counter, LIMIT], 0))
 
 
@@ -114,23 +122,19 @@ def add_to_counter(s: SearchArrays, counter: int, node: int, matching: int, carr
 def count_class(s: SearchArrays, cls: int, node: int, sign: int) -> None:
     """Add one pod of a class to all of its counters (1), or remove it (-1)."""
     for k in range(s.counters_of_class.start[cls], s.counters_of_class.start[cls + 1]):
-        add_to_counter(
-            s,
-            s.counters_of_class.values[k, 0],
-            node,
-            sign * s.counters_of_class.values[k, 1],
-            sign * s.counters_of_class.values[k, 2],
-        )
+        matching = sign * s.counters_of_class.values[k, MATCHES]
+        carriers = sign * s.counters_of_class.values[k, CARRIES]
+        add_to_counter(s, s.counters_of_class.values[k, COUNTER], node, matching, carriers)
 
 
-def is_linked(s: SearchArrays, cls: int, counter: int) -> bool:
-    """Whether a class matches or carries a counter, by binary search in the class's sorted links."""
+def is_counted_by(s: SearchArrays, cls: int, counter: int) -> bool:
+    """Whether a class matches or carries a counter, by binary search in the class's sorted counters."""
     low, high = s.counters_of_class.start[cls], s.counters_of_class.start[cls + 1]
     while low < high:
         middle = (low + high) >> 1
-        if s.counters_of_class.values[middle, 0] == counter:
+        if s.counters_of_class.values[middle, COUNTER] == counter:
             return True
-        if s.counters_of_class.values[middle, 0] < counter:
+        if s.counters_of_class.values[middle, COUNTER] < counter:
             low = middle + 1
         else:
             high = middle
@@ -144,7 +148,7 @@ def blocking_counter(s: SearchArrays, cls: int, source: int, node: int, leaving:
     so are those of the class `leaving`, since a pod of that class is about to leave the node.
     """
     for k in range(s.counters_of_class.start[cls], s.counters_of_class.start[cls + 1]):
-        counter = s.counters_of_class.values[k, 0]
+        counter = s.counters_of_class.values[k, COUNTER]
         domain = s.domain[s.counters[counter, KEY], node]
         if domain < 0 or s.counters[counter, TIER] > tier:
             continue
@@ -155,13 +159,11 @@ def blocking_counter(s: SearchArrays, cls: int, source: int, node: int, leaving:
         if s.counters[counter, RULE] == COLOCATION:
             blocks = matching == 0 and s.counters[counter, OCCUPIED] > 0
         else:
-            excess = excess_of(
-                s,
-                counter,
-                matching + s.counters_of_class.values[k, 1],
-                carriers + s.counters_of_class.values[k, 2],
+            new_matching = matching + s.counters_of_class.values[k, MATCHES]
+            new_carriers = carriers + s.counters_of_class.values[k, CARRIES]
+            blocks = excess_of(s, counter, new_matching, new_carriers) > excess_of(
+                s, counter, matching, carriers
             )
-            blocks = excess > excess_of(s, counter, matching, carriers)
-        if blocks and (leaving == NONE or not is_linked(s, leaving, counter)):
+        if blocks and (leaving == NONE or not is_counted_by(s, leaving, counter)):
             return int(counter)
     return NONE

@@ -4,26 +4,50 @@ A step moves weight between two columns of one block, or changes one free variab
 augmented Lagrangian along that direction. A sweep takes time linear in the non-zeros, and needs no basis. The
 result is approximate, which costs no exactness: any non-negative dual values give a valid bound.
 
-A *block* is a set of columns whose weights have a constant sum, such as the patterns of one node type. A
-*free variable* belongs to no block. `master_state` describes the arrays, which every function receives as
-`m`.
+Every change of the solution keeps `unclipped_dual = multiplier + penalty * (activity - limit)` up to date.
+Clipped to its range, that is a row's current dual value, and it becomes the `multiplier` at the end of a
+sweep. The objective is a row with a constant dual value, so a column's cost is just its entries times the
+dual values. Pricing uses a separate copy, `price`, which the caller sets and only `enter_column` updates.
+
+A column is a *pattern*: variables with their counts on one node type. A variable's *terms* are its
+coefficients in the rows. A *block* is a set of columns whose weights have a constant sum, such as the
+patterns of one node type. A *free variable* belongs to no block. `master_state` describes the arrays `m`.
 """
 
 from __future__ import annotations
 
-from .master_state import MASTER_SEED, WORK, MasterArrays
+from typing import Final
+
+from .master_state import (
+    FIRST_ROW,
+    MASTER_SEED,
+    PATTERN_COUNT,
+    PATTERN_VARIABLE,
+    TERM_KEY,
+    WORK,
+    MasterArrays,
+)
+
+# The columns of a block up to this size are visited in their stored order, and those of larger ones in a
+# random order.
+_SMALL_BLOCK: Final = 16
 
 
 def random_below(m: MasterArrays, count: int) -> int:
     """Draw a random integer below `count`, with a linear congruential generator."""
     m.scalars[MASTER_SEED] = (m.scalars[MASTER_SEED] * 1_664_525 + 1_013_904_223) & 0xFFFF_FFFF
-    return int(m.scalars[MASTER_SEED] * count >> 32)
+    return int((m.scalars[MASTER_SEED] * count) >> 32)  # scales the 32 random bits to the range
+
+
+def _wrap(position: int, count: int) -> int:
+    """Return `position % count` for a position below `2 * count`, without the slow division."""
+    return position - count if position >= count else position
 
 
 def row_of(m: MasterArrays, term: int, node_type: int) -> int:
     """Return the row of a term on a node type; negative if it has none there."""
-    domain = m.domain[m.terms.values[term, 1], node_type]
-    return int(m.terms.values[term, 0] + domain) if domain >= 0 else -1
+    domain = m.domain[m.terms.values[term, TERM_KEY], node_type]
+    return int(m.terms.values[term, FIRST_ROW] + domain) if domain >= 0 else -1
 
 
 def variable_price(m: MasterArrays, variable: int, node_type: int) -> float:
@@ -42,16 +66,17 @@ def expand_columns(m: MasterArrays) -> None:
     for column in range(len(m.weight)):
         start = end
         for k in range(m.pattern_start[column], m.pattern_start[column + 1]):
-            variable = m.pattern[k, 0]
+            variable = m.pattern[k, PATTERN_VARIABLE]
             for term in range(m.terms.start[variable], m.terms.start[variable + 1]):
                 row = row_of(m, term, m.column_type[column])
-                if row >= 0 and m.max_dual[row] > 0 and m.pattern[k, 1]:
+                if row >= 0 and m.max_dual[row] > 0 and m.pattern[k, PATTERN_COUNT]:
                     if m.row_scratch[row] == 0:
                         m.entry_row[end] = row
                         end += 1
-                    m.row_scratch[row] += m.coefficients[term] * m.pattern[k, 1]
+                    m.row_scratch[row] += m.coefficients[term] * m.pattern[k, PATTERN_COUNT]
         for k in range(start, end):
-            m.entry_value[k], m.row_scratch[m.entry_row[k]] = m.row_scratch[m.entry_row[k]], 0.0
+            m.entry_value[k] = m.row_scratch[m.entry_row[k]]
+            m.row_scratch[m.entry_row[k]] = 0.0
         m.entry_start[column + 1] = end
     m.scalars[WORK] += 4 * end
 
@@ -84,7 +109,8 @@ def _curvature(m: MasterArrays, column: int, other: int) -> float:
     for each in (column, other):
         for k in range(m.entry_start[each], m.entry_start[each + 1]):
             row = m.entry_row[k]
-            total, m.row_scratch[row] = total + m.penalty[row] * m.row_scratch[row] ** 2, 0.0
+            total += m.penalty[row] * m.row_scratch[row] ** 2
+            m.row_scratch[row] = 0.0
     return total
 
 
@@ -97,13 +123,13 @@ def _balance_block(m: MasterArrays, block: int) -> None:
     # The pivot is the first column with weight from a random start. The indices wrap around the block.
     start, pivot = random_below(m, count), first
     for k in range(count):
-        pivot = first + start + k - count * (start + k >= count)
+        pivot = first + _wrap(start + k, count)
         if m.weight[pivot] > 0:
             break
     pivot_cost, position = _column_cost(m, pivot), pivot - first
-    stride = _stride(m, count) if count > 16 else 1
+    stride = _stride(m, count) if count > _SMALL_BLOCK else 1
     for _ in range(1, count):
-        position += stride - count * (position + stride >= count)
+        position = _wrap(position + stride, count)
         column = first + position
         cost = _column_cost(m, column)
         if cost < pivot_cost - 1e-12 or (m.weight[column] > 0 and cost > pivot_cost + 1e-12):
@@ -111,6 +137,7 @@ def _balance_block(m: MasterArrays, block: int) -> None:
             amount = min(max(amount, -m.weight[column]), m.weight[pivot])
             _add_weight(m, column, amount)
             _add_weight(m, pivot, -amount)
+            # The pivot must have weight. Changing it at random lets more pairs of columns meet.
             if m.weight[pivot] <= 0 or (m.weight[column] > 0 and random_below(m, 2)):
                 pivot = column
             pivot_cost = _column_cost(m, pivot)
@@ -165,7 +192,7 @@ def sweep(m: MasterArrays, sweeps: int) -> None:
     for _ in range(sweeps):
         position, stride = random_below(m, count), _stride(m, count)
         for _ in range(count):
-            position += stride - count * (position + stride >= count)
+            position = _wrap(position + stride, count)
             if position < blocks:
                 _balance_block(m, position)
             else:
@@ -177,7 +204,7 @@ def sweep(m: MasterArrays, sweeps: int) -> None:
     m.scalars[WORK] += sweeps * (2 * m.entry_start[len(m.weight)] + 10 * count + len(m.unclipped_dual))
 
 
-def cheapest_column(m: MasterArrays, block: int) -> None:
+def update_block_cost(m: MasterArrays, block: int) -> None:
     """Store the reduced cost of a block's cheapest column in `block_cost`."""
     m.block_cost[block] = 1e300
     for column in range(m.block_start[block], m.block_start[block + 1]):
@@ -188,39 +215,47 @@ def cheapest_column(m: MasterArrays, block: int) -> None:
 
 
 def _add_to_direction(m: MasterArrays, row: int, amount: float, n_touched: int) -> int:
-    """Add to a row of the search direction in `row_scratch`; return the new number of rows in `touched`.
+    """Add to a row of the search direction in `row_scratch`; return the new number of rows in `touched_rows`.
 
-    Zero marks a row that is not listed in `touched`, so a listed row holds 1e-200 instead of zero.
+    Zero marks a row that is not listed in `touched_rows`, so a listed row holds 1e-200 instead of zero.
     """
     if m.row_scratch[row] == 0:
-        m.touched[n_touched], m.row_scratch[row], n_touched = row, 1e-200, n_touched + 1
-    m.row_scratch[row] = m.row_scratch[row] + amount or 1e-200
+        m.touched_rows[n_touched] = row
+        n_touched += 1
+    total = m.row_scratch[row] + amount
+    m.row_scratch[row] = total if total != 0 else 1e-200
     return n_touched
 
 
 def enter_column(m: MasterArrays, new: int) -> None:
     """Shift weight to a new column from the earlier ones of its block, and update the dual values."""
-    block, n_touched, block_weight = m.new_block[new], 0, 0.0
+    # The search direction takes all weight from the block's columns, and gives it to the new one.
+    block = m.new_block[new]
+    n_touched = 0
+    block_weight = 0.0
     for column in range(m.block_start[block], m.block_start[block + 1]):
         block_weight += m.weight[column]
-        for k in range(m.entry_start[column], m.entry_start[column + 1] * (m.weight[column] > 0)):
+        if m.weight[column] <= 0:
+            continue
+        for k in range(m.entry_start[column], m.entry_start[column + 1]):
             n_touched = _add_to_direction(m, m.entry_row[k], -m.weight[column] * m.entry_value[k], n_touched)
     for k in range(m.new_start[new], m.new_start[new + 1]):
-        variable = m.new_pattern[k, 0]
+        variable = m.new_pattern[k, PATTERN_VARIABLE]
         for term in range(m.terms.start[variable], m.terms.start[variable + 1]):
             row = row_of(m, term, m.new_type[new])
             if row >= 0 and m.max_dual[row] > 0:
-                n_touched = _add_to_direction(
-                    m, row, block_weight * m.coefficients[term] * m.new_pattern[k, 1], n_touched
-                )
+                amount = block_weight * m.coefficients[term] * m.new_pattern[k, PATTERN_COUNT]
+                n_touched = _add_to_direction(m, row, amount, n_touched)
+    # Go to the minimum along that direction.
     slope, curvature = 0.0, 1e-12
-    for row in m.touched[:n_touched]:
+    for row in m.touched_rows[:n_touched]:
         slope += _dual(m, row) * m.row_scratch[row]
         curvature += m.penalty[row] * m.row_scratch[row] ** 2
     step = min(max(-slope / curvature, 0.0), 1.0)
-    for row in m.touched[:n_touched]:
+    for row in m.touched_rows[:n_touched]:
         m.unclipped_dual[row] += step * m.penalty[row] * m.row_scratch[row]
-        m.price[row], m.row_scratch[row] = _dual(m, row), 0.0
+        m.price[row] = _dual(m, row)
+        m.row_scratch[row] = 0.0
     for column in range(m.block_start[block], m.block_start[block + 1]):
         m.weight[column] *= 1 - step
     m.new_weight[new] = step * block_weight

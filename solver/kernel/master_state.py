@@ -1,8 +1,20 @@
 """The arrays of the compiled node relaxation, which `solver.node_relaxation` builds.
 
-The relaxation is solved by column generation. `master` solves the linear program over the known columns, and
-`knapsack` *prices* a node type: it searches for a *pattern*, the pods to place and evict on one node, with a
-negative reduced cost. A *node type* is a set of equivalent nodes.
+The relaxation is a linear program whose rows all have the form `activity <= limit`. The objective is a row
+too, with a constant dual value of 1. It is solved by column generation:
+
+- `master` solves the program over the known columns, by the augmented Lagrangian method.
+- `knapsack` *prices* a node type: it searches for a *pattern* with a negative reduced cost. A pattern is the
+  pods to place and to evict on one node, and a *node type* is a set of equivalent nodes.
+
+A *block* is a set of columns whose weights have a constant sum. With patterns, a block is a node type, and
+the sum is its number of nodes. In the simpler *linear form*, a block is a pending variable, each column puts
+one of its pods on a node type, and the sum is its number of pods.
+
+A constraint by topology domain, such as "at most 3 of these pods in each zone", has one row for each domain.
+A variable's *term* names the first of these rows and the topology *key*; the domain of the node type under
+that key is the offset. A *node rule* is such a constraint within one node (`node_rules`): the pods that have
+it *carry* it, and those that it counts *match* it.
 """
 
 from __future__ import annotations
@@ -23,56 +35,93 @@ if TYPE_CHECKING:
 
 # Entries of `MasterArrays.scalars`.
 MASTER_SEED: Final = 0  # the state of the random number generator
-WORK: Final = 1  # a deterministic measure of the effort so far
+WORK: Final = 1  # a deterministic measure of the effort so far; loops add estimates of their relative cost
 NEW_COLUMNS: Final = 2  # the number of columns in the `new_*` arrays
 SEARCHES: Final = 3  # the number of the current knapsack search; older entries of `visited` are stale
 BEST_LENGTH: Final = 4  # the number of entries in `best_pattern`
+N_SCALARS: Final = 5
+
+# Columns of the small tables.
+FIRST_ROW, TERM_KEY = range(2)  # `terms`
+PATTERN_VARIABLE, PATTERN_COUNT = range(2)  # `pattern` and `new_pattern`
+RULE, MATCHES, CARRIES = range(3)  # `rules`; the last two hold 0 or 1
+FIXED_RULE, FIXED_MATCHING = range(2)  # `fixed_counts`
+MATCHING, CARRIERS = range(2)  # `rule_counts`
+
+# Columns of `items`. An *item* of the knapsack is a kind of pod, or a bundle of pods (`knapsack_items`).
+VARIABLE: Final = 0
+BUNDLED: Final = 1  # the variable's pods in a bundle with their supporter; 0 for a single pod
+COPIES: Final = 2  # the most copies of the item that fit the node
+TAKEN: Final = 3  # the copies in the current pattern
+LP_STATUS: Final = 4  # in the knapsack's LP: 1 at the lower bound, -1 at the upper, and 0 in the basis
+CONSTRAINED: Final = 5  # 1 if a node rule may limit the item
+CODE: Final = 6  # what one copy adds to the code of a pattern (`knapsack_search`)
+N_ITEM_COLUMNS: Final = 7
+
+# Columns of `item_values`. Size is the demand as one number, and efficiency is the profit per size.
+PROFIT, SIZE, EFFICIENCY, N_VALUE_COLUMNS = range(4)
+# Columns of `prefix_sums`.
+PROFIT_SUM, SIZE_SUM = range(2)
+
+# Rows of `by_dimension`.
+UNIT: Final = 0  # the greatest common divisor of the items' demands
+CAPACITY: Final = 1  # the node's capacity, rounded down to that unit
+FREE: Final = 2  # what the current pattern leaves of it
+DUAL: Final = 3  # its dual value in the knapsack's LP
+BASIC_VALUE: Final = 4  # by row of that LP: the value of the basic variable
+DIRECTION: Final = 5  # by row of that LP: how fast that value falls as the entering variable rises
+N_DIMENSION_ROWS: Final = 6
+
+# Columns of `visited`: the search that wrote the entry, the code of a pattern, and the last item in it.
+VISIT_SEARCH, VISIT_CODE, VISIT_PROGRESS, N_VISIT_COLUMNS = range(4)
 
 
 class MasterArrays(NamedTuple):
     """A linear program whose columns are generated, with the state of its solution.
 
-    R counts rows, J variables, B node types and D dimensions. The first variables place pending pods. The
-    others have a fixed column: evictions, then auxiliary variables. A generated column belongs to a block,
-    and is a pattern of variables on one node type.
+    R counts rows, J variables, B node types and D capacity dimensions. The first variables place pending
+    pods. Then come the evictions of each victim class, and auxiliary variables.
     """
 
     # The program.
     n_pending: int  # the number of variables that place pending pods
     tolerance: float  # gains that a knapsack need not search for; its bound includes them
-    terms: RowLists  # by variable: (first row, key); the row is offset by the domain of the node type
+    terms: RowLists  # by variable: (first row, key)
     coefficients: FloatVector  # float, parallel to `terms.values`
-    domain: SmallMatrix  # [keys, B]
-    node_type: IntVector  # [J]: of an eviction; 0 for other variables
+    domain: SmallMatrix  # [keys, B]: the domain of a node type under each topology key; -1 if it has none
+    node_type: IntVector  # [J]: where a victim class runs; 0 for other variables
     upper: IntVector  # [J]: upper bounds
     demand: FloatMatrix  # float[J, D]
-    capacity: FloatMatrix  # float[B, D], without the victims that must stay
-    region: IntVector  # [pending variables]: the row of `allowed`
-    allowed: BoolMatrix  # bool[regions, B]: the node types that pass the static filters
+    capacity: FloatMatrix  # float[B, D], less the usage of the victims that must stay
+    allowed: BoolMatrix  # bool[any, B]: sets of node types, called regions
+    region: IntVector  # [pending variables]: the row of `allowed` that passes the static filters
     victims: Lists  # by node type: its eviction variables
-    rules: RowLists  # by variable: (rule, whether it matches, whether it carries)
-    rule_limit: IntVector  # [rules]
-    rule_key: IntVector  # [rules]: a rule does not apply outside the domains of its key
-    fixed_counts: RowLists  # by node type: (rule, matching pods that stay)
-    priority: IntVector  # [J]: as a preemptor; for a victim, the lowest that its node's preemptor may have
-    supporter: IntVector  # [J]: the only pending variable that satisfies a pod's affinity by node, or NONE
-    region_without_supporter: (
-        IntVector  # [J]: the row of `allowed` with the nodes on which it needs no supporter
-    )
+    rules: RowLists  # by variable: (node rule, matches, carries)
+    rule_limit: IntVector  # [rules]: the most matching pods on a node that has a carrier
+    rule_key: IntVector  # [rules]: a rule does not apply to nodes without this topology key
+    fixed_counts: RowLists  # by node type: (rule, matching pods that run in every plan)
+    priority: IntVector  # [J]: a pending pod's priority; for a victim, the lowest that may preempt it
+    # A pod's affinity may need another pending pod, its *supporter*, on the same node.
+    supporter: IntVector  # [J]: the supporter's variable, or NONE
+    region_without_supporter: IntVector  # [J]: the row of `allowed` where running pods satisfy that affinity
 
-    # The master problem: its dual values, free variables and columns.
-    penalty: FloatVector  # float[R]: 0 keeps a row's dual value constant
-    max_dual: FloatVector  # float[R]
-    multiplier: FloatVector  # float[R]
-    unclipped_dual: FloatVector  # float[R]: multiplier + penalty * (activity - limit), before clipping
-    price: FloatVector  # float[R]: the dual values that pricing uses
-    free_variables: IntVector  # the variables that belong to no block
-    value: FloatVector  # float[J]: the values of the free variables
-    pattern_start: IntVector  # [columns + 1]
+    # The dual values, each float[R]. `master` explains how they relate.
+    penalty: FloatVector  # the weight of a row's squared violation; 0 keeps its dual value constant
+    max_dual: FloatVector  # 0 for a row that is switched off
+    multiplier: FloatVector  # the dual values at the end of the last sweep
+    unclipped_dual: FloatVector  # multiplier + penalty * (activity - limit)
+    price: FloatVector  # the dual values that pricing uses
+
+    # The variables that belong to no block.
+    free_variables: IntVector
+    value: FloatVector  # float[J]: their values
+
+    # The columns, sorted by block.
+    pattern_start: IntVector  # [columns + 1]: where each column starts in `pattern`
     pattern: IntMatrix  # [any, 2]: (variable, count)
     column_type: IntVector  # [columns]: the node type
-    weight: FloatVector  # float[columns]
-    block_start: IntVector  # [blocks + 1]
+    weight: FloatVector  # float[columns]: the column's value in the solution
+    block_start: IntVector  # [blocks + 1]: the first column of each block
     entry_start: IntVector  # [columns + 1]: with the next two, the matrix in compressed sparse columns
     entry_row: IntVector
     entry_value: FloatVector
@@ -80,29 +129,35 @@ class MasterArrays(NamedTuple):
     # The results of pricing.
     block_cost: FloatVector  # float[blocks]: the cheapest column's cost; after pricing, a lower bound
     block_gap: FloatVector  # float[blocks]: after pricing, the best known column's distance from that bound
-    new_block: IntVector  # [blocks]: the columns that pricing found, laid out like the others
+    free_variable_cost: FloatVector  # float[J]: the reduced costs, in the order of `free_variables`
+    new_block: IntVector  # the columns that pricing found, laid out like the others
     new_type: IntVector
     new_weight: FloatVector
     new_start: IntVector
     new_pattern: IntMatrix
 
-    # Scratch space, mostly for the knapsack.
+    # Scratch space.
     scalars: IntVector
     row_scratch: FloatVector  # float[R], zero between calls
-    touched: IntVector  # [R]
-    items: IntMatrix  # [items, 6]: variable, copies, copies taken, best node type, code, bundled pods
-    item_demand: FloatMatrix  # float[items, D]
-    item_values: FloatMatrix  # float[items + 1, 5]: profit, size, efficiency, prefix sums of the first two
-    order: IntVector  # [items]: the items in the order of branching
-    stack: IntVector  # the position in `order` of each copy taken
+    touched_rows: IntVector  # [R]: the rows at which `row_scratch` is not zero
+    previous_cost: FloatVector  # float[J]: `block_cost` before pricing in the linear form
+    best_node_type: IntVector  # [J]: the cheapest node type that this pricing found; NONE if none is cheaper
+
+    # Scratch space of the knapsack.
     profit: FloatVector  # float[J]: of a new pod on the node, or of a victim that stays
-    candidate: IntVector  # the variable of each pod of the current pattern, staying victims included
+    items: IntMatrix
+    item_demand: FloatMatrix  # float[items, D]
+    item_values: FloatMatrix
+    order: IntVector  # [items]: the items in the order of branching
+    prefix_sums: FloatMatrix  # float[items + 1, 2]: totals over all copies of the first k items of `order`
+    stack: IntVector  # the position in `order` of each copy taken
+    current_pattern: IntVector  # the variable of each pod on the node, staying victims included
     best_pattern: IntVector  # the same for the best pattern
-    in_pattern: IntVector  # [J]: the number of those pods; zero between calls
-    spare: FloatVector  # float[D]: the capacity that a candidate leaves
-    residual: FloatMatrix  # float[6, D]: the knapsack's vectors by dimension
+    in_pattern: IntVector  # [J]: the number of pods of each variable in a pattern; zero between calls
+    spare: FloatVector  # float[D]: the capacity that `current_pattern` leaves
+    by_dimension: FloatMatrix  # float[N_DIMENSION_ROWS, D]
     basis: IntVector  # [D]: of the knapsack's LP
-    inverse: FloatMatrix  # float[D, D]
-    visited: IntMatrix  # [2^k, 3]: search, code, and the items that were left
-    visited_profit: FloatVector
-    rule_counts: IntMatrix  # [rules, 2]: matching pods and carriers
+    inverse: FloatMatrix  # float[D, D]: of that basis
+    visited: IntMatrix  # a hash table of the patterns searched so far, whose size is a power of two
+    visited_profit: FloatVector  # the profit of each entry
+    rule_counts: IntMatrix  # [rules, 2]: the matching pods and the carriers on the node

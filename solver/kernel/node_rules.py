@@ -4,23 +4,32 @@ Anti-affinity, host ports and spread are *ceilings*: if a pod that has the const
 node, the matching pods there must not exceed a limit. The knapsack tests them for each item that it takes.
 
 The *preemptor rule* says that a victim is evicted only if a new pod on its node may preempt it. That pod may
-have no profit, so it is added only to a pattern that is otherwise the best so far. `master_state` describes
-the arrays.
+have no profit, so it is added only to a pattern that is otherwise the best so far.
+
+A *variable* is a kind of pending pod if it is below `n_pending`, and else a kind of victim. A *pattern* is
+the pods on one node of a `node_type`; the one under test is `current_pattern[:length]`. `master_state`
+describes the arrays `m`.
 """
 
 from __future__ import annotations
 
 from typing import Final
 
-from .master_state import WORK, MasterArrays
+from .master_state import (
+    CARRIERS,
+    CARRIES,
+    FIXED_MATCHING,
+    FIXED_RULE,
+    MATCHES,
+    MATCHING,
+    RULE,
+    WORK,
+    MasterArrays,
+)
 from .search_state import NO_PRIORITY, NONE
 
 UNAVAILABLE: Final = -1e200
 """The profit of a pod that may not use the node."""
-
-# Columns of `rules.values`, and of `rule_counts`.
-_RULE, _MATCHES, _CARRIES = range(3)
-_MATCHING, _CARRIERS = range(2)
 
 
 def add_to_rules(m: MasterArrays, variable: int, node_type: int, sign: int) -> bool:
@@ -30,72 +39,77 @@ def add_to_rules(m: MasterArrays, variable: int, node_type: int, sign: int) -> b
     """
     valid = True
     for k in range(m.rules.start[variable], m.rules.start[variable + 1]):
-        rule = m.rules.values[k, _RULE]
+        rule = m.rules.values[k, RULE]
         if m.domain[m.rule_key[rule], node_type] >= 0:
-            m.rule_counts[rule, _MATCHING] += sign * m.rules.values[k, _MATCHES]
-            m.rule_counts[rule, _CARRIERS] += sign * m.rules.values[k, _CARRIES]
-            valid &= (
-                m.rule_counts[rule, _CARRIERS] == 0 or m.rule_counts[rule, _MATCHING] <= m.rule_limit[rule]
-            )
+            m.rule_counts[rule, MATCHING] += sign * m.rules.values[k, MATCHES]
+            m.rule_counts[rule, CARRIERS] += sign * m.rules.values[k, CARRIES]
+            valid &= m.rule_counts[rule, CARRIERS] == 0 or m.rule_counts[rule, MATCHING] <= m.rule_limit[rule]
     return bool(valid)
 
 
 def add_fixed_to_rules(m: MasterArrays, node_type: int, sign: int) -> None:
     """Add the pods that run on a node in every plan to its ceilings (1), or remove them (-1)."""
     for k in range(m.fixed_counts.start[node_type], m.fixed_counts.start[node_type + 1]):
-        m.rule_counts[m.fixed_counts.values[k, 0], _MATCHING] += sign * m.fixed_counts.values[k, 1]
+        rule = m.fixed_counts.values[k, FIXED_RULE]
+        m.rule_counts[rule, MATCHING] += sign * m.fixed_counts.values[k, FIXED_MATCHING]
 
 
 def max_copies(m: MasterArrays, variable: int, node_type: int) -> int:
-    """Return how many pods of a variable fit alone on a node. Call `add_fixed_to_rules` first."""
+    """Return how many pods of a variable fit alone on a node; 0 or less if none does.
+
+    Call `add_fixed_to_rules` first.
+    """
     copies = m.upper[variable]
     for d in range(m.demand.shape[1]):
         if m.demand[variable, d] * copies > m.capacity[node_type, d]:
             copies = int(m.capacity[node_type, d] // m.demand[variable, d])
     for k in range(m.rules.start[variable], m.rules.start[variable + 1]):
-        rule = m.rules.values[k, _RULE]
-        if m.rules.values[k, _CARRIES] and m.domain[m.rule_key[rule], node_type] >= 0:
-            spare = m.rule_limit[rule] - m.rule_counts[rule, _MATCHING]
-            copies = min(copies, spare) if m.rules.values[k, _MATCHES] or spare < 0 else copies
+        rule = m.rules.values[k, RULE]
+        if m.rules.values[k, CARRIES] and m.domain[m.rule_key[rule], node_type] >= 0:
+            spare = m.rule_limit[rule] - m.rule_counts[rule, MATCHING]
+            # Pods that the ceiling does not count are limited only if it is exceeded already.
+            if m.rules.values[k, MATCHES] or spare < 0:
+                copies = min(copies, spare)
     return int(copies)
 
 
 def needs_supporter(m: MasterArrays, variable: int, node_type: int) -> bool:
     """Whether a pod's affinity holds on a node only if a pending pod, its *supporter*, goes there too."""
-    return bool(
-        m.supporter[variable] != NONE and not m.allowed[m.region_without_supporter[variable], node_type]
-    )
+    if m.supporter[variable] == NONE:
+        return False
+    running_pods_suffice = m.allowed[m.region_without_supporter[variable], node_type]
+    return not running_pods_suffice
 
 
-def _count_candidate(m: MasterArrays, length: int, sign: int) -> None:
-    for variable in m.candidate[:length]:
+def _count_pattern(m: MasterArrays, length: int, sign: int) -> None:
+    for variable in m.current_pattern[:length]:
         m.in_pattern[variable] += sign
 
 
 def required_preemptor_priority(m: MasterArrays, node_type: int, length: int) -> int:
-    """Return the priority of a preemptor that the pattern in `candidate` still needs, or `NO_PRIORITY`.
+    """Return the priority of a preemptor that the current pattern still needs, or `NO_PRIORITY`.
 
     A victim whose eviction costs nothing is never in the pattern, although it could often stay. Such victims
     therefore need no preemptor.
     """
     required = NO_PRIORITY
-    _count_candidate(m, length, 1)
+    _count_pattern(m, length, 1)
     for k in range(m.victims.start[node_type], m.victims.start[node_type + 1]):
         victim = m.victims.values[k]
         if m.in_pattern[victim] < m.upper[victim] and m.profit[victim] > 0:
-            required = max(required, m.priority[victim])
-    _count_candidate(m, length, -1)
-    for variable in m.candidate[:length]:
+            required = max(required, m.priority[victim])  # the lowest priority that may preempt it
+    _count_pattern(m, length, -1)
+    for variable in m.current_pattern[:length]:
         if variable < m.n_pending and m.priority[variable] >= required:
             return NO_PRIORITY
     return int(required)
 
 
 def best_preemptor(m: MasterArrays, node_type: int, length: int, priority: int) -> int:
-    """Return the most profitable pod of at least a priority that fits beside `candidate`, or `NONE`."""
+    """Return the most profitable pod of at least a priority that fits beside the pattern, or `NONE`."""
     for d in range(len(m.spare)):
         m.spare[d] = m.capacity[node_type, d]
-        for variable in m.candidate[:length]:
+        for variable in m.current_pattern[:length]:
             m.spare[d] -= m.demand[variable, d]
     best, best_profit = NONE, UNAVAILABLE
     for variable in range(m.n_pending):
@@ -106,5 +120,5 @@ def best_preemptor(m: MasterArrays, node_type: int, length: int, priority: int) 
                 fits &= m.demand[variable, d] <= m.spare[d]
             if fits:
                 best, best_profit = variable, m.profit[variable]
-    m.scalars[WORK] += m.n_pending // 4
+    m.scalars[WORK] += m.n_pending // 4  # the loop skips most variables, so it is cheap
     return best

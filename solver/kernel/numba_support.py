@@ -26,6 +26,10 @@ from numba.extending import (
     register_model,
 )
 
+from .assignment import fits, is_allowed, overload_change
+from .items import class_on, random_below
+from .master import random_below as master_random_below
+from .master import row_of
 from .master_state import MasterArrays
 from .relaxation import run_task as relaxation_task
 from .search import run_task as search_task
@@ -33,7 +37,9 @@ from .search_state import SearchArrays
 from .tables import EMPTY_VALUE_BY_TYPE
 
 # Inlining these is worth its compile time.
-_INLINED: Final = frozenset({"draw", "class_on", "overload_change", "fits", "is_allowed", "row_of", "_dual"})
+_INLINED: Final[frozenset[object]] = frozenset(
+    {random_below, master_random_below, class_on, overload_change, fits, is_allowed, row_of}
+)
 
 
 class Reference(types.Type):
@@ -71,11 +77,14 @@ def _field(context: Any, builder: Any, ref_type: Reference, pointer: Any, name: 
 
 
 @intrinsic
-def reference(context: Any, value: Any) -> Any:
-    """Return a reference to a copy of a named tuple on the stack."""
-    return Reference(value)(value), lambda context, builder, _, args: cgutils.alloca_once_value(
-        builder, args[0]
-    )
+def reference(context: Any, tuple_type: Any) -> Any:
+    """In compiled code, return a reference to a copy of a named tuple on the stack."""
+
+    def generate_code(context: Any, builder: Any, signature: Any, values: Any) -> Any:
+        return cgutils.alloca_once_value(builder, values[0])
+
+    result_type = Reference(tuple_type)
+    return result_type(tuple_type), generate_code  # calling a Numba type builds a signature
 
 
 def run_search(arrays: Any, task: int, items: Any, first: int, second: int, third: int) -> int:
@@ -120,9 +129,14 @@ def _verified(content: bytes, checksum: bytes) -> Any:
 
 @cache
 def _type_of(annotation: str) -> Any:
-    """Return the Numba type for the text of an annotation."""
+    """Return the Numba type for the text of an annotation, by asking Numba for the type of an empty value.
+
+    The kernel modules postpone their annotations, so those are strings, or `ForwardRef`s in a named tuple.
+    """
     if annotation.startswith("tuple["):
-        return types.BaseTuple.from_types([_type_of(name) for name in annotation[6:-1].split(", ")])
+        return types.BaseTuple.from_types(
+            [_type_of(name) for name in annotation.removeprefix("tuple[").removesuffix("]").split(", ")]
+        )
     for arrays in (SearchArrays, MasterArrays):
         if annotation == arrays.__name__:
             fields = (EMPTY_VALUE_BY_TYPE[field.__forward_arg__] for field in arrays.__annotations__.values())
@@ -143,13 +157,18 @@ def register(modules: Iterable[ModuleType]) -> None:
 def _register(function: FunctionType, library: Any) -> None:
     """Declare a function's signature to Numba, and compile it into `library` when it is first called."""
     *arguments, result = map(_type_of, function.__annotations__.values())
+    # Numba expects a subclass of `ConcreteTemplate` that lists the function's signatures.
     infer_global(function)(type("Template", (ConcreteTemplate,), {"cases": [result(*arguments)]}))
 
     @cache
     def descriptor() -> Any:
         flags = compiler.Flags()
-        flags.no_compile = flags.no_cpython_wrapper = flags.no_cfunc_wrapper = flags.no_rewrites = True
-        flags.nrt, flags.error_model, flags.forceinline = False, "numpy", function.__name__ in _INLINED
+        flags.no_compile = True  # only emit LLVM code; the whole library is optimised once, later
+        flags.no_cpython_wrapper = flags.no_cfunc_wrapper = True  # only compiled code calls the function
+        flags.no_rewrites = True  # these passes serve array expressions, which the kernels do not use
+        flags.nrt = False  # the kernels allocate nothing, so they need no reference counting
+        flags.error_model = "numpy"  # no checks for division by zero
+        flags.forceinline = function in _INLINED
         contexts = cpu_target.typing_context, cpu_target.target_context
         return compiler.compile_extra(
             *contexts, function, tuple(arguments), result, flags, {}, library

@@ -1,6 +1,8 @@
 """The entry point of the compiled node relaxation, which `solver.node_relaxation.master` calls.
 
-One entry point with a task number compiles faster than several. `master_state` describes the arrays.
+One entry point with a task number compiles faster than several. `master_state` describes the arrays `m`.
+There, a *block* is a set of columns whose weights have a constant sum, a *free variable* belongs to no block,
+and a *pattern* is a column with the pods to place and evict on one node.
 """
 
 from __future__ import annotations
@@ -8,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from .knapsack import improve_node, price_node, price_pods
-from .master import add_activities, cheapest_column, expand_columns, sweep, variable_price
+from .master import add_activities, expand_columns, sweep, update_block_cost, variable_price
 
 if TYPE_CHECKING:
     from .master_state import MasterArrays
@@ -37,14 +39,14 @@ def run_task(
         sweep(m, amount)
     elif task == CHEAPEST:
         for block in range(len(m.block_start) - 1):
-            cheapest_column(m, block)
+            update_block_cost(m, block)
         for k, variable in enumerate(m.free_variables):
-            m.item_values[k, 0] = variable_price(m, variable, m.node_type[variable])
+            m.free_variable_cost[k] = variable_price(m, variable, m.node_type[variable])
     elif task == PRICE_PODS:
         price_pods(m, node_types)
     elif task == PRICE_NODES:
         for node_type in node_types:
-            price_node(m, node_type, amount, True)
+            price_node(m, node_type, amount)
     else:
         for node_type in node_types:
             improve_node(m, node_type, amount)

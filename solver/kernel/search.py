@@ -1,8 +1,10 @@
 """The entry point of the compiled local search, and its tasks.
 
 `solver.local` calls `run_task` with a task number, since one entry point compiles faster than several.
-`search_state` defines the arrays and the terms. `patience` is the number of steps that a repair may take
-without a gain.
+
+An *item* is a pod that the search decides on, and it is *absent* if it is on no node. A task first sets a
+limit on the cost, makes changes, and then commits or undoes them. `patience` is the number of steps that a
+repair may take without a gain. `search_state` describes the arrays `s` and the other terms.
 """
 
 from __future__ import annotations
@@ -14,96 +16,127 @@ from .assignment import (
     commit_or_undo,
     is_allowed,
     limit_to_current_cost,
-    random_below,
     set_node,
     undo,
     within_limit,
 )
-from .chains import place, run_chain, try_node
+from .chains import place, run_chain
 from .counters import add_to_counter
+from .items import gang_items, gang_of, is_absent, is_pending, random_below
+from .pod_placement import try_node
 from .repair import insert, repair, replace
 from .search_state import (
+    ANY_CARDS,
     CHAIN,
     HARD,
+    JOURNAL_LENGTH,
+    MOVED_PODS,
     N_OVERLOADED,
     NONE,
-    PARENT,
     PRESENT,
     QUORUM,
     STEPS,
+    TARGET_CARDS,
+    TARGET_NODE,
     TOTAL_OVERLOAD,
     SearchArrays,
 )
-from .victims import enforce_all_preemptors, gang_items, remove, restore, restore_unjustified_victims
+from .victims import enforce_all_preemptors, remove, restore, restore_unjustified_victims
 
 if TYPE_CHECKING:
     from .tables import IntVector
 
-# The tasks. `run_task` shows the function of each.
-COUNT, ASSIGN, PARK, FOLLOW, FILL, INSERT, REPLACE, CHAINS, SETTLE, REPAIR, MEND = range(11)
+# The tasks. The function that `run_task` calls for each describes its arguments and its result.
+COUNT_FIXED: Final = 0  # count the pods that run in every plan
+ASSIGN: Final = 1  # give items their targets, unchecked
+PARK: Final = 2  # take out items that only lower tiers count
+FOLLOW_TARGETS: Final = 3  # put items on their targets if they fit
+FILL: Final = 4  # put items wherever they fit
+INSERT: Final = 5  # put items in, and move others to make room
+REPLACE: Final = 6  # exchange items for ones that use less of the scarce capacity
+CHAINS: Final = 7  # run ejection chains
+UNDO_INVALID: Final = 8  # undo placements and evictions that break a rule
+UNDO_OVERLOADING: Final = 9  # the same, and also placements on overloaded nodes
+ENFORCE_PREEMPTORS: Final = 10  # put back the victims that have no preemptor
+REPAIR: Final = 11  # remove all overload by moving items
 
 # Share of the ejection chains, in eighths, that start from a placed pod.
 _RELOCATION_EIGHTHS: Final = 3
+# The draws with which a chain looks for an item to start from.
+_MAX_DRAWS: Final = 16
 
 
 def _count_fixed_pods(s: SearchArrays, pairs: IntVector) -> int:
-    """Count the pods that run in every plan; `pairs` alternates a counter and a node."""
+    """Count the pods that run in every plan; `pairs` alternates a counter that one matches and its node."""
+    matching, carriers = 1, 0
     for k in range(0, len(pairs), 2):
-        add_to_counter(s, pairs[k], pairs[k + 1], 1, 0)
+        add_to_counter(s, pairs[k], pairs[k + 1], matching, carriers)
     return 0
 
 
 def _assign(s: SearchArrays, items: IntVector) -> int:
-    """Give items the nodes and cards in `target`, without any check."""
+    """Give items the nodes and the shared devices (*cards*) in `target`, without any check."""
     for item in items:
-        if s.node[item] != s.target[item, 0] or s.cards[item] != s.target[item, 1]:
-            set_node(s, item, s.target[item, 0], s.target[item, 1])
+        node, cards = s.target[item, TARGET_NODE], s.target[item, TARGET_CARDS]
+        if s.node[item] != node or s.cards[item] != cards:
+            set_node(s, item, node, cards)
     return int(commit_or_undo(s, True))
 
 
 def _park(s: SearchArrays, items: IntVector, tier: int) -> int:
-    """Take out the items whose absence costs nothing down to a tier; return how many were taken out."""
+    """Take out the items whose absence costs nothing down to a tier; return how many were taken out.
+
+    The caller has marked them as `parked`. A victim stays if the new pods on its node may not preempt it.
+    """
     limit_to_current_cost(s)
-    removed = 0
+    n_removed = 0
     for item in items:
-        if s.node[item] != NONE:
-            remove(s, item)
-            if within_limit(s, tier):
-                restore_unjustified_victims(s, s.initial_node[item])
-            removed += commit_or_undo(
-                s, within_limit(s, tier) and s.node[item] == NONE and s.scalars[N_OVERLOADED] == 0
-            )
-    return removed
+        if is_absent(s, item):
+            continue
+        remove(s, item)
+        if within_limit(s, tier):
+            restore_unjustified_victims(s, s.initial_node[item])
+        if commit_or_undo(s, within_limit(s, tier) and is_absent(s, item) and s.scalars[N_OVERLOADED] == 0):
+            n_removed += 1
+    return n_removed
 
 
-def _commit_insertion(s: SearchArrays, tier: int) -> bool:
-    """Commit the logged changes if they are feasible and within the limit, and else revert them."""
+def _commit_insertion(s: SearchArrays, item: int, tier: int) -> bool:
+    """Commit the logged changes if they are feasible and within the limit; return whether `item` entered."""
     enforce_all_preemptors(s)
-    return commit_or_undo(s, s.scalars[N_OVERLOADED] == 0 and within_limit(s, tier))
+    committed = commit_or_undo(s, s.scalars[N_OVERLOADED] == 0 and within_limit(s, tier))
+    return committed and not is_absent(s, item)
+
+
+def _follow_gang_targets(s: SearchArrays, item: int) -> None:
+    """If an item is the first of its gang, put the gang on its targets, unless too few members fit there."""
+    gang, checkpoint = gang_of(s, item), s.scalars[JOURNAL_LENGTH]
+    first, end = gang_items(s, gang)
+    if item != s.leaf_items.values[first]:
+        return
+    for k in range(first, end):
+        member = s.leaf_items.values[k]
+        if s.target[member, TARGET_NODE] != NONE:
+            try_node(s, member, s.target[member, TARGET_NODE], s.target[member, TARGET_CARDS])
+    if s.gangs[gang, PRESENT] < s.gangs[gang, QUORUM]:
+        undo(s, checkpoint)
 
 
 def _follow_targets(s: SearchArrays, items: IntVector, tier: int) -> int:
-    """Put absent items on their target nodes where they fit, gangs as a whole; return how many entered."""
-    placed = 0
+    """Put absent items on their target nodes if they fit, gangs as a whole; return how many entered."""
+    n_placed = 0
     for item in items:
-        if s.node[item] != NONE or s.target[item, 0] == NONE:
+        node, cards = s.target[item, TARGET_NODE], s.target[item, TARGET_CARDS]
+        if not is_absent(s, item) or node == NONE:
             continue
         limit_to_current_cost(s)
-        if can_move_alone(s, item):
-            if not try_node(s, item, s.target[item, 0], s.target[item, 1]) and s.target[item, 1]:
-                try_node(s, item, s.target[item, 0], 0)
-        else:
-            first, end = gang_items(s, item)
-            # Only the gang's first item places the gang.
-            for k in range(first, end if item == s.leaf_items.values[first] else first):
-                member = s.leaf_items.values[k]
-                if s.target[member, 0] != NONE:
-                    try_node(s, member, s.target[member, 0], s.target[member, 1])
-            gang = s.leaves[s.leaf[item], PARENT]
-            if s.gangs[gang, PRESENT] < s.gangs[gang, QUORUM]:
-                undo(s, 0)
-        placed += _commit_insertion(s, tier) and s.node[item] != NONE
-    return placed
+        if not can_move_alone(s, item):
+            _follow_gang_targets(s, item)
+        elif not try_node(s, item, node, cards) and cards != ANY_CARDS:
+            try_node(s, item, node, ANY_CARDS)
+        if _commit_insertion(s, item, tier):
+            n_placed += 1
+    return n_placed
 
 
 def _fill(s: SearchArrays, items: IntVector, tier: int) -> int:
@@ -112,31 +145,36 @@ def _fill(s: SearchArrays, items: IntVector, tier: int) -> int:
     After a failure, the following items of the same class are skipped. If `tier` is beyond the last tier, the
     cost need not fall.
     """
-    placed, failed_class, n_tiers = 0, NONE, len(s.cost)
+    last_tier, eject = len(s.cost) - 1, False
+    n_placed = 0
+    failed_class = NONE
     for item in items:
-        if s.node[item] == NONE and s.item_class[item] != failed_class:
-            limit_to_current_cost(s)
-            s.cost_limit[min(tier, n_tiers - 1)] -= tier < n_tiers
-            s.scalars[CHAIN] += 1
-            if not place(s, item, False, n_tiers) and s.has_soft_counters:
-                place(s, item, False, 0)
-            entered = _commit_insertion(s, min(tier, n_tiers - 1)) and s.node[item] != NONE
-            placed, failed_class = placed + entered, NONE if entered else s.item_class[item]
-    return placed
+        if not is_absent(s, item) or s.item_class[item] == failed_class:
+            continue
+        limit_to_current_cost(s)
+        if tier <= last_tier:
+            s.cost_limit[tier] -= 1  # demand a gain
+        s.scalars[CHAIN] += 1
+        # First respect the soft constraints of all tiers, and then only the hard ones.
+        if not place(s, item, eject, last_tier) and s.has_soft_counters:
+            place(s, item, eject, HARD)
+        if _commit_insertion(s, item, min(tier, last_tier)):
+            n_placed += 1
+            failed_class = NONE
+        else:
+            failed_class = s.item_class[item]
+    return n_placed
 
 
 def _insert(s: SearchArrays, items: IntVector, tier: int, patience: int, steps: int) -> int:
     """Insert absent items until the tier's bound or about `steps` steps; return how many were tried."""
-    end, failed_class = s.scalars[STEPS] + steps, NONE
+    last_step = s.scalars[STEPS] + steps
+    failed_class = NONE
     for k in range(len(items)):
         item = items[k]
-        if s.scalars[STEPS] >= end or s.cost[tier] <= s.lower_bound[tier]:
+        if s.scalars[STEPS] >= last_step or s.cost[tier] <= s.lower_bound[tier]:
             return k
-        if (
-            s.node[item] == NONE
-            and s.item_class[item] != failed_class
-            and not insert(s, item, tier, patience)
-        ):
+        if is_absent(s, item) and s.item_class[item] != failed_class and not insert(s, item, tier, patience):
             failed_class = s.item_class[item]
             s.failures[failed_class] += 1
     return len(items)
@@ -144,83 +182,118 @@ def _insert(s: SearchArrays, items: IntVector, tier: int, patience: int, steps: 
 
 def _replace(s: SearchArrays, pairs: IntVector, tier: int, patience: int, steps: int) -> int:
     """Try exchanges, each a present and an absent item, for about `steps` steps; return how many gained."""
-    end, gains = s.scalars[STEPS] + steps, 0
+    last_step = s.scalars[STEPS] + steps
+    n_gains = 0
     for k in range(0, len(pairs), 2):
-        if s.scalars[STEPS] < end:
-            gains += replace(s, pairs[k], pairs[k + 1], tier, patience)
-    return gains
+        if s.scalars[STEPS] < last_step and replace(s, pairs[k], pairs[k + 1], tier, patience):
+            n_gains += 1
+    return n_gains
+
+
+def _draw_chain_start(s: SearchArrays, items: IntVector) -> int:
+    """Draw the item that a chain starts from: an absent one of `items`, or sometimes any placed pending pod.
+
+    If the draws find none of the wanted kind, the last one is returned anyway.
+    """
+    item = items[random_below(s, len(items))]
+    wants_placed = random_below(s, 8) < _RELOCATION_EIGHTHS
+    for _ in range(_MAX_DRAWS):
+        is_placed = not is_absent(s, item)
+        if s.movable[item] and is_placed == wants_placed and not s.parked[item]:
+            break
+        if wants_placed:
+            item = random_below(s, len(s.node))
+            if not is_pending(s, item):  # a chain cannot relocate a running pod; any of `items` will do
+                item = items[0]
+        else:
+            item = items[random_below(s, len(items))]
+    return int(item)
 
 
 def _run_chains(s: SearchArrays, items: IntVector, tier: int, steps: int) -> int:
     """Run ejection chains from some items, or from placed pods, for about `steps` steps."""
-    end = s.scalars[STEPS] + steps
-    while s.scalars[STEPS] < end and s.cost[tier] > s.lower_bound[tier]:
+    last_step = s.scalars[STEPS] + steps
+    while s.scalars[STEPS] < last_step and s.cost[tier] > s.lower_bound[tier]:
         s.scalars[STEPS] += 1
-        item, relocating = items[random_below(s, len(items))], random_below(s, 8) < _RELOCATION_EIGHTHS
-        for _ in range(16):  # draw again until the item suits the kind of chain
-            if s.movable[item] and (s.node[item] != NONE) == relocating and not s.parked[item]:
-                break
-            item = random_below(s, len(s.node)) if relocating else items[random_below(s, len(items))]
-            item = items[0] if relocating and s.initial_node[item] != NONE else item
-        if s.movable[item] and (s.node[item] == NONE or s.initial_node[item] == NONE):
+        item = _draw_chain_start(s, items)
+        if s.movable[item] and (is_absent(s, item) or is_pending(s, item)):
             run_chain(s, item, tier)
     return 0
 
 
-def _mend(s: SearchArrays, items: IntVector, overload: bool) -> int:
-    """Undo placements and evictions that break a rule; return how many were undone.
+def _is_in_partial_gang(s: SearchArrays, item: int) -> bool:
+    """Whether an item is in a gang that has some members present, but fewer than its quorum."""
+    if s.leaf[item] == NONE:
+        return False
+    gang = gang_of(s, item)
+    return bool(0 < s.gangs[gang, PRESENT] < s.gangs[gang, QUORUM])
 
-    With `overload`, placements on overloaded nodes are undone too.
+
+def _undo_eviction(s: SearchArrays, victim: int) -> bool:
+    """Put a victim back if its eviction is invalid or may cause a breach; return whether it is invalid."""
+    has_breaches, is_gang_partial = s.cost[HARD] > 0, _is_in_partial_gang(s, victim)
+    restore_unjustified_victims(s, s.initial_node[victim])
+    if not is_absent(s, victim):  # it had no preemptor
+        return True
+    if is_gang_partial or (has_breaches and not s.parked[victim]):
+        restore(s, victim)
+    return is_gang_partial
+
+
+def _undo_placement(s: SearchArrays, item: int, if_overloaded: bool) -> bool:
+    """Take a pod out if its placement is invalid or may cause a breach; return whether it is invalid."""
+    node = s.node[item]
+    is_invalid = _is_in_partial_gang(s, item) or not is_allowed(s, item, node)
+    if is_invalid or s.cost[HARD] > 0 or (if_overloaded and s.n_exceeded[node] > 0):
+        remove(s, item)
+    return is_invalid
+
+
+def _undo_invalid(s: SearchArrays, items: IntVector, if_overloaded: bool) -> int:
+    """Undo the placements and evictions that are invalid or cause a breach of a hard limit; count them.
+
+    With `if_overloaded`, placements that overload a node are undone too.
     """
-    changes = 0
+    n_undone = 0
     for item in items:
-        node, breaches, excess = s.node[item], s.cost[HARD], s.totals[TOTAL_OVERLOAD]
-        if (node == NONE) == (s.initial_node[item] == NONE):
+        if is_absent(s, item) == is_pending(s, item):  # still pending, or still running
             continue
-        gang = NONE if s.leaf[item] == NONE else s.leaves[s.leaf[item], PARENT]
-        invalid = gang != NONE and 0 < s.gangs[gang, PRESENT] < s.gangs[gang, QUORUM]
-        if node == NONE:
-            restore_unjustified_victims(s, s.initial_node[item])
-            invalid |= s.node[item] != NONE
-            if s.node[item] == NONE and (invalid or (breaches and not s.parked[item])):
-                restore(s, item)
-        else:
-            invalid |= not is_allowed(s, item, node)
-            if invalid or breaches or (overload and s.n_exceeded[node]):
-                remove(s, item)
-        relieved = overload and s.cost[HARD] == breaches and s.totals[TOTAL_OVERLOAD] < excess - 1e-9
-        changes += commit_or_undo(s, invalid or s.cost[HARD] < breaches or relieved)
-    return changes
+        breaches, overload = s.cost[HARD], s.totals[TOTAL_OVERLOAD]
+        was_invalid = (
+            _undo_eviction(s, item) if is_absent(s, item) else _undo_placement(s, item, if_overloaded)
+        )
+        has_less_overload = s.cost[HARD] == breaches and s.totals[TOTAL_OVERLOAD] < overload - 1e-9
+        if commit_or_undo(s, was_invalid or s.cost[HARD] < breaches or (if_overloaded and has_less_overload)):
+            n_undone += 1
+    return n_undone
 
 
-def _settle(s: SearchArrays) -> int:
-    """Put back every victim that has no preemptor; return whether the result is feasible."""
-    breaches = s.cost[HARD]
-    for node in range(len(s.free)):
+def _enforce_preemptors(s: SearchArrays) -> int:
+    """Put back every victim that has no preemptor; return 1 if the result is feasible, and else 0."""
+    breaches, n_nodes = s.cost[HARD], len(s.free)
+    for node in range(n_nodes):
         restore_unjustified_victims(s, node)
         commit_or_undo(s, True)
     return int(s.scalars[N_OVERLOADED] == 0 and s.cost[HARD] <= breaches)
 
 
-def _repair(s: SearchArrays, patience: int, moves: int) -> int:
-    """Remove all overload, moving at most `moves` more running pods; change nothing on failure."""
+def _repair(s: SearchArrays, patience: int, extra_moves: int) -> int:
+    """Remove all overload, moving at most `extra_moves` more running pods; return 1, or 0 and undo it."""
     limit_to_current_cost(s)
-    s.cost_limit[-1] += moves
-    return int(commit_or_undo(s, repair(s, len(s.cost) - 1, patience)))
+    s.cost_limit[MOVED_PODS] += extra_moves
+    last_tier = len(s.cost) - 1
+    return int(commit_or_undo(s, repair(s, last_tier, patience)))
 
 
 def run_task(s: SearchArrays, task: int, items: IntVector, tier: int, patience: int, steps: int) -> int:
-    """Run a task. Its function describes the arguments and the result.
-
-    `MEND` reads `tier` as its `overload` flag, and `REPAIR` reads `steps` as its `moves`.
-    """
-    if task == COUNT:
+    """Run a task. `REPAIR` has no limit on steps, and takes its `extra_moves` in that place."""
+    if task == COUNT_FIXED:
         return _count_fixed_pods(s, items)
     if task == ASSIGN:
         return _assign(s, items)
     if task == PARK:
         return _park(s, items, tier)
-    if task == FOLLOW:
+    if task == FOLLOW_TARGETS:
         return _follow_targets(s, items, tier)
     if task == FILL:
         return _fill(s, items, tier)
@@ -230,6 +303,8 @@ def run_task(s: SearchArrays, task: int, items: IntVector, tier: int, patience: 
         return _replace(s, items, tier, patience, steps)
     if task == CHAINS:
         return _run_chains(s, items, tier, steps)
-    if task == MEND:
-        return _mend(s, items, tier > 0)
-    return _settle(s) if task == SETTLE else _repair(s, patience, steps)
+    if task == ENFORCE_PREEMPTORS:
+        return _enforce_preemptors(s)
+    if task == REPAIR:
+        return _repair(s, patience, steps)
+    return _undo_invalid(s, items, task == UNDO_OVERLOADING)

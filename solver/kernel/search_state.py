@@ -2,13 +2,19 @@
 
 `solver.local.state` builds the arrays. Every function of the search receives them as `s`.
 
-- An *item* is a pod that the search decides on: a pending pod, a movable pod, or a *victim*, which is a
-  running pod that may be evicted. An item is *absent* if it is on no node. Its *home* is its initial node.
-- A *card* is a device that pods share. The cards of a pod are the bits of one integer.
+- An *item* is a pod that the search decides on: a pending pod, a running pod that may move, or a *victim*,
+  which is a running pod that may only stay or be evicted. An item is *absent* if it is on no node.
+- A *parked* item has been taken out for now, because its absence costs only in tiers that are searched later.
+- A *budget* limits absent items: a PodDisruptionBudget, a limit on evictions, or a quota.
+- A *card* is a device that pods share, such as a GPU. Each card of a node is one more capacity dimension, and
+  the cards that a pod uses are the bits of one integer.
 - A *region* is a set of nodes that pass the static filters of a class.
-- A *counter* is a constraint between pods, counted by topology domain (`counters`).
-- A *leaf* is one pod group of a gang.
+- A *counter* is a constraint between pods, counted by topology domain (`counters`). The pods that have the
+  constraint *carry* it, and those that its selector selects *match* it.
+- A *gang* is a tree of pod groups that must start together. Each of its pod groups is a *leaf*.
+- An item's *peers* are the items whose absence costs in the same tier.
 - The *footprint* is the capacity that the present items use, valued at its dual prices (`repair`).
+- A *task* is one call of the kernel (`search`), and a *chain* is one ejection chain (`chains`).
 """
 
 from __future__ import annotations
@@ -30,126 +36,155 @@ if TYPE_CHECKING:
 
 NONE: Final = -1
 """No item, class or node. As an index it selects the row of zeros that ends `demand` and `load`."""
-
-SUBSET_SIZE: Final = 12
-"""The most pods that `repair` redistributes between two nodes by trying all subsets."""
+ANY_CARDS: Final = 0
+"""In place of an item's cards: let `set_node` choose them."""
+NO_KEY: Final = 0
+"""The topology key of a gang or leaf that need not stay in one domain."""
 NO_PRIORITY: Final = -(2**62)
 """Below every priority: that of a pod that may not preempt."""
-HARD: Final = 0
-"""The entry of `cost` that counts breaches of hard limits. The tiers follow, from 1."""
+SUBSET_SIZE: Final = 12
+"""The most pods that `repair` redistributes between two nodes by trying all subsets."""
 
-# The two linked lists of a node: pods that may also go elsewhere, and victims that are not evicted.
-NEW_PODS, STAYING_VICTIMS = range(2)
+# Entries of `SearchArrays.cost`. The tiers follow `HARD`, from 1.
+HARD: Final = 0  # the breaches of hard limits
+MOVED_PODS: Final = -1  # if running pods may move, the last tier counts those that have moved
 
-# Columns of `SearchArrays.log` and `SearchArrays.journal`.
-ITEM, OLD_NODE, OLD_CARDS = range(3)
+# The two linked lists of a node.
+NEW_PODS: Final = 0  # items that may also go to other nodes: pending pods, and running pods that may move
+STAYING_VICTIMS: Final = 1  # victims that are not evicted
 
 # Entries of `SearchArrays.scalars`.
 SEED: Final = 0  # the state of the random number generator
 STEPS: Final = 1  # the search steps so far, which limit a task's effort
 MOVES: Final = 2  # the changes of an item's node so far
 N_OVERLOADED: Final = 3  # the number of entries in `overloaded`
-LOG_LENGTH: Final = 4  # the number of entries in `log`
-JOURNAL_LENGTH: Final = 5  # the number of entries in `journal`
+LOG_LENGTH: Final = 4
+JOURNAL_LENGTH: Final = 5
 OVERFLOW: Final = 6  # 1 if the journal was too short, so that the changes must be reverted
-N_WEIGHTED: Final = 7  # the number of entries in `weighted`
+N_PENALISED: Final = 7  # the number of entries in `penalised`
 CARDS: Final = 8  # the result of `choose_cards`
-CHAIN: Final = 9  # the number of the current ejection chain
-RELOCATING: Final = 10  # 1 if that chain expects to find other nodes for the pending pods that it ejects
+CHAIN: Final = 9  # the number of the current chain
+EXPECTS_OTHER_NODES: Final = 10  # 1 if that chain expects to place the pending pods that it ejects elsewhere
 EXTRA_MOVES: Final = 11  # the running pods that one insertion may take off their nodes
 N_SCALARS: Final = 12
 
-# Entries of `SearchArrays.totals`: the overload of all nodes, the footprint of all present items, and its
-# limit.
-TOTAL_OVERLOAD, FOOTPRINT, MAX_FOOTPRINT = range(3)
+# Entries of `SearchArrays.totals`.
+TOTAL_OVERLOAD: Final = 0  # over all nodes, weighted by `initial_penalty`
+FOOTPRINT: Final = 1  # its change since `limit_to_current_cost`
+MAX_FOOTPRINT: Final = 2  # the largest such change that `is_no_worse` accepts
+N_TOTALS: Final = 3
 
 # Columns of `SearchArrays.counters`. The last four change during the search.
-RULE, KEY, LIMIT, TIER, FIRST_CELL, CELL_MASK, DOMAINS, MINIMUM, AT_MINIMUM, OCCUPIED, EXCESS = range(11)
+RULE: Final = 0  # one of the four rules below
+KEY: Final = 1  # the topology key
+LIMIT: Final = 2  # the most matching pods in a carrier's domain; for spread, above the minimum
+TIER: Final = 3  # the entry of `cost` that the excess is added to
+FIRST_CELL: Final = 4  # where its hash table starts in `cells`
+CELL_MASK: Final = 5  # the size of that table, a power of two, less 1
+DOMAINS: Final = 6  # the number of domains of the key
+MINIMUM: Final = 7  # for spread, the fewest matching pods in any domain
+AT_MINIMUM: Final = 8  # the number of domains with that few
+OCCUPIED: Final = 9  # the number of domains with a matching pod
+EXCESS: Final = 10  # by how much the rule is broken, over all domains
+N_COUNTER_COLUMNS: Final = 11
 # Values of the column RULE, as in `solver.arrays.counters.Rule`.
 CEILING, SPREAD, AFFINITY, COLOCATION = range(4)
-# Columns of `SearchArrays.cells`.
-DOMAIN, MATCHING, CARRIERS = range(3)
-# Columns of `SearchArrays.leaves`; a gang's row in `gangs` has the same layout, with its first leaf as
-# PARENT.
-PARENT, GANG_KEY, QUORUM, GANG_TIER, PRESENT = range(5)
+
+# Columns of `SearchArrays.cells`: a domain, and the numbers of its matching pods and carriers.
+DOMAIN, MATCHING, CARRIERS, N_CELL_COLUMNS = range(4)
+
+# Columns of `SearchArrays.leaves` and `SearchArrays.gangs`.
+GANG: Final = 0  # of a leaf: its gang
+FIRST_LEAF: Final = 0  # of a gang: its leaves run from here to the next gang's first leaf
+GANG_KEY: Final = 1  # all members must be in one domain of this topology key; may be NO_KEY
+QUORUM: Final = 2  # of a gang: the fewest present members, unless there are none
+GANG_TIER: Final = 3  # of a leaf: the tier in which it costs 1 to have no member present; 0 if there is none
+PRESENT: Final = 4  # the number of members that are on a node
+N_GANG_COLUMNS: Final = 5
+
+# Columns of the other tables.
+ITEM, OLD_NODE, OLD_CARDS, N_LOG_COLUMNS = range(4)  # `log` and `journal`
+TARGET_NODE, TARGET_CARDS = range(2)  # `target`
+COST_TIER, COST_AMOUNT = range(2)  # `costs` and `budget_costs`
+BUDGET, BUDGET_USE = range(2)  # `budgets`
+COUNTER, MATCHES, CARRIES = range(3)  # `counters_of_class`; the last two hold 0 or 1
 
 
 class SearchArrays(NamedTuple):
     """Constant tables, which threads share, followed by the state of one thread.
 
-    K counts classes, I items, N nodes, T tiers and D dimensions. The dimensions from `first_card` on are the
-    shared devices of a node.
+    K counts classes, I items, N nodes, T the entries of `cost`, and D the capacity dimensions.
     """
 
-    first_card: int
+    first_card: int  # the dimensions before this one are resources, and the others cards
     has_soft_counters: bool  # whether some counter costs in a tier instead of being a hard limit
     demand: FloatMatrix  # float[K + 1, D]
-    share: FloatVector  # float[K + 1], taken on each of `share_count` cards
-    share_count: IntVector
+    share: FloatVector  # float[K + 1]: what a pod takes of each card that it uses
+    share_count: IntVector  # [K + 1]: the number of cards that a pod uses
     size: FloatVector  # float[K]: the demand as one number
-    by_demand: SmallMatrix  # [first_card, any]: the items that can change nodes, by increasing demand
-    demand_rank: SmallMatrix  # [first_card, K]: how many of them ask for less than a class
-    initial_penalty: FloatVector  # float[D]: the initial weight of an overload
-    priority: IntVector  # [K]: as a preemptor; for a victim, the lowest that may preempt it
-    min_priority_to_violate_pdb: IntVector  # [K]: the lowest priority that may violate a victim's PDB
+    by_demand: SmallMatrix  # [first_card, any]: the items other than victims, by increasing demand
+    demand_rank: SmallMatrix  # [first_card, K]: how many items of `by_demand` demand less than a class
+    initial_penalty: FloatVector  # float[D]: the value at which `overload_penalty` starts
+    priority: IntVector  # [K]: a pending pod's priority; for a victim, the lowest that may preempt it
+    min_priority_to_violate_pdb: IntVector  # [K]: of a victim's preemptor
     absence_price: FloatVector  # float[K]: the cost of absence as one number
     costs: RowLists  # by class: (tier, amount) if an item is absent
-    budgets: RowLists  # by class: (budget, what an absent item uses of it); a quota is a budget too
+    budgets: RowLists  # by class: (budget, what an absent item uses of it)
     budget_costs: RowLists  # by budget: (tier, amount) for each eviction beyond it
     budget_price: FloatVector  # float[budgets]: that cost as one number
     budget_items: Lists  # by budget: the items that it covers
-    counters_of_class: RowLists  # by class: (counter, whether it matches, whether it carries)
+    counters_of_class: RowLists  # by class: (counter, matches, carries), sorted by counter
     counter_items: Lists  # by counter: the items that match or carry it
     domain: SmallMatrix  # [keys, N]: a node's domain under each topology key; -1 if it has none
-    first_domain_list: IntVector  # [keys]: the entry of `node_lists` with a key's domain 0
-    node_lists: Lists  # the regions, then the domains of the gangs' keys
+    node_lists: Lists  # nodes to draw from: all nodes, then the small regions, then the domains of gangs
+    first_domain_list: IntVector  # [keys + 1]: domain d of key k is list `first_domain_list[k] + d`
     region: IntVector  # [K]: the row of `allowed`
-    region_list: IntVector  # [regions]: an entry of `node_lists` that contains the region
+    region_list: IntVector  # [regions]: its own list if the region is small, and else that of all nodes
     allowed: BoolMatrix  # bool[regions, N]
-    item_class: IntVector  # [I]: the class while absent or at home
+    item_class: IntVector  # [I]: the class while absent or on the initial node
     class_when_moved: IntVector  # [I]: the class on any other node; NONE for a victim
-    initial_node: IntVector  # [I]: the initial node; NONE for a pending pod
+    initial_node: IntVector  # [I]: NONE for a pending pod
     residents: Lists  # by node: its victims, the most important first
     leaf: IntVector  # [I]: the row of `leaves`; NONE outside gangs
     leaf_items: Lists  # by leaf: its items, the largest first
-    peer_group: IntVector  # [I]: the tier that counts the item
+    peer_group: IntVector  # [I]: the last tier in which the item's absence costs
     peer_start: IntVector  # [T + 1]: where each peer group starts in `peers`
 
     scalars: IntVector
     totals: FloatVector
     dual_price: FloatMatrix  # float[N, D]: the dual values of the capacities, or zeros
     cost: IntVector  # [T]
-    cost_limit: IntVector  # [T]: the cost that moves must not exceed, lexicographically
-    lower_bound: IntVector  # [T]: lower bounds
+    cost_limit: IntVector  # [T]: the cost that changes must not exceed, lexicographically
+    lower_bound: IntVector  # [T]: a task stops when its tier reaches this cost
     node: IntVector  # [I]: the current node; NONE if absent
     cards: IntVector  # [I]: the cards that an item uses there
     target: IntMatrix  # [I, 2]: the node and cards that a task should give each item
     load: FloatMatrix  # float[I + 1, D]: the demand of a placed item, with its cards
-    movable: BoolVector  # bool[I]
-    parked: BoolVector  # bool[I]: absent for now, because only lower tiers count it
+    movable: BoolVector  # bool[I]: whether the search may change the item
+    parked: BoolVector  # bool[I]
     open: BoolVector  # bool[N]: whether items may be put on a node
     free: FloatMatrix  # float[N, D]: free capacity; negative if overloaded
-    overload_penalty: FloatMatrix  # float[N, D]: the penalty for one unit of overload
-    next: IntVector  # [I + 2N]: circular lists of a node's new pods, and of its victims that stay
+    overload_penalty: FloatMatrix  # float[N, D]: for one unit of overload; `repair` raises it
+    next: IntVector  # [I + 2N]: circular lists of items; after the items come two list heads for each node
     previous: IntVector
-    evictions: IntVector  # [N]: the number of absent items whose home is the node
+    evictions: IntVector  # [N]: the number of absent items that ran on the node
     n_exceeded: IntVector  # [N]: the number of overloaded dimensions
-    overloaded: IntVector  # [N]: the nodes that have any
-    overloaded_position: IntVector
-    weighted: IntVector  # [N]: the nodes whose weights have grown
-    is_weighted: BoolVector
+    overloaded: IntVector  # [N]: the nodes with an overloaded dimension
+    overloaded_position: IntVector  # [N]: a node's position in `overloaded`
+    penalised: IntVector  # [N]: the nodes whose `overload_penalty` has been raised
+    is_penalised: BoolVector  # bool[N]
     budget_left: IntVector  # [budgets]: negative if exceeded
     counters: IntMatrix
     cells: SmallMatrix  # a hash table for each counter, by domain
     leaves: IntMatrix
-    gangs: IntMatrix
+    gangs: IntMatrix  # with an extra last row, which ends the leaves of the last gang
     peers: IntVector  # [I]: each peer group's items, the absent ones first
-    peer_position: IntVector
+    peer_position: IntVector  # [I]: an item's position in `peers`
     n_absent: IntVector  # [T]: the number of absent items in each peer group
     failures: IntVector  # [K]: the number of failed insertions
-    chain: IntVector  # [I]: the last ejection chain that placed an item
+    chain: IntVector  # [I]: the last chain that placed an item
     subset: IntVector  # the items of two nodes that `repair` redistributes
     transfer: FloatVector  # float[D]: the load that this moves
-    log: IntMatrix  # [I, 3]: item, node and cards before the first change since the last commit
-    logged: BoolVector  # bool[I]
-    journal: IntMatrix  # [any, 3]: the same for every change within one move
+    log: IntMatrix  # [I, 3]: each item that has changed since the last commit, with its place at that commit
+    logged: BoolVector  # bool[I]: whether the item is in `log`
+    journal: IntMatrix  # [any, 3]: every change of the current trial in order, with the place before it

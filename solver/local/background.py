@@ -48,21 +48,22 @@ class BackgroundSearch:
         start = monotonic()
         try:
             with expiring_when(self._stopping.is_set):
-                self.local.construct(None, Deadline.after(_TURN))
+                self.local.construct(hint=None, deadline=Deadline.after(_TURN))
                 while not self._stopping.is_set() and (weights := self._open_tiers()):
                     for tier, weight in weights.items():
                         if not self._stopping.is_set():
-                            self.local.improve(tier + 1, Deadline.after(weight * _TURN))
+                            self.local.improve(tier, Deadline.after(weight * _TURN))
         except Exception as error:
             self._errors.append(error)
         self.seconds += monotonic() - start
 
     def _open_tiers(self) -> dict[int, float]:
-        """Return the weights of the tiers in which the best solution may improve."""
+        """Return a share of `_TURN` for each tier in which the best solution may improve, numbered from 1."""
         local = self.local
         costs = () if local.best is None else local.best.costs[: self._tiers]
-        gaps = [
-            cost - local.lower_bound(costs[:k]) if local.can_change_tier(k + 1) else 0
-            for k, cost in enumerate(costs)
-        ]
-        return tier_weights(costs, gaps, stalls={})
+        gaps = []
+        for tier, cost in enumerate(costs, start=1):
+            costs_above = costs[: tier - 1]
+            gaps.append(cost - local.lower_bound(costs_above) if local.can_change_tier(tier) else 0)
+        weights = tier_weights(costs, gaps, stalls={})  # these threads keep no record of fruitless turns
+        return {index + 1: weight for index, weight in weights.items()}

@@ -1,7 +1,8 @@
 """The entry point of local search: the best solution, shared by all threads.
 
 Each call borrows a `Walk`, which has a private copy of the kernel's state, and offers its result. Tiers are
-numbered from 1. A *hint* is an assignment that may be invalid; the search follows it as far as it can.
+numbered from 1, so `solution.costs[:tier]` ends with the cost of `tier`. A *hint* is an assignment that may
+be invalid; the search follows it as far as it can.
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ import threading
 from contextlib import contextmanager
 from functools import cached_property
 from itertools import count
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
@@ -27,6 +28,9 @@ if TYPE_CHECKING:
     from ..kernel.compiler import Kernel
     from ..kernel.tables import FloatMatrix
 
+# Searches with different seeds give their walks different seeds, if each has no more walks than this.
+_MAX_WALKS: Final = 32
+
 
 class LocalSearch:
     """Local search on an array model. Several threads may call its methods at once.
@@ -36,9 +40,9 @@ class LocalSearch:
     lower_bound : callable
         A lower bound on the cost of a tier, given the costs above it. Any thread may call it.
     prices : callable
-        Likewise, the dual values of the capacities, float[N, D], or None.
-    pinned : bool[C + V]
-        Classes that keep the nodes of the solution given to `reset`.
+        The dual values of the capacities in a tier, given the costs above it: by node and dimension, or None.
+    pinned : bool array
+        The pod classes and victim classes that keep the nodes of the solution given to `reset`.
     improvements : int
         How often a walk has improved the best solution.
     """
@@ -81,18 +85,19 @@ class LocalSearch:
 
     def construct(self, hint: Assignment | None, deadline: Deadline) -> bool:
         """Build a solution from a hint, or from nothing; return whether it is the best so far."""
-        homes = self.model.victim_node[self.model.item_class]
+        initial_nodes = self.model.victim_node[self.model.item_class]
         with self._walk() as (walk, pinned):
-            hint = self._with_pinned(hint or Assignment(homes, np.zeros_like(homes)))
+            hint = self._with_pinned(hint or Assignment(initial_nodes, np.zeros_like(initial_nodes)))
             return self._offer(walk.construct(hint, deadline), pinned)
 
-    def adopt(self, hint: Assignment, alternative: Sequence[int], deadline: Deadline) -> bool:
-        """Repair a hint in the first `len(alternative)` tiers; return whether that gave the best solution.
+    def adopt(self, hint: Assignment, costs_to_match: Sequence[int], deadline: Deadline) -> bool:
+        """Repair a hint; return whether that gave the best solution.
 
-        The result is discarded if its costs in those tiers are worse than `alternative`.
+        `costs_to_match` has the costs of the first few tiers. Only those are repaired, and a worse result is
+        discarded.
         """
         with self._walk() as (walk, pinned):
-            return self._offer(walk.adopt(self._with_pinned(hint), alternative, deadline), pinned)
+            return self._offer(walk.adopt(self._with_pinned(hint), costs_to_match, deadline), pinned)
 
     def improve(self, tier: int, deadline: Deadline) -> bool:
         """Search one tier of the best solution, until another thread beats it; return whether that gained."""
@@ -103,8 +108,8 @@ class LocalSearch:
                 return self._offer(walk.improve(start, tier, deadline), pinned)
 
     @cached_property
-    def _forced(self) -> list[int]:
-        """The cost of the pods that no plan can place, by tier."""
+    def _unavoidable_costs(self) -> list[int]:
+        """The cost of the pods that no plan can place, by tier; entry 0 is unused."""
         costs = [0] * (len(self.model.costs.names) + 1)
         for cls, absence in zip(self.model.problem.classes, self.model.costs.absence_cost, strict=False):
             for tier, amount in absence:
@@ -121,8 +126,8 @@ class LocalSearch:
         return Assignment(nodes, cards)
 
     def _unplaceable(self, given: Sequence[int]) -> int:
-        """Return the default `floor`."""
-        return self._forced[len(given) + 1]
+        """Return the default `lower_bound`."""
+        return self._unavoidable_costs[len(given) + 1]
 
     @contextmanager
     def _walk(self) -> Iterator[tuple[Walk, Bools]]:
@@ -131,14 +136,14 @@ class LocalSearch:
             pinned = self.pinned
             walk = self._idle_walks.pop() if self._idle_walks else None
         if walk is None:
-            seed = 32 * self._seed + next(self._walk_numbers)
+            seed = _MAX_WALKS * self._seed + next(self._walk_numbers)
             walk = Walk(
                 self._empty,
                 self._items,
                 self._kernel,
                 seed,
                 # The lambdas look the attributes up at each call, because callers may replace them.
-                floor=lambda given: self.lower_bound(given),
+                lower_bound=lambda given: self.lower_bound(given),
                 prices=lambda given: self.prices(given),
             )
         walk.pin(pinned[self.model.item_class])

@@ -1,8 +1,9 @@
 """Build the arrays of the compiled local search from the array model.
 
-`solver.kernel.search_state` describes each array and its columns, and defines the terms *item*, *card*,
-*region*, *counter* and *leaf*. A *budget* there is any limit on absent items: a PodDisruptionBudget, a limit
-on evictions, or a quota.
+`solver.kernel.search_state` describes each array and its columns. In short, an *item* is a pod that the
+search decides on, a *card* is a shared device, a *region* is the nodes that pass a class's static filters, a
+*counter* is a constraint between pods, and a *leaf* is a pod group of a gang. A *budget* is any limit on
+absent items: a PodDisruptionBudget, a limit on evictions, or a quota.
 """
 
 from __future__ import annotations
@@ -33,8 +34,16 @@ if TYPE_CHECKING:
 
 # A dimension's weight in a pod's size grows with this power of its utilisation.
 _SCARCITY: Final = 4
+# Utilisation is capped, so that one oversubscribed dimension does not hide all others.
+_MAX_UTILISATION: Final = 4.0
 # When choosing what to eject, a tier outweighs this many pods of the next.
 _TIER_RATIO: Final = 16.0
+# Prices start this high and have these floors, so that many tiers fit the range of a float.
+_FIRST_TIER_PRICE: Final = 1e100
+_MIN_TIER_PRICE: Final = 1e-150
+_MIN_PRICE: Final = 1e-180
+# Among pods of equal cost, the largest has this much higher a price, since it is harder to place again.
+_SIZE_SURCHARGE: Final = 0.1
 # A region with at least this share of the nodes is sampled from the list of all nodes.
 _DENSE_REGION: Final = 0.5
 # The fields from this one on change during a search.
@@ -74,9 +83,13 @@ def usable_nodes(model: ArrayModel) -> list[Bools]:
 
 
 def _quota_allowances(model: ArrayModel) -> Iterator[tuple[Allowance, list[int]]]:
-    """Yield each quota as an allowance that absent pods add to, with the amount of each class.
+    """Yield each quota as an allowance, with the amount that a pod of each of its classes takes.
 
-    Charges that depend on the node, and what evictions give back, are left to the filters.
+    The kernel counts absent pods, so `sum(amount * placed) <= quota` is written as
+    `0 <= (quota - sum(amount * all pods)) + sum(amount * absent)`. The bracket is the allowance's limit.
+
+    Charges that depend on the node, and what evictions give back, are left to the filters. So are quotas
+    whose amounts do not fit the kernel's 32-bit tables.
     """
     for row in model.costs.quotas:
         amounts: Counter[int] = Counter()
@@ -85,12 +98,12 @@ def _quota_allowances(model: ArrayModel) -> Iterator[tuple[Allowance, list[int]]
             amounts[cls.index] += amount if is_charged_everywhere else 0
         unit = gcd(*amounts.values()) or 1
         scaled = {c: amount // unit for c, amount in amounts.items() if amount}
-        # The quota that is left if all pods are placed. A quota that then holds needs no allowance.
-        limit = max(row.limit, 0) // unit - sum(
-            int(model.class_size[c]) * amount for c, amount in scaled.items()
-        )
-        if limit < 0 and max(scaled.values()) < 2**31:
-            yield Allowance(limit, list(scaled), ((FORBIDDEN_TIER, 1),)), list(scaled.values())
+        demand_of_all = sum(int(model.class_size[c]) * amount for c, amount in scaled.items())
+        limit = max(row.limit, 0) // unit - demand_of_all
+        can_be_exceeded = limit < 0
+        if can_be_exceeded and max(scaled.values()) < 2**31:
+            hard_limit: Cost = ((FORBIDDEN_TIER, 1),)
+            yield Allowance(limit, list(scaled), excess_cost=hard_limit), list(scaled.values())
 
 
 def build_state(
@@ -104,8 +117,10 @@ def build_state(
     builder = _StateBuilder(model, items)
     state = SearchArrays(
         **builder.capacities(masks),
-        **builder.nodes(masks),
+        **builder.node_lists(masks),
+        **builder.gangs(),
         **builder.costs(),
+        **builder.peers(),
         **builder.counters(counters),
         **builder.assignment(),
     )
@@ -115,7 +130,9 @@ def build_state(
         for k, c in enumerate(counters)
     ]
     if pairs:
-        kernel(state, search.COUNT, np.concatenate(pairs).astype(np.int64).ravel(), 0, 0, 0)
+        tier = patience = steps = 0  # this task ignores them
+        flat_pairs = np.concatenate(pairs).astype(np.int64).ravel()
+        kernel(state, search.COUNT_FIXED, flat_pairs, tier, patience, steps)
     return state
 
 
@@ -154,190 +171,235 @@ class _StateBuilder:
         start = np.concatenate(([0], np.cumsum(counts)))[classes.start].astype(np.int64)
         return Lists(start, self._by_class.values[ranges(self._by_class.start[classes.values], counts)])
 
-    def capacities(self, masks: Sequence[Bools]) -> dict[str, Any]:
-        """Return the demands, sizes and free capacities. Each card of a node is a further dimension."""
+    def _demand_and_capacity(self) -> tuple[FloatMatrix, FloatMatrix]:
+        """Return each class's demand, and each node's capacity without the victims: resources, then cards."""
         model, shares = self._model, self._model.shares
-        on_cards = np.vstack(
+        # A victim's cards are known, so they are part of its demand. A pending pod's are chosen later.
+        card_demand = np.vstack(
             (np.zeros((model.n_pod_classes, shares.free.shape[1]), np.int64), shares.release)
         )
-        cards = shares.free.copy()
-        running = model.victim_node != OUT
-        np.add.at(cards, model.victim_node[running], on_cards[running] * model.class_size[running, None])
-        demand = np.hstack((model.demand, on_cards)).astype(float)
-        free = np.ascontiguousarray(np.hstack((model.capacity, cards)), dtype=float)
-        if not demand.shape[1]:
-            demand, free = np.zeros((self._n_classes, 1)), np.zeros((self._n_nodes, 1))
-        first_card = demand.shape[1] - cards.shape[1]
-        # An overload is measured in units of the dimension's mean demand.
-        scale = np.maximum(model.class_size @ (demand > 0), 1) / np.maximum(model.class_size @ demand, 1)
-        scale[first_card:] = scale[first_card - 1]
-        self._size = demand[:, :first_card] @ self._scarcity(demand[:, :first_card], free, masks)
-        self._size = self._size / max(self._size.max(initial=0), 1e-300) + 1e-9
-        padding = np.zeros(len(model.problem.victims) + 1, dtype=np.int64)
-        mobile = np.flatnonzero(self._items.class_when_moved != NONE)
-        amounts = demand[self._items.item_class[mobile], :first_card].T
-        ranks = [np.searchsorted(np.sort(each), demand[:, d]) for d, each in enumerate(amounts)]
+        card_capacity = shares.free.copy()
+        is_victim = model.victim_node != OUT
+        released = card_demand[is_victim] * model.class_size[is_victim, None]
+        np.add.at(card_capacity, model.victim_node[is_victim], released)
+        demand = np.hstack((model.demand, card_demand)).astype(float)
+        if not demand.shape[1]:  # the kernel needs a dimension
+            return np.zeros((self._n_classes, 1)), np.zeros((self._n_nodes, 1))
+        return demand, np.ascontiguousarray(np.hstack((model.capacity, card_capacity)), dtype=float)
+
+    def _sorted_by_demand(self, resource_demand: FloatMatrix) -> dict[str, Any]:
+        """Return the tables with which the search finds pods that are slightly smaller than a given one."""
+        items = np.flatnonzero(self._items.class_when_moved != NONE)  # all but the victims
+        by_resource = resource_demand[self._items.item_class[items]].T
+        n_smaller = [
+            np.searchsorted(np.sort(row), resource_demand[:, d]) for d, row in enumerate(by_resource)
+        ]
+        order = np.argsort(by_resource, axis=1, kind="stable")
         return {
-            "by_demand": np.ascontiguousarray(mobile[np.argsort(amounts, axis=1, kind="stable")], np.int32),
-            "demand_rank": np.array(ranks, dtype=np.int32),
+            "by_demand": np.ascontiguousarray(items[order], np.int32),
+            "demand_rank": np.array(n_smaller, dtype=np.int32),
+        }
+
+    def capacities(self, masks: Sequence[Bools]) -> dict[str, Any]:
+        """Return the demands, sizes and free capacities.
+
+        The tables by class and by item end with a row of zeros, which the index `NONE` selects.
+        """
+        model, shares = self._model, self._model.shares
+        demand, free = self._demand_and_capacity()
+        n_dimensions = demand.shape[1]
+        first_card = n_dimensions - shares.free.shape[1]
+        resource_demand = demand[:, :first_card]
+        # An overload is measured in units of the dimension's mean demand.
+        penalty = np.maximum(model.class_size @ (demand > 0), 1) / np.maximum(model.class_size @ demand, 1)
+        # If there are cards, the last resource is their total, and has their unit.
+        penalty[first_card:] = penalty[first_card - 1]
+        size = resource_demand @ self._scarcity(resource_demand, free, masks)
+        self._size = size / max(size.max(initial=0), 1e-300) + 1e-9  # positive, and at most about 1
+        no_shares = np.zeros(len(model.problem.victims) + 1, dtype=np.int64)  # for the victims and `NONE`
+        return {
+            **self._sorted_by_demand(resource_demand),
             "first_card": first_card,
-            "demand": np.ascontiguousarray(np.vstack((demand, np.zeros(demand.shape[1])))),
-            "share": np.concatenate((shares.size, padding)).astype(float),
-            "share_count": np.concatenate((shares.count, padding)),
+            "demand": np.ascontiguousarray(np.vstack((demand, np.zeros(n_dimensions)))),
+            "share": np.concatenate((shares.size, no_shares)).astype(float),
+            "share_count": np.concatenate((shares.count, no_shares)),
             "size": self._size,
-            "initial_penalty": scale,
+            "initial_penalty": penalty,
             "free": free,
             "dual_price": np.zeros_like(free),
             "subset": np.zeros(columns.SUBSET_SIZE, dtype=np.int64),
-            "transfer": np.zeros(demand.shape[1]),
-            "overload_penalty": np.tile(scale, (self._n_nodes, 1)),
-            "load": np.zeros((self._n_items + 1, demand.shape[1])),
+            "transfer": np.zeros(n_dimensions),
+            "overload_penalty": np.tile(penalty, (self._n_nodes, 1)),
+            "load": np.zeros((self._n_items + 1, n_dimensions)),
         }
 
     def _scarcity(self, demand: FloatVector, free: FloatVector, masks: Sequence[Bools]) -> FloatVector:
-        """Return the size of one unit of each dimension, by its utilisation on the nodes of its users."""
+        """Return the size of one unit of each resource: its share of a mean node, weighted by utilisation.
+
+        Only the nodes count on which some pending pod that needs the resource may run.
+        """
         model, sizes = self._model, np.zeros(demand.shape[1])
         for d in range(len(sizes)):
             nodes = np.zeros(self._n_nodes, dtype=np.bool_)
             users = np.flatnonzero(demand[: model.n_pod_classes, d]).tolist()
-            for mask in {id(masks[c]): masks[c] for c in users}.values():
+            for mask in {id(masks[c]): masks[c] for c in users}.values():  # classes share their masks
                 nodes |= mask
-            total = max(free[nodes, d].sum(), 1.0)
-            present = np.where(model.victim_node == OUT, True, nodes[model.victim_node])
-            utilisation = (self._counts * present) @ demand[:, d] / total
-            sizes[d] = min(utilisation, 4.0) ** _SCARCITY * nodes.sum() / total
+            capacity = max(free[nodes, d].sum(), 1.0)
+            competes = np.where(model.victim_node == OUT, True, nodes[model.victim_node])  # by class
+            utilisation = (self._counts * competes) @ demand[:, d] / capacity
+            sizes[d] = min(utilisation, _MAX_UTILISATION) ** _SCARCITY * nodes.sum() / capacity
         return sizes
 
-    def nodes(self, masks: Sequence[Bools]) -> dict[str, Any]:
-        """Return the regions, and the gangs with the nodes of their domains."""
+    def node_lists(self, masks: Sequence[Bools]) -> dict[str, Any]:
+        """Return the regions, and the lists of nodes: all nodes, each small region, and each gang domain."""
         model = self._model
         regions = Regions()
         region = np.array([*map(regions.number, masks), *[0] * len(model.problem.victims)], dtype=np.int64)
-        everywhere = np.arange(self._n_nodes)
-        lists = [everywhere]
+        all_nodes = np.arange(self._n_nodes)
+        node_lists = [all_nodes]
         region_list = []
         for mask in regions.masks:
             if 0 < np.count_nonzero(mask) < _DENSE_REGION * self._n_nodes:
-                region_list.append(len(lists))
-                lists.append(np.flatnonzero(mask))
+                region_list.append(len(node_lists))
+                node_lists.append(np.flatnonzero(mask))
             else:
-                region_list.append(0)
+                region_list.append(0)  # the list of all nodes
         gangs = model.gangs.gangs
-        first_list = []
-        leaves = [(g, leaf) for g, gang in enumerate(gangs) for leaf in gang.leaves]
-        gang_keys = {gang.key for gang in gangs} | {leaf.key for _, leaf in leaves}
+        gang_keys = {gang.key for gang in gangs} | {leaf.key for gang in gangs for leaf in gang.leaves}
+        first_domain_list = []
         for key, domains in enumerate(model.keys.domains):
-            first_list.append(len(lists))
-            if key in gang_keys:
-                inside = group_by(domains[domains >= 0], everywhere[domains >= 0], model.keys.sizes[key])
-                lists += np.split(inside.values, inside.start[1:-1]) if model.keys.sizes[key] else []
-        largest_first = [sorted(leaf.classes, key=lambda k: -self._size[k]) for _, leaf in leaves]
-        leaf_items = self._items_of(lists_of(largest_first))
-        leaf = np.full(self._n_items, NONE)
-        leaf[leaf_items.values] = np.repeat(np.arange(len(leaves)), np.diff(leaf_items.start))
-        tier_of = {classes[0]: tier for tier, classes, _ in model.costs.gang_tiers}
-        first_leaf = np.cumsum([0, *(len(gang.leaves) for gang in gangs)]).tolist()
-        # The columns are PARENT, GANG_KEY, QUORUM, GANG_TIER and PRESENT.
-        leaf_rows = [(g, each.key, 0, tier_of.get(min(each.classes), 0), 0) for g, each in leaves]
-        gang_rows = [(first_leaf[g], gang.key, gang.quorum, 0, 0) for g, gang in enumerate(gangs)]
+            first_domain_list.append(len(node_lists))
+            if key in gang_keys and model.keys.sizes[key]:
+                by_domain = group_by(domains[domains >= 0], all_nodes[domains >= 0], model.keys.sizes[key])
+                node_lists += np.split(by_domain.values, by_domain.start[1:-1])
         return {
             "region": region,
             "region_list": np.array(region_list, dtype=np.int64),
             "allowed": np.array(regions.masks, dtype=np.bool_).reshape(-1, self._n_nodes),
-            "node_lists": lists_of(lists),
-            "first_domain_list": np.array([*first_list, len(lists)], dtype=np.int64),
+            "node_lists": lists_of(node_lists),
+            "first_domain_list": np.array([*first_domain_list, len(node_lists)], dtype=np.int64),
             "domain": np.array(model.keys.domains, dtype=np.int32),
-            "leaf": leaf,
-            "leaf_items": leaf_items,
-            "leaves": np.array(leaf_rows, dtype=np.int64).reshape(-1, 5),
-            "gangs": np.array([*gang_rows, (len(leaves), 0, 0, 0, 0)], dtype=np.int64),
         }
+
+    def gangs(self) -> dict[str, Any]:
+        """Return the gangs, their leaves, and the items of each leaf."""
+        gangs = self._model.gangs.gangs
+        n_leaves = [len(gang.leaves) for gang in gangs]
+        leaves = [leaf for gang in gangs for leaf in gang.leaves]
+        largest_first = [sorted(leaf.classes, key=lambda k: -self._size[k]) for leaf in leaves]
+        leaf_items = self._items_of(lists_of(largest_first))
+        leaf_of_item = np.full(self._n_items, NONE)
+        leaf_of_item[leaf_items.values] = np.repeat(np.arange(len(leaves)), np.diff(leaf_items.start))
+        # A pod group is identified by its first class.
+        tier_of = {min(classes): tier for tier, classes, _ in self._model.costs.gang_tiers}
+
+        leaf_rows = np.zeros((len(leaves), columns.N_GANG_COLUMNS), dtype=np.int64)
+        leaf_rows[:, columns.GANG] = np.repeat(np.arange(len(gangs)), n_leaves)
+        leaf_rows[:, columns.GANG_KEY] = [leaf.key for leaf in leaves]
+        leaf_rows[:, columns.GANG_TIER] = [tier_of.get(min(leaf.classes), 0) for leaf in leaves]
+        # An extra last row marks the end of the last gang's leaves.
+        gang_rows = np.zeros((len(gangs) + 1, columns.N_GANG_COLUMNS), dtype=np.int64)
+        gang_rows[:, columns.FIRST_LEAF] = np.cumsum([0, *n_leaves])
+        gang_rows[:-1, columns.GANG_KEY] = [gang.key for gang in gangs]
+        gang_rows[:-1, columns.QUORUM] = [gang.quorum for gang in gangs]
+        return {"leaf": leaf_of_item, "leaf_items": leaf_items, "leaves": leaf_rows, "gangs": gang_rows}
+
+    def _prices(self, costs: Sequence[Cost], absence: Lists) -> FloatVector:
+        """Fold each cost into one number, in which a tier outweighs `_TIER_RATIO` pods of the next."""
+        tiers, amounts = absence.values.T
+        max_pod_cost = np.ones(self._n_tiers)
+        np.maximum.at(max_pod_cost, tiers, amounts)
+        tier_prices = _FIRST_TIER_PRICE * np.cumprod(1 / (_TIER_RATIO * max_pod_cost))
+        price_of = np.maximum(tier_prices, _MIN_TIER_PRICE).tolist()
+        prices = [sum(price_of[tier] * amount for tier, amount in cost) for cost in costs]
+        return np.array([max(price, _MIN_PRICE) for price in prices], dtype=float)
 
     def costs(self) -> dict[str, Any]:
         """Return the costs of absence, the budgets, and each tier's cost while all items are absent."""
-        costs, items = self._model.costs, self._items
-        quotas = list(_quota_allowances(self._model))
-        allowances = [*costs.budgets, *costs.limits, *(allowance for allowance, _ in quotas)]
-        cost = np.zeros(self._n_tiers, dtype=np.int64)
-        largest = np.ones(self._n_tiers)  # the largest cost of one item, by tier
+        costs = self._model.costs
         absence = lists_of(costs.absence_cost, width=2)
-        members = lists_of([each.classes for each in allowances])
+        eviction_budgets = [*costs.budgets, *costs.limits]
+        quotas = list(_quota_allowances(self._model))
+        budgets = [*eviction_budgets, *(allowance for allowance, _ in quotas)]
+        excess_costs = [budget.excess_cost for budget in budgets]
+
+        # For each pair of a budget and one of its classes: the budget, and what an absent item uses of it.
+        classes = lists_of([budget.classes for budget in budgets])
+        budget_of_pair = np.repeat(np.arange(len(budgets)), np.diff(classes.start))
+        use = np.ones(len(budget_of_pair), dtype=np.int64)  # an eviction uses 1
+        first_quota_pair = classes.start[len(eviction_budgets)]
+        use[first_quota_pair:] = [-amount for _, amounts in quotas for amount in amounts]  # gives quota back
+        budget_left = np.array([min(budget.limit, 2**62) for budget in budgets], np.int64)
+        np.subtract.at(budget_left, budget_of_pair, use * self._counts[classes.values])
+
+        cost = np.zeros(self._n_tiers, dtype=np.int64)
         tiers, amounts = absence.values.T
         np.add.at(cost, tiers, amounts * np.repeat(self._counts, np.diff(absence.start)))
-        np.maximum.at(largest, tiers, amounts)
-        budget_items = self._items_of(members)
-        # For each pair of a budget and a class: the budget, and what an absent item uses of it. An eviction
-        # uses 1, and an absent pod gives its amount back to a quota.
-        owners = np.repeat(np.arange(len(allowances)), np.diff(members.start))
-        uses = np.ones(len(owners), dtype=np.int64)
-        uses[members.start[len(allowances) - len(quotas)] :] = [-a for _, amounts in quotas for a in amounts]
-        left = np.array([min(each.limit, 2**62) for each in allowances], np.int64)
-        np.subtract.at(left, owners, uses * self._counts[members.values])
-        for allowance, balance in zip(allowances, left.tolist(), strict=True):
-            for tier, amount in allowance.excess_cost:
-                cost[tier] += amount * max(-balance, 0)
+        for excess_cost, left in zip(excess_costs, budget_left.tolist(), strict=True):
+            for tier, amount in excess_cost:
+                cost[tier] += amount * max(-left, 0)
         for tier, _, _ in costs.gang_tiers:
             cost[tier] += 1
-        # Weights that fold the tiers into one number. The extreme constants keep many tiers within a float.
-        unit_prices = np.maximum(1e100 * np.cumprod(1 / (_TIER_RATIO * largest)), 1e-150).tolist()
-
-        def price(each: Cost) -> float:
-            return max(sum(unit_prices[tier] * amount for tier, amount in each), 1e-180)
-
-        class_price = np.array([price(each) for each in costs.absence_cost]) * (1 + 0.1 * self._size)
-        # An item's peer group is the last tier in which its absence costs.
-        default_group = FORBIDDEN_TIER if any(costs.absence_cost) else self._n_tiers - 1
-        class_group = np.array(
-            [each[-1][0] if each else default_group for each in costs.absence_cost], np.int64
-        )
-        group = class_group[items.item_class]
-        peers = group_by(group, np.arange(self._n_items), self._n_tiers)
-        victims = np.flatnonzero(items.class_when_moved == NONE)
-        victims = victims[np.lexsort((self._size[items.item_class[victims]], self._importance()[victims]))]
         return {
             "costs": absence,
-            "absence_price": class_price,
-            "budgets": group_by(members.values, np.column_stack((owners, uses)), self._n_classes),
-            "budget_costs": lists_of([each.excess_cost for each in allowances], 2),
-            "budget_price": np.array([price(each.excess_cost) for each in allowances], dtype=float),
-            "budget_items": budget_items,
-            "budget_left": left,
+            "absence_price": self._prices(costs.absence_cost, absence) * (1 + _SIZE_SURCHARGE * self._size),
+            "budgets": group_by(classes.values, np.column_stack((budget_of_pair, use)), self._n_classes),
+            "budget_costs": lists_of(excess_costs, width=2),
+            "budget_price": self._prices(excess_costs, absence),
+            "budget_items": self._items_of(classes),
+            "budget_left": budget_left,
             "cost": cost,
             "cost_limit": cost.copy(),
             "lower_bound": np.zeros_like(cost),
+        }
+
+    def peers(self) -> dict[str, Any]:
+        """Group the items by the last tier in which their absence costs, and the victims by node."""
+        absence_costs = self._model.costs.absence_cost
+        # Items that cost nothing share entry 0. If that is all of them, the search only moves pods, and
+        # putting them in the last tier's group tells the kernel to leave none out.
+        costless_group = FORBIDDEN_TIER if any(absence_costs) else self._n_tiers - 1
+        last_tier = [max(tier for tier, _ in cost) if cost else costless_group for cost in absence_costs]
+        group = np.array(last_tier, np.int64)[self._items.item_class]
+        peers = group_by(group, np.arange(self._n_items), self._n_tiers)
+        victims = self._victims_by_importance()
+        return {
             "peer_group": group,
             "peer_start": peers.start,
             "peers": peers.values.astype(np.int64),
             "peer_position": np.argsort(peers.values).astype(np.int64),
             "n_absent": np.diff(peers.start),
-            "residents": group_by(items.initial_node[victims], victims, self._n_nodes),
+            "residents": group_by(self._items.initial_node[victims], victims, self._n_nodes),
         }
 
-    def _importance(self) -> Ints:
-        """Rank the items by the first tier that counts them, and those under a budget before the others."""
+    def _victims_by_importance(self) -> Ints:
+        """Sort the victims by the first tier that counts them, then those under a PDB first, then by size."""
         costs = self._model.costs
-        ranks = [2 * (each[0][0] if each else self._n_tiers) for each in costs.absence_cost]
-        rank = np.array(ranks, dtype=np.int64) - np.isin(np.arange(self._n_classes), list(costs.violation))
-        return rank[self._items.item_class]
+        first_tier = [min((tier for tier, _ in cost), default=self._n_tiers) for cost in costs.absence_cost]
+        has_no_pdb = ~np.isin(np.arange(self._n_classes), list(costs.violation))
+        victims = np.flatnonzero(self._items.class_when_moved == NONE)
+        classes = self._items.item_class[victims]
+        return victims[np.lexsort((self._size[classes], has_no_pdb[classes], np.array(first_tier)[classes]))]
 
     def counters(self, counters: Sequence[DomainCounter]) -> dict[str, Any]:
         """Return the counters of the constraints between pods, with an empty hash table for each."""
         model = self._model
         links: list[tuple[int, int, int, int]] = []  # class, counter, whether it matches, whether it carries
         members = []
-        for g, counter in with_checkpoints(enumerate(counters)):
+        for index, counter in with_checkpoints(enumerate(counters)):
             matching, carriers = set(counter.matching), set(counter.carriers)
             members.append(sorted(matching | carriers))
-            links += [(k, g, k in matching, k in carriers) for k in members[-1]]
+            links += [(k, index, k in matching, k in carriers) for k in members[-1]]
         table = np.array(links, dtype=np.int64).reshape(-1, 4)
         by_counter = lists_of(members)
-        pods = np.concatenate(([0], np.cumsum(model.class_size[by_counter.values])))[by_counter.start]
-        rows = np.zeros((len(counters), columns.EXCESS + 1), dtype=np.int64)
+        running_total = np.concatenate(([0], np.cumsum(model.class_size[by_counter.values])))
+        pods_by_counter = np.diff(running_total[by_counter.start]).tolist()
+        rows = np.zeros((len(counters), columns.N_COUNTER_COLUMNS), dtype=np.int64)
         cells = 0
-        for row, counter, occupants in zip(rows, counters, np.diff(pods).tolist(), strict=True):
+        for row, counter, n_pods in zip(rows, counters, pods_by_counter, strict=True):
             domains = model.keys.sizes[counter.key]
             # The table's size is a power of two, with a cell for each domain or two for each pod.
-            needed = min(domains, 2 * (occupants + len(counter.nodes_of_fixed_pods)) + 1)
+            needed = min(domains, 2 * (n_pods + len(counter.nodes_of_fixed_pods)) + 1)
             size = 1 << (needed - 1).bit_length()
             row[columns.RULE] = counter.rule
             row[columns.KEY] = counter.key
@@ -348,44 +410,50 @@ class _StateBuilder:
             row[columns.DOMAINS] = domains
             row[columns.AT_MINIMUM] = domains  # all domains are empty
             cells += size
+        empty_cells = np.zeros((cells, columns.N_CELL_COLUMNS), dtype=np.int32)
+        empty_cells[:, columns.DOMAIN] = NONE
         return {
             "has_soft_counters": any(counter.soft for counter in counters),
             "counters_of_class": group_by(table[:, 0], table[:, 1:], self._n_classes),
             "counter_items": self._items_of(by_counter),
             "counters": rows,
-            "cells": np.tile(np.array([NONE, 0, 0], dtype=np.int32), (cells, 1)),
+            "cells": empty_cells,
         }
 
     def assignment(self) -> dict[str, Any]:
         """Return the priorities of the preemptor rule, the empty assignment, and the buffers."""
         problem, n_items, n_nodes = self._model.problem, self._n_items, self._n_nodes
         pending = [cls.priority if cls.preempts else NO_PRIORITY for cls in problem.classes]
-        guards = [
+        pdb_priorities = [
             NO_PRIORITY if v.min_priority_to_violate_pdb is None else v.min_priority_to_violate_pdb
             for v in problem.victims
         ]
-        homes = self._items.initial_node[self._items.initial_node != OUT]
-        per_node = ("n_exceeded", "overloaded", "overloaded_position", "weighted")
+        initial_nodes = self._items.initial_node[self._items.initial_node != OUT]
+        n_list_entries = (
+            n_items + 2 * n_nodes
+        )  # two list heads for each node; each entry starts as its own list
+        journal_length = 4 * n_items + 1024  # a longer trial is given up
+        per_node = ("n_exceeded", "overloaded", "overloaded_position", "penalised")
         return {
             **self._items._asdict(),
             **{name: np.zeros(n_nodes, dtype=np.int64) for name in per_node},
             "priority": np.array([*pending, *(v.min_preemptor_priority for v in problem.victims)], np.int64),
-            "min_priority_to_violate_pdb": np.array([*pending, *guards], dtype=np.int64),
+            "min_priority_to_violate_pdb": np.array([*pending, *pdb_priorities], dtype=np.int64),
             "scalars": np.zeros(columns.N_SCALARS, dtype=np.int64),
-            "totals": np.zeros(3),
+            "totals": np.zeros(columns.N_TOTALS),
             "node": np.full(n_items, NONE),
             "cards": np.zeros(n_items, dtype=np.int64),
             "target": np.zeros((n_items, 2), dtype=np.int64),
             "movable": np.ones(n_items, dtype=np.bool_),
             "parked": np.zeros(n_items, dtype=np.bool_),
             "open": np.ones(n_nodes, dtype=np.bool_),
-            "next": np.arange(n_items + 2 * n_nodes),
-            "previous": np.arange(n_items + 2 * n_nodes),
-            "evictions": np.bincount(homes, minlength=n_nodes).astype(np.int64),
-            "is_weighted": np.zeros(n_nodes, dtype=np.bool_),
+            "next": np.arange(n_list_entries),
+            "previous": np.arange(n_list_entries),
+            "evictions": np.bincount(initial_nodes, minlength=n_nodes).astype(np.int64),
+            "is_penalised": np.zeros(n_nodes, dtype=np.bool_),
             "failures": np.zeros(self._n_classes, dtype=np.int64),
             "chain": np.full(n_items, NONE),
-            "log": np.zeros((n_items, 3), dtype=np.int64),
+            "log": np.zeros((n_items, columns.N_LOG_COLUMNS), dtype=np.int64),
             "logged": np.zeros(n_items, dtype=np.bool_),
-            "journal": np.zeros((4 * n_items + 1024, 3), dtype=np.int64),
+            "journal": np.zeros((journal_length, columns.N_LOG_COLUMNS), dtype=np.int64),
         }

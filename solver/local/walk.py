@@ -3,7 +3,10 @@
 To improve a tier, it *parks* (takes out) the items that only lower tiers count, lowers the tier's cost, and
 then rebuilds the lower tiers. Tiers are numbered from 1; entry 0 of the state's `cost` counts breaches of
 hard limits. *Patience* is the number of steps that a repair may take without a gain.
-`solver.kernel.search_state` defines *item*, *absent* and *footprint*, and describes the state `s`.
+
+An *item* is a pod that the search decides on. It is *absent* if its node is `NONE`, which equals the array
+model's `OUT`. Its *footprint* is its load at the dual prices of the capacities. `solver.kernel.search_state`
+describes the state `s`, and `solver.kernel.search` the tasks that `Walk._run` starts.
 """
 
 from __future__ import annotations
@@ -13,9 +16,9 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from ..arrays.model import OUT, Assignment
+from ..arrays.model import Assignment
 from ..kernel import search
-from ..kernel.search_state import MOVES, NONE, STEPS
+from ..kernel.search_state import HARD, MOVES, NONE, STEPS, TARGET_CARDS, TARGET_NODE
 from ..work import STEP, charge
 from .state import copy_state
 
@@ -33,15 +36,27 @@ if TYPE_CHECKING:
 # matching another solution, and at most.
 _FIRST_PATIENCE: Final = 16
 _QUICK_PATIENCE: Final = 64
-_ALTERNATIVE_PATIENCE: Final = 2_048
+_MATCHING_PATIENCE: Final = 2_048
 _MAX_PATIENCE: Final = 8_192
 # Steps, and items of other tasks, between two looks at the deadline.
 _BATCH: Final = 8_000
 _CHUNK: Final = 2_000
+# A pass of insertions or of chains gets at least this many steps for each unit of patience.
+_MIN_STEPS_PER_PATIENCE: Final = 16
+# The work of one call of the kernel, in steps: a fixed part, and one step for so many items.
+_STEPS_PER_CALL: Final = 10
+_ITEMS_PER_STEP: Final = 20
 # The weight of the footprint in a repair, relative to an overload of the same amount.
 _PRICE_WEIGHT: Final = 0.2
 # Nodes on which the footprint of each class is evaluated.
 _PRICED_NODES: Final = 64
+# Footprints that differ by less than this count as equal.
+_FOOTPRINT_TOLERANCE: Final = 1e-3
+# A pod is relocated if its footprint is this many times that on its cheapest node.
+_MISPLACED_RATIO: Final = 1.05
+# A pass of replacements counts as progress if more than this share of them succeeds.
+_MIN_SUCCESS_RATE: Final = 0.02
+_NO_ITEMS: Final = np.zeros(0, dtype=np.int64)
 
 
 class Solution(NamedTuple):
@@ -74,6 +89,7 @@ class TierItems:
     def of(cls, model: ArrayModel) -> TierItems:
         """Index the items of a round."""
         costs = model.costs
+        # The classes whose absence can cost in each tier, or breach a hard limit (entry `HARD`).
         classes: list[set[int]] = [set() for _ in range(len(costs.names) + 1)]
         for k, absence in enumerate(costs.absence_cost):
             for tier, _ in absence:
@@ -88,12 +104,12 @@ class TierItems:
         for tier in reversed(range(1, len(classes))):
             first_tier[list(classes[tier])] = tier
         for counter in model.counters:
-            if counter.soft:
+            if counter.soft:  # added after `first_tier`, since their node costs and not their absence
                 classes[-1].update(counter.carriers)
             if not model.keys.is_per_node(counter.key):
                 parkable[counter.matching] = False
-        parkable[list(classes[0])] = False
-        parkable[: model.n_pod_classes] = True
+        parkable[list(classes[HARD])] = False
+        parkable[: model.n_pod_classes] = True  # only victims are restricted
         candidates = [np.array(model.items_of(sorted(each)), dtype=np.int64) for each in classes]
         return cls(candidates, first_tier[model.item_class], parkable[model.item_class])
 
@@ -110,9 +126,27 @@ class _Effort:
     chain_ratio: float = 0.5
     plateau: tuple[tuple[int, ...], Assignment] | None = None
 
+    def favour_better_operator(self, insertion_gain: int, chain_gain: int) -> None:
+        """Double the chains' steps if they gained more per step than insertions, and else halve them."""
+        chains_did_better = chain_gain > self.chain_ratio * insertion_gain
+        self.chain_ratio = min(max(self.chain_ratio * (2 if chains_did_better else 0.5), 0.1), 8.0)
+
+    def escalate(self, max_patience: int) -> bool:
+        """Double the patience after a fruitless pass. Beyond the maximum, start over and return False."""
+        self.chain_ratio **= 0.8  # towards equal shares
+        self.patience *= 2
+        if self.patience > max_patience:
+            self.patience = _QUICK_PATIENCE
+            return False
+        return True
+
 
 class Walk:
-    """A search with its own state. `floor` and `prices` are as in `LocalSearch`."""
+    """A search with its own state.
+
+    Given the costs of the tiers above a tier, `lower_bound` returns a bound on its cost, and `prices` the
+    dual values of the capacities by node and dimension, or None.
+    """
 
     def __init__(
         self,
@@ -120,14 +154,14 @@ class Walk:
         items: TierItems,
         kernel: Kernel,
         seed: int,
-        floor: Callable[[Sequence[int]], int],
+        lower_bound: Callable[[Sequence[int]], int],
         prices: Callable[[Sequence[int]], FloatMatrix | None],
     ) -> None:
         self._random = np.random.default_rng(seed)
         self.state = copy_state(empty, int(self._random.integers(2**32)))
         self._items = items
         self._kernel = kernel
-        self._floor = floor
+        self._lower_bound = lower_bound
         self._prices = prices
         self._priced: FloatMatrix | None = None  # the dual values that the state holds
         self._footprint = np.zeros(len(empty.size))  # by class, on its cheapest node
@@ -149,42 +183,50 @@ class Walk:
     def load(self, assignment: Assignment) -> Solution | None:
         """Return the solution of an assignment, or None if it breaks a constraint of the array model."""
         self._assign(assignment)
-        return None if self.state.cost[0] or self.state.n_exceeded.any() else self._solution()
+        return None if self.state.cost[HARD] or self.state.n_exceeded.any() else self._solution()
 
     def construct(self, hint: Assignment, deadline: Deadline) -> Solution | None:
         """Build a solution tier by tier, following a hint as far as it is valid."""
         self._clear(hint, 0)
         return self._rebuild(0, hint, deadline)
 
-    def adopt(self, hint: Assignment, alternative: Sequence[int], deadline: Deadline) -> Solution | None:
+    def adopt(self, hint: Assignment, costs_to_match: Sequence[int], deadline: Deadline) -> Solution | None:
         """Repair a nearly valid assignment of the first tiers, and rebuild the others.
 
-        `alternative` holds costs of those first tiers; a worse result gives None.
+        `costs_to_match` has one cost for each of those first tiers; a worse result gives None.
         """
         s = self.state
-        tier = len(alternative)
+        tier = len(costs_to_match)
         self._clear(hint, tier)
+        is_running = s.initial_node != NONE
         items = np.flatnonzero(s.movable & (self._items.first_tier <= tier))
-        items = items[np.lexsort((-s.share[s.item_class[items]], s.initial_node[items] == OUT))]
-        lower_victims = np.flatnonzero(s.movable & (self._items.first_tier > tier) & (s.initial_node != OUT))
+        # Running pods go first, and then the largest shares of devices, which choose their cards in turn.
+        items = items[np.lexsort((-s.share[s.item_class[items]], ~is_running[items]))]
+        lower_victims = np.flatnonzero(s.movable & (self._items.first_tier > tier) & is_running)
         self._set_targets(hint)
         self._run(search.ASSIGN, np.append(lower_victims[~s.parked[lower_victims]], items))
-        # Undo steps of the hint that break a rule, those of the lowest tiers first. Overload is undone only
-        # in the second pass, if a repair could not remove it.
-        mendable = self._random.permutation(np.append(lower_victims, items))
-        mendable = mendable[np.argsort(-self._items.first_tier[mendable], kind="stable")]
-        for overload in range(2):
-            while self._run(search.MEND, mendable, overload):
-                pass
-            if s.n_exceeded.any() and not s.cost[0]:
-                self._run(search.REPAIR, items[:0], 0, _ALTERNATIVE_PATIENCE)
-        if s.cost[0] or s.n_exceeded.any():
+        if not self._make_valid(np.append(lower_victims, items)):
             return None
         self._fill(self._last_tier + 1, lower_victims[~s.parked[lower_victims]], deadline)
-        self._regain(items[hint.nodes[items] != OUT], tuple(alternative), deadline.fraction(0.7))
-        if self._costs()[:tier] > tuple(alternative):
+        self._regain(items[hint.nodes[items] != NONE], tuple(costs_to_match), deadline.fraction(0.7))
+        if self._costs()[:tier] > tuple(costs_to_match):
             return None
         return self._rebuild(tier, hint, deadline)
+
+    def _make_valid(self, items: Ints) -> bool:
+        """Undo changes of items that break a rule, the lowest tiers first; return whether all rules hold.
+
+        Placements that only overload a node are undone last, if a repair cannot remove the overload.
+        """
+        s = self.state
+        items = self._random.permutation(items)
+        items = items[np.argsort(-self._items.first_tier[items], kind="stable")]
+        for task in (search.UNDO_INVALID, search.UNDO_OVERLOADING):
+            while self._run(task, items) > 0:
+                pass
+            if s.n_exceeded.any() and not s.cost[HARD]:
+                self._run(search.REPAIR, _NO_ITEMS, patience=_MATCHING_PATIENCE)
+        return not (s.cost[HARD] or s.n_exceeded.any())
 
     def _clear(self, hint: Assignment, tier: int) -> None:
         """Start from the running pods and the pinned items of a hint, with the items below a tier parked."""
@@ -194,31 +236,34 @@ class Walk:
         )
         self._park(tier)
 
-    def _regain(self, hinted: Ints, alternative: tuple[int, ...], deadline: Deadline) -> None:
-        """Place the `hinted` items that are absent, or others, until the first tiers match `alternative`.
+    def _regain(self, hinted: Ints, costs_to_match: tuple[int, ...], deadline: Deadline) -> None:
+        """Place the `hinted` items that are absent, or others, until the first tiers have the given costs.
 
-        Unlike a search of one tier, this keeps the costs of all those tiers in every move.
+        Unlike a search of one tier, this keeps the costs of all those tiers in every move. The quick passes
+        are made even if the costs match already, since they may beat them.
         """
         s = self.state
-        tier = len(alternative)
+        tier = len(costs_to_match)
         patience = _FIRST_PATIENCE
         s.lower_bound[tier] = -1  # below every cost, so that the kernel does not stop early
-        self._set_prices(alternative[:-1])
-        while patience <= _ALTERNATIVE_PATIENCE:
-            absent = self._random.permutation(hinted[s.node[hinted] == OUT])
-            behind = [k for k, cost in enumerate(self._costs()[:tier], start=1) if cost > alternative[k - 1]]
-            if not behind and patience > _QUICK_PATIENCE:
+        self._set_prices(costs_to_match[:-1])
+        while patience <= _MATCHING_PATIENCE:
+            absent = self._random.permutation(hinted[s.node[hinted] == NONE])
+            worse_tiers = [t for t in range(1, tier + 1) if s.cost[t] > costs_to_match[t - 1]]
+            if not worse_tiers and patience > _QUICK_PATIENCE:
                 return
-            self._run(search.INSERT, absent, tier, patience, _BATCH)
-            if behind and behind[0] < tier:
-                absent = absent[self._items.first_tier[absent] <= behind[0]]
-                others = self._items.candidates[behind[0]]
-                others = self._random.permutation(others[(s.node[others] == OUT) & s.movable[others]])
-                self._run(search.INSERT, others, tier, patience, 8 * patience)
-            absent = absent[s.node[absent] == OUT]
+            self._run(search.INSERT, absent, tier, patience, steps=_BATCH)
+            if worse_tiers and worse_tiers[0] < tier:  # concentrate on that tier, with any of its items
+                absent = absent[self._items.first_tier[absent] <= worse_tiers[0]]
+                others = self._items.candidates[worse_tiers[0]]
+                others = self._random.permutation(others[(s.node[others] == NONE) & s.movable[others]])
+                self._run(search.INSERT, others, tier, patience, steps=8 * patience)
+            absent = absent[s.node[absent] == NONE]
             if len(absent):
-                self._run(search.CHAINS, absent, tier, 0, 8 * patience)
-            patience = _MAX_PATIENCE if deadline.expired else 2 * patience
+                self._run(search.CHAINS, absent, tier, steps=8 * patience)
+            if deadline.expired:
+                return
+            patience *= 2
 
     def improve(self, start: Solution, tier: int, deadline: Deadline) -> Solution | None:
         """Search for a solution that is better in a tier, or in one above it."""
@@ -231,15 +276,16 @@ class Walk:
         if not resumed:
             effort.patience = min(effort.patience, _QUICK_PATIENCE)
             self._fill(tier, self._items.candidates[tier], deadline)
-        self._search(tier, deadline.fraction(0.8), effort, _MAX_PATIENCE)
+        self._search(tier, deadline.fraction(0.8), effort, quick=False)
         effort.plateau = self._costs()[:tier], Assignment(s.node.copy(), s.cards.copy())
         return self._rebuild(tier, start.assignment, deadline) if self._costs()[:tier] < given else None
 
     def _run(self, task: int, items: Ints, tier: int = 0, patience: int = 0, steps: int = 0) -> int:
-        """Run a task of the kernel, and charge its steps to the work limit."""
+        """Run a task of the kernel, charge it to the work limit, and return its result, usually a count."""
         before = int(self.state.scalars[STEPS])
         result = self._kernel(self.state, task, items, tier, patience, steps)
-        charge(STEP * (int(self.state.scalars[STEPS]) - before + 10) + STEP * len(items) / 20)
+        steps_taken = int(self.state.scalars[STEPS]) - before
+        charge(STEP * (steps_taken + _STEPS_PER_CALL) + STEP * len(items) / _ITEMS_PER_STEP)
         return result
 
     def _costs(self) -> tuple[int, ...]:
@@ -249,7 +295,8 @@ class Walk:
         return Solution(self._costs(), Assignment(self.state.node.copy(), self.state.cards.copy()))
 
     def _set_targets(self, assignment: Assignment) -> None:
-        self.state.target[:, 0], self.state.target[:, 1] = assignment
+        self.state.target[:, TARGET_NODE] = assignment.nodes
+        self.state.target[:, TARGET_CARDS] = assignment.cards
 
     def _assign(self, assignment: Assignment) -> None:
         self._set_targets(assignment)
@@ -257,14 +304,17 @@ class Walk:
         self._run(search.ASSIGN, self._all)
 
     def _park(self, tier: int) -> None:
-        """Take out the items that cost nothing down to a tier. Spread may let a pod go only after others."""
+        """Take out the items that cost nothing down to a tier.
+
+        This repeats, since removing a pod may break a spread constraint until other pods have left too.
+        """
         s = self.state
         s.parked[:] = (self._items.first_tier > tier) & self._items.parkable & s.movable
         while True:
-            present = self._random.permutation(np.flatnonzero(s.parked & (s.node != OUT)))
+            present = self._random.permutation(np.flatnonzero(s.parked & (s.node != NONE)))
             if not self._run(search.PARK, present, tier):
                 break
-        s.parked[s.node != OUT] = False
+        s.parked[s.node != NONE] = False
 
     def _rebuild(self, above: int, hint: Assignment, deadline: Deadline) -> Solution | None:
         """Put back the items of the tiers after `above`, following a hint and then searching each briefly.
@@ -279,27 +329,27 @@ class Walk:
                 continue
             s.parked[entering] = False
             self._set_targets(hint)
-            while self._run(search.FOLLOW, entering[s.node[entering] == OUT], tier):
+            while self._run(search.FOLLOW_TARGETS, entering[s.node[entering] == NONE], tier):
                 pass
             self._fill(tier, entering, deadline)
-            if s.cost[tier] > self._floor(self._costs()[: tier - 1]):
+            if s.cost[tier] > self._lower_bound(self._costs()[: tier - 1]):
                 before = self._solution()
-                self._search(tier, deadline.fraction(0.5), _Effort(), _QUICK_PATIENCE)
+                self._search(tier, deadline.fraction(0.5), _Effort(), quick=True)
                 if self._costs()[:tier] == before.costs[:tier]:  # then the hint suits the lower tiers better
                     self._set_targets(before.assignment)
                     self._run(search.ASSIGN, self._all)
         s.parked[:] = False
-        self._fill(self._last_tier + 1, np.flatnonzero(s.initial_node != OUT), deadline)
-        return self._solution() if self._run(search.SETTLE, self._all[:0]) else None
+        self._fill(self._last_tier + 1, np.flatnonzero(s.initial_node != NONE), deadline)
+        return self._solution() if self._run(search.ENFORCE_PREEMPTORS, _NO_ITEMS) else None
 
     def _fill(self, tier: int, items: Ints, deadline: Deadline) -> None:
-        """Place absent items where they fit.
+        """Place absent items wherever they fit. If `tier` is beyond the last, the cost need not fall.
 
         The items with the least size per cost come first. As many of them as the total free capacity could
         hold are placed in reverse order, as in first-fit decreasing.
         """
         s = self.state
-        items = items[(s.node[items] == OUT) & s.movable[items]]
+        items = items[(s.node[items] == NONE) & s.movable[items]]
         items = items[np.lexsort((items, s.size[s.item_class[items]] / s.absence_price[s.item_class[items]]))]
         demand = np.cumsum(s.demand[s.item_class[items], : s.first_card], axis=0)
         fitting = int((demand <= s.free[:, : s.first_card].sum(axis=0)).all(axis=1).sum())
@@ -310,48 +360,57 @@ class Walk:
             placed = sum(
                 self._run(search.FILL, items[k : k + _CHUNK], tier) for k in range(0, len(items), _CHUNK)
             )
-            linked = np.diff(s.counters_of_class.start)[s.item_class[items]] > 0
-            items = items[(s.node[items] == OUT) & linked & (not deadline.expired)]
+            has_constraints = np.diff(s.counters_of_class.start)[s.item_class[items]] > 0
+            if deadline.expired:
+                return
+            items = items[(s.node[items] == NONE) & has_constraints]
 
     def _is_over(self, tier: int, deadline: Deadline) -> bool:
         return bool(self.state.cost[tier] <= self.state.lower_bound[tier]) or deadline.expired
 
-    def _search(self, tier: int, deadline: Deadline, effort: _Effort, max_patience: int) -> None:
-        """Alternate insertions and chains, doubling the patience after a round without a gain.
+    def _search(self, tier: int, deadline: Deadline, effort: _Effort, *, quick: bool) -> None:
+        """Alternate passes of insertions and of chains, doubling the patience after passes without a gain.
 
-        The operator that gains more gets more steps.
+        A `quick` search ends at `_QUICK_PATIENCE`. Otherwise it goes on until the deadline or the bound.
         """
         s, candidates = self.state, self._items.candidates[tier]
         candidates = candidates[s.movable[candidates]]
         while len(candidates):
-            s.lower_bound[tier] = self._floor(self._costs()[: tier - 1])
+            s.lower_bound[tier] = self._lower_bound(self._costs()[: tier - 1])
             if self._is_over(tier, deadline):
                 return
             before = self._costs()[:tier]
-            start = int(s.scalars[STEPS])
+            first_step = int(s.scalars[STEPS])
             replaced = self._set_prices(before[:-1]) and self._replace(tier, effort.patience, deadline)
             self._insert(tier, candidates, effort.patience, deadline)
-            middle = self._costs()[:tier]
-            steps = max(int(s.scalars[STEPS]) - start, 16 * effort.patience)
-            end = s.scalars[STEPS] + int(effort.chain_ratio * steps)
-            while s.scalars[STEPS] < end and not self._is_over(tier, deadline):
-                absent = candidates[s.node[candidates] == OUT] if tier < self._last_tier else candidates
-                batch = min(_BATCH, int(end - s.scalars[STEPS]))
-                self._run(search.CHAINS, absent if len(absent) else candidates, tier, 0, batch)
+            cost_after_insertions = int(s.cost[tier])
+            steps = max(int(s.scalars[STEPS]) - first_step, _MIN_STEPS_PER_PATIENCE * effort.patience)
+            self._run_chains(tier, candidates, int(effort.chain_ratio * steps), deadline)
             after = self._costs()[:tier]
             if after < before:
-                by_chains = (middle[-1] - after[-1]) > effort.chain_ratio * (before[-1] - middle[-1])
-                effort.chain_ratio = min(max(effort.chain_ratio * (2 if by_chains else 0.5), 0.1), 8.0)
+                effort.favour_better_operator(
+                    insertion_gain=before[-1] - cost_after_insertions,
+                    chain_gain=cost_after_insertions - after[-1],
+                )
             elif not (replaced or deadline.expired):
-                effort.chain_ratio **= 0.8  # towards 1
-                effort.patience *= 2
-                if effort.patience > max_patience:
-                    effort.patience = _QUICK_PATIENCE
-                    if max_patience < _MAX_PATIENCE:
-                        return
+                has_patience_left = effort.escalate(_QUICK_PATIENCE if quick else _MAX_PATIENCE)
+                if quick and not has_patience_left:
+                    return
+
+    def _run_chains(self, tier: int, candidates: Ints, steps: int, deadline: Deadline) -> None:
+        """Run ejection chains from the absent candidates for about `steps` steps."""
+        s = self.state
+        last_step = s.scalars[STEPS] + steps
+        while s.scalars[STEPS] < last_step and not self._is_over(tier, deadline):
+            starts = candidates[s.node[candidates] == NONE]
+            if tier == self._last_tier or not len(
+                starts
+            ):  # soft constraints, in the last tier, need relocations
+                starts = candidates
+            self._run(search.CHAINS, starts, tier, steps=min(_BATCH, int(last_step - s.scalars[STEPS])))
 
     def _set_prices(self, given: Sequence[int]) -> bool:
-        """Follow the dual values of a tier's capacities, scaled to the weights of overload; False if none."""
+        """Follow the dual values of a tier's capacities, scaled to the overload penalties; False if none."""
         s, prices = self.state, self._prices(given)
         if prices is not self._priced:
             self._priced = prices
@@ -363,45 +422,54 @@ class Walk:
                 self._footprint = _min_footprints(s)
         return prices is not None
 
-    def _replace(self, tier: int, patience: int, deadline: Deadline) -> bool:
-        """Lower the footprint by exchanges and relocations; return whether many of them succeeded."""
+    def _replacements(self, tier: int) -> Ints:
+        """Return pairs of an item to remove and one to insert that should lower the footprint, shuffled."""
         s = self.state
-        # Each item's footprint on its cheapest node, and on its current one.
-        best = self._footprint[s.item_class]
-        now = (s.dual_price[s.node] * s.load[:-1]).sum(axis=1) * (s.node != OUT)
-        misplaced = np.flatnonzero((now > 1.05 * best + 1e-3) & s.movable & (s.initial_node == OUT))
-        # Pairs of an item to remove and one to insert. A misplaced item replaces itself, on another node.
+        min_footprint = self._footprint[s.item_class]  # of each item, on its cheapest node
+        footprint = (s.dual_price[s.node] * s.load[:-1]).sum(axis=1) * (s.node != NONE)  # on its current node
+        # A pod on an expensive node replaces itself, on another node.
+        is_misplaced = footprint > _MISPLACED_RATIO * min_footprint + _FOOTPRINT_TOLERANCE
+        misplaced = np.flatnonzero(is_misplaced & s.movable & (s.initial_node == NONE))
         pairs = [np.column_stack((misplaced, misplaced))]
         for group in np.flatnonzero(s.n_absent[1 : tier + 1]) + 1:
-            # Within a peer group, pair the present items with the largest footprints and the smallest absent.
-            items = np.split(s.peers[s.peer_start[group] : s.peer_start[group + 1]], [s.n_absent[group]])
-            absent, present = (some[s.movable[some] & ~s.parked[some]] for some in items)
-            absent = absent[np.argsort(best[absent])][: len(present)]
-            present = present[np.argsort(-now[present])][: len(absent)]
-            count = 2 * int((now[present] > best[absent] + 1e-3).sum())
-            pairs.append(
-                np.column_stack([self._random.permutation(some[:count]) for some in (present, absent)])
+            # Among the items of one tier, pair the largest present footprints with the smallest absent ones.
+            peers = s.peers[s.peer_start[group] : s.peer_start[group + 1]]  # the absent ones come first
+            absent, present = (
+                part[s.movable[part] & ~s.parked[part]] for part in np.split(peers, [s.n_absent[group]])
             )
-        candidates = self._random.permutation(np.concatenate(pairs))
-        candidates = candidates[now[candidates[:, 0]] > best[candidates[:, 1]] + 1e-3]
+            absent = absent[np.argsort(min_footprint[absent])][: len(present)]
+            present = present[np.argsort(-footprint[present])][: len(absent)]
+            n_gaining = int((footprint[present] > min_footprint[absent] + _FOOTPRINT_TOLERANCE).sum())
+            # Shuffling among twice as many varies the pairs between passes.
+            shuffled = [self._random.permutation(part[: 2 * n_gaining]) for part in (present, absent)]
+            pairs.append(np.column_stack(shuffled))
+        all_pairs: Ints = self._random.permutation(np.concatenate(pairs))
+        leaving, entering = all_pairs.T
+        gains: Bools = footprint[leaving] > min_footprint[entering] + _FOOTPRINT_TOLERANCE
+        return all_pairs[gains]
+
+    def _replace(self, tier: int, patience: int, deadline: Deadline) -> bool:
+        """Lower the footprint by exchanges and relocations; return whether many of them succeeded."""
+        pairs = self._replacements(tier)
         batch = max(_BATCH // patience, 1)
-        gains = 0
-        for first in range(0, len(candidates), batch):
-            if self._is_over(tier, deadline) or (first and not gains):
+        n_gains = 0
+        for first in range(0, len(pairs), batch):
+            if self._is_over(tier, deadline) or (first > 0 and n_gains == 0):
                 break
-            chunk = candidates[first : first + batch].ravel()
-            gains += self._run(search.REPLACE, chunk, tier, patience, 4 * _BATCH)
-        return gains > 0.02 * len(candidates)
+            n_gains += self._run(
+                search.REPLACE, pairs[first : first + batch].ravel(), tier, patience, steps=4 * _BATCH
+            )
+        return n_gains > _MIN_SUCCESS_RATE * len(pairs)
 
     def _insert(self, tier: int, candidates: Ints, patience: int, deadline: Deadline) -> None:
         """Sweep over the absent items, the small ones and those that have seldom failed first."""
         s = self.state
-        absent = candidates[s.node[candidates] == OUT]
+        absent = candidates[s.node[candidates] == NONE]
         classes = s.item_class[absent]
         noise = self._random.random(len(s.size))[classes] + 0.5
-        sizes = self._footprint[classes] + 1e-3 * s.size[classes]
+        sizes = self._footprint[classes] + 1e-3 * s.size[classes]  # size decides if there are no dual values
         absent = absent[np.argsort(sizes * noise * np.sqrt(1 + s.failures[classes]), kind="stable")]
-        end = s.scalars[STEPS] + max(4 * len(candidates), 16 * patience)
+        end = s.scalars[STEPS] + max(4 * len(candidates), _MIN_STEPS_PER_PATIENCE * patience)
         while len(absent) and s.scalars[STEPS] < end and not self._is_over(tier, deadline):
             steps = min(_BATCH, int(end - s.scalars[STEPS]))
             tried = self._run(search.INSERT, absent, tier, patience, steps)
@@ -415,6 +483,7 @@ def _min_footprints(s: SearchArrays) -> FloatVector:
         on_node = np.where(s.allowed[s.region, node], s.demand[:-1] @ s.dual_price[node], np.inf)
         np.minimum(footprints, on_node, out=footprints)
     footprints = np.where(np.isinf(footprints), s.demand[:-1] @ s.dual_price.mean(axis=0), footprints)
-    classes, homes = s.item_class[s.initial_node != OUT], s.initial_node[s.initial_node != OUT]
-    footprints[classes] = (s.demand[classes] * s.dual_price[homes]).sum(axis=1)
+    is_running = s.initial_node != NONE  # such a pod can only be on its own node
+    classes, nodes = s.item_class[is_running], s.initial_node[is_running]
+    footprints[classes] = (s.demand[classes] * s.dual_price[nodes]).sum(axis=1)
     return footprints

@@ -24,6 +24,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ..deadline import NEVER, Deadline
+from ..kernel import master_state as layout
 from ..kernel import relaxation as tasks
 from ..kernel.master_state import MASTER_SEED, NEW_COLUMNS, WORK, MasterArrays
 from ..kernel.search_state import NONE
@@ -243,7 +244,7 @@ class Master:
         """
         m = self._arrays
         self._run(tasks.CHEAPEST)
-        slopes = m.item_values[: len(m.free_variables), 0]  # the free variables' reduced costs
+        slopes = m.free_variable_cost[: len(m.free_variables)]
         self._free_cost = math.fsum((np.minimum(slopes, 0) * self.upper[m.free_variables]).tolist())
         types = np.flatnonzero(self.multiplicity) if self.patterns else np.arange(len(m.capacity))
         return self._cut() if self._generate(types, effort, deadline) else None
@@ -439,12 +440,13 @@ class Master:
             **dict.fromkeys(("penalty", "multiplier", "unclipped_dual", "row_scratch"), rows),
             **dict.fromkeys(("weight", "entry_value"), 0),
             **dict.fromkeys(("block_cost", "block_gap"), blocks),
-            "item_values": (items + 1, 5),
+            "item_values": (items, layout.N_VALUE_COLUMNS),
+            "prefix_sums": (items + 1, 2),
             "item_demand": (items, dimensions),
-            "residual": (6, dimensions),
+            "by_dimension": (layout.N_DIMENSION_ROWS, dimensions),
             "inverse": (dimensions, dimensions),
             "visited_profit": slots,
-            "profit": variables,
+            **dict.fromkeys(("profit", "previous_cost", "free_variable_cost"), variables),
             "spare": dimensions,
         }
         integers = {
@@ -452,14 +454,14 @@ class Master:
             **dict.fromkeys(("new_block", "new_type", "new_start"), new_columns + 1),
             "pattern": (0, 2),
             "new_pattern": (64 * new_columns + variables, 2),
-            "scalars": 5,
-            "touched": rows,
-            "items": (items, 6),
+            "scalars": layout.N_SCALARS,
+            "touched_rows": rows,
+            "items": (items, layout.N_ITEM_COLUMNS),
             "order": items,
-            **dict.fromkeys(("stack", "candidate", "best_pattern"), pods),
-            "in_pattern": variables,
+            **dict.fromkeys(("stack", "current_pattern", "best_pattern"), pods),
+            **dict.fromkeys(("in_pattern", "best_node_type"), variables),
             "basis": dimensions,
-            "visited": (slots, 3),
+            "visited": (slots, layout.N_VISIT_COLUMNS),
             "rule_counts": (len(program.rule_limit), 2),
         }
         fields = {name: getattr(program, name) for name in MasterArrays._fields if hasattr(program, name)}

@@ -86,7 +86,7 @@ def test_the_state_after_each_task_equals_a_rebuilt_one(make, seed):
 
     def checked_kernel(s, task, items, tier, patience, steps):
         result = search.run_task(s, task, items, tier, min(patience, 16), min(steps, 60))
-        if task != search.COUNT:
+        if task != search.COUNT_FIXED:
             assert contents(s) == contents(rebuilt(empty, s)), f"after task {task}"
         return result
 
@@ -102,7 +102,9 @@ def test_the_state_after_each_task_equals_a_rebuilt_one(make, seed):
     checked_kernel(s, search.ASSIGN, np.arange(len(s.node)), 0, 0, 0)
     movable = np.flatnonzero(s.movable).tolist()
     for _ in range(20 if movable else 0):
-        task = random.choice([search.PARK, search.FILL, search.INSERT, search.CHAINS, search.SETTLE])
+        task = random.choice(
+            [search.PARK, search.FILL, search.INSERT, search.CHAINS, search.ENFORCE_PREEMPTORS]
+        )
         items = np.array(random.sample(movable, random.randint(1, len(movable))))
         checked_kernel(s, task, items, random.randrange(task != search.PARK, len(s.cost)), 16, 60)
 

@@ -1,0 +1,178 @@
+"""List the items of one node's knapsack, and remove those that no optimal pattern needs.
+
+A *pattern* is the set of pods on a node. An *item* is a kind of pending pod, or a kind of victim that may
+stay, with a profit at the current dual values. A pod whose affinity needs a pending pod on the same node, its
+*supporter*, is an item only in a bundle with that supporter. A pattern may hold several bundles of the same
+pods, which is a relaxation.
+
+`count` is the number of items; where a function reads `order`, they are its first entries. `master_state`
+describes the arrays `m` and their columns.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from .master import random_below, variable_price
+from .master_state import (
+    BUNDLED,
+    CAPACITY,
+    CONSTRAINED,
+    COPIES,
+    FREE,
+    PROFIT,
+    TAKEN,
+    UNIT,
+    VARIABLE,
+    WORK,
+    MasterArrays,
+)
+from .node_rules import UNAVAILABLE, add_to_rules, max_copies, needs_supporter
+
+# A quick search chooses from about this many pending pods, or twice or four times as many.
+_SAMPLE_SIZE: Final = 32
+
+
+def _write_item(m: MasterArrays, item: int, variable: int, node_type: int, copies: int, bundled: int) -> bool:
+    """Write an item: one pod, or else `bundled` pods with their supporter. Return whether it can gain."""
+    n_pods = max(bundled, 1)
+    supporter = m.supporter[variable]
+    m.items[item, VARIABLE] = variable
+    m.items[item, COPIES] = copies
+    m.items[item, BUNDLED] = bundled
+    m.items[item, TAKEN] = 0
+    m.item_values[item, PROFIT] = n_pods * m.profit[variable] + (m.profit[supporter] if bundled else 0.0)
+    fits = copies > 0
+    for d in range(m.demand.shape[1]):
+        m.item_demand[item, d] = n_pods * m.demand[variable, d] + (m.demand[supporter, d] if bundled else 0.0)
+        fits &= m.item_demand[item, d] <= m.capacity[node_type, d]
+    return bool(fits and m.item_values[item, PROFIT] > 0)
+
+
+def _append_items(m: MasterArrays, count: int, variable: int, node_type: int) -> int:
+    """Append the items of a variable that fit the node and have a profit; return the new number of items."""
+    if m.profit[variable] <= 0:
+        return count
+    copies = max_copies(m, variable, node_type)
+    if not needs_supporter(m, variable, node_type):
+        not_bundled = 0
+        return count + 1 if _write_item(m, count, variable, node_type, copies, not_bundled) else count
+    copies_of_bundle = 1
+    for bundled in range(1, copies + 1):
+        if _write_item(m, count, variable, node_type, copies_of_bundle, bundled):
+            count += 1
+    return count
+
+
+def collect_items(m: MasterArrays, node_type: int) -> tuple[int, float]:
+    """List the items with a profit; return their number, and the reduced cost of the empty pattern.
+
+    The empty pattern evicts every victim. A victim's profit is thus the cost of the eviction that it saves by
+    staying, and a pending pod's profit is minus the cost of placing it.
+    """
+    for variable in range(m.n_pending):
+        usable = m.upper[variable] > 0 and m.allowed[m.region[variable], node_type]
+        m.profit[variable] = -variable_price(m, variable, node_type) if usable else UNAVAILABLE
+    count = 0
+    for variable in range(m.n_pending):  # a second loop, since a bundle needs its supporter's profit
+        count = _append_items(m, count, variable, node_type)
+    empty_cost = 0.0
+    for k in range(m.victims.start[node_type], m.victims.start[node_type + 1]):
+        victim = m.victims.values[k]
+        m.profit[victim] = variable_price(m, victim, node_type)
+        empty_cost += m.profit[victim] * m.upper[victim]
+        count = _append_items(m, count, victim, node_type)
+    m.scalars[WORK] += 3 * m.n_pending
+    return count, empty_cost
+
+
+def add_item_to_rules(m: MasterArrays, item: int, node_type: int, copies: int) -> bool:
+    """Add copies of an item to the node rules (`node_rules`), or remove them; return whether those hold."""
+    variable, bundled = m.items[item, VARIABLE], m.items[item, BUNDLED]
+    valid = add_to_rules(m, variable, node_type, copies * max(bundled, 1))
+    if bundled:
+        valid &= add_to_rules(m, m.supporter[variable], node_type, copies)
+    return valid
+
+
+def round_capacity(m: MasterArrays, node_type: int, count: int) -> None:
+    """Round each capacity down to a multiple of the greatest common divisor of the items' demands."""
+    for d in range(m.demand.shape[1]):
+        unit = 0
+        for item in range(count):
+            amount = int(m.item_demand[item, d])
+            while amount and unit != 1:  # Euclid's algorithm
+                unit, amount = amount, unit % amount
+        unit = max(unit, 1)
+        capacity = int(m.capacity[node_type, d])
+        m.by_dimension[UNIT, d] = unit
+        m.by_dimension[CAPACITY, d] = capacity - capacity % unit
+
+
+def mark_constrained(m: MasterArrays, node_type: int, count: int) -> None:
+    """Mark the items as `CONSTRAINED` that have a node rule which all items together would break."""
+    for item in m.order[:count]:
+        add_item_to_rules(m, item, node_type, m.items[item, COPIES])
+    for item in m.order[:count]:
+        rules_hold = add_item_to_rules(m, item, node_type, 0)
+        m.items[item, CONSTRAINED] = 0 if rules_hold else 1
+    for item in m.order[:count]:
+        add_item_to_rules(m, item, node_type, -m.items[item, COPIES])
+
+
+def _dominates(m: MasterArrays, other: int, item: int) -> bool:
+    """Whether `other` can replace `item` in any pattern: no less profit, no more demand, and no node rule."""
+    if m.item_values[other, PROFIT] < m.item_values[item, PROFIT] or m.items[other, CONSTRAINED]:
+        return False
+    no_larger = True
+    for d in range(m.demand.shape[1]):
+        no_larger &= m.item_demand[other, d] <= m.item_demand[item, d]
+    return bool(no_larger)
+
+
+def _is_replaceable(m: MasterArrays, item: int, n_others: int) -> bool:
+    """Whether the items among the first `n_others` that dominate an item do not all fit beside it.
+
+    Every pattern with the item then omits a copy of one of them, which could take its place.
+    """
+    for d in range(m.demand.shape[1]):
+        m.by_dimension[FREE, d] = m.by_dimension[CAPACITY, d] - m.item_demand[item, d]
+    for other in m.order[:n_others]:
+        if _dominates(m, other, item):
+            for d in range(m.demand.shape[1]):
+                m.by_dimension[FREE, d] -= m.item_demand[other, d] * m.items[other, COPIES]
+                if m.by_dimension[FREE, d] < 0:
+                    return True
+    return False
+
+
+def drop_dominated(m: MasterArrays, count: int, work: int) -> int:
+    """Remove from `order` the items that a better one can always replace; return how many remain.
+
+    The comparisons grow with the square of the items that remain, so they stop once that exceeds `work`.
+    """
+    n_retained = 0
+    for k in range(count):
+        item = m.order[k]
+        n_compared = n_retained if n_retained * n_retained <= work else 0
+        m.scalars[WORK] += n_compared
+        if not _is_replaceable(m, item, n_compared):
+            m.order[n_retained] = item
+            n_retained += 1
+    return n_retained
+
+
+def sample_items(m: MasterArrays, count: int) -> int:
+    """Keep all victims and a sample of the pending pods in `order`; return how many items remain.
+
+    A short search among many items would never get beyond the first few.
+    """
+    sample_size = _SAMPLE_SIZE << random_below(m, 3)
+    n_retained = 0
+    for k in range(count):
+        item = m.order[k]
+        is_victim = m.items[item, VARIABLE] >= m.n_pending
+        if is_victim or random_below(m, count) < sample_size:
+            m.order[n_retained] = item
+            n_retained += 1
+    return n_retained

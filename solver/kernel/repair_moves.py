@@ -1,0 +1,368 @@
+"""The moves with which `repair` reduces the overload of one node.
+
+An *item* is a pod that the search decides on, and it is *absent* if it is on no node. The moves are:
+
+- *relocation*: a pod goes to another node;
+- *swap*: two pods trade their nodes;
+- *exchange*: a present item leaves the plan, and an absent one enters;
+- *repartition*: several pods are redistributed between two nodes.
+
+A move's *change* is its effect on the overload penalty and the footprint (`repair`), so lower is better.
+`removal_change`, a negative number, is the change if the item just left its node. `d` is the overloaded
+dimension: a resource if it is below `first_card`, and else a shared device. `search_state` describes `s`.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from .assignment import (
+    add_absence_cost,
+    admits,
+    can_move_alone,
+    clear_journal,
+    is_allowed,
+    move,
+    node_list_index,
+    overload_change,
+    undo,
+    within_limit,
+)
+from .items import class_on, first_item, is_absent, is_item, is_pending, is_victim, random_below, random_node
+from .search_state import (
+    ANY_CARDS,
+    BUDGET,
+    JOURNAL_LENGTH,
+    LOG_LENGTH,
+    MOVED_PODS,
+    NEW_PODS,
+    NONE,
+    OLD_NODE,
+    STAYING_VICTIMS,
+    STEPS,
+    SearchArrays,
+)
+from .victims import has_preemptor, top_priority
+
+# The nodes that one step compares for a relocation or swap, and the absent items for an exchange.
+_TARGET_NODES: Final = 8
+_ENTERING_ITEMS: Final = 8
+# Slightly smaller items that one step compares, for a swap and for an exchange.
+_CLOSE_SWAPS: Final = 64
+_CLOSE_EXCHANGES: Final = 24
+# A move must gain this share of what removing the item would gain; less may be a rounding error.
+_MIN_GAIN: Final = 1e-9
+# Penalty for moving one more running pod, as a share of what removing the item would gain.
+_MOVE_PENALTY: Final = 0.5
+# The subsets of a repartition that count as one step of the search.
+_SUBSETS_PER_STEP: Final = 256
+
+
+def _may_leave_node(s: SearchArrays, item: int) -> bool:
+    """Whether a placed item may leave its node. A running pod may move only within the limit on moves."""
+    needs_another_move = s.node[item] == s.initial_node[item] and not is_victim(s, item)
+    no_moves_left = s.cost[MOVED_PODS] >= s.cost_limit[MOVED_PODS]
+    return bool(s.movable[item] and not (needs_another_move and no_moves_left))
+
+
+def _may_exchange(s: SearchArrays, item: int, entering: int, tier: int) -> bool:
+    """Whether the cost stays within its limit if an item leaves the plan and another, or `NONE`, enters."""
+    add_absence_cost(s, item, 1)
+    if entering != NONE:
+        add_absence_cost(s, entering, -1)
+    affordable = within_limit(s, tier)
+    if entering != NONE:
+        add_absence_cost(s, entering, 1)
+    add_absence_cost(s, item, -1)
+    return affordable
+
+
+def _try_moves(s: SearchArrays, item: int, node: int, other: int, other_node: int, tier: int) -> bool:
+    """Move `item` to `node`, and `other` to `other_node`; change nothing if that breaks a rule or limit.
+
+    `node` is `NONE` if the item leaves the plan, and `other` is `NONE` if no second item moves.
+    """
+    checkpoint = clear_journal(s)
+    has_shared_devices = s.first_card < s.free.shape[1]
+    if other != NONE and not is_absent(s, other) and has_shared_devices:
+        move(s, other, NONE, ANY_CARDS)  # frees its devices before the item chooses some
+    move(s, item, node, ANY_CARDS)
+    if other != NONE:
+        move(s, other, other_node, ANY_CARDS)
+    valid = within_limit(s, tier)
+    if valid and node == NONE and not is_pending(s, item):  # an eviction
+        valid = has_preemptor(s, item, top_priority(s, s.initial_node[item]))
+    if not valid:
+        undo(s, checkpoint)
+    return valid
+
+
+def draw_target(s: SearchArrays, node_list: int, d: int) -> int:
+    """Draw a node of one of the `node_lists`, with a random bias towards free capacity in a dimension."""
+    best = random_node(s, node_list)
+    n_candidates = 1 << random_below(s, 4)  # 1, 2, 4 or 8
+    for _ in range(n_candidates - 1):
+        node = random_node(s, node_list)
+        if s.open[node] and (s.free[node, d] > s.free[best, d] or not s.open[best]):
+            best = node
+    return best
+
+
+def _draw_entering(s: SearchArrays, item: int) -> int:
+    """Draw an item that might enter the plan if `item` leaves it. The caller checks that it is absent."""
+    cls, source = s.item_class[item], random_below(s, 4)
+    n_budgets = s.budgets.start[cls + 1] - s.budgets.start[cls]
+    if source == 0 and n_budgets:  # an item under one of the same budgets
+        budget = s.budgets.values[s.budgets.start[cls] + random_below(s, n_budgets), BUDGET]
+        first = s.budget_items.start[budget]
+        return int(s.budget_items.values[first + random_below(s, s.budget_items.start[budget + 1] - first)])
+    if source == 1 and is_victim(s, item) and s.scalars[LOG_LENGTH]:  # a victim of a node that a pod has left
+        node = s.log[random_below(s, s.scalars[LOG_LENGTH]), OLD_NODE]
+        if node != NONE and s.evictions[node]:
+            first = s.residents.start[node]
+            return int(s.residents.values[first + random_below(s, s.residents.start[node + 1] - first)])
+    # The smallest of 1, 2, 4 or 8 absent items that count in the same tier.
+    group, smallest = s.peer_group[item], item
+    n_candidates = 1 << random_below(s, 4) if s.n_absent[group] else 0
+    for k in range(n_candidates):
+        other = s.peers[s.peer_start[group] + random_below(s, s.n_absent[group])]
+        if k == 0 or s.size[s.item_class[other]] < s.size[s.item_class[smallest]]:
+            smallest = other
+    return int(smallest)
+
+
+def _draw_item(s: SearchArrays, node: int, d: int) -> int:
+    """Draw an item of a node that uses a dimension and may leave the node; or `NONE`.
+
+    If a new pod qualifies, victims are considered in only a third of the calls.
+    """
+    chosen = NONE
+    for kind in range(NEW_PODS, STAYING_VICTIMS + 1):
+        if chosen != NONE and random_below(s, 3):
+            break
+        n_candidates = 0
+        item = first_item(s, node, kind)
+        while is_item(s, item):
+            if s.load[item, d] > 0 and _may_leave_node(s, item):
+                n_candidates += 1
+                if random_below(s, n_candidates) == 0:  # reservoir sampling
+                    chosen = item
+            item = s.next[item]
+    return chosen
+
+
+def _draw_smaller(s: SearchArrays, item: int, d: int) -> int:
+    """Draw an item that requests a little less of a resource; `NONE` if no item requests less.
+
+    It is among the nearest half of the smaller items, or the nearest quarter, and so on down to a 32nd.
+    """
+    n_smaller = s.demand_rank[d, s.item_class[item]]
+    if n_smaller == 0:
+        return NONE
+    nearest = n_smaller - 1
+    max_distance = nearest >> (1 + random_below(s, 5))
+    return int(s.by_demand[d, nearest - random_below(s, max_distance + 1)])
+
+
+def _move_penalty(s: SearchArrays, other: int, removal_change: float) -> float:
+    """Return the penalty for swapping with an item; 0 unless it is a running pod that has not moved yet."""
+    return -_MOVE_PENALTY * removal_change if s.node[other] == s.initial_node[other] else 0.0
+
+
+def _may_swap(s: SearchArrays, item: int, other: int) -> bool:
+    """Whether `other` may leave its node, and each of two items passes the filters of the other's node."""
+    return (
+        _may_leave_node(s, other)
+        and admits(s, other, s.node[item], item)
+        and admits(s, item, s.node[other], other)
+    )
+
+
+def _best_relocation(s: SearchArrays, item: int, d: int, removal_change: float) -> tuple[float, int, int]:
+    """Return the best change among some relocations and swaps, its node, and the other item of a swap."""
+    source, node_list = s.node[item], node_list_index(s, item)
+    best_change, best_node, best_other = _MIN_GAIN * removal_change, NONE, NONE
+    if d >= s.first_card:  # another device of the same node may do
+        change = overload_change(s, source, s.class_when_moved[item], item)
+        if change < best_change:
+            best_change, best_node = change, source
+    for _ in range(_TARGET_NODES):
+        node = draw_target(s, node_list, min(d, s.first_card - 1))
+        if node == source or not is_allowed(s, item, node):
+            continue
+        cls = class_on(s, item, node)
+        change = removal_change + overload_change(s, node, cls, NONE)
+        if change < best_change and admits(s, item, node, NONE):
+            best_change, best_node, best_other = change, node, NONE
+        other = first_item(s, node, NEW_PODS)
+        while is_item(s, other):
+            if d >= s.first_card or s.load[other, d] < s.load[item, d]:
+                change = overload_change(s, node, cls, other)
+                if change + removal_change < best_change:  # the source gains at most that much
+                    change += overload_change(s, source, s.class_when_moved[other], item)
+                    change += _move_penalty(s, other, removal_change)
+                    if change < best_change and _may_swap(s, item, other):
+                        best_change, best_node, best_other = change, node, other
+            other = s.next[other]
+        if best_change <= removal_change:
+            break
+    return best_change, best_node, best_other
+
+
+def _best_close_swap(
+    s: SearchArrays, item: int, d: int, removal_change: float, best_change: float
+) -> tuple[float, int]:
+    """Return the best change below `best_change` among swaps with slightly smaller pods, and that pod.
+
+    On nearly full nodes, hardly any other swap fits.
+    """
+    source, best_other = s.node[item], NONE
+    for _ in range(_CLOSE_SWAPS):
+        other = _draw_smaller(s, item, d)
+        if other == NONE or is_absent(s, other) or s.node[other] == source:
+            continue
+        node = s.node[other]
+        change = overload_change(s, source, s.class_when_moved[other], item)
+        if change < best_change:
+            change += overload_change(s, node, class_on(s, item, node), other)
+            change += _move_penalty(s, other, removal_change)
+            if change < best_change and _may_swap(s, item, other):
+                best_change, best_other = change, other
+    return best_change, best_other
+
+
+def _best_exchange(
+    s: SearchArrays, item: int, d: int, removal_change: float, best_change: float, tier: int
+) -> tuple[int, int]:
+    """Return the absent item, and its node, whose exchange for an item beats `best_change` by most."""
+    source = s.node[item]
+    best_entering = best_node = NONE
+    # The candidates: for a running pod all victims of its node, then random items, then smaller pods.
+    first_victim = s.residents.start[source]
+    n_victims = 0 if is_pending(s, item) else s.residents.start[source + 1] - first_victim
+    n_smaller = _CLOSE_EXCHANGES if is_pending(s, item) and d < s.first_card else 0
+    for k in range(n_victims + _ENTERING_ITEMS + n_smaller):
+        if k < n_victims:
+            entering = s.residents.values[first_victim + k]
+        elif k < n_victims + _ENTERING_ITEMS:
+            entering = _draw_entering(s, item)
+        else:
+            entering = _draw_smaller(s, item, d)
+        if entering == NONE or not is_absent(s, entering):
+            continue
+        if not s.movable[entering] or not can_move_alone(s, entering):
+            continue
+        if not is_pending(s, entering):
+            node = s.initial_node[entering]
+        elif random_below(s, 2):
+            node = source
+        else:
+            node = draw_target(s, node_list_index(s, entering), min(d, s.first_card - 1))
+        if node == source:
+            change = overload_change(s, source, s.item_class[entering], item)
+        else:
+            change = removal_change + overload_change(s, node, s.item_class[entering], NONE)
+        better = change < best_change and _may_exchange(s, item, entering, tier)
+        if better and admits(s, entering, node, item if node == source else NONE):
+            best_change, best_entering, best_node = change, entering, node
+    return best_entering, best_node
+
+
+def reduce_overload(s: SearchArrays, source: int, d: int, tier: int) -> bool:
+    """Make the best of some relocations, swaps and exchanges of one item, if it lowers the overload."""
+    item = _draw_item(s, source, d)
+    if item == NONE:
+        return False
+    removal_change = overload_change(s, source, NONE, item)
+    # A search that only moves pods may leave none out. It has them all in the peer group of the last tier.
+    may_be_absent = s.peer_group[item] < len(s.cost) - 1 and can_move_alone(s, item)
+    if may_be_absent and _may_exchange(s, item, NONE, tier) and _try_moves(s, item, NONE, NONE, NONE, tier):
+        return True  # the item has simply left the plan
+    best_change = _MIN_GAIN * removal_change
+    node = swapped = NONE
+    if not is_victim(s, item):
+        best_change, node, swapped = _best_relocation(s, item, d, removal_change)
+        if best_change > removal_change and d < s.first_card:
+            best_change, smaller = _best_close_swap(s, item, d, removal_change, best_change)
+            if smaller != NONE:
+                node, swapped = s.node[smaller], smaller
+    if may_be_absent and best_change > removal_change:
+        entering, entering_node = _best_exchange(s, item, d, removal_change, best_change, tier)
+        if entering != NONE:
+            return _try_moves(s, item, NONE, entering, entering_node, tier)
+    return node != NONE and _try_moves(s, item, node, swapped, source, tier)
+
+
+def _sample_items(s: SearchArrays, node: int, destination: int, first: int, end: int) -> int:
+    """Put a sample of a node's pods that may go to `destination` into `subset[first:end]`; return its end.
+
+    Pods with shared devices are left out, and so are those that run on either node in the input.
+    """
+    n_candidates = 0
+    item = first_item(s, node, NEW_PODS)
+    while is_item(s, item):
+        eligible = s.cards[item] == 0 and s.initial_node[item] != node and s.initial_node[item] != destination
+        if eligible and s.movable[item] and admits(s, item, destination, NONE):
+            position = first + n_candidates
+            if position >= end:  # reservoir sampling
+                position = first + random_below(s, n_candidates + 1)
+            if position < end:
+                s.subset[position] = item
+            n_candidates += 1
+        item = s.next[item]
+    return min(first + n_candidates, end)
+
+
+def _penalty_after_transfer(s: SearchArrays, source: int, target: int) -> float:
+    """Return the overload penalty of two nodes if the load `transfer` goes from `source` to `target`."""
+    penalty = 0.0
+    for d in range(s.first_card):
+        penalty -= s.overload_penalty[source, d] * min(s.free[source, d] + s.transfer[d], 0.0)
+        penalty -= s.overload_penalty[target, d] * min(s.free[target, d] - s.transfer[d], 0.0)
+    return penalty
+
+
+def _best_subset(s: SearchArrays, source: int, target: int, n_on_source: int, n_items: int) -> int:
+    """Return the items of `subset` that should change sides, as a bit mask. Those of `source` come first.
+
+    The subsets are visited in Gray code order: step k toggles the item at the lowest set bit of k.
+    """
+    for d in range(s.first_card):
+        s.transfer[d] = 0.0
+    mask = best_mask = 0
+    best_penalty = _penalty_after_transfer(s, source, target)
+    for step in range(1, 1 << n_items):
+        position = 0
+        while (step >> position) & 1 == 0:
+            position += 1
+        mask ^= 1 << position
+        has_changed_sides = (mask >> position) & 1 == 1
+        is_on_target = has_changed_sides == (position < n_on_source)
+        sign = 1 if is_on_target else -1
+        for d in range(s.first_card):
+            s.transfer[d] += sign * s.load[s.subset[position], d]
+        penalty = _penalty_after_transfer(s, source, target)
+        if penalty < best_penalty * (1 - _MIN_GAIN):
+            best_mask, best_penalty = mask, penalty
+    s.scalars[STEPS] += (1 << n_items) // _SUBSETS_PER_STEP
+    return best_mask
+
+
+def repartition(s: SearchArrays, source: int, d: int, tier: int) -> bool:
+    """Redistribute some pods between two nodes, trying all subsets. This helps with exact packings."""
+    item = _draw_item(s, source, d)
+    if item == NONE or is_victim(s, item) or d >= s.first_card:
+        return False
+    target = draw_target(s, node_list_index(s, item), d)
+    if target == source:
+        return False
+    n_on_source = _sample_items(s, source, target, 0, len(s.subset) // 2)
+    n_items = _sample_items(s, target, source, n_on_source, len(s.subset))
+    mask = _best_subset(s, source, target, n_on_source, n_items)
+    checkpoint = clear_journal(s)
+    for position in range(n_items):
+        if (mask >> position) & 1:
+            move(s, s.subset[position], target if position < n_on_source else source, ANY_CARDS)
+    if not within_limit(s, tier):
+        undo(s, checkpoint)
+    return bool(s.scalars[JOURNAL_LENGTH] > checkpoint)
