@@ -131,9 +131,11 @@ def _static_volumes(problem: Problem) -> Iterator[_Dimension]:
     claims: dict[VolumeRequirements, Counter[int]] = {}
     for cls in with_checkpoints(problem.classes):
         for claim in open_claims(problem, cls):
+            # A verdict is nonzero on the nodes where no volume can be provisioned.
             if not claim.shared and provisioning_verdicts(cluster, claim.requirements).all():
                 claims.setdefault(claim.requirements, Counter())[cls.index] += 1
-    demands: dict[frozenset[tuple[int, int]], Counter[int]] = {}  # by pairs of a volume and its group
+    # Volumes that the same nodes can access form an *access group*. A key here is pairs of volume and group.
+    demands: dict[frozenset[tuple[int, int]], Counter[int]] = {}
     for requirements, counts in claims.items():
         volumes = frozenset(
             (v, g) for g, members in unbound_volumes_of(cluster).groups(requirements).items() for v in members
@@ -166,19 +168,22 @@ def device_requests(devices: DeviceProblem, cls: PodClass) -> tuple[list[Sequenc
         )
     ]
     claims = devices.cluster.pods[cls.pod].pod.spec.resource_claims
-    return countable, len(countable) == len(requests) and len(keys) == len(
-        claims
-    ) and not cls.served_by_devices
+    has_other_claims = len(keys) != len(claims) or bool(cls.served_by_devices)
+    return countable, len(countable) == len(requests) and not has_other_claims
 
 
 def _devices(problem: Problem, devices: DeviceProblem, uncounted: set[int]) -> Iterator[_Dimension]:
-    """Yield a dimension for each distinct set of exclusive, node-local devices that a request selects."""
+    """Yield a dimension for each distinct set of exclusive, node-local devices that a request selects.
+
+    A device *kind* is a set of equivalent devices, and its `holder` is the claim that they are allocated to.
+    Classes with requests that no dimension counts are added to `uncounted`.
+    """
     selected: dict[Hashable, frozenset[tuple[int, int]]] = {}  # pairs of a node and a device kind
     demand_by_devices: dict[frozenset[tuple[int, int]], Counter[int]] = {}
     uncountable = {kind.index for kind in devices.kinds if kind.shared or kind.is_multi_node}
     for cls in with_checkpoints(problem.classes_filtered_by(names.DYNAMIC_RESOURCES, problem.classes)):
-        requests, complete = device_requests(devices, cls)
-        if not complete:
+        requests, all_countable = device_requests(devices, cls)
+        if not all_countable:
             uncounted.add(cls.index)
         for alternatives in requests:
             key = tuple(id(alternative.selection) for alternative in alternatives)
@@ -207,9 +212,11 @@ def _devices(problem: Problem, devices: DeviceProblem, uncounted: set[int]) -> I
                 if isinstance(i, int) and problem.cluster.pods[i].initial_node == node
             ]
             if not holders:
+                # If pods move, a holder on another node may leave too, so the devices always count as free.
                 if problem.mobility is not None or devices.may_be_free(kind):
                     free[node] += len(kind.devices)
             elif all(i in victim_of for i in holders):
+                # All holders must leave, so crediting the release to any one of them is a relaxation.
                 release[victim_of[min(holders)].index] += len(kind.devices)
         # Requests that select a subset of these devices compete for them too.
         demand = sum(

@@ -12,6 +12,7 @@ the lowest priority that may violate its PDB (KEP-4664).
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import cache
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from ...encoders.eviction import violable_budgets
@@ -22,7 +23,7 @@ from ...models.checkpoints import with_checkpoints
 from ..plans.trivial_bounds import trivial_bound
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from ...encoders.problem import Problem, VictimClass
     from ...encoders.quota_rows import QuotaRow
@@ -34,8 +35,8 @@ Cost: TypeAlias = tuple[tuple[int, int], ...]
 
 _FORBIDDEN_COST: Final[Cost] = ((FORBIDDEN_TIER, 1),)
 
-_Levels: TypeAlias = dict[tuple[int, int | None], int | None]
-"""The level to which an eviction is charged, if any, by the keys of `_level_keys`."""
+_LevelOf: TypeAlias = "Callable[[int, int | None], int | None]"
+"""An eviction's level, from the victim's priority and, in a violation, its guard."""
 
 
 @dataclass(frozen=True)
@@ -93,7 +94,9 @@ class Costs:
         """Return the value of the tier at a position, given its cost."""
         return self.ideal[tier - 1] - cost if _is_maximised(self.names[tier - 1]) else cost
 
-    cost = value  # the conversion is its own inverse
+    def cost(self, tier: int, value: int) -> int:
+        """Return the cost of the tier at a position, given its value."""
+        return self.ideal[tier - 1] - value if _is_maximised(self.names[tier - 1]) else value
 
 
 def _is_maximised(name: str) -> bool:
@@ -107,17 +110,18 @@ def build_costs(problem: Problem, names: Sequence[str]) -> Costs:
     names = names[: list(names).index(tiers.FALLBACK) + 1]
     position = {name: t for t, name in enumerate(names, start=1)}
     absence = _unscheduled_costs(problem, position)
-    levels = {key: problem.charged_level(*key) for v in problem.victims for key in _level_keys(v)}
-    absence += [_eviction_cost(v, levels, position) for v in problem.victims]
+    level_of = cache(problem.charged_level)
+    absence += [_eviction_cost(v, level_of, position) for v in problem.victims]
     violation: dict[int, Cost] = {}
     budgets = []
     for budget, victims in with_checkpoints(violable_budgets(problem)):
         for v in victims:
-            if cost := _violation_cost(v, absence[offset + v.index], levels, position):
+            if cost := _violation_cost(v, absence[offset + v.index], level_of, position):
                 violation[offset + v.index] = cost
         classes = [offset + v.index for v in victims]
         # Local search must not exceed this PDB if violations are limited, or if some victim may not violate.
         hard = limits.violations is not None or not all(k in violation for k in classes)
+        # The search does not know which victim violates. It takes the worst case: the cost in the first tier.
         excess_cost = _FORBIDDEN_COST if hard else min(violation[k] for k in classes)
         budgets.append(Allowance(max(budget.allowed, 0), classes, excess_cost))
     eviction_limits = []
@@ -151,23 +155,23 @@ def _unscheduled_costs(problem: Problem, position: Mapping[str, int]) -> list[Co
     return costs
 
 
-def _eviction_cost(victim: VictimClass, levels: _Levels, position: Mapping[str, int]) -> Cost:
-    """Return the cost of one eviction within the PDBs. A `terminating` victim is already terminating."""
-    level = levels[victim.priority, None]
+def _eviction_cost(victim: VictimClass, level_of: _LevelOf, position: Mapping[str, int]) -> Cost:
+    """Return the cost of one eviction within the PDBs. A victim that is already terminating costs nothing."""
+    level = level_of(victim.priority, None)
     if victim.terminating or level is None:
         return ()
     return ((position[tiers.evicted(level, victim.priority)], 1),)
 
 
 def _violation_cost(
-    victim: VictimClass, eviction_cost: Cost, levels: _Levels, position: Mapping[str, int]
+    victim: VictimClass, eviction_cost: Cost, level_of: _LevelOf, position: Mapping[str, int]
 ) -> Cost:
     """Return the additional cost if an eviction violates a PDB; empty if it never may."""
-    level = levels[victim.priority, victim.min_priority_to_violate_pdb]
+    level = level_of(victim.priority, victim.min_priority_to_violate_pdb)
     if level is None:
         return ()
     violation = (position[tiers.violations(level)], 1)
-    if level == levels[victim.priority, None]:
+    if level == level_of(victim.priority, None):
         return (violation,)
     # A violation moves the eviction of a guarded victim to the level of its guard.
     old_tier, _ = eviction_cost[0]
@@ -181,11 +185,6 @@ def _gang_tiers(problem: Problem, position: Mapping[str, int]) -> list[tuple[int
     return [
         (position[gang.tier], sorted({class_of[pod] for pod in gang.members}), gang.needed) for gang in gangs
     ]
-
-
-def _level_keys(victim: VictimClass) -> tuple[tuple[int, int | None], ...]:
-    """Return the (priority, guard) that decides a victim's level without and with a PDB violation."""
-    return (victim.priority, None), (victim.priority, victim.min_priority_to_violate_pdb)
 
 
 def move_costs(problem: Problem) -> Costs:

@@ -177,46 +177,65 @@ class _CounterBuilder:
             for term in required_anti_affinity(cluster, pod):
                 fixed[term].append(cluster.pods[pod].initial_node)
         for term in (term for term in {**pending, **victims, **fixed} if term.selector is not None):
-            key = self._key(term.topology_key)
             matched = self._select(partial(incoming_term_matches, cluster, term), term)
-            # Pending pods that must avoid the term's running carriers. The two swap roles in this counter.
+            # kube-scheduler resolves a namespace selector differently in the term of a running pod.
             repelled = [
                 c.index
                 for c in matched.classes
                 if c.index in filtered
                 and (term.namespace_selector is None or existing_term_matches(cluster, term, c.pod))
             ]
+            key = self._key(term.topology_key)
             if repelled and (term in victims or term in fixed):
-                nodes = np.array(fixed.get(term, ()), dtype=np.int64)
-                yield DomainCounter(
-                    Rule.CEILING,
-                    key,
-                    limit=0,
-                    carriers=repelled,
-                    matching=self._class_numbers((), victims[term]),
-                    nodes_of_fixed_pods=nodes,
-                )
-            matching = self._class_numbers(matched.classes, matched.victims)
+                yield self._avoiding_running_carriers(key, repelled, victims[term], fixed.get(term, ()))
             carriers = pending.get(term, ())
             # It holds in every order of binding only if all pods on both sides are checked by the filter.
             necessary = len(repelled) == len(matched.classes) and filtered.issuperset(carriers)
-            matching_set = set(matching)
-            # A carrier that matches its own term counts itself, so its limit is 1 instead of 0.
-            if matching or len(matched.fixed_nodes):
-                for limit in (0, 1):
-                    limited_carriers = [c for c in carriers if (c in matching_set) == (limit == 1)]
-                    if limited_carriers:
-                        nodes = matched.fixed_nodes
-                        yield DomainCounter(
-                            Rule.CEILING,
-                            key,
-                            limit,
-                            limited_carriers,
-                            matching,
-                            nodes,
-                            necessary=necessary,
-                            source=term,
-                        )
+            yield from self._avoiding_matching_pods(term, carriers, matched, necessary=necessary)
+
+    def _avoiding_running_carriers(
+        self, key: int, repelled: Sequence[int], victims: Sequence[VictimClass], fixed_nodes: Sequence[int]
+    ) -> DomainCounter:
+        """Keep the pending pods that a term matches out of the domains of its running carriers.
+
+        A counter restricts its carriers, so the `repelled` pods take that role, and it counts the running
+        ones.
+        """
+        return DomainCounter(
+            Rule.CEILING,
+            key,
+            limit=0,
+            carriers=repelled,
+            matching=self._class_numbers((), victims),
+            nodes_of_fixed_pods=np.array(fixed_nodes, dtype=np.int64),
+        )
+
+    def _avoiding_matching_pods(
+        self, term: AffinityTerm, carriers: Sequence[int], matched: Matching, *, necessary: bool
+    ) -> Iterator[DomainCounter]:
+        """Keep the pending carriers of a term out of the domains of the pods that it matches."""
+        matching = self._class_numbers(matched.classes, matched.victims)
+        if not matching and not len(matched.fixed_nodes):
+            return
+        matching_set = set(matching)
+        # A carrier that matches its own term counts itself, so its limit is 1 instead of 0.
+        carriers_by_limit = {
+            0: [c for c in carriers if c not in matching_set],
+            1: [c for c in carriers if c in matching_set],
+        }
+        key = self._key(term.topology_key)
+        for limit, classes in carriers_by_limit.items():
+            if classes:
+                yield DomainCounter(
+                    Rule.CEILING,
+                    key,
+                    limit,
+                    classes,
+                    matching,
+                    matched.fixed_nodes,
+                    necessary=necessary,
+                    source=term,
+                )
 
     def host_ports(self) -> Iterator[DomainCounter]:
         """Yield a counter for each host port of a pending pod, which allows one user of the port per node."""
@@ -240,7 +259,9 @@ class _CounterBuilder:
                 clashing = [other for other in by_number[port.port] if conflict([port], [other])]
                 matching = sorted({k for other in clashing for k in users[other]})
                 nodes = np.unique(np.array([n for other in clashing for n in fixed[other]], dtype=np.int64))
-                necessary = all(k in filtered or k >= len(problem.classes) for k in matching)
+                necessary = filtered.issuperset(
+                    k for k in matching if k < len(problem.classes)
+                )  # the pending ones
                 yield DomainCounter(Rule.CEILING, NODE_KEY, 1, carriers, matching, nodes, necessary=necessary)
 
     def spread(self) -> Iterator[DomainCounter]:

@@ -2,6 +2,9 @@
 
 Decoding passes every binding through the framework's filters, since the model omits some rules. A class is
 *pinned* if the search left its pods as they are in an earlier plan.
+
+An *item* is a pod of the model: the pending pods come first, and then the victims. A pod that shares devices
+(`shares`) also has *cards*, a bit mask of the devices that it uses on its node.
 """
 
 from __future__ import annotations
@@ -39,7 +42,7 @@ def assignment_of(model: ArrayModel, plan: Outcome) -> Assignment:
     cards = np.zeros_like(nodes)
     for item in model.items_of(list(model.shares.requests)):
         assert problem.devices is not None
-        [claim] = problem.devices.private_claims[int(model.pods[item])]
+        [claim] = problem.devices.private_claims[int(model.pods[item])]  # `shares` supports only one claim
         if nodes[item] != OUT and claim in plan.allocations:
             cards[item] = model.shares.cards_of(int(nodes[item]), plan.allocations[claim])
     return Assignment(nodes, cards)
@@ -57,7 +60,6 @@ def decode(model: ArrayModel, assignment: Assignment, pinned: Bools, base: Outco
     moves: list[Move] = []
     for victims in sorted((problem.victims[v] for v in np.flatnonzero(evicted)), key=lambda v: v.priority):
         for pod in victims.pods[: evicted[victims.index]]:
-            # A victim that costs nothing is already terminating, so it needs no mark.
             moves += [Leave(pod)] if victims.terminating else [Mark(pod), Leave(pod)]
     pinned_pods = {
         pod for c in np.flatnonzero(pinned[: model.n_pod_classes]) for pod in problem.classes[c].pods
@@ -105,11 +107,13 @@ def _round_robin_ranks(model: ArrayModel, nodes: Ints) -> Ints:
             domains = model.keys.domains[counter.key]
             items = np.array(model.items_of(counter.matching), int)
             items = items[nodes[items] != OUT]
-            running = items >= model.first_item[model.n_pod_classes]
+            is_victim = model.item_class[items] >= model.n_pod_classes
             counts = Counter(
-                domains[np.concatenate((counter.nodes_of_fixed_pods, nodes[items[running]]))].tolist()
+                domains[np.concatenate((counter.nodes_of_fixed_pods, nodes[items[is_victim]]))].tolist()
             )
-            for item, domain in zip(items[~running], domains[nodes[items[~running]]].tolist(), strict=True):
+            for item, domain in zip(
+                items[~is_victim], domains[nodes[items[~is_victim]]].tolist(), strict=True
+            ):
                 counts[domain] += 1
                 ranks[item] += counts[domain]
     return ranks

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...framework.rules.composites import ancestors_of, leaves_of, tree_of
+from ...framework.rules.composites import Composite, ancestors_of, leaves_of, tree_of
 from ...framework.rules.groups import groups
 from ...framework.workload.composite_rules import joint_domains, nodes_in_domains
 from .counters import CLUSTER_KEY, DomainCounter, Rule
@@ -61,6 +61,11 @@ class Gangs:
     running_members: set[int] = field(default_factory=set)
 
 
+def _has_rule(group: Group) -> bool:
+    """Whether a group's members depend on each other, or on other groups, or may not be placed at all."""
+    return bool(group.is_constrained or group.parent or group.waiting_reason or group.evicted_together)
+
+
 def build_gangs(problem: Problem, keys: TopologyKeys) -> Gangs:
     """Return the gangs of a round. Classes are numbered as in the array model."""
     cluster = problem.cluster
@@ -68,13 +73,7 @@ def build_gangs(problem: Problem, keys: TopologyKeys) -> Gangs:
     result = Gangs()
     for victims in problem.eviction_units.values():  # the running groups that are evicted whole
         result.gangs.append(Gang(sum(v.size for v in victims), [Leaf([offset + v.index for v in victims])]))
-    # Take the root of each group that has a rule to enforce: a quorum or topology, a parent, a reason to
-    # wait, or eviction as a whole.
-    trees = (
-        tree_of(cluster, g) or g
-        for g in groups(cluster)
-        if g.is_constrained or g.parent or g.waiting_reason or g.evicted_together
-    )
+    trees = (tree_of(cluster, group) or group for group in groups(cluster) if _has_rule(group))
     roots = {root.index: root for root in trees if root.pending}
     if not roots:
         return result
@@ -82,11 +81,11 @@ def build_gangs(problem: Problem, keys: TopologyKeys) -> Gangs:
     victim_of = {pod: offset + v.index for v in problem.victims for pod in v.pods}
     joint_keys: dict[tuple[str, ...], int] = {(): CLUSTER_KEY}
 
-    def key_of(*levels: Group) -> int:
-        """Return the topology key whose domains intersect those of all these groups."""
-        labels = tuple(key for level in levels for key in level.topology_keys)
+    def key_of(*nested_groups: Group) -> int:
+        """Return the topology key whose domains are the intersections of the domains of some groups."""
+        labels = tuple(key for group in nested_groups for key in group.topology_keys)
         if labels not in joint_keys:
-            joint_keys[labels] = keys.number(joint_domains(cluster, *levels))
+            joint_keys[labels] = keys.number(joint_domains(cluster, *nested_groups))
         return joint_keys[labels]
 
     for root in roots.values():
@@ -95,16 +94,18 @@ def build_gangs(problem: Problem, keys: TopologyKeys) -> Gangs:
         for group in leaves_of(root):
             if classes := list(dict.fromkeys(class_of[pod] for pod in group.pending if pod in class_of)):
                 # The group and those of its ancestors that require one topology domain.
-                levels = [level for level in (group, *ancestors_of(cluster, group)) if level.topology_keys]
-                masks = [nodes_in_domains(cluster, problem.state, level) for level in levels]
-                leaves.append(Leaf(classes, key_of(*levels), np.logical_and.reduce(masks) if masks else None))
-                for level in levels:
-                    _, classes_below = colocated.setdefault(level.index, (key_of(level), []))
+                confining = [each for each in (group, *ancestors_of(cluster, group)) if each.topology_keys]
+                masks = [nodes_in_domains(cluster, problem.state, each) for each in confining]
+                leaves.append(
+                    Leaf(classes, key_of(*confining), np.logical_and.reduce(masks) if masks else None)
+                )
+                for each in confining:
+                    _, classes_below = colocated.setdefault(each.index, (key_of(each), []))
                     classes_below.extend(classes)
         if not leaves:
             continue
         size = sum(problem.classes[c].size for leaf in leaves for c in leaf.classes)
-        is_tree = next(leaves_of(root)) is not root
+        is_tree = isinstance(root, Composite)
         quorum = size if is_tree else max(root.quorum - len(root.running), 1)
         result.gangs.append(
             Gang(quorum, leaves, key_of(root), blocked=bool(root.waiting_reason), is_tree=is_tree)
@@ -120,7 +121,7 @@ def build_gangs(problem: Problem, keys: TopologyKeys) -> Gangs:
                     carriers=(),
                     matching=classes,
                     nodes_of_fixed_pods=no_nodes,
-                    necessary=False,
+                    necessary=False,  # bounds take the domains of gangs from `Gang.key` instead
                 )
             )
     return result

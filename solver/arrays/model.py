@@ -74,7 +74,13 @@ class ArrayModel:
     overcommitted : bool[N, D]
         Dimensions in which running pods exceed the capacity, so that `capacity` is too large.
     mask_of_class : int64[C]
-        For each pod class, the index in `regions` of the mask of its feasible nodes.
+        For each pod class, the index in `node_masks` of its feasible nodes.
+    shares : Shares
+        The cards, and what each class takes of them.
+    keys, counters
+        The partitions of the nodes into topology domains, and the constraints between pods over them.
+    gangs, costs
+        The sets of pods that are placed or evicted together, and the objective.
     """
 
     problem: Problem
@@ -128,14 +134,18 @@ def build_model(problem: Problem, costs: Costs, *, groups_and_shares: bool = Tru
     capacities = capacities_of(problem)
     shares = build_shares(problem) if groups_and_shares else no_shares(problem)
     size = np.array([*(c.size for c in problem.classes), *(v.size for v in problem.victims)], dtype=np.int64)
-    home = np.array([*[OUT] * len(problem.classes), *(v.node for v in problem.victims)], dtype=np.int64)
-    demand, free = np.vstack((capacities.demand, capacities.release)), capacities.free.T
-    if shares.cards:
-        total = np.concatenate((shares.size * shares.count, shares.release.sum(axis=1)))
+    victim_node = np.array(
+        [*[OUT] * len(problem.classes), *(v.node for v in problem.victims)], dtype=np.int64
+    )
+    demand = np.vstack((capacities.demand, capacities.release))
+    free = capacities.free.T  # by node and dimension
+    if shares.cards:  # add a dimension with the total over a node's cards
+        of_pods, of_victims = shares.size * shares.count, shares.release.sum(axis=1)
+        total = np.concatenate((of_pods, of_victims))
         demand, free = np.column_stack((demand, total)), np.column_stack((free, shares.free.sum(axis=1)))
     capacity = np.maximum(free, 0)
-    running = home != OUT
-    np.add.at(capacity, home[running], demand[running] * size[running, None])
+    is_victim = victim_node != OUT
+    np.add.at(capacity, victim_node[is_victim], demand[is_victim] * size[is_victim, None])
     keys, regions = TopologyKeys(problem.cluster.n_nodes), Regions()
     deadlocked = deadlocked_classes(problem)
     nowhere = np.zeros(problem.cluster.n_nodes, dtype=np.bool_)
@@ -146,7 +156,7 @@ def build_model(problem: Problem, costs: Costs, *, groups_and_shares: bool = Tru
     return ArrayModel(
         problem=problem,
         class_size=size,
-        victim_node=home,
+        victim_node=victim_node,
         demand=demand,
         capacity=capacity,
         overcommitted=free < 0,

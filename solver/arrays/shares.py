@@ -1,8 +1,9 @@
 """Shared devices in the array model, such as GPUs whose memory is divided among pods (KEP-5075).
 
-A *card* is a node-local device with one consumable capacity, and is modelled as a bin within its node. A
-class is supported if it requests a fixed share of a fixed number of cards, and on each node may use either
-all cards or none. The device requests of other classes are checked only by the filters.
+A *card* is a node-local device with one consumable capacity that no claim holds exclusively. It is modelled
+as a bin within its node. A class is supported if it requests a fixed share of a fixed number of cards, and on
+each node may use either all cards or none. The device requests of other classes are checked only by the
+filters.
 """
 
 from __future__ import annotations
@@ -128,15 +129,15 @@ def _requests(
 ) -> Iterator[tuple[int, tuple[Alternative, Fraction]]]:
     """Yield each supported class with its request and the size of its share."""
     sizes: dict[tuple[Hashable, int], Fraction | None] = {}
-    uncounted = capacities_of(problem).uncounted
-    for cls in problem.classes_filtered_by(
-        names.DYNAMIC_RESOURCES, (problem.classes[c] for c in sorted(uncounted))
-    ):
-        alternatives, complete = device_requests(devices, cls)
-        has_single_request = len(alternatives) == 1 and len(alternatives[0]) == 1
-        if not complete or len(devices.private_claims[cls.pod]) != 1 or not has_single_request:
+    # The requests of the other classes are for exclusive devices, which `capacities` counts.
+    uncounted = [problem.classes[c] for c in sorted(capacities_of(problem).uncounted)]
+    for cls in problem.classes_filtered_by(names.DYNAMIC_RESOURCES, uncounted):
+        requests, has_no_others = device_requests(devices, cls)  # each request is a list of alternatives
+        has_single_request = len(requests) == 1 and len(requests[0]) == 1
+        if not has_no_others or len(devices.private_claims[cls.pod]) != 1 or not has_single_request:
             continue
-        spec, request = devices.spec(devices.private_claims[cls.pod][0]), alternatives[0][0]
+        [claim], [[request]] = devices.private_claims[cls.pod], requests
+        spec = devices.spec(claim)
         nodes = np.flatnonzero(cls.mask).tolist()
         for node in with_checkpoints(nodes):
             if (spec.number, node) not in sizes:

@@ -10,6 +10,7 @@ make this tightest are the dual values of the cutting-stock LP over all cards (G
 
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -22,9 +23,14 @@ if TYPE_CHECKING:
     from ...framework.definitions.arrays import Ints
     from ..arrays.model import ArrayModel
 
-# Amounts are rounded down to a grid of this many steps, and values to integers on this scale.
+# Amounts are rounded down to a grid of at most this many steps.
 _GRID: Final = 2_000
+# Values are rounded to integers on this scale, on which all fractions from 1/2 to 1/10 are exact.
 _SCALE: Final = 5_040
+# Dual values are clipped to this, which only an LP in numerical trouble exceeds.
+_MAX_DUAL: Final = 1e3
+# A pattern enters the LP if it beats its card's dual value by this factor, and by the rounding errors.
+_MIN_GAIN: Final = 1.001
 # The lowest priorities that each get a dimension, and the most rounds of column generation for one.
 _LEVELS: Final = 3
 _ROUNDS: Final = 150
@@ -36,26 +42,27 @@ def card_dimensions(model: ArrayModel) -> Iterator[tuple[Ints, Ints]]:
     shares, classes = model.shares, model.problem.classes
     if not shares.cards:
         return
-    cards = shares.free.copy()  # by node and card: the capacity once all victims have left
-    np.add.at(
-        cards,
-        model.victim_node[model.n_pod_classes :],
-        shares.release * model.class_size[model.n_pod_classes :, None],
+    capacities = shares.free.copy()  # by node and card, once all victims have left
+    released = shares.release * model.class_size[model.n_pod_classes :, None]
+    np.add.at(capacities, model.victim_node[model.n_pod_classes :], released)
+    # Round down to the grid. Shares that fit a card still do so afterwards, so this is a relaxation.
+    grid_step = max(int(np.gcd.reduce(shares.size)), math.ceil(int(capacities.max()) / _GRID))
+    sizes, releases, capacities = (
+        shares.size // grid_step,
+        shares.release // grid_step,
+        capacities // grid_step,
     )
-    # `shares.size` is the amount of one share, whereas `model.size` counts the pods of a class.
-    step = max(int(np.gcd.reduce(shares.size)), -(-int(cards.max()) // _GRID))
-    sizes, cards = shares.size // step, cards // step
     priorities = np.array([cls.priority for cls in classes])
     # Values that suit the pods of one priority and above give the tightest bound for that priority's tier.
-    for level in np.unique(priorities[shares.count > 0])[:_LEVELS]:
-        competing = np.flatnonzero((sizes > 0) & (sizes <= cards.max()) & (priorities >= level))
-        values = _best_values(
-            sizes[competing], shares.count[competing], model.class_size[competing], cards.ravel()
+    for priority in np.unique(priorities[shares.count > 0])[:_LEVELS]:
+        competing = np.flatnonzero((sizes > 0) & (sizes <= capacities.max()) & (priorities >= priority))
+        f = _best_values(
+            sizes[competing], shares.count[competing], model.class_size[competing], capacities.ravel()
         )
-        if values.any():
-            of_pods = values[np.minimum(sizes, cards.max())] * shares.count
-            of_victims = values[shares.release // step].sum(axis=1)
-            yield np.append(of_pods, of_victims), values[cards].sum(axis=1)
+        if f.any():
+            pod_demand = f[np.minimum(sizes, capacities.max())] * shares.count
+            victim_demand = f[releases].sum(axis=1)
+            yield np.append(pod_demand, victim_demand), f[capacities].sum(axis=1)
 
 
 def _best_values(sizes: Ints, counts: Ints, pods: Ints, cards: Ints) -> Ints:
@@ -74,10 +81,9 @@ def _best_values(sizes: Ints, counts: Ints, pods: Ints, cards: Ints) -> Ints:
     for _ in range(_ROUNDS if len(distinct) else 0):
         if (solution := program.optimize(_LP_SECONDS)) is None:
             break
-        prices = np.rint(np.clip(solution.duals, 0, 1e3) * _SCALE).astype(np.int64)
+        prices = np.rint(np.clip(solution.duals, 0, _MAX_DUAL) * _SCALE).astype(np.int64)
         values, last = _knapsack(distinct, prices[size_rows], len(values))
-        # The margin covers the rounding of the prices.
-        improving = np.flatnonzero(values[capacities] > 1.001 * prices[card_rows] + len(distinct))
+        improving = np.flatnonzero(values[capacities] > _MIN_GAIN * prices[card_rows] + len(distinct))
         if not len(improving):
             break
         for k in improving:
@@ -92,7 +98,8 @@ def _best_values(sizes: Ints, counts: Ints, pods: Ints, cards: Ints) -> Ints:
 def _knapsack(sizes: Ints, prices: Ints, length: int) -> tuple[Ints, Ints]:
     """Solve the knapsack with unlimited copies for every capacity below `length`.
 
-    Return the best value by capacity, and the index of one size in that solution; -1 if it is empty.
+    Return the best value by capacity, and the index of one size in that solution; -1 if it is empty. Without
+    one copy of that size, the solution is optimal for the capacity that is left, so it can be traced back.
     """
     values, last = np.zeros(length, dtype=np.int64), np.full(length, -1)
     for k in np.flatnonzero(prices).tolist():

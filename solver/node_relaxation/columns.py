@@ -66,37 +66,53 @@ class Columns(NamedTuple):
 
     def entries(self, program: Program) -> tuple[Ints, Ints, FloatVector]:
         """Return the column, row and coefficient of each entry. A row may recur within a column."""
-        counts = np.diff(program.terms.start)[self.pattern[:, 0]]
-        terms = ranges(program.terms.start[self.pattern[:, 0]], counts)
-        column = np.arange(len(self.block)).repeat(self.length).repeat(counts)
-        # A term's row is its first row plus the node type's domain. The domain -1 means that it has none.
-        offsets = program.domain[program.terms.values[terms, 1], self.node_type[column]]
-        amounts = program.coefficients[terms] * self.pattern[:, 1].repeat(counts) * (offsets >= 0)
-        return column, program.terms.values[terms, 0].astype(np.int64) + np.maximum(offsets, 0), amounts
+        variables, counts = self.pattern.T
+        # Each variable of a pattern gives one entry for each of its terms in the program.
+        n_terms = np.diff(program.terms.start)[variables]
+        terms = ranges(program.terms.start[variables], n_terms)
+        column = np.arange(len(self.block)).repeat(self.length).repeat(n_terms)
+        first_row, key = program.terms.values[terms].T
+        # A term's row is its first row plus the node type's domain. Without a domain, it has no effect.
+        domain = program.domain[key, self.node_type[column]]
+        amounts = np.where(domain >= 0, program.coefficients[terms] * counts.repeat(n_terms), 0.0)
+        return column, first_row.astype(np.int64) + np.maximum(domain, 0), amounts
+
+
+def _count_pairs(major: Ints, minor: Ints, n_minor: int) -> tuple[Ints, Ints, Ints]:
+    """Return the distinct pairs of two arrays in order, and how often each occurs; `minor < n_minor`."""
+    codes, counts = np.unique(major * n_minor + minor, return_counts=True)
+    return codes // n_minor, codes % n_minor, counts
 
 
 def node_patterns(program: Program, placements: Ints, evictions: Ints) -> Columns:
     """Return a plan's pattern for each node, from rows of (variable, node) and evictions by victim class."""
+    placed_variables, placed_nodes = placements.T
+    nodes, variables, counts = _count_pairs(placed_nodes, placed_variables, n_minor=len(program.upper))
     victims = np.flatnonzero(evictions)
-    homes = program.nodes.values[program.nodes.start[program.node_type[len(program.classes) + victims]]]
-    # Encode each pair of a node and a variable as one number, to count equal pairs.
-    keys, counts = np.unique(placements[:, 1] * len(program.upper) + placements[:, 0], return_counts=True)
-    nodes, variables = np.divmod(keys, len(program.upper))
-    rows = np.append(variables, len(program.classes) + victims), np.append(counts, evictions[victims])
-    by_node = group_by(np.append(nodes, homes), np.column_stack(rows), len(program.type_of))
+    victim_variables = len(program.classes) + victims
+    # A node with victims is the only one of its type.
+    victim_nodes = program.nodes.values[program.nodes.start[program.node_type[victim_variables]]]
+    entries = np.column_stack((np.append(variables, victim_variables), np.append(counts, evictions[victims])))
+    by_node = group_by(np.append(nodes, victim_nodes), entries, len(program.type_of))
     return Columns.of(
-        program.type_of, program.type_of, 1, np.diff(by_node.start), by_node.values.astype(np.int64)
+        block=program.type_of,
+        node_type=program.type_of,
+        weight=1,
+        length=np.diff(by_node.start),
+        pattern=by_node.values.astype(np.int64),
     )
 
 
 def pod_columns(program: Program, placements: Ints, absent: Ints, optional: Ints) -> Columns:
     """Return a plan in the linear form; the `optional` variables also get a column for their absent pods."""
-    # Encode each pair of a variable and a node type as one number, to count equal pairs.
-    keys = placements[:, 0] * len(program.capacity) + program.type_of[placements[:, 1]]
-    keys, counts = np.unique(keys, return_counts=True)
-    blocks, types = np.divmod(keys, len(program.capacity))
+    placed_variables, placed_nodes = placements.T
+    blocks, types, counts = _count_pairs(placed_variables, program.type_of[placed_nodes], program.n_types)
     variables = np.append(blocks, program.first_absent + optional)
-    types = np.append(types, np.zeros_like(optional))
     ones = np.ones_like(variables)
-    weights = np.append(counts, absent[optional])
-    return Columns.of(np.append(blocks, optional), types, weights, ones, np.column_stack((variables, ones)))
+    return Columns.of(
+        block=np.append(blocks, optional),
+        node_type=np.append(types, np.zeros_like(optional)),
+        weight=np.append(counts, absent[optional]),
+        length=ones,
+        pattern=np.column_stack((variables, ones)),
+    )

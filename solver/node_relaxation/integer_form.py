@@ -1,12 +1,14 @@
 """The relaxation's program with integer variables, solved by CP-SAT.
 
-It has the rows of the linear form, and rows for the preemptor rule and for affinity by node. Branching closes
-the gaps that gangs leave in both forms of the master, because these may start a fraction of a gang in each of
+`program` lists the variables and rows. A *node type* is a set of interchangeable nodes, which share their
+capacity rows here. Further rows give each eviction a pod that may preempt the victim, and enforce affinity by
+node. Branching closes the gaps that gangs leave in the LP, which may start a fraction of a gang in each of
 several racks.
 
 A *column* here is a CP-SAT variable: one of the program's variables on one node type, multiplied by its
-`denominator` so that every plan has integer values. `given` holds the costs of the tiers above the one being
-solved.
+`denominator` so that every plan has integer values. The columns of placements come first, then those of
+evictions, of auxiliary variables, and of absent pods. `given` holds the costs of the tiers above the one
+being solved.
 """
 
 from __future__ import annotations
@@ -58,8 +60,9 @@ class IntegerResult(NamedTuple):
 
 def count_pairs(program: Program, upper: Ints) -> int:
     """Return an upper bound on the placement variables, given the `upper` bounds of a tier."""
-    pending = upper[: len(program.classes)] > 0
-    return int(program.allowed.sum(axis=1)[program.region[pending]].sum())
+    is_used = upper[: len(program.classes)] > 0
+    n_feasible_types = program.allowed.sum(axis=1)[program.region]  # by pending variable
+    return int(n_feasible_types[is_used].sum())
 
 
 def new_model(upper: Ints, rows: Iterable[Row]) -> cp_model.CpModel:
@@ -98,7 +101,7 @@ class IntegerForm:
     on_node : bool[columns]
         Whether a column counts placements or evictions on its node type.
     objective : Row
-        The tier's cost, minus `forced`.
+        The tier's cost, minus `unavoidable_cost`.
     unavoidable_cost : int
         The cost of the pods that have no feasible node.
     absence_has_cost : bool[pending variables]
@@ -111,22 +114,22 @@ class IntegerForm:
         self.absence_has_cost = self._tier_program.absence_has_cost
         self.unavoidable_cost = int(program.unavoidable_cost[self._tier_program.tier])
         self._variable, self.node_type, self.upper = self._pairs().T
-        self.on_node = self._variable < len(program.classes) + len(program.victims.values)
+        self.on_node = self._variable < program.first_auxiliary
         rows = dict(with_checkpoints(self._rows(self._tier_program.limits(given).tolist())))
-        self.objective = rows.pop(self._tier_program.tier, Row([], [], 0))
+        self.objective = rows.pop(self._tier_program.tier, Row([], [], 0))  # row t is the cost of tier t
         self.rows = [*rows.values(), *self._requirement_rows()]
 
     def solve(self, cost: int, solver: cp_model.CpSolver) -> IntegerResult:
         """Look for a solution that is cheaper than a plan's `cost`."""
-        forced = self.unavoidable_cost
-        model = new_model(self.upper, [*self.rows, self.objective._replace(limit=cost - forced - 1)])
+        is_cheaper = self.objective._replace(limit=cost - self.unavoidable_cost - 1)
+        model = new_model(self.upper, [*self.rows, is_cheaper])
         result = solve_with_lp(model, self.objective, solver)
         if result.infeasible:
             return IntegerResult(cost, None, complete=True)
         bound = None
         if result.bound is not None:
-            step = int(self._program.tier_granularity[self._tier_program.tier])
-            rounded_up = -(-(result.bound + forced) // step) * step
+            step = int(self._program.tier_granularity[self._tier_program.tier])  # divides every cost
+            rounded_up = -(-(result.bound + self.unavoidable_cost) // step) * step
             bound = min(rounded_up, cost)
         if not result.has_solution:
             return IntegerResult(bound, None, complete=result.invalid)
@@ -137,8 +140,8 @@ class IntegerForm:
         return np.column_stack((self._variable, self.node_type, values))[values > 0]
 
     def values(self, placements: Ints, evictions: Ints) -> Ints:
-        """Return a plan's column values; the arguments are those of `Master.start_from`."""
-        program, types = self._program, len(self._program.capacity)
+        """Return a plan's column values, from rows of (variable, node) and the evictions by victim class."""
+        program, types = self._program, self._program.n_types
         # Encode each pair of a variable and a node type as one number, and count each column's pods.
         placed = np.sort(placements[:, 0] * types + program.type_of[placements[:, 1]])
         keys = self._variable * types + self.node_type
@@ -155,7 +158,7 @@ class IntegerForm:
         n_nodes = np.diff(program.nodes.start)  # by node type
         pairs = []
         for variable in with_checkpoints(np.flatnonzero(upper[:pending]).tolist()):
-            types = np.flatnonzero(program.allowed[program.region[variable]])
+            types = np.flatnonzero(program.allowed[program.region[variable]])  # its feasible node types
             demand = program.demand[variable]
             fitting = capacity[types][:, demand > 0] // demand[demand > 0]
             per_node = np.minimum(
@@ -163,7 +166,7 @@ class IntegerForm:
             )
             copies = np.minimum(per_node * n_nodes[types], upper[variable])
             pairs.append(np.column_stack((np.full(len(types), variable), types, copies))[copies > 0])
-        others = pending + np.flatnonzero(upper[pending:])
+        others = pending + np.flatnonzero(upper[pending:])  # every variable but a placement has one column
         scaled_upper = upper[others] * program.denominator[others]
         pairs.append(np.column_stack((others, program.node_type[others], scaled_upper)))
         return np.concatenate(pairs).astype(np.int64)
@@ -173,16 +176,22 @@ class IntegerForm:
         program, limit = self._program, np.full(len(types), self._tier_program.upper[variable])
         start, end = program.rules.start[variable : variable + 2]
         for rule, matches, carries in program.rules.values[start:end].tolist():
-            if matches and carries:
+            if matches and carries:  # the pod has the rule, and the rule counts it
                 applies = program.domain[program.rule_key[rule], types] >= 0
                 limit = np.where(applies, np.minimum(limit, program.rule_limit[rule]), limit)
         return limit
 
     def _rows(self, limits: Sequence[float]) -> Iterator[tuple[int, Row]]:
         """Yield the active rows by number. All but the tier's are scaled to the smallest integers."""
-        ones, tier_program = np.ones_like(self._variable), self._tier_program
+        tier_program = self._tier_program
+        # Each CP-SAT variable has the entries of a pattern with one unit of its variable.
+        ones = np.ones_like(self._variable)
         pattern = np.column_stack((self._variable, ones))
-        column, row, amount = Columns.of(ones, self.node_type, 0, ones, pattern).entries(self._program)
+        unit_patterns = Columns.of(
+            block=ones, node_type=self.node_type, weight=0, length=ones, pattern=pattern
+        )
+        column, row, amount = unit_patterns.entries(self._program)
+        # The master uses either the class rows or the capacity rows; here both are needed.
         active = tier_program.active_rows(patterns=True) | tier_program.active_rows(patterns=False)
         # Add up the entries with equal row and column, which also sorts them by row.
         keys, position = np.unique(row * len(ones) + column, return_inverse=True)
@@ -210,12 +219,13 @@ class IntegerForm:
         *supporter*, the pending pod that satisfies the affinity, unless a running pod does.
         """
         program, variable = self._program, self._variable
+        # For a placement, the pod's priority; for an eviction, the lowest priority that may preempt.
         priority = self._tier_program.priorities()[variable]
         supporter = program.supporter[variable]
         is_placement = variable < len(program.classes)
-        by_type = group_by(self.node_type[is_placement], np.flatnonzero(is_placement), len(program.capacity))
-        is_supported = program.allowed[program.region_without_supporter[variable], self.node_type]
-        needs_supporter = (supporter != NONE) & ~is_supported
+        by_type = group_by(self.node_type[is_placement], np.flatnonzero(is_placement), program.n_types)
+        running_pods_suffice = program.allowed[program.region_without_supporter[variable], self.node_type]
+        needs_supporter = (supporter != NONE) & ~running_pods_suffice
         needs_row = np.where(is_placement, needs_supporter, priority != NO_PRIORITY)
         for column in with_checkpoints(np.flatnonzero(needs_row)):
             node_type = self.node_type[column]

@@ -1,6 +1,7 @@
 """Run CP-SAT on the relaxation's integer program (`integer_form`), for bounds and starting points.
 
-It solves either the whole program, or a few racks at a time. A tier is identified by `given`, the costs of
+It solves either the whole program, or a few *racks* at a time: topology domains that gangs must stay within.
+A tier is identified by `given`, the costs of
 the tiers above it. Solutions are returned as assignments, which local search may still have to repair.
 """
 
@@ -50,16 +51,20 @@ class IntegerSearch:
         self._model = model
         self._program = program
         self._random = random
-        keys = sorted({label.key for label in program.row_labels if label.kind == "quorum"})
+        # A gang that must stay within a domain has a `quorum` row for each domain of its topology key.
+        keys = sorted({rows.key for rows in program.row_labels if rows.kind == "quorum"})
         self.gang_domains = [np.array(program.domain[key], dtype=np.int64) for key in keys]
         self._searches: dict[int, _TierSearch] = {}
 
     @cached_property
     def size(self) -> int:
-        """The most placement variables of any form that is worth solving."""
+        """An upper bound on the placement variables of a tier, by which callers choose a time limit.
+
+        Tiers with more than `MAX_PAIRS` are never solved.
+        """
         return min(count_pairs(self._program, self._program.upper), MAX_PAIRS)
 
-    def branch(
+    def solve_whole(
         self, given: Sequence[int], cost: int, plan: Assignment, solver: cp_model.CpSolver
     ) -> tuple[int | None, Assignment | None, bool]:
         """Solve a tier; return a bound, a solution below a plan's `cost`, and whether it is solved."""
@@ -77,7 +82,8 @@ class IntegerSearch:
         if search.neighbourhoods is None:
             search.neighbourhoods = RackNeighbourhoods(form, self.gang_domains, self._random)
         start = form.values(*counts_of(self._model, self._program, plan))
-        values = search.neighbourhoods.improve(start, cost - form.unavoidable_cost, new_solver, deadline)
+        objective = cost - form.unavoidable_cost  # the program omits the pods that have no feasible node
+        values = search.neighbourhoods.improve(start, objective, new_solver, deadline)
         return None if values is None else self._assignment(form, form.counts(values), plan)
 
     def _search_of(self, given: Sequence[int]) -> _TierSearch:

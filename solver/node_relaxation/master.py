@@ -7,8 +7,10 @@ The master has two forms, with the same coupling rows:
 - **Patterns**: a block is a node type, a column is one node's new pods and victims, and class sizes are rows.
   Pricing solves the node's knapsack, so the bound knows that pods are indivisible.
 
-A *free variable* belongs to no block, and has a fixed column. The restricted master is solved approximately,
-by the augmented Lagrangian method in the compiled kernel; `MasterArrays` describes its arrays.
+A *block* is a set of columns whose weights have a constant sum, and a *free variable* belongs to no block.
+The restricted master is solved approximately, by the augmented Lagrangian method in the compiled kernel,
+whose arrays are called `m` here. `program` lists the rows and variables; shapes use R and J for their
+numbers.
 
 For any dual values y >= 0, the cheapest column of each block and the cheapest value of each free variable,
 minus y times the limits, bound the tier from below. The rounding error is subtracted.
@@ -24,13 +26,12 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ..deadline import NEVER, Deadline
-from ..kernel import master_state as layout
 from ..kernel import relaxation as tasks
-from ..kernel.master_state import MASTER_SEED, NEW_COLUMNS, WORK, MasterArrays
-from ..kernel.search_state import NONE
+from ..kernel.master_state import NEW_COLUMNS, PATTERN_COUNT, PATTERN_VARIABLE, WORK
 from ..kernel.tables import group_by
 from ..work import OPERATION, ROUND, charge
 from .columns import Columns, node_patterns, pod_columns
+from .master_arrays import MAX_DUAL, PATTERNS_PER_PASS, allocate
 from .tier_program import TierProgram
 
 if TYPE_CHECKING:
@@ -49,20 +50,21 @@ _TIER_PENALTY: Final = 20.0
 _SWEEPS: Final = 30
 # Above the relative error of a sum of some thousand floats; longer sums are exact.
 _ROUNDING: Final = 1e-12
-# The total gain, in units of the tier, that the knapsacks need not search for. The bound allows for it.
-_TOLERANCE: Final = 0.005
-# Dual values are capped, so that they stay finite if the columns so far allow no solution.
-_MAX_DUAL: Final = 1e4
 # In a dive, the cap relative to the dual values at its start.
 _DIVE_DUAL: Final = 3.0
 # Rounds after which a column without weight is dropped.
 _MAX_AGE: Final = 8
-# Patterns that one sequential pass seeks, if there are fewer node types than that.
-_REPEATS: Final = 128
 # Node types that are priced between two looks at the deadline.
 _CHUNK: Final = 64
-# Slots of the knapsack's table of visited states.
-_VISITED: Final = 2**16
+# A row without a dual value still has this weight in `violation`, for one typical coefficient of excess.
+_MIN_VIOLATION_PRICE: Final = 0.01
+# A row's use may exceed an integer by this much, and still be rounded down to it.
+_USAGE_TOLERANCE: Final = 0.1
+# The work of NumPy, in operations of the kernel: for each row or entry of a round, and for a call of the
+# kernel.
+_WORK_PER_ENTRY: Final = 20
+_WORK_PER_CALL: Final = 20_000
+_NO_NODE_TYPES: Final = np.zeros(0, dtype=np.int64)
 
 
 @dataclass(frozen=True, eq=False)
@@ -107,7 +109,7 @@ class Master:
     ----------
     prices : float[R]
         The latest dual values.
-    value : float[J]
+    free_values : float[J]
         The latest values of the free variables.
     limit : float[R]
         The limit of each row.
@@ -115,7 +117,7 @@ class Master:
         The tier that is minimised, counted from 1. Row t is the cost of tier t; `program` lists all rows.
     tight_tiers : dict
         The tiers above that have no slack, with their costs.
-    costly : bool[pending variables]
+    absence_has_cost : bool[pending variables]
         Whether an *absent* pod, one without a node, costs in this tier or above.
     upper : int64[J]
         The upper bound of each variable.
@@ -135,14 +137,14 @@ class Master:
         self._kernel = kernel
         self._tier_program = tier_program = TierProgram(program, given)
         self.tier, self.tight_tiers = tier_program.tier, tier_program.tight
-        self.costly, self.upper = tier_program.absence_has_cost, tier_program.upper
-        self._n_tiers = len(program.unavoidable_cost)
+        self.absence_has_cost, self.upper = tier_program.absence_has_cost, tier_program.upper
+        self._first_coupling_row = len(program.unavoidable_cost)
         self._n_pending = len(program.classes)
         self.set_given(given)
         self._active = tier_program.active_rows(patterns=patterns)
-        self.prices = np.zeros(len(self.limit))
+        self._arrays = allocate(tier_program, self._active, seed, patterns=patterns)
+        self.prices, self.free_values = self._arrays.price, self._arrays.value  # shared with the kernel
         self.prices[self.tier] = 1  # the tier's row is the objective
-        self.value = np.zeros(len(self.upper))
         self.multiplicity = np.diff(program.nodes.start) if patterns else self.upper[: self._n_pending].copy()
         self.columns = Columns.none()
         self.rounds = 0
@@ -151,7 +153,6 @@ class Master:
         self._refining_work = 0
         self._free_cost = 0.0  # the free variables' part of the bound
         self._slack = np.zeros(len(self.limit))
-        self._arrays = self._allocate(seed)
 
     @property
     def block_costs(self) -> FloatVector:
@@ -164,7 +165,7 @@ class Master:
         return self._refining_work / max(int(self._arrays.scalars[WORK]), 1)
 
     def set_given(self, given: Sequence[int]) -> None:
-        """Limit the tiers above; the `tight` ones must keep their costs."""
+        """Limit the tiers above; the `tight_tiers` must keep their costs."""
         self.given = tuple(given)
         self.limit = self._tier_program.limits(given)
         self.objective = math.inf
@@ -178,12 +179,12 @@ class Master:
         program, pending = self.program, self._n_pending
         placements, evictions = self._relevant(placements, evictions)
         absent = np.maximum(self.upper[:pending] - np.bincount(placements[:, 0], minlength=pending), 0)
-        self.value[:] = 0
+        self.free_values[:] = 0
         if self.patterns:
-            self.value[program.first_absent :] = absent * self.costly
+            self.free_values[program.first_absent :] = absent * self.absence_has_cost
             self.columns = node_patterns(program, placements, evictions)
         else:
-            self.value[pending : pending + len(evictions)] = evictions
+            self.free_values[pending : pending + len(evictions)] = evictions
             optional = np.flatnonzero((self.upper[program.first_absent :] > 0) | (absent > 0))
             self.columns = pod_columns(program, placements, absent, optional)
 
@@ -191,7 +192,7 @@ class Master:
         """Start the pattern form from the dual values of the linear form, which give at least its bound."""
         program = self.program
         self.prices[: program.first_class_row] = linear.prices[: program.first_class_row]
-        values = np.clip(linear.block_costs, 0, _MAX_DUAL) * self.costly * (linear.multiplicity > 0)
+        values = np.clip(linear.block_costs, 0, MAX_DUAL) * self.absence_has_cost * (linear.multiplicity > 0)
         self.prices[program.first_class_row : program.first_capacity_row] = values
 
     def solve_restricted(self) -> None:
@@ -201,7 +202,7 @@ class Master:
         retained = np.flatnonzero((columns.age <= _MAX_AGE) & (self.multiplicity[columns.block] > 0))
         columns = columns.select(retained[np.argsort(columns.block[retained], kind="stable")])
         self.columns = columns
-        entries = int(np.diff(self._arrays.terms.start)[columns.pattern[:, 0]].sum())
+        entries = int(np.diff(self._arrays.terms.start)[columns.pattern[:, PATTERN_VARIABLE]].sum())
         penalty = self._penalties()
         self._arrays = m = self._arrays._replace(
             penalty=penalty,
@@ -214,28 +215,33 @@ class Master:
             entry_row=np.empty(entries, dtype=np.int64),
             entry_value=np.empty(entries),
         )
+        # The kernel needs `multiplier + penalty * (activity - limit)`. `LOAD` adds the part of the activity.
         m.multiplier[:] = self.prices
         m.unclipped_dual[:] = self.prices - penalty * self.limit
         self._run(tasks.LOAD)
         self._run(tasks.SWEEP, amount=_SWEEPS)
         self.prices[:] = m.multiplier
         # The linear form's columns for absent pods never age, because pricing cannot generate them.
-        permanent = False if self.patterns else columns.pattern[:, 0] >= program.first_absent
+        permanent = False if self.patterns else columns.pattern[:, PATTERN_VARIABLE] >= program.first_absent
         columns.age[:] = np.where((columns.weight > 0) | permanent, 0, columns.age + 1)
-        # Evaluate the solution: each row's activity comes from the free variables and the weighted columns.
+        self._evaluate()
+        self.rounds += 1
+        charge(ROUND + _WORK_PER_ENTRY * OPERATION * (len(self.limit) + entries + len(tier_program.row)))
+
+    def _evaluate(self) -> None:
+        """Compute the solution's `objective` and `violation`, from the free variables and the columns."""
+        m, columns, program, tier_program = self._arrays, self.columns, self.program, self._tier_program
         end, rows = m.entry_start[-1], len(self.limit)
         weights = np.repeat(columns.weight, np.diff(m.entry_start))
         activity = np.bincount(
-            tier_program.row, program.coefficients * self.value[tier_program.term_variable], rows
+            tier_program.row, program.coefficients * self.free_values[tier_program.term_variable], rows
         )
         activity += np.bincount(m.entry_row[:end], m.entry_value[:end] * weights, rows)
         self._slack = self.limit - activity
         excess = np.maximum(-self._slack, 0) * self._active
         excess[self.tier] = 0
         self.objective = float(activity[self.tier] + program.unavoidable_cost[self.tier])
-        self.violation = float(excess @ (self.prices + 0.01 / tier_program.norms))
-        self.rounds += 1
-        charge(ROUND + 20 * OPERATION * (rows + entries + len(tier_program.row)))
+        self.violation = float(excess @ (self.prices + _MIN_VIOLATION_PRICE / tier_program.norms))
 
     def price(self, effort: int, deadline: Deadline) -> DualBound | None:
         """Add the best column of each block; return the bound, or None if the deadline passed first.
@@ -247,7 +253,7 @@ class Master:
         slopes = m.free_variable_cost[: len(m.free_variables)]
         self._free_cost = math.fsum((np.minimum(slopes, 0) * self.upper[m.free_variables]).tolist())
         types = np.flatnonzero(self.multiplicity) if self.patterns else np.arange(len(m.capacity))
-        return self._cut() if self._generate(types, effort, deadline) else None
+        return self._dual_bound() if self._generate(types, effort, deadline) else None
 
     def improve_patterns(self, effort: int, random: np.random.Generator, deadline: Deadline) -> None:
         """Price node types one after another, each at the prices that the previous ones leave.
@@ -256,8 +262,8 @@ class Master:
         """
         prices = self.prices.copy()
         nodes = self.multiplicity
-        # Each node type gets its share of `_REPEATS` patterns, rounded up.
-        repeats = np.minimum(nodes, -(-_REPEATS * nodes // max(nodes.sum(), 1)))
+        # Each node type gets its share of `PATTERNS_PER_PASS` patterns, rounded up.
+        repeats = np.minimum(nodes, np.ceil(PATTERNS_PER_PASS * nodes / max(nodes.sum(), 1)).astype(np.int64))
         types = random.permutation(np.repeat(np.arange(len(nodes)), repeats))
         self._generate(types, effort, deadline, tasks.IMPROVE_NODES)
         self.prices[:] = prices
@@ -273,10 +279,10 @@ class Master:
         work_before = int(m.scalars[WORK])
         for block in np.flatnonzero(m.block_gap * self.multiplicity)[:, None]:  # arrays of one block
             if not deadline.expired:
-                m.block_cost[block] += m.block_gap[block]
+                m.block_cost[block] += m.block_gap[block]  # back from the bound to the best column's cost
                 self._generate(block, effort, NEVER)
         self._refining_work += int(m.scalars[WORK]) - work_before
-        return self._cut()
+        return self._dual_bound()
 
     def reduced_costs(self, columns: Columns) -> FloatVector:
         """Return how much more some columns cost than the best known ones of their blocks."""
@@ -301,14 +307,14 @@ class Master:
     def copy_for_dive(self) -> Master:
         """Return a copy whose nodes may be fixed. It may then miss the tiers above, at a high price."""
         dive = copy(self)
-        for name in ("limit", "upper", "prices", "value", "multiplicity"):
+        for name in ("limit", "upper", "prices", "free_values", "multiplicity"):
             setattr(dive, name, np.copy(getattr(self, name)))
         dive.columns = self.columns.select(np.arange(len(self.columns.block)))
         cap = _DIVE_DUAL * (self.prices + self.prices[1 : self.tier + 1].max())
-        vars(dive)["_arrays"] = self._arrays._replace(
+        dive._arrays = self._arrays._replace(  # noqa: SLF001
             upper=dive.upper,
             price=dive.prices,
-            value=dive.value,
+            value=dive.free_values,
             max_dual=np.minimum(self._arrays.max_dual, cap),
         )
         return dive
@@ -317,17 +323,21 @@ class Master:
         """Return each column's positive entries as (row, amount), and the amount available in each row.
 
         A dive uses them to fix only columns that fit together. The available amount is the columns' use in
-        the latest solution plus the slack, rounded up. For a class's row it is the number of its pods.
+        the latest solution plus the slack, or the row's limit if that is more. For a class's row it is the
+        number of its pods.
         """
         m, program, columns = self._arrays, self.program, self.columns
         classes = slice(program.first_class_row, program.first_capacity_row)
         end = m.entry_start[-1]
         column = np.repeat(np.arange(len(columns.block)), np.diff(m.entry_start))
         rows = m.entry_row[:end]
+        # Class rows count placed pods negatively.
         amounts = np.where(rows < classes.start, m.entry_value[:end], -m.entry_value[:end])
-        taken = (amounts > 0) & (rows >= self._n_tiers)
+        taken = (amounts > 0) & (rows >= self._first_coupling_row)
         available = np.bincount(rows[taken], (amounts * columns.weight[column])[taken], len(self.limit))
-        available = np.ceil(np.maximum(available + self._slack, self.limit) - 0.1).astype(np.int64)
+        available = np.ceil(np.maximum(available + self._slack, self.limit) - _USAGE_TOLERANCE).astype(
+            np.int64
+        )
         available[classes] = self.upper[: self._n_pending]
         entries = np.column_stack((rows, amounts.astype(np.int64)))[taken]
         return group_by(column[taken], entries, len(columns.block)), available
@@ -337,37 +347,52 @@ class Master:
         _, rows, amounts = fixed.entries(self.program)
         self.limit -= np.bincount(rows, amounts, len(self.limit))
         self.multiplicity -= np.bincount(fixed.block, minlength=len(self.multiplicity))
-        variables, counts = fixed.pattern[fixed.pattern[:, 0] < self._n_pending].T
+        variables, counts = fixed.pattern[fixed.pattern[:, PATTERN_VARIABLE] < self._n_pending].T
         np.subtract.at(self.upper, variables, counts)
         np.maximum(self.upper, 0, out=self.upper)
-        # Rescale the weights of each block to its remaining nodes.
+        # Rescale the weights of each block to its remaining nodes. A dive takes 1 off the weight of each
+        # pattern that it fixes, so some may be negative.
         weight, block, pattern = self.columns.weight, self.columns.block, self.columns.pattern
         np.maximum(weight, 1e-9, out=weight, where=weight < 0)
         totals = np.bincount(block, weight, len(self.multiplicity))
         weight *= (self.multiplicity / np.maximum(totals, 1e-200))[block]
-        np.minimum(pattern[:, 1], self.upper[pattern[:, 0]], out=pattern[:, 1])
+        np.minimum(
+            pattern[:, PATTERN_COUNT], self.upper[pattern[:, PATTERN_VARIABLE]], out=pattern[:, PATTERN_COUNT]
+        )
 
     def _relevant(self, placements: Ints, evictions: Ints) -> tuple[Ints, Ints]:
         """Remove the placements and evictions that this tier's `upper` bounds rule out."""
         max_evictions = self.upper[self._n_pending : self._n_pending + len(evictions)]
         return placements[self.upper[placements[:, 0]] > 0], np.minimum(evictions, max_evictions)
 
-    def _run(self, task: int, node_types: Ints | None = None, amount: int = 0) -> None:
+    def _run(self, task: int, node_types: Ints = _NO_NODE_TYPES, amount: int = 0) -> None:
         """Run a task of the kernel, and charge its work plus a constant for the call."""
         m = self._arrays
         before = int(m.scalars[WORK])
-        self._kernel(m, task, m.order[:0] if node_types is None else node_types, amount, 0, 0)
-        charge(OPERATION * (int(m.scalars[WORK]) - before + 20_000))
+        unused = (0, 0)  # both kernels have one signature
+        self._kernel(m, task, node_types, amount, *unused)
+        charge(OPERATION * (int(m.scalars[WORK]) - before + _WORK_PER_CALL))
 
     def _penalties(self) -> FloatVector:
-        """Scale each row's penalty with its dual value, so that large and small duals converge alike."""
-        program, norms = self.program, self._tier_program.norms
+        """Scale each row's penalty with its dual value, so that large and small duals converge alike.
+
+        One typical pod too many then changes a row's dual value by a fixed share of it, plus a share of one
+        pod's cost, which lets a dual value leave zero. Rows with many pods get smaller penalties, because
+        their activity varies more.
+        """
+        program = self.program
+        norms = self._tier_program.norms  # each row's typical coefficient
         penalty = (0.5 * norms[self.tier] + self.prices * norms) / norms**2
         penalty *= _PATTERN_PENALTY if self.patterns else _LINEAR_PENALTY
-        penalty[: self._n_tiers] *= _TIER_PENALTY / np.sqrt(np.maximum(self._tier_program.tier_sizes, 1))
-        sizes, nodes = np.maximum(self.upper[: self._n_pending], 1), np.diff(program.nodes.start)
-        penalty[program.first_class_row : program.first_capacity_row] /= np.sqrt(sizes)
-        penalty[program.first_capacity_row :] /= np.tile(nodes, program.capacity.shape[1])
+        penalty[: self._first_coupling_row] *= _TIER_PENALTY / np.sqrt(
+            np.maximum(self._tier_program.variables_by_tier, 1)
+        )
+        class_sizes, nodes_by_type = (
+            np.maximum(self.upper[: self._n_pending], 1),
+            np.diff(program.nodes.start),
+        )
+        penalty[program.first_class_row : program.first_capacity_row] /= np.sqrt(class_sizes)
+        penalty[program.first_capacity_row :] /= np.tile(nodes_by_type, program.capacity.shape[1])
         penalty[self.tier] = 0
         return np.asarray(penalty * self._active)
 
@@ -394,15 +419,15 @@ class Master:
             )
         return complete
 
-    def _cut(self) -> DualBound:
+    def _dual_bound(self) -> DualBound:
         """Return the Lagrangian bound of the last pricing; see the module docstring."""
         m, program = self._arrays, self.program
         blocks = np.flatnonzero(self.multiplicity)
-        priced = np.flatnonzero(self.prices[self._n_tiers :]) + self._n_tiers
+        priced = np.flatnonzero(self.prices[self._first_coupling_row :]) + self._first_coupling_row
         terms = (
             m.block_cost[blocks] * self.multiplicity[blocks],
             -self.prices[priced] * self.limit[priced],
-            self.prices[: self._n_tiers] * program.unavoidable_cost,
+            self.prices[: self._first_coupling_row] * program.unavoidable_cost,
         )
         # An upper bound on the size of the terms, to which the rounding error is proportional.
         magnitude = self.prices @ (np.abs(self.limit) + self._tier_program.norms * (self.upper.sum() + 1))
@@ -414,69 +439,4 @@ class Master:
         multipliers = tuple(self.prices[1 : self.tier].tolist())
         return DualBound(
             float(constant), multipliers, self.tight_tiers, int(program.tier_granularity[self.tier]), prices
-        )
-
-    def _allocate(self, seed: int) -> MasterArrays:
-        """Return the kernel's arrays; `solve_restricted` supplies the columns."""
-        program = self.program
-        rows, variables = len(self.limit), len(self.upper)
-        capacity, fixed_counts = self._tier_program.capacity_and_fixed_counts()
-        dimensions = capacity.shape[1]
-        n_placed = self._n_pending + len(program.victims.values)  # the variables of pods and victims
-        # Auxiliary variables are always free, evictions in the linear form, and absent pods with patterns.
-        free = np.zeros(variables, dtype=np.bool_)
-        free[n_placed if self.patterns else self._n_pending : program.first_absent] = True
-        free[program.first_absent :] = self.costly & self.patterns
-        blocks = len(self.multiplicity)
-        slots = _VISITED if self.patterns else 1
-        new_columns = blocks + (_REPEATS if self.patterns else len(capacity))
-        # A knapsack has an item for each variable, and for each number of pods bundled with a supporter.
-        bundles = self.upper[program.supporter != NONE]
-        items = variables + int(bundles.sum())
-        pods = int(self.upper[:n_placed].sum() + bundles @ (bundles + 1)) + 1
-        # The shapes of the arrays that start as zeros.
-        floats = {
-            "new_weight": new_columns,
-            **dict.fromkeys(("penalty", "multiplier", "unclipped_dual", "row_scratch"), rows),
-            **dict.fromkeys(("weight", "entry_value"), 0),
-            **dict.fromkeys(("block_cost", "block_gap"), blocks),
-            "item_values": (items, layout.N_VALUE_COLUMNS),
-            "prefix_sums": (items + 1, 2),
-            "item_demand": (items, dimensions),
-            "by_dimension": (layout.N_DIMENSION_ROWS, dimensions),
-            "inverse": (dimensions, dimensions),
-            "visited_profit": slots,
-            **dict.fromkeys(("profit", "previous_cost", "free_variable_cost"), variables),
-            "spare": dimensions,
-        }
-        integers = {
-            **dict.fromkeys(("pattern_start", "column_type", "block_start", "entry_start", "entry_row"), 0),
-            **dict.fromkeys(("new_block", "new_type", "new_start"), new_columns + 1),
-            "pattern": (0, 2),
-            "new_pattern": (64 * new_columns + variables, 2),
-            "scalars": layout.N_SCALARS,
-            "touched_rows": rows,
-            "items": (items, layout.N_ITEM_COLUMNS),
-            "order": items,
-            **dict.fromkeys(("stack", "current_pattern", "best_pattern"), pods),
-            **dict.fromkeys(("in_pattern", "best_node_type"), variables),
-            "basis": dimensions,
-            "visited": (slots, layout.N_VISIT_COLUMNS),
-            "rule_counts": (len(program.rule_limit), 2),
-        }
-        fields = {name: getattr(program, name) for name in MasterArrays._fields if hasattr(program, name)}
-        fields |= {name: np.zeros(shape) for name, shape in floats.items()}
-        fields |= {name: np.zeros(shape, dtype=np.int64) for name, shape in integers.items()}
-        fields["terms"], fields["coefficients"] = self._tier_program.terms_of(self._active)
-        fields |= {"upper": self.upper, "capacity": capacity, "fixed_counts": fixed_counts}
-        fields["priority"] = self._tier_program.priorities()
-        fields["scalars"][MASTER_SEED] = seed
-        return MasterArrays(
-            **fields,
-            n_pending=self._n_pending,
-            tolerance=_TOLERANCE / len(program.type_of),
-            max_dual=np.where(self._active, _MAX_DUAL, 0.0),
-            price=self.prices,
-            free_variables=np.flatnonzero(free & (self.upper > 0)),
-            value=self.value,
         )

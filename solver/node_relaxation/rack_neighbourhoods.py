@@ -33,14 +33,14 @@ _MIN_SIZE: Final = 1.6
 class RackNeighbourhoods:
     """Moves among solutions of equal cost until it finds a cheaper one.
 
-    `divisions` has an array for each topology key, with the domain of each node type.
+    `gang_domains` has an array for each topology key, with the domain of each node type.
     """
 
-    def __init__(self, form: IntegerForm, divisions: Sequence[Ints], random: np.random.Generator) -> None:
+    def __init__(self, form: IntegerForm, gang_domains: Sequence[Ints], random: np.random.Generator) -> None:
         self._form, self._random = form, random
         self._model = new_model(form.upper, form.rows)
-        self._domains = [domains[form.node_type] for domains in divisions]  # by key and column
-        self._sizes = [_FIRST_SIZE] * len(divisions)  # the racks of a step, by key
+        self._domains = [domains[form.node_type] for domains in gang_domains]  # by key and column
+        self._sizes = [_FIRST_SIZE] * len(gang_domains)  # the racks of a step, by key
         # The current solution and its cost; -1 until there is one.
         self._values = np.zeros_like(form.upper)
         self._cost = -1

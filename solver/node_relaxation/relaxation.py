@@ -1,9 +1,12 @@
 """The entry point of the node relaxation: bounds for each tier, and starting points for local search.
 
-For each tier it runs the master's linear form, and then its pattern form (`master`). A *round* solves the
-restricted master and prices once, which gives a bound as a `DualBound`. Dives (`rounding`) turn the
-fractional solution into assignments. A tier is identified by `given`, the costs of the tiers above it, and
-`cost` is the best plan's cost in it.
+The relaxation lets each node take a convex combination of *patterns*, the sets of pods that fit it. For each
+tier it first solves the cheaper *linear form*, in which pods are divisible, and then the pattern form
+(`master`). An *iteration* solves the master over the known columns, and then *prices*: a knapsack for each
+node type finds new columns, and gives a `DualBound`. Dives (`rounding`) turn the fractional solution into
+assignments, and `integer_search` branches.
+
+A tier is identified by `given`, the costs of the tiers above it, and `cost` is the best plan's cost in it.
 """
 
 from __future__ import annotations
@@ -31,27 +34,37 @@ if TYPE_CHECKING:
     from .columns import Columns
     from .program import Program
 
-# Rounds without progress after which the linear form hands over to patterns.
+# Iterations without progress after which the linear form hands over to patterns.
 _LINEAR_PATIENCE: Final = 4
 # It also hands over once it is within this share of the plan's gap of converging.
 _LINEAR_SHARE: Final = 0.03
-# On a large cluster, the linear form takes a few rounds on a sample of the nodes before each full one.
-_SAMPLED_ROUNDS: Final = 3
+# On a large cluster, the linear form takes a few iterations on a sample of the nodes before each full one.
+_SAMPLED_ITERATIONS: Final = 3
 _SAMPLED_NODES: Final = 100
-# Passes of sequential pricing in a round of the pattern form.
+# Passes of sequential pricing in an iteration of the pattern form.
 _SEQUENTIAL_PASSES: Final = 2
-# Work on one knapsack: in every round, and at most when the bound is worth refining.
+# Work on one knapsack: in every iteration, and at most when the bound is worth refining.
 _QUICK_EFFORT: Final = 10_000
 _MAX_EFFORT: Final = 30_000_000
+# Each refinement multiplies the effort by this.
+_EFFORT_GROWTH: Final = 8
 # The share of a master's work that refinements may take while it is far from converging.
 _REFINING_SHARE: Final = 0.25
-# A master whose rows are violated by less than this, in units of the tier, counts as feasible.
-_FEASIBLE: Final = 0.05
+# Beyond that share, refining stops if the knapsacks' gap is below this share of the master's own distance, or
+# if a refinement leaves more than this share of the gap.
+_MINOR_GAP: Final = 0.25
+_STUBBORN_GAP: Final = 0.8
+# An iteration makes progress if it raises the estimate by this much, plus this share of it.
+_MIN_GAIN: Final = 0.1
+_MIN_RELATIVE_GAIN: Final = 1e-3
+# Violations of rows, and differences of costs, below this count as zero; in units of the tier.
+_TOLERANCE: Final = 0.05
 # The share of its value by which a tier's first bound may fall short of the linear form's optimum.
 _FIRST_BOUND: Final = 0.02
-# A master is worth a dive once it is within this share of the plan's gap of converging, or after some rounds.
+# A master is worth a dive once it is within this share of the plan's gap of converging, or after some
+# iterations.
 _NEARLY_SOLVED: Final = 0.15
-_ROUNDS_BEFORE_DIVE: Final = 12
+_ITERATIONS_BEFORE_DIVE: Final = 12
 # Successive dives. Small steps are slow, but seldom miss a tier above. After a better solution, the same
 # style is repeated.
 # Each has the fields of `DiveStyle`: the nodes to free, the share to fix in each step, and the reserve.
@@ -68,8 +81,8 @@ class _TierSearch:
 
     Attributes
     ----------
-    rounds, idle : int
-        The rounds of the current form, and the rounds since progress.
+    iterations, idle : int
+        The iterations of the current form, and those since progress.
     dives, dived_at : int
         The position of the next style in `_DIVES`, and the plan's cost at the last dive.
     estimate : float
@@ -80,7 +93,7 @@ class _TierSearch:
 
     linear: Master
     patterns: Master | None = None
-    rounds: int = 0
+    iterations: int = 0
     idle: int = 0
     dives: int = 0
     dived_at: int = 0
@@ -105,24 +118,32 @@ class NodeRelaxation:
         self._kernel = kernel
         self._random = np.random.default_rng(seed)
         self._program = build_program(model)
-        self._is_wide = len(self._program.capacity) > 2 * _SAMPLED_NODES
+        self._is_wide = self._program.n_types > 2 * _SAMPLED_NODES
         self._searches: dict[int, _TierSearch] = {}
-        self._cuts: dict[int, list[DualBound]] = {}
+        self._dual_bounds: dict[int, list[DualBound]] = {}
         self._capacity_prices: dict[int, FloatMatrix] = {}
 
     def bound(self, given: Sequence[int]) -> int:
         """Return the best known bound on a tier's cost. Any thread may call this."""
-        cuts = self._cuts.get(len(given), ())
-        return max([int(self._program.unavoidable_cost[len(given) + 1]), *(cut.bound(given) for cut in cuts)])
+        dual_bounds = self._dual_bounds.get(len(given), ())
+        return max([self._unavoidable_cost(given), *(each.bound(given) for each in dual_bounds)])
+
+    def _unavoidable_cost(self, given: Sequence[int]) -> int:
+        """Return a tier's cost for the pods that no plan places. The program numbers tiers from 1."""
+        return int(self._program.unavoidable_cost[len(given) + 1])
 
     def capacity_prices(self, given: Sequence[int]) -> FloatMatrix | None:
         """Return a tier's dual values of the capacities, if any is positive. Any thread may call this."""
         return self._capacity_prices.get(len(given))
 
-    def best_cut(self, given: Sequence[int]) -> tuple[ArrayModel, Program, DualBound | None]:
-        """Return the cut behind a tier's bound, with the model and the program that its prices refer to."""
-        cuts = self._cuts.get(len(given), ())
-        return self._model, self._program, max(cuts, key=lambda cut: cut.value(given), default=None)
+    def best_dual_bound(self, given: Sequence[int]) -> tuple[ArrayModel, Program, DualBound | None]:
+        """Return a tier's best dual bound, with the model and the program that its prices refer to."""
+        dual_bounds = self._dual_bounds.get(len(given), ())
+        return (
+            self._model,
+            self._program,
+            max(dual_bounds, key=lambda dual_bound: dual_bound.value(given), default=None),
+        )
 
     def has_first_bound(self, given: Sequence[int]) -> bool:
         """Whether a tier's linear form is nearly solved. Its bound is of no use before that."""
@@ -132,25 +153,29 @@ class NodeRelaxation:
         return search.patterns is not None or search.distance <= _FIRST_BOUND * max(search.estimate, 1)
 
     def has_started(self, given: Sequence[int]) -> bool:
-        """Whether a tier has been worked on, with the same tiers above it free of slack."""
-        search, forced = self._searches.get(len(given)), self._program.unavoidable_cost
-        tight = {tier for tier, cost in enumerate(given, start=1) if cost <= forced[tier]}
+        """Whether a tier has a master that suits the `given` costs.
+
+        A master fixes variables if a tier above is *tight*, that is, at its unavoidable cost. It can follow
+        other changes of the costs above, but not a change of which tiers are tight.
+        """
+        search, unavoidable = self._searches.get(len(given)), self._program.unavoidable_cost
+        tight = {tier for tier, cost in enumerate(given, start=1) if cost <= unavoidable[tier]}
         return search is not None and search.linear.tight_tiers.keys() == tight
 
     def improve(self, given: Sequence[int], cost: int, start: Assignment, deadline: Deadline) -> bool:
         """Raise a tier's bound towards the `cost` of a plan; return whether more time could raise it."""
         search = self._search_of(tuple(given), start)
         while self.bound(given) < cost and not deadline.expired:
-            if search.patterns is None and self._is_linear_spent(search, cost):
+            if search.patterns is None and self._is_linear_form_done(search, cost):
                 search.patterns = self._new_master(given, start, patterns=True)
                 search.patterns.take_prices(search.linear)
-                search.rounds = 0
+                search.iterations = 0
             elif search.patterns is not None and self._has_converged(search):
                 return False
-            self._take_round(search, deadline)
+            self._iterate(search, deadline)
             if search.patterns is None and self.has_first_bound(given):
                 prices = search.linear.capacity_prices(self._model.demand.shape[1])
-                if search.estimate > self._program.unavoidable_cost[len(given) + 1] and prices.any():
+                if search.estimate > self._unavoidable_cost(given) and prices.any():
                     self._capacity_prices[len(given)] = prices
         return True
 
@@ -160,12 +185,16 @@ class NodeRelaxation:
         if search is None or search.patterns is None or search.patterns.given != tuple(given):
             return False
         solved = search.distance <= _NEARLY_SOLVED * max(cost - search.estimate, 1)
-        return solved or search.rounds >= _ROUNDS_BEFORE_DIVE or self._has_converged(search)
+        return solved or search.iterations >= _ITERATIONS_BEFORE_DIVE or self._has_converged(search)
 
     def dive(
         self, given: Sequence[int], cost: int, plan: Assignment, deadline: Deadline
     ) -> Assignment | None:
-        """Dive from a plan with some nodes freed; return the result unless it is clearly no better."""
+        """Dive from a plan with some nodes freed; return an assignment that may be better, or None.
+
+        A result that violates rows is returned too, since local search may repair it. A feasible one that
+        only equals the plan's cost is where the next dive starts, so that dives do not repeat themselves.
+        """
         search = self._searches[len(given)]
         master = search.patterns
         has_improved = cost < search.dived_at
@@ -180,7 +209,7 @@ class NodeRelaxation:
         result = dive(master, unchanged, cost + 0.5, style, self._random, deadline)  # costs are integers
         if result is None:
             return None
-        if result.violation < _FEASIBLE and result.cost > cost - 0.5:
+        if result.violation < _TOLERANCE and result.cost > cost - 0.5:
             search.plateau = result.patterns, cost
             return None
         search.plateau = None
@@ -205,7 +234,7 @@ class NodeRelaxation:
         return master
 
     def _search_of(self, given: tuple[int, ...], start: Assignment) -> _TierSearch:
-        """Return a tier's search. If the costs above have changed, its counts restart from zero."""
+        """Return a tier's search. If the costs above have changed, its iterations and dives count from 0."""
         if not self.has_started(given):
             self._searches[len(given)] = _TierSearch(self._new_master(given, start, patterns=False))
         search = self._searches[len(given)]
@@ -215,61 +244,70 @@ class NodeRelaxation:
             self._searches[len(given)] = search
         return search
 
-    def _is_linear_spent(self, search: _TierSearch, cost: int) -> bool:
+    def _is_linear_form_done(self, search: _TierSearch, cost: int) -> bool:
         """Whether the linear form has converged, has stalled, or can close little of a plan's gap."""
-        is_futile = search.rounds > 0 and search.distance <= _LINEAR_SHARE * (cost - search.estimate)
+        is_futile = search.iterations > 0 and search.distance <= _LINEAR_SHARE * (cost - search.estimate)
         return is_futile or search.idle >= _LINEAR_PATIENCE or self._has_converged(search)
 
     def _has_converged(self, search: _TierSearch) -> bool:
         """Whether the master has a solution that costs no more than the bound, which then cannot rise."""
         master = search.master
-        return master.violation < _FEASIBLE and master.objective <= self.bound(master.given) + _FEASIBLE
+        return master.violation < _TOLERANCE and master.objective <= self.bound(master.given) + _TOLERANCE
 
-    def _take_round(self, search: _TierSearch, deadline: Deadline) -> None:
-        """Solve the restricted master and price. Refine the bound if unsolved knapsacks hide a better one."""
+    def _iterate(self, search: _TierSearch, deadline: Deadline) -> None:
+        """Solve the restricted master and price. Then refine the bound, if that is promising.
+
+        A knapsack that reaches its work limit contributes only a bound on its optimum. The master's
+        `knapsack_gap` is by how much the tier's bound could rise if they were all solved.
+        """
         master = search.master
         if master.patterns:
             for _ in range(_SEQUENTIAL_PASSES):
                 master.solve_restricted()
                 master.improve_patterns(_QUICK_EFFORT // 2, self._random, deadline)
         elif self._is_wide:
-            for _ in range(_SAMPLED_ROUNDS):
+            for _ in range(_SAMPLED_ITERATIONS):
                 master.solve_restricted()
-                master.price_on(self._random.permutation(len(self._program.capacity))[:_SAMPLED_NODES])
+                master.price_on(self._random.permutation(self._program.n_types)[:_SAMPLED_NODES])
         master.solve_restricted()
-        if (cut := master.price(_QUICK_EFFORT, deadline)) is None:
+        if (dual_bound := master.price(_QUICK_EFFORT, deadline)) is None:
             return
-        search.rounds += 1
-        estimate = cut.value(master.given) + master.knapsack_gap
-        progress = estimate > search.estimate + 0.1 + 1e-3 * abs(estimate) or master.violation > 1
-        search.idle = 0 if progress else search.idle + 1
+        search.iterations += 1
+        estimate = dual_bound.value(master.given) + master.knapsack_gap
+        has_gained = estimate > search.estimate + _MIN_GAIN + _MIN_RELATIVE_GAIN * abs(estimate)
+        is_far_from_feasible = master.violation > 1  # more than one unit of the tier; it has not stalled yet
+        search.idle = 0 if has_gained or is_far_from_feasible else search.idle + 1
         search.estimate = max(search.estimate, estimate)
-        self._keep(cut, master.given)
+        self._keep(dual_bound, master.given)
         gain = estimate - self.bound(master.given)
-        if gain > 0 and (gain > 2 * search.distance or master.refining_share < _REFINING_SHARE):
+        knapsacks_matter_most = gain > 2 * search.distance
+        if gain > 0 and (knapsacks_matter_most or master.refining_share < _REFINING_SHARE):
             self._refine(search, gain, deadline)
 
     def _refine(self, search: _TierSearch, gain: float, deadline: Deadline) -> None:
         """Search the unsolved knapsacks with growing effort, while the bound has a possible `gain`."""
         master = search.master
         effort = _QUICK_EFFORT
-        while master.knapsack_gap > _FEASIBLE and gain > 0 and effort < _MAX_EFFORT and not deadline.expired:
-            effort *= 8
-            hidden_before = master.knapsack_gap
-            cut = self._keep(master.refine(effort, deadline), master.given)
-            estimate = cut.value(master.given) + master.knapsack_gap
+        while master.knapsack_gap > _TOLERANCE and gain > 0 and effort < _MAX_EFFORT and not deadline.expired:
+            effort *= _EFFORT_GROWTH
+            gap_before = master.knapsack_gap
+            dual_bound = self._keep(master.refine(effort, deadline), master.given)
+            estimate = dual_bound.value(master.given) + master.knapsack_gap
             gain = estimate - self.bound(master.given)
+            # Better patterns show that the estimate was too high. A bound is rounded up, by less than 1 in
+            # general.
             search.estimate = max(estimate, self.bound(master.given) - 1)
             if master.refining_share < _REFINING_SHARE:
                 continue
-            # Beyond that share, stop if the master's own distance matters more, or if effort reveals little.
-            is_minor = master.knapsack_gap < 0.25 * search.distance
-            if is_minor or (master.knapsack_gap > 0.8 * hidden_before and search.distance > _FEASIBLE):
+            is_minor = master.knapsack_gap < _MINOR_GAP * search.distance
+            if is_minor or (
+                master.knapsack_gap > _STUBBORN_GAP * gap_before and search.distance > _TOLERANCE
+            ):
                 break
 
-    def _keep(self, cut: DualBound, given: Sequence[int]) -> DualBound:
-        """Store a cut if it is the best one. A few earlier ones stay, for other costs above."""
-        cuts = self._cuts.get(len(given), [])
-        if all(cut.value(given) > other.value(given) for other in cuts):
-            self._cuts[len(given)] = [*cuts[-2:], cut]
-        return cut
+    def _keep(self, dual_bound: DualBound, given: Sequence[int]) -> DualBound:
+        """Store a dual bound if it is the best one. A few earlier ones stay, for other costs above."""
+        dual_bounds = self._dual_bounds.get(len(given), [])
+        if all(dual_bound.value(given) > other.value(given) for other in dual_bounds):
+            self._dual_bounds[len(given)] = [*dual_bounds[-2:], dual_bound]
+        return dual_bound

@@ -2,7 +2,7 @@
 
 A *dive* fixes the patterns with the highest weights for some nodes at a time, and generates columns for the
 remaining (*free*) nodes in between. The other functions convert between the relaxation's variables and the
-array model's assignments.
+array model's assignments, which give a node to each *item*, that is, each pending pod and victim.
 """
 
 from __future__ import annotations
@@ -25,8 +25,11 @@ if TYPE_CHECKING:
 
 # Rounds of column generation after a step of a dive.
 _DIVE_ROUNDS: Final = 3
-# The factor on the nodes that a step may fix, if their patterns already have integer values.
+# Fixing a pattern that already has a weight of 1 loses nothing, so a step may fix this many times more of
+# those.
 _WHOLE_STEP: Final = 2.5
+# A weight within this of an integer counts as whole.
+_WHOLE_TOLERANCE: Final = 0.01
 # The violation at which a step needs no further round.
 _DIVE_VIOLATION: Final = 0.1
 # The chance of freeing a node that wastes no capacity, relative to a node with average waste.
@@ -58,7 +61,7 @@ class DiveResult(NamedTuple):
 
 
 def counts_of(model: ArrayModel, program: Program, assignment: Assignment) -> tuple[Ints, Ints]:
-    """Return the arguments of `Master.start_from` for an assignment."""
+    """Return an assignment as rows of (variable, node) for its new pods, and evictions by victim class."""
     variable_of = np.zeros(model.n_pod_classes, dtype=np.int64)
     for variable, classes in enumerate(program.classes):
         variable_of[classes] = variable
@@ -102,8 +105,10 @@ def dive(
         # `fix` has subtracted the cost of the fixed patterns from the limit of the tier's row.
         if master.objective - master.limit[master.tier] - master.violation > cutoff:
             return None
-        integral = min(int(np.floor(master.columns.weight + 0.01).sum()), int(_WHOLE_STEP * step * nodes))
-        count = nodes if deadline.expired else max(1 + int(step * nodes), integral)
+        n_whole = int(np.floor(master.columns.weight + _WHOLE_TOLERANCE).sum())
+        count = max(1 + int(step * nodes), min(n_whole, int(_WHOLE_STEP * step * nodes)))
+        if deadline.expired:
+            count = nodes
         chosen = _heaviest(master, count, random)
         patterns = master.columns.select(chosen)
         fixed = fixed.joined(patterns)
@@ -150,18 +155,21 @@ def from_patterns(model: ArrayModel, master: Master, columns: Columns, base: Ass
     nodes = np.empty(len(order), dtype=np.int64)
     nodes[order] = program.nodes.values
     rows = np.column_stack((columns.pattern[:, 0], nodes.repeat(columns.length)))
-    return _assignment(model, program, master.costly, rows.repeat(columns.pattern[:, 1], axis=0), base)
+    return _assignment(
+        model, program, master.absence_has_cost, rows.repeat(columns.pattern[:, 1], axis=0), base
+    )
 
 
 def from_counts(
-    model: ArrayModel, program: Program, costly: Bools, counts: Ints, base: Assignment
+    model: ArrayModel, program: Program, absence_has_cost: Bools, counts: Ints, base: Assignment
 ) -> Assignment:
     """Return the assignment of rows of (variable, node type, count), like `from_patterns`.
 
     Within a node type, pods go largest first to the first node that fits, or else to the least overloaded.
     """
-    counts = counts[counts[:, 0] < len(program.classes) + len(model.problem.victims)]
-    shares = program.demand[counts[:, 0]] / np.maximum(program.capacity[counts[:, 1]], 1)
+    counts = counts[counts[:, 0] < program.first_auxiliary]
+    variables, node_types, _ = counts.T
+    shares = program.demand[variables] / np.maximum(program.capacity[node_types], 1)
     order = np.argsort(-shares.max(axis=1, initial=0), kind="stable")
     free = np.ones((len(program.type_of), shares.shape[1]))  # by node and dimension, as shares of capacity
     rows = []
@@ -170,33 +178,35 @@ def from_counts(
     ):
         nodes = program.nodes.values[program.nodes.start[node_type] : program.nodes.start[node_type + 1]]
         for _ in range(count):
-            node = nodes[np.minimum((free[nodes] - share).min(axis=1, initial=0), -1e-9).argmax()]
+            overload = -(free[nodes] - share).min(axis=1, initial=0)
+            node = nodes[np.maximum(overload, 1e-9).argmin()]  # all nodes that fit tie, so the first one wins
             free[node] -= share
             rows.append((variable, node))
-    return _assignment(model, program, costly, np.array(rows, dtype=np.int64).reshape(-1, 2), base)
+    return _assignment(model, program, absence_has_cost, np.array(rows, dtype=np.int64).reshape(-1, 2), base)
 
 
 def _assignment(
-    model: ArrayModel, program: Program, costly: Bools, rows: Ints, base: Assignment
+    model: ArrayModel, program: Program, absence_has_cost: Bools, rows: Ints, base: Assignment
 ) -> Assignment:
     """Turn a row of (variable, node) for each new pod and each eviction into an assignment."""
-    nodes, pending = base.nodes.copy(), len(program.classes)
-    rows = rows[np.lexsort((rows[:, 1], rows[:, 0]))]
-    start = np.searchsorted(rows[:, 0], np.arange(pending + 1))
-    for variable in np.flatnonzero(costly | program.enables_others).tolist():
-        classes, targets = program.classes[variable], rows[start[variable] : start[variable + 1], 1]
+    nodes, n_pending = base.nodes.copy(), len(program.classes)
+    variables, row_nodes = rows[np.lexsort((rows[:, 1], rows[:, 0]))].T  # by variable, and then by node
+    first_row = np.searchsorted(variables, np.arange(n_pending + 1))
+    for variable in np.flatnonzero(absence_has_cost | program.enables_others).tolist():
+        classes, targets = program.classes[variable], row_nodes[first_row[variable] : first_row[variable + 1]]
         if (key := program.gang_key[variable]) != CLUSTER_KEY:
             targets = _whole_gangs(targets, model.keys.domains[key][targets], model.class_size[classes[0]])
         items = model.items_of(classes)
         nodes[items] = np.append(targets, np.full(len(items), OUT))[: len(items)]
     # Evict the first pods of each victim class.
-    evictions = np.bincount(rows[start[-1] :, 0] - pending, minlength=len(model.problem.victims))
-    first = model.first_item[model.n_pod_classes]
-    victims = model.item_class[first:]
-    evicted = (
-        np.arange(first, len(nodes)) - model.first_item[victims] < evictions[victims - model.n_pod_classes]
+    evictions = np.bincount(
+        variables[variables >= n_pending] - n_pending, minlength=len(model.problem.victims)
     )
-    nodes[first:] = np.where(evicted, OUT, model.victim_node[victims])
+    victims = np.arange(model.first_item[model.n_pod_classes], len(nodes))  # their items
+    victim_class = model.item_class[victims]
+    rank_in_class = victims - model.first_item[victim_class]
+    is_evicted = rank_in_class < evictions[victim_class - model.n_pod_classes]
+    nodes[victims] = np.where(is_evicted, OUT, model.victim_node[victim_class])
     return Assignment(nodes, np.zeros_like(base.cards))
 
 
@@ -207,4 +217,6 @@ def _whole_gangs(nodes: Ints, domains: Ints, size: int) -> Ints:
     """
     order = np.argsort(domains, kind="stable")
     first, end = (np.searchsorted(domains[order], domains[order], side) for side in ("left", "right"))
-    return nodes[order[np.arange(len(order)) - first < (end - first) // size * size]]
+    rank_in_domain = np.arange(len(order)) - first
+    n_kept_in_domain = (end - first) // size * size
+    return nodes[order[rank_in_domain < n_kept_in_domain]]

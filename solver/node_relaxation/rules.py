@@ -4,8 +4,10 @@ The array model describes a constraint between pods as a *counter* of the *match
 domain. A *carrier* is a pod that has the constraint in its spec, and a *fixed* pod runs in every plan.
 
 Spread, anti-affinity and host ports become a *ceiling*: a limit on the matching pods in each domain that
-receives a carrier. Within one node, pricing enforces it exactly. Across nodes it becomes rows of `program`.
-A node outside all domains has the domain -1, so arrays by domain get an extra last entry for it.
+receives a carrier. Within one node, the knapsack that prices the node enforces it exactly. Across nodes it
+becomes rows (`topology_rows`).
+
+The array model numbers the classes of pending pods first, and then those of victims.
 """
 
 from __future__ import annotations
@@ -48,11 +50,11 @@ class Ceiling:
 
 
 class Affinity(NamedTuple):
-    """An affinity counter, the pending classes that match it, and the nodes that need none of those."""
+    """An affinity counter, its matching pending classes, and the nodes whose domain has a running match."""
 
     counter: DomainCounter
     matching: list[int]
-    supported: Bools
+    has_running_match: Bools
 
 
 def by_domain(model: ArrayModel, key: int, nodes: Ints, amounts: Ints | None = None) -> Ints:
@@ -71,55 +73,64 @@ def ceilings(model: ArrayModel) -> Iterator[Ceiling]:
             yield Ceiling(counter)
 
 
+def _split_classes(model: ArrayModel, classes: Sequence[int]) -> tuple[list[int], list[int]]:
+    """Return the pending classes, and the victim classes, among some classes."""
+    return [k for k in classes if k < model.n_pod_classes], [k for k in classes if k >= model.n_pod_classes]
+
+
+def _to_nodes(model: ArrayModel, key: int, domains: Bools, *, outside: bool) -> Bools:
+    """Turn a mask of domains into one of nodes. A node in no domain, numbered -1, gets `outside`."""
+    return np.asarray(np.append(domains, outside)[model.keys.domains[key]])
+
+
+def _mask(model: ArrayModel, cls: int) -> Bools:
+    return model.node_masks[int(model.mask_of_class[cls])]
+
+
 def _spread_ceiling(model: ArrayModel, counter: DomainCounter) -> Ceiling:
     """Relax spread as `encoders.topology_spread` does.
 
     Matching pods without the constraint may be bound last, and victims may leave late. Both raise the
     minimum, but do not count against the limit.
     """
-    pending = [k for k in counter.matching if k < model.n_pod_classes]
-    victims = [k for k in counter.matching if k >= model.n_pod_classes]
-    counted = sorted(set(pending).intersection(counter.carriers))
-    relaxed = replace(counter, rule=Rule.CEILING, matching=[*counted, *victims])
-    if counter.rule is Rule.CEILING:
+    pending, victims = _split_classes(model, counter.matching)
+    matching_carriers = sorted(set(pending).intersection(counter.carriers))
+    relaxed = replace(counter, rule=Rule.CEILING, matching=[*matching_carriers, *victims])
+    if counter.rule is Rule.CEILING:  # the minimum is always 0, because of minDomains or too few pods
         return Ceiling(relaxed)
     running = by_domain(model, counter.key, counter.nodes_of_fixed_pods)
     running += by_domain(model, counter.key, model.victim_node[victims], model.class_size[victims])
-    reachable = np.zeros_like(running)
-    for k in pending:
-        reachable += model.class_size[k] * (
-            by_domain(model, counter.key, np.flatnonzero(_mask(model, k))) > 0
-        )
-    # A carrier that matches sees the minimum without itself.
-    pods = int(model.class_size[pending].sum())
-    if len(counted) == len(counter.carriers):
-        pods = max(pods - 1, 0)
-    # For each k, the minimum is at most the mean of the k lowest domains with all these pods in them.
-    level = ((np.cumsum(np.sort(running)) + pods) // np.arange(1, len(running) + 1)).min()
-    high = int(min(level, (running + reachable).min()))
-    return Ceiling(
-        replace(relaxed, limit=counter.limit + high), Minimum(int(running.min()), high, running, pending)
-    )
+    n_raising_pods = int(model.class_size[pending].sum())
+    if len(matching_carriers) == len(counter.carriers):
+        # The filter reads the minimum before it adds the pod, so the last carrier does not raise its own.
+        n_raising_pods = max(n_raising_pods - 1, 0)
+    high = _highest_minimum(model, counter.key, running, pending, n_raising_pods)
+    minimum = Minimum(low=int(running.min()), high=high, running=running, raising_classes=pending)
+    return Ceiling(replace(relaxed, limit=counter.limit + high), minimum)
+
+
+def _highest_minimum(model: ArrayModel, key: int, running: Ints, classes: Sequence[int], n_pods: int) -> int:
+    """Bound the lowest count of any domain, once `n_pods` pods of some classes have joined the `running`."""
+    # No domain gets more than all pods that may use it.
+    max_counts = running.copy()
+    for k in classes:
+        may_use = by_domain(model, key, np.flatnonzero(_mask(model, k))) > 0
+        max_counts[may_use] += model.class_size[k]
+    # For each n, the minimum is at most the mean of the n lowest domains with all the pods in them.
+    means = (np.cumsum(np.sort(running)) + n_pods) // np.arange(1, len(running) + 1)
+    return int(min(means.min(), max_counts.min()))
 
 
 def affinities(model: ArrayModel) -> Iterator[Affinity]:
     """Yield the affinities that pending pods can satisfy. A victim satisfies one too: it may leave last."""
     for counter in with_checkpoints(model.counters):
         if counter.rule is Rule.AFFINITY and counter.necessary:
-            victims = [k for k in counter.matching if k >= model.n_pod_classes]
-            running = (
-                by_domain(
-                    model, counter.key, np.append(counter.nodes_of_fixed_pods, model.victim_node[victims])
-                )
-                > 0
-            )
-            matching = [k for k in counter.matching if k < model.n_pod_classes]
-            if matching and not running.all():
-                yield Affinity(counter, matching, np.append(running, True)[model.keys.domains[counter.key]])
-
-
-def _mask(model: ArrayModel, cls: int) -> Bools:
-    return model.node_masks[int(model.mask_of_class[cls])]
+            matching, victims = _split_classes(model, counter.matching)
+            running_nodes = np.append(counter.nodes_of_fixed_pods, model.victim_node[victims])
+            has_match = by_domain(model, counter.key, running_nodes) > 0
+            if matching and not has_match.all():
+                # Nodes outside all domains need no row, since the carriers' masks exclude them.
+                yield Affinity(counter, matching, _to_nodes(model, counter.key, has_match, outside=True))
 
 
 def possible_nodes(model: ArrayModel, limits: Sequence[Ceiling]) -> list[Bools]:
@@ -129,9 +140,10 @@ def possible_nodes(model: ArrayModel, limits: Sequence[Ceiling]) -> list[Bools]:
     """
     masks = [_mask(model, c) for c in range(model.n_pod_classes)]
 
-    def keep(cls: int, key: int, domains: Bools) -> None:
+    def restrict(cls: int, key: int, domains: Bools) -> None:
+        """Remove a class's nodes in other domains. A counter says nothing about nodes in no domain."""
         if not domains.all():
-            masks[cls] = masks[cls] & np.append(domains, True)[model.keys.domains[key]]
+            masks[cls] = masks[cls] & _to_nodes(model, key, domains, outside=True)
 
     for counter in (ceiling.counter for ceiling in limits):
         if len(counter.nodes_of_fixed_pods) and not model.keys.is_per_node(counter.key):
@@ -139,35 +151,36 @@ def possible_nodes(model: ArrayModel, limits: Sequence[Ceiling]) -> list[Bools]:
             matching = set(counter.matching)
             for cls in counter.carriers:
                 with_new_pod = fixed + 1 if cls in matching else fixed
-                keep(cls, counter.key, with_new_pod <= counter.limit)
+                restrict(cls, counter.key, with_new_pod <= counter.limit)
     for counter in with_checkpoints(model.counters):
         if counter.rule is Rule.AFFINITY and counter.necessary:
-            nodes = [
-                np.flatnonzero(masks[k]) if k < model.n_pod_classes else model.victim_node[[k]]
-                for k in counter.matching
-            ]
-            supported = (
-                by_domain(model, counter.key, np.concatenate((counter.nodes_of_fixed_pods, *nodes))) > 0
-            )
+            pending, victims = _split_classes(model, counter.matching)
+            nodes = [counter.nodes_of_fixed_pods, model.victim_node[victims]]
+            nodes += [np.flatnonzero(masks[k]) for k in pending]
+            may_have_match = by_domain(model, counter.key, np.concatenate(nodes)) > 0
             for cls in counter.carriers:
-                keep(cls, counter.key, supported)
+                restrict(cls, counter.key, may_have_match)
     _restrict_gangs(model, masks)
     return masks
 
 
 def _restrict_gangs(model: ArrayModel, masks: list[Bools]) -> None:
-    """Remove the domains that cannot hold a pod group's quorum, and all nodes of a blocked group."""
+    """Remove the domains that cannot hold a pod group's quorum, and all nodes of a blocked group.
+
+    A gang without a topology constraint has one domain, the cluster. Trees of groups are skipped: the array
+    model asks for all their pods, which is more than the scheduler requires.
+    """
     classes = model.problem.classes
     for gang in with_checkpoints(model.gangs.gangs):
-        members = [c for leaf in gang.leaves for c in leaf.classes if c < model.n_pod_classes]
+        members, _ = _split_classes(model, [c for leaf in gang.leaves for c in leaf.classes])
         if gang.is_tree or not members:
             continue
-        slots = np.zeros(model.keys.sizes[gang.key], dtype=np.int64)
+        max_members = np.zeros(model.keys.sizes[gang.key], dtype=np.int64)
         for c in members:
             nodes = np.flatnonzero(masks[c])
-            slots += np.minimum(
-                by_domain(model, gang.key, nodes, classes[c].limit[nodes]), model.class_size[c]
-            )
-        usable = np.append((slots >= gang.quorum) & (not gang.blocked), False)[model.keys.domains[gang.key]]
+            slots = by_domain(model, gang.key, nodes, classes[c].limit[nodes])
+            max_members += np.minimum(slots, model.class_size[c])
+        can_start = (max_members >= gang.quorum) & (not gang.blocked)
+        usable = _to_nodes(model, gang.key, can_start, outside=False)  # members need the topology label
         for c in members:
             masks[c] = masks[c] & usable

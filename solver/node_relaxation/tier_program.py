@@ -1,8 +1,11 @@
 """Restrict the relaxation's `Program` to one tier, given the costs of the tiers above.
 
 The tiers above become rows with those costs as limits, and the rows of the tiers below are inactive.
-Variables that the limits rule out, and pods that cannot affect the tier, are fixed at zero. Row t belongs to
-tier t, and row 0 is unused. Array shapes use J for variables, R for rows and T for tiers.
+Variables that the limits rule out, and pods that cannot affect the tier, are fixed at zero.
+
+The J variables are placements (*pending variables*), evictions, auxiliary variables, and absent pods. The R
+rows are an unused row 0, one for each tier, the rows that couple nodes, class rows, and capacities. A *term*
+is a variable's coefficient in the row `first row + the domain of its node type`. `program` has the details.
 """
 
 from __future__ import annotations
@@ -11,6 +14,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ..kernel.master_state import FIRST_ROW
 from ..kernel.search_state import NO_PRIORITY, NONE
 from ..kernel.tables import Lists, group_by, ranges
 
@@ -34,30 +38,33 @@ class TierProgram:
     absence_has_cost : bool[pending variables]
         Whether an absent pod costs in this tier or above.
     term_variable, row : int64[terms]
-        Each term's variable, and its row if that variable has a fixed column.
+        Each term's variable, and its row. The row is valid only if the variable is no placement, since the
+        row of a placement depends on its node.
     norms : float[R]
         Each row's typical coefficient.
-    tier_sizes : float[T]
+    variables_by_tier : float[tiers + 1]
         The number of variables in each tier's row.
     """
 
     def __init__(self, program: Program, given: Sequence[int]) -> None:
         self.program = program
         self.tier = len(given) + 1
-        self._n_tiers, self._n_pending = len(program.unavoidable_cost), len(program.classes)
+        self._first_coupling_row = len(program.unavoidable_cost)
+        self._n_pending = len(program.classes)
         self.term_variable = np.repeat(np.arange(len(program.upper)), np.diff(program.terms.start))
-        offset = program.domain[program.terms.values[:, 1], program.node_type[self.term_variable]]
-        self.row = np.where(offset < 0, 0, program.terms.values[:, 0] + offset)
+        first_row, key = program.terms.values.T
+        domain = program.domain[key, program.node_type[self.term_variable]]
+        self.row = np.where(domain < 0, 0, first_row + domain)  # without a domain: the unused row
         self.tight = {
             t: int(cost) for t, cost in enumerate(given, start=1) if cost <= program.unavoidable_cost[t]
         }
         self.upper = program.upper.copy()
         self._fix_variables(self.limits(given))
-        costly = np.zeros(len(self.upper), dtype=np.bool_)
-        costly[self.term_variable[(self.row > 0) & (self.row <= self.tier)]] = True
-        self.absence_has_cost = costly[program.first_absent :]
+        has_cost = np.zeros(len(self.upper), dtype=np.bool_)
+        has_cost[self.term_variable[(self.row > 0) & (self.row <= self.tier)]] = True
+        self.absence_has_cost = has_cost[program.first_absent :]
         self._drop_irrelevant_pods()
-        self.norms, self.tier_sizes = self._scales()
+        self.norms, self.variables_by_tier = self._scales()
 
     def limits(self, given: Sequence[int]) -> FloatVector:
         """Return the limit of each row."""
@@ -66,9 +73,9 @@ class TierProgram:
         return limits
 
     def active_rows(self, *, patterns: bool) -> Bools:
-        """Return the rows of one form of the master."""
+        """Return the rows of a form of the master: class rows with `patterns`, and else capacity rows."""
         program, rows = self.program, np.arange(len(self.program.limit))
-        active = (rows > 0) & ((rows <= self.tier) | (rows >= self._n_tiers))
+        active = (rows > 0) & ((rows <= self.tier) | (rows >= self._first_coupling_row))
         active[program.first_class_row : program.first_capacity_row] = self.absence_has_cost & patterns
         active[program.first_capacity_row :] = not patterns
         return active
@@ -76,37 +83,40 @@ class TierProgram:
     def terms_of(self, rows: Bools) -> tuple[Lists, FloatVector]:
         """Return the terms, and their coefficients, whose first row is among some rows."""
         terms = self.program.terms
-        selected = rows[terms.values[:, 0]]
+        selected = rows[terms.values[:, FIRST_ROW]]
         start = np.concatenate(([0], np.cumsum(selected)))[terms.start]
         return Lists(start, terms.values[selected]), self.program.coefficients[selected]
 
     def priorities(self) -> Ints:
-        """Return the program's priorities, with the preemptor rule waived where pricing cannot enforce it.
+        """Return `Program.priority`, with `NO_PRIORITY` for the victims that are to need no preemptor.
 
-        Pricing does not see the pods that this tier omits, and sees a supporter only in profitable bundles.
-        A victim that one of those could preempt gets `NO_PRIORITY`, so it needs no preemptor.
+        Pricing evicts a victim only if its pattern has a new pod that may preempt it. But it does not see the
+        pods that this tier leaves out, and sees a pod that another's affinity needs (a *supporter*) only
+        together with that other. To stay a relaxation, it must not ask this of the victims of such pods.
         """
-        priority, pending = self.program.priority.copy(), slice(self._n_pending)
-        ignored = (self.upper[pending] == 0) & (self.program.upper[pending] > 0)
-        ignored[self.program.supporter[self.program.supporter != NONE]] = True
-        victims = priority[self._n_pending :]
-        victims[victims <= priority[pending][ignored].max(initial=NO_PRIORITY)] = NO_PRIORITY
+        program, n_pending = self.program, self._n_pending
+        is_unseen = (self.upper[:n_pending] == 0) & (program.upper[:n_pending] > 0)
+        is_unseen[program.supporter[program.supporter != NONE]] = True
+        max_unseen_priority = program.priority[:n_pending][is_unseen].max(initial=NO_PRIORITY)
+        priority = program.priority.copy()
+        of_victims = priority[n_pending:]  # a view
+        of_victims[of_victims <= max_unseen_priority] = NO_PRIORITY
         return priority
 
     def capacity_and_fixed_counts(self) -> tuple[FloatMatrix, Lists]:
         """Return the program's `capacity` and `fixed_counts`, updated for the victims that must stay."""
         program, victims = self.program, self.program.victims.values
         staying = victims[self.upper[victims] == 0]
-        homes, pods = program.node_type[staying], program.upper[staying]
+        types, n_pods = program.node_type[staying], program.upper[staying]
         capacity = program.capacity.copy()
-        np.subtract.at(capacity, homes, program.demand[staying] * pods[:, None])
-        counts = np.diff(program.rules.start)[staying]
-        links = program.rules.values[ranges(program.rules.start[staying], counts)]
-        types = np.repeat(np.arange(len(capacity)), np.diff(program.fixed_counts.start))
-        # A link is (rule, whether the victim matches, whether it carries).
-        victim_counts = np.column_stack((links[:, 0], links[:, 1] * pods.repeat(counts)))
-        rows = np.vstack((program.fixed_counts.values, victim_counts))
-        return capacity, group_by(np.append(types, homes.repeat(counts)), rows, len(capacity))
+        np.subtract.at(capacity, types, program.demand[staying] * n_pods[:, None])
+        # Each node rule of a staying victim adds a row (rule, matching pods) to its node type.
+        n_rules = np.diff(program.rules.start)[staying]
+        rule, matches, _ = program.rules.values[ranges(program.rules.start[staying], n_rules)].T
+        new_rows = np.column_stack((rule, matches * n_pods.repeat(n_rules)))
+        old_types = np.repeat(np.arange(program.n_types), np.diff(program.fixed_counts.start))
+        rows = np.vstack((program.fixed_counts.values, new_rows))
+        return capacity, group_by(np.append(old_types, types.repeat(n_rules)), rows, program.n_types)
 
     def _fix_variables(self, limits: FloatVector) -> None:
         """Fix evictions and auxiliary variables at zero if they have a positive term in a closed row.
@@ -120,7 +130,7 @@ class TierProgram:
         is_placement = self.term_variable < self._n_pending
         negative, positive = program.coefficients < 0, program.coefficients > 0
         above = (rows > 0) & (rows < self.tier)
-        coupling = (rows >= self._n_tiers) & (rows < program.first_class_row)
+        coupling = (rows >= self._first_coupling_row) & (rows < program.first_class_row)
         closable = (above | coupling) & (limits <= 0)
         closable[self._rows_of(is_placement & negative)] = False
         while True:
@@ -133,36 +143,37 @@ class TierProgram:
             self.upper[fixed] = 0
 
     def _rows_of(self, terms: Bools) -> Ints:
-        """Return the rows of some terms on any node type."""
-        first, key = self.program.terms.values[terms].astype(np.int64).T
-        first, unique = np.unique(first, return_index=True)
-        n_domains = self.program.domain.max(axis=1, initial=-1).astype(np.int64) + 1
-        return ranges(first, n_domains[key[unique]])
+        """Return all rows that some terms span: one for each domain of a term's key."""
+        first_rows, keys = self.program.terms.values[terms].astype(np.int64).T
+        distinct_rows, positions = np.unique(first_rows, return_index=True)
+        n_domains_by_key = self.program.domain.max(axis=1, initial=-1).astype(np.int64) + 1
+        return ranges(distinct_rows, n_domains_by_key[keys[positions]])
 
     def _drop_irrelevant_pods(self) -> None:
         """Leave out the pods of lower tiers, unless placing them can let other pods be placed."""
-        helpful = self.absence_has_cost | self.program.enables_others
-        self.upper[: self._n_pending] *= helpful
+        is_relevant = self.absence_has_cost | self.program.enables_others
+        self.upper[: self._n_pending][~is_relevant] = 0
 
     def _scales(self) -> tuple[FloatVector, FloatVector]:
-        """Return `norms` and `tier_sizes`, with which the master scales its penalties.
-
-        The norm of a capacity or tier row is the root mean square of its coefficients. That of a coupling row
-        is the largest coefficient of a pod.
-        """
-        program, tiers = self.program, self._n_tiers
+        """Return `norms` and `variables_by_tier`, with which the master scales each row's step size."""
+        program, n_tier_rows = self.program, self._first_coupling_row
         norms = np.ones(len(program.limit))
+        is_placement = self.term_variable < self._n_pending  # this mask and the following ones are by term
+
+        # A capacity row: the root mean square of the demands of the pods that use the dimension.
         demand, pods = program.demand[: program.first_absent], program.upper[: program.first_absent]
-        typical = np.sqrt(np.maximum(pods @ demand**2, 1) / np.maximum(pods @ (demand > 0), 1))
-        norms[program.first_capacity_row :] = np.repeat(typical, len(program.capacity))
-        of_pods = (
-            (self.term_variable < self._n_pending)
-            & (self.row >= tiers)
-            & (self.row < program.first_class_row)
-        )
-        np.maximum.at(norms, self.row[of_pods], np.abs(program.coefficients[of_pods]))
-        in_tier = (self.row < tiers) & (self.term_variable >= self._n_pending)
-        rows = self.row[in_tier]
-        squares = np.bincount(rows, program.coefficients[in_tier] ** 2, tiers)
-        norms[:tiers] = np.sqrt(np.maximum(squares, 1) / np.maximum(np.bincount(rows, minlength=tiers), 1))
-        return norms, np.bincount(rows, self.upper[self.term_variable[in_tier]] > 0, tiers).astype(float)
+        typical_demand = np.sqrt(np.maximum(pods @ demand**2, 1) / np.maximum(pods @ (demand > 0), 1))
+        norms[program.first_capacity_row :] = np.repeat(typical_demand, program.n_types)
+
+        # A coupling row: the largest coefficient of a pod.
+        in_coupling_row = is_placement & (self.row >= n_tier_rows) & (self.row < program.first_class_row)
+        np.maximum.at(norms, self.row[in_coupling_row], np.abs(program.coefficients[in_coupling_row]))
+
+        # A tier's row: the root mean square of its coefficients.
+        in_tier_row = ~is_placement & (self.row < n_tier_rows)
+        tiers = self.row[in_tier_row]
+        squares = np.bincount(tiers, weights=program.coefficients[in_tier_row] ** 2, minlength=n_tier_rows)
+        n_terms = np.bincount(tiers, minlength=n_tier_rows)
+        norms[:n_tier_rows] = np.sqrt(np.maximum(squares, 1) / np.maximum(n_terms, 1))
+        can_be_positive = self.upper[self.term_variable[in_tier_row]] > 0
+        return norms, np.bincount(tiers[can_be_positive], minlength=n_tier_rows).astype(float)

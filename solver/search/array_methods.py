@@ -1,7 +1,8 @@
 """The search methods that work on a round's array model: local search, and those of the node relaxation.
 
 `ArraySearch` holds these two compiled *engines*. The search numbers tiers from 0 and the array model from 1,
-hence `tier + 1` in calls of the engines.
+hence `tier + 1` in calls of the engines. A tuple of costs starts with the first tier in both, so
+`costs[: tier + 1]` ends with `tier`.
 """
 
 from __future__ import annotations
@@ -49,7 +50,7 @@ class LocalSearchMethod(Method):
         return object()
 
     def applies(self, tier: int) -> bool:
-        """Whether the array model has the tier, and the kernel is ready or may be."""
+        """Whether the array model has the tier, and the kernel is loaded or worth trying to load."""
         if (local := self._arrays.local) is not None:
             return tier < self._arrays.n_tiers and (not self._constructed or local.can_change_tier(tier + 1))
         return tier < self._arrays.n_tiers and not self.unavailable and not is_compiling()
@@ -63,18 +64,18 @@ class LocalSearchMethod(Method):
         return self.state.sweep_seconds
 
     def run(self, tier: int, deadline: Deadline) -> bool:
-        """Build a first solution, or improve the best one."""
+        """Build a first solution, or improve the best one; return whether another turn may gain."""
         budget = deadline.remaining
         if not self._arrays.start() or (local := self._arrays.local) is None:
             self.unavailable = not is_compiling()
-            return True
+            return True  # `applies` decides whether to try again
         deadline = min(Deadline.after(budget), self.state.deadline)  # starting the engines does not count
         improved = False
         with search_lock_released():
             if self._constructed:
                 improved = local.improve(tier + 1, deadline)
             elif not local.improvements:  # otherwise the background threads have built one
-                improved = local.construct(None, deadline)
+                improved = local.construct(hint=None, deadline=deadline)
         self._constructed = True
         self.state.record_improvement(improved)
         return local.best is not None
@@ -137,8 +138,8 @@ class RelaxedRound(RelaxedProblem):
 
     def adopt(self, tier: int, hint: Assignment, deadline: Deadline) -> None:
         """Let local search repair a solution. A gain in the lower tiers alone is not credited."""
-        local, alternative = self._local, self.costs(tier)
+        local, best_known = self._local, self.costs(tier)
         with search_lock_released():
-            improved = local.adopt(hint, alternative, deadline)
+            improved = local.adopt(hint, best_known, deadline)
         if improved and local.best is not None:
-            self.state.record_improvement(local.best.costs[: tier + 1] < alternative)
+            self.state.record_improvement(local.best.costs[: tier + 1] < best_known)

@@ -3,6 +3,10 @@
 They work on the array model, whose solutions become plans only by *decoding*: ordering the steps and passing
 them through the scheduler's filters. That is slow, so the best solution stays a *candidate* for a while. This
 module decides when to decode it, and passes plans and bounds between the engines and the incumbent.
+
+A tier has a *value* in a plan, and two kinds of cost. The incumbent's cost is the value, negated if the tier
+is maximised. The array model's cost is that plus the tier's `ideal` value, so that it is never negative.
+The array model numbers its tiers from 1, and ends with `fallback`, the tier of soft spread constraints.
 """
 
 from __future__ import annotations
@@ -52,7 +56,10 @@ _MAX_PINNED: Final = 0.1
 
 
 def array_model(problem: Problem) -> ArrayModel | None:
-    """Return the array model of a round, or None if its tiers or amounts do not suit one."""
+    """Return the array model of a round, or None if its tiers or amounts do not suit one.
+
+    A query, such as `why`, has a tier that asks whether any of some pods is placed. That is no sum of costs.
+    """
 
     def build() -> ArrayModel | None:
         cluster = problem.cluster
@@ -88,9 +95,9 @@ def bound_open_tiers(problem: Problem, incumbent: Incumbent, seed: int, deadline
         return
     relaxation = NodeRelaxation(model, kernel, seed)
     start = assignment_of(model, incumbent.best)
-    names = model.costs.names
-    costs = [model.costs.cost(k + 1, incumbent.value(name)) for k, name in enumerate(names)]
-    open_tiers = [k for k, name in enumerate(names[:-1]) if incumbent.bound(name) != incumbent.value(name)]
+    names = model.costs.names[:-1]  # the relaxation does not describe `fallback`
+    costs = [model.costs.cost(tier, incumbent.value(name)) for tier, name in enumerate(names, start=1)]
+    open_tiers = [k for k, name in enumerate(names) if incumbent.bound(name) != incumbent.value(name)]
     for done, k in enumerate(open_tiers):
         relaxation.improve(costs[:k], costs[k], start, deadline.fraction(1 / (len(open_tiers) - done)))
         bound = model.costs.value(k + 1, relaxation.bound(costs[:k]))
@@ -140,8 +147,9 @@ class ArraySearch:
         """Start both engines if their kernels are ready; return whether they run."""
         state = self._state
         if self.local is None:
-            in_time = state.deadline.remaining >= _LOADING_SECONDS
-            self.kernel_missing = in_time and load_kernel(search_kernel, state.deadline) is None
+            has_time_to_load = state.deadline.remaining >= _LOADING_SECONDS
+            # A kernel that has loaded is cached, so `new_local_search` does not load it again.
+            self.kernel_missing = has_time_to_load and load_kernel(search_kernel, state.deadline) is None
             if local := new_local_search(state.problem, state.options, state.deadline):
                 self._attach(local)
         if self.local is not None:
@@ -172,16 +180,16 @@ class ArraySearch:
         for name in self._state.names[: self.n_tiers]:
             self._state.bound(name)  # records the trivial bounds, before other threads read them
         self.local = local
-        local.lower_bound = self._floor
+        local.lower_bound = self._lower_bound
         self._state.candidate_source = self
 
-    def _floor(self, given: Sequence[int]) -> int:
+    def _lower_bound(self, given: Sequence[int]) -> int:
         """Return the best lower bound on the tier below the `given` costs, all in the array model's terms."""
         assert self.local is not None
         name, incumbent = self._state.names[len(given)], self._state.incumbent
         bound = incumbent.bound(name, self._plan_costs(given))
-        floor = 0 if bound is None else self.local.model.costs.cost(len(given) + 1, bound)
-        return floor if self.relaxation is None else max(floor, self.relaxation.bound(given))
+        cost = 0 if bound is None else self.local.model.costs.cost(len(given) + 1, bound)
+        return cost if self.relaxation is None else max(cost, self.relaxation.bound(given))
 
     # -- candidates --
 
@@ -207,11 +215,12 @@ class ArraySearch:
         if (candidate := self._candidate()) is not None:
             seconds = self._decoding_seconds(candidate)
             costs = candidate.costs[: state.options.tiers]
-            closed = all(cost <= self._floor(costs[:k]) for k, cost in enumerate(costs))
+            is_optimal = all(cost <= self._lower_bound(costs[:k]) for k, cost in enumerate(costs))
             state.deadline = self._end.reserving(1.5 * seconds)
-            if closed or monotonic() - self._decoded_at >= _DECODING_INTERVAL * seconds:
+            if is_optimal or monotonic() - self._decoded_at >= _DECODING_INTERVAL * seconds:
                 self.commit_candidate()
-                candidate = None if closed else self._candidate()
+                # Other threads may have found a better solution meanwhile, unless this one is optimal.
+                candidate = None if is_optimal else self._candidate()
         candidate_costs = () if candidate is None else self._plan_costs(candidate.costs)
         self.record_bounds(candidate_costs or state.incumbent.valuation.costs)
         return candidate_costs
@@ -223,7 +232,8 @@ class ArraySearch:
         state, model = self._state, self.local.model
         given = self.array_costs(costs)
         above = [
-            (name, state.incumbent.cost(name, cost)) for name, cost in zip(state.names, costs, strict=False)
+            (name, state.incumbent.value_of_cost(name, cost))
+            for name, cost in zip(state.names, costs, strict=False)
         ]
         for k, name in enumerate(model.costs.names):
             state.add_bound(name, model.costs.value(k + 1, self.relaxation.bound(given[:k])), above[:k])
@@ -268,10 +278,14 @@ class ArraySearch:
             return
         self._loaded = best
         costs = self.array_costs(state.incumbent.valuation.costs)
-        if local.pinned[: local.model.n_pod_classes].any():
+        has_pinned_pods = local.pinned[: local.model.n_pod_classes].any()
+        has_own_lead = (
+            local.best is not None and local.best.costs <= costs and local.best is not self._decoded
+        )
+        if has_pinned_pods:
             self._pin(set())  # the pinned classes must take their nodes in the new plan
-        elif local.best is None or costs < local.best.costs or local.best is self._decoded:
-            local.load(assignment_of(local.model, best), Deadline.after(0))
+        elif not has_own_lead:
+            local.load(assignment_of(local.model, best), _no_time_to_search())
 
     def _pin(self, rejected: set[int]) -> None:
         """Pin the classes of some pods, their gangs and their nodes' victims; restart from the plan."""
@@ -280,6 +294,8 @@ class ArraySearch:
         model, plan = local.model, assignment_of(local.model, best)
         pinned = local.pinned.copy()
         pinned[model.item_class[np.isin(model.pods, list(rejected))]] = True
+        # Which victims are pinned depends on the plan, so it is decided again. The running members of a
+        # pending gang always are, since its quorum counts on them.
         pinned[model.n_pod_classes :] = False
         pinned[list(model.gangs.running_members)] = True
         _pin_gangs(model, pinned)
@@ -289,7 +305,12 @@ class ArraySearch:
         pinned[evicted[np.isin(model.victim_node[evicted], nodes[nodes != OUT])]] = True
         _pin_gangs(model, pinned)
         self._loaded = best
-        local.reset(plan, pinned, Deadline.after(0))
+        local.reset(plan, pinned, _no_time_to_search())
+
+
+def _no_time_to_search() -> Deadline:
+    """Return an expired deadline, with which local search takes over a plan without improving it."""
+    return Deadline.after(0)
 
 
 def _pin_gangs(model: ArrayModel, pinned: Bools) -> None:

@@ -2,8 +2,10 @@
 
 The master problem (`encoders.domains.master`) bounds the pods that groups can place, tier by tier. Its
 solutions are expanded into plans with one small subproblem per domain. An infeasible subproblem adds a
-no-good cut to the master, which is then solved again. A problem may have several alternative masters, and a
-bound must hold for all of them. A *choice* is a list of (group, domain) pairs, and a *level* is a priority.
+no-good cut to the master, which is then solved again. If all groups must share one domain, there is one
+master for each such domain. Every plan belongs to one of them, so a bound is the maximum over the masters.
+
+A *choice* is a list of (group, domain) pairs, and a *level* is a priority.
 """
 
 from __future__ import annotations
@@ -117,9 +119,11 @@ class DomainRelaxation:
         every plan only if there are no victims, and no filter that other pods can help to pass.
         """
         problem = self.problem
-        if problem.victims or relations_of(problem).components:
+        has_filters_between_pods = bool(relations_of(problem).components)
+        if problem.victims or has_filters_between_pods:
             return False
-        # It also excludes all other groups of their types, which these rules may treat differently.
+        # A master merges equivalent groups into a type, so a cut also excludes the other groups of the same
+        # types. Affinity and custom rules may treat those differently.
         rules = (f for f in ENCODERS if f.name == names.INTER_POD_AFFINITY or not f.built_in)
         has_merged_groups = any(group_type.size > 1 for group_type in master.types)
         return not (has_merged_groups and any(family.applies(problem) for family in rules))
@@ -159,7 +163,8 @@ class DomainRelaxation:
             members = self._max_members(with_cuts, values, level, deadline)
             if members is None:
                 return None
-            bound = max(bound, members + with_cuts.master.max_ungrouped_pods.get(level, 0))
+            pods_outside_groups = with_cuts.master.max_ungrouped_pods.get(level, 0)
+            bound = max(bound, members + pods_outside_groups)
             if bound == pending:
                 break
         return bound
@@ -172,8 +177,7 @@ class DomainRelaxation:
         if level not in master.placed_members:
             return 0
         above = [each for each in self.problem.levels if each > level and each in master.placed_members]
-        # `placed_members` counts a level's placed group members, and `max_ungrouped_pods` bounds its other
-        # placed pods.
+        # The group members that each level above must place to keep its value.
         floors = tuple(
             values[tiers.scheduled(each)] - master.max_ungrouped_pods.get(each, 0) for each in above
         )
@@ -220,7 +224,7 @@ class DomainRelaxation:
                 with_cuts.expanded = chosen
                 return placed
             with_cuts.solutions.clear()
-            with_cuts.master.refine()
+            with_cuts.master.refine()  # tightens the capacity rows of overlapping domains
         return placed
 
     def _choose(self, with_cuts: _MasterWithCuts, deadline: Deadline) -> list[tuple[int, int]] | None:

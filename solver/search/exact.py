@@ -2,6 +2,10 @@
 
 `WholeModel` solves it at once, `Neighbourhoods` a few nodes at a time, and `LinearRelaxation` as an LP. A
 solution gives only the final placement, so it must be *decoded*, that is, put in a valid order of steps.
+
+As for every `Method`, `run` returns whether another turn on the tier may gain. Which methods apply depends on
+`state.decisions`, the model's estimated size: above `small_model` it `is_large`, above `huge_model` it is not
+solved whole, and above `max_model` it is `too_large` to build (`params`).
 """
 
 from __future__ import annotations
@@ -43,16 +47,20 @@ _LP_OVERRUN: Final = 2.0
 
 
 class ModelMethod(Method):
-    """A method on the CP-SAT model. `covered` says whether local search describes a tier well."""
+    """A method on the CP-SAT model. `is_searched_locally` says whether local search handles a tier."""
 
-    def __init__(self, state: SearchState, covered: Callable[[int], bool] = lambda _: False) -> None:
+    def __init__(
+        self, state: SearchState, is_searched_locally: Callable[[int], bool] = lambda _: False
+    ) -> None:
         super().__init__(state)
-        self._covered = covered
+        self._is_searched_locally = is_searched_locally
 
     def applies(self, tier: int) -> bool:
-        """Whether the model is small enough to be worth building. The limit is lower for a covered tier."""
+        """Whether the model is small enough to build. The limit is lower if local search handles the tier."""
         state = self.state
-        return not (state.too_large or (state.decisions > state.params.huge_model and self._covered(tier)))
+        return not (
+            state.too_large or (state.decisions > state.params.huge_model and self._is_searched_locally(tier))
+        )
 
     def first_budget(self, tier: int) -> float:
         """Return enough time to build the model."""
@@ -89,15 +97,18 @@ class WholeModel(ModelMethod):
 
     name = "CP-SAT"
 
-    def __init__(self, state: SearchState, covered: Callable[[int], bool] = lambda _: False) -> None:
-        super().__init__(state, covered)
+    def __init__(
+        self, state: SearchState, is_searched_locally: Callable[[int], bool] = lambda _: False
+    ) -> None:
+        super().__init__(state, is_searched_locally)
         self.share = 0.5 if state.is_large else 2.0
         self._searched_tiers: set[int] = set()
 
     def applies(self, tier: int) -> bool:
         """Whether the model is small enough for CP-SAT to solve it whole."""
         state = self.state
-        return max(state.decisions, state.size[0]) <= state.params.huge_model
+        n_variables, _ = state.size  # 0 until the model is built
+        return max(state.decisions, n_variables) <= state.params.huge_model
 
     def is_urgent(self, tier: int) -> bool:
         """Whether the model is small, and all tiers above are proven."""
@@ -119,7 +130,7 @@ class WholeModel(ModelMethod):
         name = state.names[tier]
         model, above = state.model, state.values_above(tier)
         goals = [each for each in group if each in model.goals]
-        if deadline.expired:
+        if deadline.expired:  # `_prepare` has used up the turn, or only the time for ordering is left
             return False
         while self._is_open(tier, above, deadline):
             # Extend the best plan to all variables of the model, as a hint.
@@ -166,7 +177,7 @@ class Neighbourhoods(ModelMethod):
         group, deadline = self._prepare(tier, deadline)
         goals = [name for name in group if name in state.model.goals]
         above = state.values_above(tier)
-        if deadline.expired:
+        if deadline.expired:  # `_prepare` has used up the turn, or only the time for ordering is left
             return False
         while self._is_open(tier, above, deadline):
             plan = count_by_class(state.problem, state.incumbent.best)
@@ -217,7 +228,7 @@ class LinearRelaxation(ModelMethod):
 
     def applies(self, tier: int) -> bool:
         """Whether the array model does not cover the tier, and the model is not too large."""
-        return not self._covered(tier) and super().applies(tier)
+        return not self._is_searched_locally(tier) and super().applies(tier)
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Bound the tier; more time helps only if the LP was not solved."""

@@ -134,8 +134,12 @@ class Incumbent:
         return self.valuation.tiers[self._position[name]].value
 
     def cost(self, name: str, value: int) -> int:
-        """Convert a tier's value to its cost, of which less is better. It also converts a cost back."""
+        """Convert a tier's value to its cost, of which less is better."""
         return self._signed(self._position[name], value)
+
+    def value_of_cost(self, name: str, cost: int) -> int:
+        """Convert a tier's cost to its value."""
+        return self._signed(self._position[name], cost)
 
     def contradiction(self, message: str, outcome: Outcome | None = None) -> BoundContradiction:
         """Return the error that a bound and a plan contradict each other, with all that is known."""

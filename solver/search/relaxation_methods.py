@@ -3,6 +3,10 @@
 `ColumnGeneration` raises bounds, and `Dive` rounds the fractional solution. `IntegerProgram` and
 `RackNeighbourhoods` solve the *integer form*, the same program with integer variables. They reach the search
 through a `RelaxedProblem`. `given` holds the costs above a tier, and `cost` is the best plan's cost in it.
+
+As for every `Method`, `run` returns whether another turn on the tier may gain. The methods compute within
+`search_lock_released`, so other threads can change the best plan meanwhile. The relaxation needs a compiled
+*kernel*, which may still be compiling in the background, or be unavailable.
 """
 
 from __future__ import annotations
@@ -31,6 +35,8 @@ _INTEGER_BUDGET: Final = 1.0
 _BUDGET_PER_VARIABLE: Final = 5e-4
 # Variables up to which branching often closes a tier within its first turn.
 _SMALL_FORM: Final = 10_000
+# A dive ignores its turn's deadline, and may take this share of the search's remaining time.
+_DIVE_SHARE: Final = 0.7
 # Column generation and dives share a tier's master and its scratch arrays.
 _MASTER: Final = "master"
 
@@ -53,11 +59,11 @@ class RelaxedMethod(Method):
         assert relaxation is not None
         return relaxation
 
-    def _adopt(self, tier: int, hint: Assignment | None) -> None:
+    def _adopt(self, tier: int, solution: Assignment | None) -> None:
         """Offer a solution, if there is one."""
         state = self.state
-        if hint is not None:
-            self._problem.adopt(tier, hint, min(state.deadline, Deadline.after(state.sweep_seconds)))
+        if solution is not None:
+            self._problem.adopt(tier, solution, min(state.deadline, Deadline.after(state.sweep_seconds)))
 
     def _add_bound(self, tier: int, given: Sequence[int], bound: int) -> None:
         """Record a bound, unless another thread has changed the costs above that it was computed for."""
@@ -82,14 +88,18 @@ class ColumnGeneration(RelaxedMethod):
         self._unavailable = False  # whether the kernel will never be there
 
     def applies(self, tier: int) -> bool:
-        """Whether the problem has a model of the tier, and the kernel is ready or may be."""
-        ready = self._problem.relaxation(tier) is not None or not (self._unavailable or is_compiling())
-        return ready and self._problem.has_model_for(tier)
+        """Whether the problem has a model of the tier, and its relaxation exists or can be built now."""
+        is_built = self._problem.relaxation(tier) is not None
+        if not is_built and (self._unavailable or is_compiling()):
+            return False
+        return self._problem.has_model_for(tier)
 
     def is_urgent(self, tier: int) -> bool:
-        """Whether the tier has no bound from it yet, unless it has had more time than is left."""
-        if not self._urgent or (relaxation := self._problem.relaxation(tier)) is None:
-            return self._urgent
+        """Whether the tier lacks a first bound, and this method has used less time than is left."""
+        if not self._urgent:
+            return False
+        if (relaxation := self._problem.relaxation(tier)) is None:
+            return True
         has_time = self.state.tally(self.name).seconds < self.state.deadline.remaining
         return has_time and not relaxation.has_first_bound(self._problem.costs(tier)[:-1])
 
@@ -103,11 +113,11 @@ class ColumnGeneration(RelaxedMethod):
         budget = deadline.remaining  # building the relaxation does not count against the turn
         if (relaxation := problem.start_relaxation(tier)) is None:
             self._unavailable = not is_compiling()
-            return True
+            return True  # `applies` decides whether to try again
         *given, cost = problem.costs(tier)
         deadline = min(Deadline.after(budget), self.state.deadline)
         plan = problem.assignment(tier)
-        with search_lock_released(needs_costs_above=False):  # its cuts hold for any costs above
+        with search_lock_released(needs_costs_above=False):  # its bounds hold for any costs above
             can_improve = relaxation.improve(given, cost, plan, deadline)
         bound = relaxation.bound(given)
         self._add_bound(tier, given, bound)
@@ -124,16 +134,18 @@ class _PlanMethod(RelaxedMethod):
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Adopt solutions until the tier is closed. The turn goes on for as long as they gain."""
         state = self.state
-        above = state.costs[:tier]
-        lowest = state.costs[tier]
+        costs_above = state.costs[:tier]
+        lowest_cost = state.costs[tier]
         while not state.deadline.expired:
             self._adopt(tier, self._solution(tier, deadline))
             costs = state.refresh_costs()  # a solution that the filters reject is no gain
-            if costs[:tier] != above or (costs[tier] >= lowest and deadline.expired):
+            has_gained = costs[tier] < lowest_cost
+            if costs[:tier] != costs_above or (not has_gained and deadline.expired):
                 break
-            if not (state.gaps()[tier] and self.applies(tier)):
+            is_closed = state.gaps()[tier] == 0
+            if is_closed or not self.applies(tier):
                 break
-            lowest = min(lowest, costs[tier])
+            lowest_cost = min(lowest_cost, costs[tier])
         return True
 
 
@@ -157,7 +169,7 @@ class Dive(_PlanMethod):
         *given, cost = self._problem.costs(tier)
         plan = self._problem.assignment(tier)
         relaxation = self._relaxation(tier)
-        deadline = self.state.deadline.fraction(0.7)  # in place of the turn's
+        deadline = self.state.deadline.fraction(_DIVE_SHARE)
         with search_lock_released():
             return relaxation.dive(given, cost, plan, deadline)
 
@@ -202,10 +214,10 @@ class IntegerProgram(_IntegerMethod):
         solver = self._solver(deadline.remaining)
         self._searched_tiers.add(tier)
         with search_lock_released():
-            bound, hint, complete = integer.branch(given, cost, plan, solver)
+            bound, solution, complete = integer.solve_whole(given, cost, plan, solver)
         if bound is not None:
             self._add_bound(tier, given, bound)
-        self._adopt(tier, hint)
+        self._adopt(tier, solution)
         return not complete
 
 

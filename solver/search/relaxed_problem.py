@@ -19,7 +19,8 @@ if TYPE_CHECKING:
 class RelaxedProblem(ABC):
     """An array model for some tiers of a search, with the conversions from and to its plans.
 
-    A tier's model must hold every plan that is at least as good as the best one, down to that tier.
+    The model for a tier must be a relaxation: every plan that is no worse than the best one, in that tier and
+    those above it, must be a solution of the model.
     """
 
     def __init__(self, state: SearchState) -> None:
@@ -48,7 +49,11 @@ class RelaxedProblem(ABC):
 
     @abstractmethod
     def assignment(self, tier: int) -> Assignment:
-        """Return the best plan or candidate as an assignment of the model; its costs may differ a little."""
+        """Return the best plan or candidate as an assignment of the model.
+
+        It is only a starting point. Its costs in the model may differ from `costs`, and no bound relies on
+        them.
+        """
 
     @abstractmethod
     def add_bound(self, tier: int, cost: int) -> None:

@@ -1,6 +1,9 @@
 """The main loop of every search: methods take turns on the open tiers, in one thread or in several.
 
-`turns` has the rule that divides the time. One lock guards the search state. A turn holds it throughout,
+`turns` has the rule that divides the time. Each method has an `Account` for each open tier. Its *debt* is the
+time that it has used, divided by its weight, and the lowest debt gets the next turn.
+
+One lock guards the search state. A turn holds it throughout,
 except in its `search_lock_released` blocks, so only those run in parallel.
 """
 
@@ -12,7 +15,7 @@ from collections import Counter, defaultdict
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar, copy_context
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, ClassVar, Final
+from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 from ..deadline import Deadline, OutOfTime, expiring_when, monotonic
 from ..failures import containing_errors
@@ -88,6 +91,15 @@ class _Turn:
     was_unlocked: bool = False
 
 
+class _Bid(NamedTuple):
+    """A turn that a method could take. The smallest wins; `rank` is the method's position in the list."""
+
+    debt: float
+    rank: int
+    tier: int
+    seconds: float
+
+
 _current: ContextVar[tuple[_Scheduler, _Turn] | None] = ContextVar("turn", default=None)
 
 
@@ -150,8 +162,8 @@ class _Scheduler:
                     self._take(turn)
                     self._lock.notify_all()
                     state.report_best(state.names[turn.tier])
-                elif is_main and not (self._running and self._weights):
-                    return
+                elif is_main and (not self._running or not self._weights):
+                    return  # no running turn can add work, or no tier is open
                 else:
                     self._lock.wait(_SHORTEST_TURN)
         finally:
@@ -163,7 +175,7 @@ class _Scheduler:
     def _next_turn(self, *, is_main: bool) -> _Turn | None:
         """Choose the method and tier with the least time per weight. Only the main thread heeds urgency."""
         costs = self._state.refresh_costs()
-        candidates = []  # debt, the method's position, the tier, and the turn's budget
+        bids = []
         stalls = {tier: self._stalls[costs[: tier + 1]] for tier in range(len(costs))}
         self._weights = tier_weights(costs, self._state.gaps(), stalls)
         busy = {turn.method.exclusion_key(turn.tier) for turn in self._running}
@@ -179,14 +191,14 @@ class _Scheduler:
                         budget = method.first_budget(tier)
                         urgent = is_main and method.is_urgent(tier)
                         debt = 0 if urgent else account.debt(budget, method.share * weight)
-                        candidates.append((debt, rank, tier, account.growth * budget))
-        # A method may have failed on a later tier than that of its candidate.
-        candidates = [each for each in candidates if self._methods[each[1]] not in self._failed]
-        if not candidates:
+                        bids.append(_Bid(debt, rank, tier, seconds=account.growth * budget))
+        # A method may have failed on a later tier than that of its bid.
+        bids = [bid for bid in bids if self._methods[bid.rank] not in self._failed]
+        if not bids:
             return None
-        _, rank, tier, budget = min(candidates)
+        _, rank, tier, budget = min(bids)
         seconds = self._state.deadline.remaining  # all of it, unless something else could use some
-        if len(candidates) + len(self._running) > 1 and seconds > _SHORTEST_TURN:
+        if len(bids) + len(self._running) > 1 and seconds > _SHORTEST_TURN:
             seconds = min(max(_LONGEST_TURN * seconds, _SHORTEST_TURN), budget)
         return _Turn(self._methods[rank], tier, costs[:tier], seconds)
 
@@ -199,10 +211,11 @@ class _Scheduler:
         self._running.append(turn)
         try:
             with state.turn_of(method.name) as tally, self._guarded(method):
-                if not _run(method, turn.tier, Deadline.after(turn.seconds)):
+                may_gain_more = _run(method, turn.tier, Deadline.after(turn.seconds))
+                if not may_gain_more:
                     costs = state.refresh_costs()
-                    # The method can gain no more, unless another thread has changed its problem meanwhile.
-                    if not turn.was_unlocked or costs[: turn.tier] == turn.given:
+                    changed_by_other_thread = turn.was_unlocked and costs[: turn.tier] != turn.given
+                    if not changed_by_other_thread:
                         account.finished_at_costs = costs[: turn.tier + 1]
         finally:
             self._running.remove(turn)

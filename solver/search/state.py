@@ -124,7 +124,10 @@ class SearchState:
     listener : ProgressListener
         Receives the progress of model building, and aborts it at the deadline.
     decisions : int
-        The number of placement and eviction variables in the model.
+        An estimate of the model's placement and eviction variables, known before it is built. `params` has
+        the sizes at which methods switch on and off.
+    candidate_source : Candidates or None
+        The search that may hold a candidate, once it has started.
     """
 
     problem: Problem
@@ -216,7 +219,7 @@ class SearchState:
     def values_above(self, tier: int) -> list[tuple[str, int]]:
         """Return the name and value of each tier above one, in the best plan or candidate."""
         return [
-            (name, self.incumbent.cost(name, cost))
+            (name, self.incumbent.value_of_cost(name, cost))
             for name, cost in zip(self.names[:tier], self.costs, strict=False)
         ]
 
@@ -247,21 +250,21 @@ class SearchState:
     def _max_scheduled(self) -> dict[str, int]:
         """The trivial bound of each tier that counts placed pods, or their weight."""
         maxima = {tiers.scheduled(level): 0 for level in self.problem.levels}
-        asked = self.problem.cluster.queried_pods
-        if asked:
+        # A query, such as `why`, adds two tiers: whether any queried pod is placed, and how many protected
+        # ones.
+        queried, protected = self.problem.cluster.queried_pods, self.problem.cluster.protected_pods
+        if queried:
             maxima[tiers.ASKED] = 0
-        kept = self.problem.cluster.protected_pods
-        if kept:
+        if protected:
             maxima[tiers.KEPT] = 0
         for cls in self.problem.classes:
-            placed = cls.placeable
-            maxima[tiers.scheduled(cls.priority)] += placed
-            if cls.pod in asked:
-                maxima[tiers.ASKED] = max(maxima[tiers.ASKED], min(placed, 1))
-            if cls.pod in kept:
-                maxima[tiers.KEPT] += placed
+            maxima[tiers.scheduled(cls.priority)] += cls.placeable
+            if cls.pod in queried and cls.placeable > 0:
+                maxima[tiers.ASKED] = 1
+            if cls.pod in protected:
+                maxima[tiers.KEPT] += cls.placeable
         if self.problem.cluster.snapshot.weight_by:
-            placeable = [i for cls in self.problem.classes for i in cls.pods[: int(cls.limit.sum())]]
+            placeable = [i for cls in self.problem.classes for i in cls.pods[: cls.placeable]]
             maxima |= placed_weight(self.problem.cluster, placeable)
         return maxima
 
@@ -314,7 +317,9 @@ class SearchState:
             self.offer(*apply_and_fill(self.problem, retained, chosen, deadline=self.deadline))
             if result.conflict is None:
                 return Decoded.FELL_SHORT
-            self.model.add_nogood(result.conflict, result.relaxing, solution)
+            self.model.add_nogood(
+                result.conflict, result.relaxing, solution
+            )  # unless more of `relaxing` helps
             return Decoded.EXCLUDED
         value = self.offer(*apply_and_fill(self.problem, result.moves, chosen, deadline=self.deadline))
         costs = {t.name: t.cost for t in value.tiers}

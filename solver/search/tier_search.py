@@ -108,13 +108,13 @@ class RoundSearch:
     def methods(self) -> list[Method]:
         """Return the methods, in the order in which urgent ones get their turns."""
         state, arrays = self.state, self._arrays
-        # On a large round, local search takes the place of the construction.
-        construction = Construction(
-            state,
-            is_needed=lambda: (
-                not (state.is_large and (arrays.is_searching_tier(0) or self._local.applies(0)))
-            ),
-        )
+
+        def needs_construction() -> bool:
+            """On a large round, local search takes its place if it runs, or can run, on the first tier."""
+            return not (state.is_large and (arrays.is_searching_tier(tier=0) or self._local.applies(tier=0)))
+
+        construction = Construction(state, is_needed=needs_construction)
+        # The methods on the CP-SAT model give up earlier on the tiers that local search handles.
         relaxed = RelaxedRound(state, arrays)
         on_arrays = [self._local, *relaxed.methods()]
         exact = [construction, WholeModel(state, arrays.is_searching_tier)]
@@ -139,12 +139,15 @@ class RoundSearch:
                 del waiting[0]
             for bound in warm_start.bounds:
                 state.incumbent.add_bound(bound.tier, bound.value, bound.given)
-            if not all([*map(state.closed, state.names)]) and warm_start.start is not None:
+            # Ask about every tier, since that also records its trivial bound.
+            open_tiers = [name for name in state.names if not state.closed(name)]
+            if open_tiers and warm_start.start is not None:
                 self._consider(warm_start.start)
             state.incumbent.report_to(self._record)
             self._end_head_start()
             grace = max(_MIN_GRACE, _GRACE_SHARE * self.options.time_limit)
-            with containing_errors(), state.deadline.reserving(-grace).enforced():
+            hard_deadline = state.deadline.reserving(-grace)  # later than the deadline, by the grace period
+            with containing_errors(), hard_deadline.enforced():
                 schedule(state, self.methods(), self.options.workers)
         except OutOfTime:
             pass

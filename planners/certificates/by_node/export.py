@@ -42,7 +42,8 @@ if TYPE_CHECKING:
 
     from ....solver.arrays.model import ArrayModel
     from ....solver.kernel.tables import FloatVector
-    from ....solver.node_relaxation.program import Program, RowLabel
+    from ....solver.node_relaxation.program import Program
+    from ....solver.node_relaxation.row_builder import RowLabel
     from .verifier import NodeVerifier
 
 # Rounding the multipliers may use up about this share of the margin by which they prove their bound.

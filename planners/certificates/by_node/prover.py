@@ -60,7 +60,7 @@ class Prover:
         if self._relaxation is None:
             return self._without_multipliers(tier, deadline)
         *given, target = self._costs(self._relaxation, tier)
-        model, program, cut = self._relaxation.best_cut(given)
+        model, program, cut = self._relaxation.best_dual_bound(given)
         position = len(given) + 1  # the program numbers its tiers from 1
         if target <= program.unavoidable_cost[position]:  # the cost of the pods without a feasible node
             return self._without_multipliers(tier, deadline)
@@ -138,5 +138,5 @@ class Prover:
 
 def _array_model_of(relaxation: NodeRelaxation) -> ArrayModel:
     """Return the model that a relaxation was built from, which it hands out with every cut."""
-    model, _program, _cut = relaxation.best_cut(given=())
+    model, _program, _cut = relaxation.best_dual_bound(given=())
     return model

@@ -47,7 +47,7 @@ def racks_of_gangs(model, assignment):
 
 def test_branching_proves_what_the_master_cannot(started):
     model, empty, relaxation = started
-    bound, hint, complete = relaxation.integer.branch((), 6, empty, SOLVER(5))
+    bound, hint, complete = relaxation.integer.solve_whole((), 6, empty, SOLVER(5))
     assert (relaxation.bound(()), bound, complete) == (0, 2, True)
     assert racks_of_gangs(model, hint) == [(OUT, OUT), (0, 0), (1, 1)]
 
@@ -71,6 +71,6 @@ def test_bound_is_exact_if_capacity_limits_the_rise_of_a_spread_minimum(slots, m
         NodeRelaxation(model, ensure_compiled(relaxation_kernel), 0),
         assignment_of(model, Outcome()),
     )
-    bound, _, complete = relaxation.integer.branch((), n_pods, empty, SOLVER(5))
+    bound, _, complete = relaxation.integer.solve_whole((), n_pods, empty, SOLVER(5))
     placeable = sum(min(cpu, min(slots) + max_skew) for cpu in slots)
     assert (bound, complete) == (max(n_pods - placeable, 0), True)

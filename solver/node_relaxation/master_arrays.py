@@ -1,0 +1,134 @@
+"""Allocate the arrays with which the compiled kernel solves one form of the master (`master`).
+
+`solver.kernel.master_state` describes each array and its columns.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from ..kernel import master_state as layout
+from ..kernel.master_state import MasterArrays
+from ..kernel.search_state import NONE
+
+if TYPE_CHECKING:
+    from ...framework.definitions.arrays import Bools, Ints
+    from .tier_program import TierProgram
+
+MAX_DUAL: Final = 1e4
+"""Dual values are capped, so that they stay finite if the columns so far allow no solution."""
+PATTERNS_PER_PASS: Final = 128
+"""The patterns that one sequential pass of pricing seeks, if there are fewer node types than that."""
+
+# The total gain, in units of the tier, that the knapsacks need not search for. The bound allows for it.
+_TOLERANCE: Final = 0.005
+# Slots of the knapsack's table of visited patterns.
+_VISITED: Final = 2**16
+# The mean entries of a new column that the buffer holds. Columns beyond that are dropped.
+_ENTRIES_PER_COLUMN: Final = 64
+
+
+def _integers(*shape: int) -> Ints:
+    return np.zeros(shape, dtype=np.int64)
+
+
+def _free_variables(tier_program: TierProgram, *, patterns: bool) -> Ints:
+    """Return the variables that belong to no block, and that can be positive."""
+    program = tier_program.program
+    is_free = np.zeros(len(program.upper), dtype=np.bool_)
+    is_free[program.first_auxiliary : program.first_absent] = True
+    if patterns:  # evictions are part of the patterns, and absent pods are not
+        is_free[program.first_absent :] = tier_program.absence_has_cost
+    else:
+        is_free[len(program.classes) : program.first_auxiliary] = True
+    return np.flatnonzero(is_free & (tier_program.upper > 0))
+
+
+def allocate(tier_program: TierProgram, active_rows: Bools, seed: int, *, patterns: bool) -> MasterArrays:
+    """Return the arrays of the pattern form or the linear form, without any column."""
+    program, upper = tier_program.program, tier_program.upper
+    capacity, fixed_counts = tier_program.capacity_and_fixed_counts()
+    terms, coefficients = tier_program.terms_of(active_rows)
+    n_rows, n_variables, n_dimensions = len(program.limit), len(upper), capacity.shape[1]
+    n_blocks = program.n_types if patterns else len(program.classes)
+    max_new_columns = n_blocks + (PATTERNS_PER_PASS if patterns else program.n_types)
+    n_slots = _VISITED if patterns else 1
+    # A knapsack has an item for each variable, and for each number of pods bundled with a supporter.
+    bundles = upper[program.supporter != NONE]
+    max_items = n_variables + int(bundles.sum())
+    max_pods = int(upper[: program.first_auxiliary].sum() + bundles @ (bundles + 1)) + 1
+    scalars = _integers(layout.N_SCALARS)
+    scalars[layout.MASTER_SEED] = seed
+    return MasterArrays(
+        # The program.
+        n_pending=len(program.classes),
+        tolerance=_TOLERANCE / len(program.type_of),
+        terms=terms,
+        coefficients=coefficients,
+        domain=program.domain,
+        node_type=program.node_type,
+        upper=upper,
+        demand=program.demand,
+        capacity=capacity,
+        allowed=program.allowed,
+        region=program.region,
+        victims=program.victims,
+        rules=program.rules,
+        rule_limit=program.rule_limit,
+        rule_key=program.rule_key,
+        fixed_counts=fixed_counts,
+        priority=tier_program.priorities(),
+        supporter=program.supporter,
+        region_without_supporter=program.region_without_supporter,
+        # The solution.
+        penalty=np.zeros(n_rows),
+        max_dual=np.where(active_rows, MAX_DUAL, 0.0),
+        multiplier=np.zeros(n_rows),
+        unclipped_dual=np.zeros(n_rows),
+        price=np.zeros(n_rows),
+        free_variables=_free_variables(tier_program, patterns=patterns),
+        value=np.zeros(n_variables),
+        # The columns, which `Master.solve_restricted` supplies.
+        pattern_start=_integers(0),
+        pattern=_integers(0, 2),
+        column_type=_integers(0),
+        weight=np.zeros(0),
+        block_start=_integers(0),
+        entry_start=_integers(0),
+        entry_row=_integers(0),
+        entry_value=np.zeros(0),
+        # The results of pricing.
+        block_cost=np.zeros(n_blocks),
+        block_gap=np.zeros(n_blocks),
+        free_variable_cost=np.zeros(n_variables),
+        new_block=_integers(max_new_columns + 1),
+        new_type=_integers(max_new_columns + 1),
+        new_weight=np.zeros(max_new_columns),
+        new_start=_integers(max_new_columns + 1),
+        new_pattern=_integers(_ENTRIES_PER_COLUMN * max_new_columns + n_variables, 2),
+        # Scratch space.
+        scalars=scalars,
+        row_scratch=np.zeros(n_rows),
+        touched_rows=_integers(n_rows),
+        previous_cost=np.zeros(n_variables),
+        best_node_type=_integers(n_variables),
+        profit=np.zeros(n_variables),
+        items=_integers(max_items, layout.N_ITEM_COLUMNS),
+        item_demand=np.zeros((max_items, n_dimensions)),
+        item_values=np.zeros((max_items, layout.N_VALUE_COLUMNS)),
+        order=_integers(max_items),
+        prefix_sums=np.zeros((max_items + 1, 2)),
+        stack=_integers(max_pods),
+        current_pattern=_integers(max_pods),
+        best_pattern=_integers(max_pods),
+        in_pattern=_integers(n_variables),
+        spare=np.zeros(n_dimensions),
+        by_dimension=np.zeros((layout.N_DIMENSION_ROWS, n_dimensions)),
+        basis=_integers(n_dimensions),
+        inverse=np.zeros((n_dimensions, n_dimensions)),
+        visited=_integers(n_slots, layout.N_VISIT_COLUMNS),
+        visited_profit=np.zeros(n_slots),
+        rule_counts=_integers(len(program.rule_limit), 2),
+    )
