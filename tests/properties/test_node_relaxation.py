@@ -6,6 +6,7 @@ from random import Random
 import numpy as np
 import pytest
 from support.applicable import require, retry_until_applicable
+from support.builders.core import cluster, node, pod
 from support.generators.families import TINY
 from support.oracle import exhaustive
 from support.runners.kernels import ensure_compiled, model_of
@@ -26,6 +27,24 @@ from kubestow.solver.work import metering
 
 PRICING_ITERATIONS = 12
 SEEDS = range(80002, 80002 + few_or_all(3, 300))
+
+
+def crowded_spread(seed):
+    """Return a round with up to 12 replicas under one spread constraint, so that its minimum can rise far.
+
+    The tiny rounds have too few pods for that. Replicas are one class, which keeps the exhaustive search
+    short.
+    """
+    random = Random(seed)
+    zones = [f"z{k}" for k in range(random.randint(2, 3))]
+    nodes = [node(f"n{k}", cpu=str(random.randint(1, 6)), zone=zone) for k, zone in enumerate(zones)]
+    replica = pod("web").req(cpu="1").label(app="web")
+    running = [replica.named(f"old{k}").on(f"n{k}") for k in range(len(zones)) if random.random() < 0.3]
+    pending = replica.spread("zone", max_skew=random.randint(1, 2)).priority(random.choice([0, 10]))
+    return cluster(*nodes, *running, pending.times(random.randint(6, 12)))
+
+
+ROUNDS = [*TINY, crowded_spread]
 
 
 def admissible_costs(model):
@@ -57,11 +76,11 @@ def check_bound(bound, plans, tier):
         assert bound(costs[:tier]) <= costs[tier], f"tier {tier} of the plan with costs {costs}"
 
 
-@pytest.mark.parametrize("make", TINY)
+@pytest.mark.parametrize("make", ROUNDS)
 @pytest.mark.parametrize("seed", SEEDS)
 @retry_until_applicable
 def test_no_admissible_plan_beats_a_bound(make, seed):
-    """Every cut of both forms is checked, and then the bounds that `NodeRelaxation` makes of them."""
+    """Every dual bound of both forms is checked, and then the bounds that `NodeRelaxation` makes of them."""
     model, random, kernel = model_of(make(seed)), Random(seed), ensure_compiled(relaxation_kernel)
     plans, program, start = admissible_costs(model), build_program(model), assignment_of(model, Outcome())
     relaxation = NodeRelaxation(model, kernel, seed)
@@ -82,7 +101,7 @@ def test_no_admissible_plan_beats_a_bound(make, seed):
             check_bound(relaxation.bound, plans, tier)
 
 
-@pytest.mark.parametrize("make", TINY)
+@pytest.mark.parametrize("make", ROUNDS)
 @pytest.mark.parametrize("seed", SEEDS[: few_or_all(2, 100)])
 @retry_until_applicable
 def test_no_admissible_plan_beats_the_integer_form(make, seed):
