@@ -1,17 +1,17 @@
 """NodeResourcesFit: a pod waits for free capacity.
 
-A node is evaluated as if it were empty: the hint only checks whether the pod could ever fit.
+A node is evaluated as if it were empty: the hint only checks whether the pod could ever fit. Unlike the
+filter, upstream's hint does not know `ignoredResources`, so it also asks for those.
 
 Source: kube-scheduler 1.34.1 plugins/noderesources/fit.go.
 """
 
 from collections.abc import Hashable, Mapping
-from typing import ClassVar, cast
+from typing import ClassVar
 
-from ...models.kubernetes.config import NodeResourcesFitArgs
 from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod
-from ...models.kubernetes.requests import held_requests, in_units, is_extended_resource, pod_requests
+from ...models.kubernetes.requests import held_requests, in_units, pod_requests
 from ..definitions import names
 from ..events.changes import identity
 from ..events.events import Action, ClusterEvent, Resource
@@ -36,14 +36,7 @@ class NodeResourcesFit(HintPlugin):
 
     def traits(self, pod: Pod) -> Hashable:
         """Return the pod's requests."""
-        return tuple(sorted(self._requests(pod).items()))
-
-    def _requests(self, pod: Pod) -> dict[str, int]:
-        """Return the pod's requests, excluding zeros and resources that the profile ignores."""
-        args = cast("NodeResourcesFitArgs", self.args)
-        return {
-            name: amount for name, amount in pod_requests(pod).items() if amount and not _ignored(name, args)
-        }
+        return tuple(sorted(_requests(pod).items()))
 
     def _after_pod(self, pod: Pod, old: Pod, new: Pod | None) -> QueueingHint:
         if new is None:
@@ -61,7 +54,7 @@ class NodeResourcesFit(HintPlugin):
         return skip("no requested resource was freed")
 
     def _after_node(self, pod: Pod, old: Node | None, new: Node) -> QueueingHint:
-        requests = self._requests(pod)
+        requests = _requests(pod)
         allocatable = in_units(new.status.allocatable)
         resource = _insufficient_resource(requests, allocatable)
         if resource:
@@ -75,14 +68,12 @@ class NodeResourcesFit(HintPlugin):
         return skip("allocatable did not increase for any requested resource")
 
 
+def _requests(pod: Pod) -> dict[str, int]:
+    return {name: amount for name, amount in pod_requests(pod).items() if amount}
+
+
 def _insufficient_resource(requests: Mapping[str, int], allocatable: Mapping[str, int]) -> str:
     """Return a resource that even an empty node lacks for a pod, or an empty string."""
     if allocatable.get("pods", 0) < 1:
         return "pods"
     return next((name for name, amount in requests.items() if amount > allocatable.get(name, 0)), "")
-
-
-def _ignored(name: str, args: NodeResourcesFitArgs) -> bool:
-    """Whether the filter skips a resource; only extended resources can be ignored."""
-    is_listed = name in args.ignored_resources or name.partition("/")[0] in args.ignored_resource_groups
-    return is_listed and is_extended_resource(name)

@@ -60,6 +60,18 @@ def test_more_hugepages_requeue_although_listed_as_ignored():
     assert queue.where("me") == "backoff"
 
 
+def test_new_node_without_an_ignored_resource_does_not_requeue():
+    """The filter would accept the node, but upstream's hint is not given the ignored resources."""
+    name = "example.com/licence"
+    profile = {"pluginConfig": [{"name": "NodeResourcesFit", "args": {"ignoredResources": [name]}}]}
+    resources = {"requests": {name: "1"}, "limits": {name: "1"}}
+    pending_pod = pod("me").changed(lambda d: d["spec"]["containers"][0].update(resources=resources))
+    queue = Queue(pending_pod, configuration={"profiles": [profile]})
+    queue.rejected("NodeResourcesFit")
+    queue.change(None, node("n"))
+    assert queue.where("me") == "unschedulable"
+
+
 def test_hint_uses_default_spread_constraints():
     """Default constraints select the pods that the pod's Services select."""
     hard = {"maxSkew": 1, "topologyKey": "zone", "whenUnsatisfiable": "DoNotSchedule"}
