@@ -21,20 +21,28 @@ def measure(nodes: int, goal: MoveGoal, waiting: int, seconds: float) -> dict[st
     answer = rebalance(snapshot, request, SolveOptions(time_limit=seconds, workers=2))
     cpu_seconds = process_time() - start
     goal_tier = answer.optimal.tiers[0]
-    bound = goal_tier.bound if goal_tier.bound is not None else goal_tier.value
     moves_bound = next(tier.bound for tier in answer.optimal.tiers if tier.name == "moves")
     return {
         "movable": answer.movable,
         "value": goal_tier.value,
-        "bound": bound,
-        "gap": 100 * abs(bound - goal_tier.value) / max(1, abs(goal_tier.value)),
+        "bound": _format_bound(goal_tier.bound),
+        "gap": _format_gap(goal_tier.value, goal_tier.bound),
         "rule": answer.heuristic.tiers[0].value,  # the baseline
         "moves": len(answer.optimal.moves),
-        "least": "" if moves_bound is None else f"{moves_bound:,}",
+        "least": _format_bound(moves_bound),
         "rule_moves": len(answer.heuristic.moves),
         "batches": answer.optimal.batches,
         "spent": cpu_seconds,
     }
+
+
+def _format_bound(bound: int | None) -> str:
+    return "" if bound is None else f"{bound:,}"
+
+
+def _format_gap(value: int, bound: int | None) -> str:
+    """Format the distance to the bound as a percentage of the value; blank without a bound."""
+    return "" if bound is None else f"{100 * abs(bound - value) / max(1, abs(value)):.2f}"
 
 
 REBALANCE = register(
@@ -59,8 +67,8 @@ empties one node at a time or, for `admit`, moves nothing.""",
             Column("pending", "{waiting:,}"),
             Column("time limit, s", "{seconds:g}"),
             Column("value", "{value:,}"),
-            Column("bound", "{bound:,}"),
-            Column("gap, %", "{gap:.2f}"),
+            Column("bound", "{bound}"),
+            Column("gap, %", "{gap}"),
             Column("baseline", "{rule:,}"),
             Column("moves", "{moves:,}"),
             Column("lower bound", "{least}"),

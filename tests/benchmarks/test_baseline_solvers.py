@@ -4,6 +4,7 @@ import importlib
 import json
 from itertools import product
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from ortools.sat.python import cp_model
@@ -155,3 +156,13 @@ def test_packing_rows_aggregate_by_nodes_and_time():
     assert (line["baseline_count"], line["mip"]) == (10, "50% · 50% · 50%")
     [line] = packing_.by_nodes_and_limit([kubestow_only])
     assert (line["baseline_count"], line["mip"], line["best"]) == (0, "– · – · –", "–")
+
+
+def test_rebalance_row_without_a_bound_shows_no_gap(monkeypatch):
+    benchmark = module("rebalance")
+    tiers = [SimpleNamespace(name=name, value=3, bound=None) for name in ("freeNodes", "moves")]
+    plan = SimpleNamespace(tiers=tiers, moves=(), batches=0)
+    answer = SimpleNamespace(optimal=plan, heuristic=plan, movable=0)
+    monkeypatch.setattr(benchmark, "rebalance", lambda *_: answer)
+    row = benchmark.measure(6, "free-nodes", 0, 1.0)
+    assert (row["bound"], row["gap"]) == ("", "")
