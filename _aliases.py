@@ -671,9 +671,16 @@ def current_path(name: str) -> str | None:
 
 
 class AliasImporter:
-    """Import hook that makes an old path name the same module object as the new path."""
+    """Import hook for old module paths and old names. It has one mechanism for each.
+
+    - An old path (`MOVED`) gets this object as its loader. `create_module` and `exec_module` then make the
+      old path name the same module object as the new one.
+    - A module with renamed names (`RENAMED`) keeps its normal loader. Only the creation of the empty module
+      is replaced, by `_create_with_old_names`.
+    """
 
     def __init__(self) -> None:
+        # By the current path of a module: the new name for each old one.
         self._renamed: dict[str, dict[str, str]] = {}
         for old, new in RENAMED.items():
             module, _, name = f"{__package__}.{old}".partition(":")
@@ -684,11 +691,12 @@ class AliasImporter:
         if moved := current_path(name):
             return ModuleSpec(name, self, loader_state=moved)  # type: ignore[arg-type]
         if name in self._renamed and (spec := PathFinder.find_spec(name, path)):
-            vars(spec.loader)["create_module"] = self._with_old_names
+            # Each module has its own loader instance, so this affects no other import.
+            vars(spec.loader)["create_module"] = self._create_with_old_names
             return spec
         return None
 
-    def _with_old_names(self, spec: ModuleSpec) -> ModuleType:
+    def _create_with_old_names(self, spec: ModuleSpec) -> ModuleType:
         """Create an empty module whose `__getattr__` (PEP 562) resolves its old names."""
         module = ModuleType(spec.name)
         renamed = self._renamed.get(spec.name, {})
@@ -703,7 +711,7 @@ class AliasImporter:
         return module
 
     def create_module(self, spec: ModuleSpec) -> None:
-        """Let the import system create a placeholder."""
+        """Let the import system create a placeholder for an old path."""
 
     def exec_module(self, module: ModuleType) -> None:
         """Replace the placeholder with the real module."""
