@@ -50,10 +50,10 @@ def measure(instance: str, release: str, seconds: float) -> dict[str, Any]:
     return {
         "nodes": len(snapshot.nodes),
         "pods": len(snapshot.pods),
-        "greedy": search_start - start,
-        "words": end - phase_starts[PLAN_DOCUMENT_PHASE],  # building and replaying the plan document
-        "over": end - start - seconds,
-        "processor": _cpu_seconds() - cpu_start,
+        "greedy_seconds": search_start - start,
+        "output_and_replay_seconds": end - phase_starts[PLAN_DOCUMENT_PHASE],
+        "overrun_seconds": end - start - seconds,
+        "cpu_seconds": _cpu_seconds() - cpu_start,
         "status": plan.status,
     }
 
@@ -93,10 +93,10 @@ Wall time beyond the limit, with 2 threads. A negative value means an early fini
             Column("nodes", "{nodes:,}"),
             Column("pods", "{pods:,}"),
             Column("limit, s", "{seconds:g}"),
-            Column("greedy done, s", "{greedy:.1f}"),
-            Column("output and replay, s", "{words:.1f}"),
-            Column("over the limit, s", "{over:+.1f}"),
-            Column("CPU, s", "{processor:.1f}"),
+            Column("greedy done, s", "{greedy_seconds:.1f}"),
+            Column("output and replay, s", "{output_and_replay_seconds:.1f}"),
+            Column("over the limit, s", "{overrun_seconds:+.1f}"),
+            Column("CPU, s", "{cpu_seconds:.1f}"),
             Column("status", "{status}"),
         ),
     )

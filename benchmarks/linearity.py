@@ -4,6 +4,7 @@ import math
 import time
 import tracemalloc
 from collections.abc import Callable, Iterator, Sequence
+from itertools import cycle
 from typing import Any, Final
 
 import orjson
@@ -43,40 +44,53 @@ def manifests(dimension: str, size: int) -> Iterator[Manifest]:
     Half of the workloads run at a low priority and nearly fill the nodes. The others are pending, and request
     more than all nodes have, so that the round has bindings, preemptions and unscheduled pods.
     """
-    nodes = math.ceil(size / _WORKLOADS_PER_NODE)
+    n_nodes = math.ceil(size / _WORKLOADS_PER_NODE)
     running_per_node = _WORKLOADS_PER_NODE * _REPLICAS // 2
-    for n in range(nodes):
+    for n in range(n_nodes):
         labels = {_HOSTNAME: f"n{n}", _ZONE: f"z{n % 3}"}
+        # A running pod requests one CPU, so two are left: enough for one pending pod.
         allocatable = {"cpu": str(running_per_node + 2), "memory": "1Ti", "pods": "110"}
         yield _object("v1", "Node", {"name": f"n{n}", "labels": labels}, status={"allocatable": allocatable})
-    for w in range(size):
-        namespace = f"ns{w}" if dimension == "namespaces" else "default"
-        app = f"app{w % 2 if dimension in _TWO_APP_DIMENSIONS else w}"
-        spec = _pod_spec(dimension, w, app)
-        if dimension in ("pdbs", "namespaces"):
-            budget = {"selector": {"matchLabels": {"app": app}}, "maxUnavailable": 1}
-            metadata = {"name": f"w{w}", "namespace": namespace}
-            yield _object("policy/v1", "PodDisruptionBudget", metadata, spec=budget)
-        for replica in range(_REPLICAS):
-            name = f"w{w}-{replica}"
-            labels = {"app": app, **({"pod-name": name} if dimension == "labels" else {})}
-            is_pending = w % 2
-            binding = {} if is_pending else {"nodeName": f"n{(w // 2 * _REPLICAS + replica) % nodes}"}
-            yield _object(
-                "v1", "Pod", {"name": name, "namespace": namespace, "labels": labels}, spec=spec | binding
-            )
+    node_names = cycle(f"n{n}" for n in range(n_nodes))  # running pods take the nodes in turn
+    for workload in range(size):
+        yield from _workload_manifests(dimension, workload, node_names)
+
+
+def _is_pending(workload: int) -> bool:
+    return workload % 2 == 1
+
+
+def _workload_manifests(dimension: str, workload: int, node_names: Iterator[str]) -> Iterator[Manifest]:
+    """Yield a workload's PDB, if it has one, and its pods."""
+    namespace = f"ns{workload}" if dimension == "namespaces" else "default"
+    app = f"app{workload}"
+    if dimension in _TWO_APP_DIMENSIONS:
+        app = "app1" if _is_pending(workload) else "app0"
+    spec = _pod_spec(dimension, workload, app)
+    if dimension in ("pdbs", "namespaces"):
+        budget = {"selector": {"matchLabels": {"app": app}}, "maxUnavailable": 1}
+        metadata = {"name": f"w{workload}", "namespace": namespace}
+        yield _object("policy/v1", "PodDisruptionBudget", metadata, spec=budget)
+    for replica in range(_REPLICAS):
+        name = f"w{workload}-{replica}"
+        labels = {"app": app, **({"pod-name": name} if dimension == "labels" else {})}
+        binding = {} if _is_pending(workload) else {"nodeName": next(node_names)}
+        yield _object(
+            "v1", "Pod", {"name": name, "namespace": namespace, "labels": labels}, spec=spec | binding
+        )
 
 
 def _pod_spec(dimension: str, workload: int, app: str) -> Manifest:
-    pending = workload % 2
+    is_pending = _is_pending(workload)
     memory = 1 + workload if dimension == "requests" else 1
-    requests = {"cpu": "2" if pending else "1", "memory": f"{memory}Mi"}
+    requests = {"cpu": "2" if is_pending else "1", "memory": f"{memory}Mi"}
     container = {"name": "main", "image": app, "resources": {"requests": requests}}
-    spec: Manifest = {"priority": 100 * pending, "containers": [container]}
+    spec: Manifest = {"priority": 100 if is_pending else 0, "containers": [container]}
     if dimension in ("workloads", "namespaces", "labels"):
         spread = {"maxSkew": 1, "topologyKey": _ZONE, "whenUnsatisfiable": "DoNotSchedule"}
         spec["topologySpreadConstraints"] = [spread | {"labelSelector": {"matchLabels": {"app": app}}}]
     if dimension in ("terms", "namespaces"):
+        # The offset is odd, so that a pending workload avoids a running one, and the reverse.
         apps = {"key": "app", "operator": "In", "values": [app, f"app{workload + 3}"]}
         term = {"topologyKey": _HOSTNAME, "labelSelector": {"matchExpressions": [apps]}}
         spec["affinity"] = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
@@ -100,9 +114,10 @@ def run_stages(content: bytes, finished: Callable[[str], None]) -> None:
     replay(cluster, plan)
     finished("replay")
     problem = build_problem(cluster)
-    relations_of(problem)
+    # The results are discarded: only the time to compute them counts.
+    relations_of(problem)  # the pods whose order of binding matters
     for family in ENCODERS:
-        list(family.ties(problem))
+        list(family.ties(problem))  # the classes that each kind of constraint couples
     finished("classes")
 
 

@@ -261,7 +261,8 @@ def with_result_cells(rows: Sequence[Row]) -> list[dict[str, Any]]:
 
 def _cells(results: Mapping[str, Result]) -> dict[str, Any]:
     ours = results["ours"]
-    proven_tiers = sum(ours.bounds[name] == value for name, value in (ours.values or {}).items())
+    values = ours.values or {}
+    proven_tiers = sum(values.get(name) == bound for name, bound in ours.bounds.items())
     return {
         **dict.fromkeys(METHODS, ""),
         **{method: format_result(result) for method, result in results.items()},

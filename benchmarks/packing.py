@@ -32,7 +32,10 @@ ALL_SOLVERS = ("ours", *BASELINE_SOLVERS)
 def nth_instance(
     number: int, nodes: int, pods_per_node: int, priorities: int, utilisation: float
 ) -> Snapshot:
-    """Return a configuration's instance. Below full utilisation, seeds that greedy solves do not count."""
+    """Return instance `number` of a configuration, counting seeds from 0.
+
+    Below full utilisation, a seed is skipped if greedy places all its pods.
+    """
     snapshots = (
         snapshot_of(packing(nodes, pods_per_node, priorities, utilisation, seed)) for seed in count()
     )
@@ -46,10 +49,10 @@ def _greedy_places_all(snapshot: Snapshot) -> bool:
     return len(outcome.placed) == len(cluster.pending)
 
 
-def measure(nodes: int, number: int, seconds: float, methods: Sequence[str], every: int) -> dict[str, Any]:
-    """Count each method's outcomes on instance `number` of one configuration in `every`."""
+def measure(nodes: int, number: int, seconds: float, methods: Sequence[str], stride: int) -> dict[str, Any]:
+    """Count each method's outcomes on instance `number` of the configurations `CONFIGURATIONS[::stride]`."""
     counts = {f"{method}_{outcome}": 0 for method in methods for outcome in OUTCOMES}
-    configurations = CONFIGURATIONS[::every]
+    configurations = CONFIGURATIONS[::stride]
     for configuration in configurations:
         results = run_methods(nth_instance(number, nodes, *configuration), seconds, [*methods, "greedy"])
         greedy = results["greedy"]
@@ -66,6 +69,22 @@ def _same_and_proven(result: Result, greedy: Result) -> bool:
     return result.proven and result.costs == greedy.costs
 
 
+def case(nodes: int, number: int, seconds: float, methods: Sequence[str], stride: int = 1) -> dict[str, Any]:
+    return {"nodes": nodes, "number": number, "seconds": seconds, "methods": methods, "stride": stride}
+
+
+def cases() -> Iterator[dict[str, Any]]:
+    """Yield two kinds of cases for each node count.
+
+    All solvers run on a sample: the first instance of every third configuration. kubestow alone runs on the
+    first two instances of all configurations.
+    """
+    for nodes in NODE_COUNTS:
+        yield case(nodes, 0, 1.0, ALL_SOLVERS, stride=3)
+        for number in range(2):
+            yield case(nodes, number, 1.0, ("ours",))
+
+
 def by_nodes_and_limit(rows: Sequence[Row]) -> list[dict[str, Any]]:
     """Aggregate the rows by node count and time limit."""
     return [
@@ -75,17 +94,21 @@ def by_nodes_and_limit(rows: Sequence[Row]) -> list[dict[str, Any]]:
 
 
 def _summary(rows: Sequence[Row]) -> dict[str, Any]:
-    # Only rows with all configurations count for kubestow, so that all configurations weigh the same.
-    full_rows = [row for row in rows if row["every"] == 1]
-    baseline_rows = [row for row in rows if set(BASELINE_SOLVERS) <= set(row["methods"])]
+    """Sum up the rows of one node count and time limit.
+
+    kubestow's column omits the sample, whose instances it would otherwise count twice. The baseline solvers'
+    columns and "best", which compares kubestow with them, use only the sample.
+    """
+    full_rows = [row for row in rows if row["stride"] == 1]
+    sample_rows = [row for row in rows if set(BASELINE_SOLVERS) <= set(row["methods"])]
     return {
         "nodes": rows[0]["nodes"],
         "seconds": rows[0]["seconds"],
         "count": sum(row["count"] for row in full_rows),
         "ours": _outcome_shares(full_rows, "ours"),
-        "baseline_count": sum(row["count"] for row in baseline_rows),
-        **{method: _outcome_shares(baseline_rows, method) for method in BASELINE_SOLVERS},
-        "best": _share(baseline_rows, "ours_best"),
+        "baseline_count": sum(row["count"] for row in sample_rows),
+        **{method: _outcome_shares(sample_rows, method) for method in BASELINE_SOLVERS},
+        "best": _share(sample_rows, "ours_best"),
     }
 
 
@@ -99,18 +122,6 @@ def _share(rows: Sequence[Row], key: str) -> str:
     return f"{sum(row[key] for row in rows) / instances:.0%}" if instances else "–"
 
 
-def case(nodes: int, number: int, seconds: float, methods: Sequence[str], every: int = 1) -> dict[str, Any]:
-    return {"nodes": nodes, "number": number, "seconds": seconds, "methods": methods, "every": every}
-
-
-def cases() -> Iterator[dict[str, Any]]:
-    """Yield two instances of every configuration, and one of every third for the baseline solvers."""
-    for nodes in NODE_COUNTS:
-        yield case(nodes, 0, 1.0, ALL_SOLVERS, every=3)
-        for number in range(2):
-            yield case(nodes, number, 1.0, ("ours",))
-
-
 PACKING = register(
     BenchSpec(
         name="packing",
@@ -121,7 +132,7 @@ or 8 pods per node and 1, 2 or 4 priorities. Below 1.00, only instances where gr
 Cells show *better than greedy* · *better, or greedy proven optimal* · *proven optimal*. Baseline solvers
 run on a sample.""",
         cases=tuple(cases()),
-        quick_cases=(case(4, 0, 0.5, ALL_SOLVERS, every=24),),
+        quick_cases=(case(4, 0, 0.5, ALL_SOLVERS, stride=24),),
         measure=measure,
         table_rows=by_nodes_and_limit,
         columns=(

@@ -21,7 +21,9 @@ from .registry import BenchSpec, Column, Row, register
 SAMPLES: Final = Path(__file__).resolve().parent.parent / "tests" / "data" / "published"
 ROADEF_MODEL: Final = "roadef/model_b_04.txt"
 READERS: Final[dict[str, Callable[[], PackingInstance]]] = {
-    "Tianchi, two fifths": lambda: tianchi.read_tianchi(data_folder() / "tianchi", 5, (0, 1)),
+    "Tianchi, two fifths": lambda: tianchi.read_tianchi(
+        data_folder() / "tianchi", modulus=5, remainders=(0, 1)
+    ),
     "Tianchi": lambda: tianchi.read_tianchi(data_folder() / "tianchi"),
     "ROADEF b_04": lambda: read_roadef(data_folder() / ROADEF_MODEL),
     "Tianchi sample": lambda: tianchi.read_tianchi(SAMPLES / "tianchi"),
@@ -65,10 +67,13 @@ def measure(name: str, seconds: float) -> dict[str, Any]:
 
 def with_totals(rows: Sequence[Row]) -> list[dict[str, Any]]:
     """Add the time and the peak memory of reading and solving together."""
-    return [
-        {**row, "total": row["reading"] + row["ours_seconds"], "memory": max(row["peak_mb"], row["ours_mb"])}
-        for row in with_result_cells(rows)
-    ]
+    table_rows = []
+    for row in with_result_cells(rows):
+        reading_mb = row["peak_mb"]  # of the process that ran `measure`, added by `runner`
+        solving_mb = row["ours_mb"]  # of the child process that ran kubestow's solver
+        total_seconds = row["reading"] + row["ours_seconds"]
+        table_rows.append({**row, "total": total_seconds, "memory": max(reading_mb, solving_mb)})
+    return table_rows
 
 
 PUBLISHED = register(

@@ -27,12 +27,12 @@ def measure(nodes: int, goal: MoveGoal, waiting: int, seconds: float) -> dict[st
         "value": goal_tier.value,
         "bound": _format_bound(goal_tier.bound),
         "gap": _format_gap(goal_tier.value, goal_tier.bound),
-        "rule": answer.heuristic.tiers[0].value,  # the baseline
+        "baseline_value": answer.heuristic.tiers[0].value,
         "moves": len(answer.optimal.moves),
-        "least": _format_bound(moves_bound),
-        "rule_moves": len(answer.heuristic.moves),
+        "moves_bound": _format_bound(moves_bound),
+        "baseline_moves": len(answer.heuristic.moves),
         "batches": answer.optimal.batches,
-        "spent": cpu_seconds,
+        "cpu_seconds": cpu_seconds,
     }
 
 
@@ -69,12 +69,12 @@ empties one node at a time or, for `admit`, moves nothing.""",
             Column("value", "{value:,}"),
             Column("bound", "{bound}"),
             Column("gap, %", "{gap}"),
-            Column("baseline", "{rule:,}"),
+            Column("baseline", "{baseline_value:,}"),
             Column("moves", "{moves:,}"),
-            Column("lower bound", "{least}"),
-            Column("baseline", "{rule_moves:,}"),
+            Column("lower bound", "{moves_bound}"),
+            Column("baseline", "{baseline_moves:,}"),
             Column("batches", "{batches:,}"),
-            Column("CPU, s", "{spent:.1f}"),
+            Column("CPU, s", "{cpu_seconds:.1f}"),
         ),
     )
 )

@@ -11,7 +11,7 @@ from kubestow.solver.options import SolveOptions
 
 from .baseline import load_from_file
 from .registry import BenchSpec, Column, register
-from .why import subject_manifests
+from .why import SUBJECTS, make_large_tainted_nodes, subject_manifests
 
 MEMBERS = 16
 """The size of the gang."""
@@ -20,9 +20,9 @@ CLASSES, PODS_PER_CLASS = 10, 5
 """Unplaceable classes, and the pods of each, if the subject is all pending pods."""
 
 
-def pending_manifests(objects: list[generated.Manifest], subject: str) -> list[generated.Manifest]:
+def pending_manifests(subject: str) -> list[generated.Manifest]:
     """Return the subject: a pod that fits only on tainted nodes, a gang of such pods, or several classes."""
-    [pod] = subject_manifests(objects, "taint")
+    [pod] = subject_manifests(SUBJECTS["taint"])
     if subject == "pod":
         return [pod]
     if subject == "all pending":
@@ -41,7 +41,7 @@ def pending_manifests(objects: list[generated.Manifest], subject: str) -> list[g
 def _pod_of_class(pod: generated.Manifest, k: int, replica: int) -> generated.Manifest:
     """Return a pod of class k. Each class requests one CPU more than the previous one."""
     [container] = pod["spec"]["containers"]
-    requests = {**container["resources"]["requests"], "cpu": str(24 + k)}
+    requests = {**container["resources"]["requests"], "cpu": str(int(SUBJECTS["taint"].cpu) + k)}
     spec = {**pod["spec"], "containers": [{**container, "resources": {"requests": requests}}]}
     return {**pod, "metadata": {**pod["metadata"], "name": f"asked-{k}-{replica}"}, "spec": spec}
 
@@ -49,21 +49,24 @@ def _pod_of_class(pod: generated.Manifest, k: int, replica: int) -> generated.Ma
 def measure(nodes: int, pods: int, subject: str) -> dict[str, Any]:
     """Suggest a fix for a pod, a gang or all unscheduled pods, in a round of 60 Deployments."""
     objects = generated.deployments(nodes, seed=1, pods_per_node=pods // nodes)
-    snapshot = load_from_file([*objects, *pending_manifests(objects, subject)])
+    make_large_tainted_nodes(objects)
+    snapshot = load_from_file([*objects, *pending_manifests(subject)])
     request = SuggestOptions(alternatives=1)
     start = process_time()
+    # "asked" is the name of the pod or gang. Without names, all pending pods are the subject.
     names = None if subject == "all pending" else ["asked"]
     document = suggest(snapshot, names, request, SolveOptions(workers=1, time_limit=600), apply_changes)
     seconds = process_time() - start
     answers = document.answers
     best_suggestions = [answer.suggestions[0] for answer in answers]
-    kinds = dict.fromkeys(", ".join(step.kind for step in best.steps) for best in best_suggestions)
+    # The kinds of steps in each best suggestion, without repetitions.
+    step_kinds = dict.fromkeys(", ".join(step.kind for step in best.steps) for best in best_suggestions)
     return {
         "seconds": seconds,
         "running": sum(bool(pod.spec.node_name) for pod in snapshot.pods),
         "answers": len(answers),
-        "menu": max(answer.menu for answer in answers),
-        "first": " or ".join(kinds),
+        "steps": max(answer.menu for answer in answers),  # `menu` counts the steps to choose from
+        "cheapest": " or ".join(step_kinds),
         "proven": "yes" if all(best.cheapest and best.proven for best in best_suggestions) else "no",
         "rounds": sum(answer.rounds for answer in answers),
     }
@@ -92,8 +95,8 @@ tainted nodes are large enough.""",
             Column("pending pods", "{pods:,}"),
             Column("asked about", "{subject}"),
             Column("answers", "{answers}"),
-            Column("steps", "{menu}"),
-            Column("cheapest", "{first}"),
+            Column("steps", "{steps}"),
+            Column("cheapest", "{cheapest}"),
             Column("proven", "{proven}"),
             Column("rounds", "{rounds}"),
             Column("CPU s", "{seconds:.2f}"),

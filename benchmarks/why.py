@@ -1,5 +1,6 @@
 """The speed of `explain --why` for one pod, or one gang, of a large round."""
 
+from dataclasses import dataclass, field
 from time import process_time
 from typing import Any
 
@@ -28,42 +29,60 @@ _SPREAD = {
     "labelSelector": {"matchLabels": {"app": "asked"}},
 }
 
-SUBJECTS: dict[str, tuple[str, int, dict[str, Any]]] = {
-    "size": ("500", 10_000, {}),
-    "selector": ("1", 10_000, {"nodeSelector": {"pool": "none"}}),
-    "taint": ("24", 10_000, {}),
-    "affinity to no pod": ("1", 0, {"affinity": _pod_affinity("topology.kubernetes.io/zone", "none")}),
-    "free capacity": ("100m", 0, {}),
-    "after evictions": ("14", 10_000, {}),
-    "after another pod's evictions": ("14", 0, {"topologySpreadConstraints": [_SPREAD]}),
-    "affinity to a pending pod": ("100m", 0, {"affinity": _pod_affinity("kubernetes.io/hostname", "app3")}),
-    "gang: after evictions": ("14", 10_000, {}),
-    "gang: too large for one node": ("3", 10_000, {}),
+
+@dataclass(frozen=True)
+class Subject:
+    """The pod or gang to ask about, which is named "asked". `extra_spec` is added to each pod's spec."""
+
+    cpu: str
+    priority: int
+    extra_spec: dict[str, Any] = field(default_factory=dict)
+    is_gang: bool = False
+    on_one_node: bool = False
+
+
+_HIGH, _LOW = 10_000, 0  # priorities
+
+SUBJECTS = {
+    "size": Subject("500", _HIGH),
+    "selector": Subject("1", _HIGH, {"nodeSelector": {"pool": "none"}}),
+    "taint": Subject("24", _HIGH),
+    "affinity to no pod": Subject(
+        "1", _LOW, {"affinity": _pod_affinity("topology.kubernetes.io/zone", "none")}
+    ),
+    "free capacity": Subject("100m", _LOW),
+    "after evictions": Subject("14", _HIGH),
+    "after another pod's evictions": Subject("14", _LOW, {"topologySpreadConstraints": [_SPREAD]}),
+    "affinity to a pending pod": Subject(
+        "100m", _LOW, {"affinity": _pod_affinity("kubernetes.io/hostname", "app3")}
+    ),
+    "gang: after evictions": Subject("14", _HIGH, is_gang=True),
+    "gang: too large for one node": Subject("3", _HIGH, is_gang=True, on_one_node=True),
 }
-"""Each subject, with its CPU request, its priority and further fields of its spec."""
+"""The subjects, by what decides whether they can be placed. An untainted node has 16 CPUs."""
 
 
-def subject_manifests(objects: list[generated.Manifest], subject: str) -> list[generated.Manifest]:
-    """Taint some nodes in `objects`, and return the pod or gang of an entry in `SUBJECTS`."""
-    for item in objects:
-        if item["kind"] != "Node":
-            continue
-        number = int(item["metadata"]["name"][-5:])
-        if number % LARGE_NODE_INTERVAL == 0:
-            item["spec"] = {"taints": [{"key": "dedicated", "value": "large", "effect": "NoSchedule"}]}
-            item["status"]["allocatable"]["cpu"] = "64"
-    cpu, priority, extra_spec = SUBJECTS[subject]
+def make_large_tainted_nodes(objects: list[generated.Manifest]) -> None:
+    """Give some of the nodes in `objects` 64 CPUs and a taint, in place."""
+    nodes = [item for item in objects if item["kind"] == "Node"]
+    for node in nodes[::LARGE_NODE_INTERVAL]:
+        node["spec"] = {"taints": [{"key": "dedicated", "value": "large", "effect": "NoSchedule"}]}
+        node["status"]["allocatable"]["cpu"] = "64"
+
+
+def subject_manifests(subject: Subject) -> list[generated.Manifest]:
+    """Return a subject's pod, or its PodGroup and members."""
     spec: dict[str, Any] = {
-        "priority": priority,
-        "containers": [{"name": "main", "resources": {"requests": {"cpu": cpu, "memory": "1Gi"}}}],
-        **extra_spec,
+        "priority": subject.priority,
+        "containers": [{"name": "main", "resources": {"requests": {"cpu": subject.cpu, "memory": "1Gi"}}}],
+        **subject.extra_spec,
     }
     meta = {"name": "asked", "namespace": "default", "labels": {"app": "asked"}}
-    if not subject.startswith("gang"):
+    if not subject.is_gang:
         return [{"apiVersion": "v1", "kind": "Pod", "metadata": meta, "spec": spec}]
     spec["schedulingGroup"] = {"podGroupName": "asked"}
     policy: dict[str, Any] = {"schedulingPolicy": {"gang": {"minCount": GANG_SIZE}}}
-    if subject.endswith("one node"):
+    if subject.on_one_node:
         policy["schedulingConstraints"] = {"topology": [{"key": "kubernetes.io/hostname"}]}
     group = {"apiVersion": "scheduling.k8s.io/v1alpha2", "kind": "PodGroup", "metadata": meta, "spec": policy}
     pods = [
@@ -74,9 +93,10 @@ def subject_manifests(objects: list[generated.Manifest], subject: str) -> list[g
 
 
 def measure(nodes: int, pods: int, subject: str) -> dict[str, Any]:
-    """Find the headline for one pod or gang that is added to a round of 60 Deployments."""
+    """Find the headline, the short form of the answer, for one pod or gang among 60 Deployments."""
     objects = generated.deployments(nodes, seed=1, pods_per_node=pods // nodes)
-    snapshot = load_from_file([*objects, *subject_manifests(objects, subject)])
+    make_large_tainted_nodes(objects)
+    snapshot = load_from_file([*objects, *subject_manifests(SUBJECTS[subject])])
     start = process_time()
     document = why(snapshot, "asked", SolveOptions(workers=1), headline=True)
     return {
@@ -85,7 +105,7 @@ def measure(nodes: int, pods: int, subject: str) -> dict[str, Any]:
         "answer": document["answer"],
         "core": ", ".join(row["kind"] for row in document.get("core", ())) or "–",
         "proof": document["proof"]["kind"] if "proof" in document else "a plan",
-        "asked": document.get("roundsAsked", 1),
+        "rounds": document.get("roundsAsked", 1),
     }
 
 
@@ -110,7 +130,7 @@ subproblems solved.""",
             Column("answer", "{answer}"),
             Column("core", "{core}"),
             Column("proof", "{proof}"),
-            Column("rounds", "{asked}"),
+            Column("rounds", "{rounds}"),
             Column("CPU s", "{seconds:.2f}"),
             Column("peak, MiB", "{peak_mb:,.0f}"),
         ),

@@ -3,13 +3,17 @@
     x[p,n] in {0,1}, Σ_n x[p,n] <= 1, Σ_p request(p)·x[p,n] <= free(n) + requests of the victims on n
 
 For each priority, highest first, it maximises placed pods, then minimises PDB violations and evictions,
-fixing each objective value in turn. Spread constraints apply to the final counts. Groups, devices, volumes,
-guarded PDBs and inter-pod affinity are not modelled.
+fixing each objective value in turn. Spread constraints apply to the final counts.
+
+A round with groups, devices, inter-pod affinity or guarded PDBs (KEP-4664) gets no plan, because these are
+not modelled. Neither is the competition for volumes, but such a round is still tried: the replay in
+`benchmarks.methods` rejects any assignment that breaks a volume rule.
 """
 
 from __future__ import annotations
 
 import time
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -63,8 +67,31 @@ def _unsupported_feature(problem: Problem) -> str:
     return ""
 
 
+@dataclass
+class _Domain:
+    """One topology domain of a spread constraint.
+
+    Attributes
+    ----------
+    initial_count : int
+        The running pods that the constraint counts.
+    count_changes : list
+        The terms that change that count: plus one for a placed pod, and minus one for an evicted pod.
+    constrained_placements : list
+        The variables that place a pod which has the constraint in this domain.
+    """
+
+    initial_count: int = 0
+    count_changes: list[cp_model.LinearExprT] = field(default_factory=list)
+    constrained_placements: list[cp_model.IntVar] = field(default_factory=list)
+
+
 class _BooleanModel:
-    """The CP-SAT model. `on_node[n][i]` is true if pod i is placed on node n."""
+    """The CP-SAT model.
+
+    `on_node[n][i]` is true if pod i is placed on node n. `evicted[v]` is true if the running pod v is
+    evicted, and `violating[v]` if that eviction violates a PodDisruptionBudget (PDB).
+    """
 
     def __init__(self, problem: Problem, deadline: float) -> None:
         from ortools.sat.python import cp_model
@@ -103,16 +130,16 @@ class _BooleanModel:
         on_node = self.on_node[n]
         victims = [v for victim_class in problem.victims_on.get(n, ()) for v in victim_class.pods]
         columns = [*on_node.values(), *(self.evicted[v] for v in victims)]
+        upper_bounds = [1] * len(columns)  # all variables are Boolean
         requests = [self.class_of[i].request for i in on_node]
         freed = [self.victim_class_of[v].usage for v in victims]
         for r in range(len(problem.cluster.resources)):
             amounts = [int(request[r]) for request in requests]
             if any(amounts):
                 amounts += [-int(usage[r]) for usage in freed]
-                ones = [1] * len(columns)
-                add_at_most(self.model, amounts, columns, ones, int(problem.initial_free[r, n]))
+                add_at_most(self.model, amounts, columns, upper_bounds, int(problem.initial_free[r, n]))
         slots = [1] * len(on_node) + [-1] * len(victims)
-        add_at_most(self.model, slots, columns, [1] * len(columns), int(problem.initial_slots[n]))
+        add_at_most(self.model, slots, columns, upper_bounds, int(problem.initial_slots[n]))
 
     def _add_preemptor_rule(self) -> None:
         """Allow an eviction only if a higher-priority pod is placed on the victim's node."""
@@ -153,48 +180,50 @@ class _BooleanModel:
 
     def _add_max_skew(self, constraint: SpreadConstraint, pods: list[int]) -> None:
         """Limit the final skew of every domain that receives a pod with this constraint."""
+        domains = self._domains(constraint, pods)
+        min_count = self.model.new_int_var(0, len(self.problem.cluster.pods), "")
+        for domain in domains:
+            self.model.add(min_count <= domain.initial_count + sum(domain.count_changes))
+        if len(domains) < constraint.min_domains:  # Kubernetes then takes the global minimum to be zero
+            self.model.add(min_count == 0)
+        for domain in domains:
+            if domain.constrained_placements:
+                receives_pod = self.model.new_bool_var("")
+                self.model.add_max_equality(receives_pod, domain.constrained_placements)
+                slack = int(constraint.max_skew - domain.initial_count)
+                row = self.model.add(sum(domain.count_changes) <= min_count + slack)
+                row.only_enforce_if(receives_pod)
+
+    def _domains(self, constraint: SpreadConstraint, pods: list[int]) -> list[_Domain]:
+        """Return the domains of the constraint that `pods` share, and keep them off nodes without its key."""
         cluster, state = self.problem.cluster, self.problem.state
         representative = pods[0]
-        domain_ids = cluster.domains(constraint.topology_key).ids
-        counted_nodes = np.flatnonzero(
-            eligible_nodes(cluster, representative, constraint) & (domain_ids >= 0)
-        ).tolist()
+        domain_of = cluster.domains(constraint.topology_key).ids  # by node; -1 without the topology key
+        is_counted = eligible_nodes(cluster, representative, constraint) & (domain_of >= 0)
+        counted_nodes = set(np.flatnonzero(is_counted).tolist())
         matches_selector = self.problem.by_labels(
             lambda i: spread_matches(cluster, constraint, representative, i)
         )
-        domains = sorted({int(domain_ids[n]) for n in counted_nodes})
-        terms: dict[int, list[cp_model.LinearExprT]] = {d: [] for d in domains}
-        incoming: dict[int, list[cp_model.IntVar]] = {d: [] for d in domains}
-        running_counts = dict.fromkeys(domains, 0)
-        constrained_pods = set(pods)
-        counted_node_set = set(counted_nodes)
+        domains = {d: _Domain() for d in np.unique(domain_of[is_counted]).tolist()}
         for i in cluster.bound:
             n = int(state.node_of[i])
-            if n in counted_node_set and not cluster.pods[i].terminating and matches_selector(i):
-                running_counts[int(domain_ids[n])] += 1
+            if n in counted_nodes and not cluster.pods[i].terminating and matches_selector(i):
+                domain = domains[int(domain_of[n])]
+                domain.initial_count += 1
                 if i in self.evicted:
-                    terms[int(domain_ids[n])].append(-self.evicted[i])
-        for n in range(cluster.n_nodes):
-            for i, x in self.on_node[n].items():
-                if i in constrained_pods and domain_ids[n] < 0:
-                    self.model.add(x == 0)
-                elif n in counted_node_set and matches_selector(i):
-                    terms[int(domain_ids[n])].append(x)
-                if i in constrained_pods and domain_ids[n] >= 0:
-                    incoming[int(domain_ids[n])].append(x)
-        min_count = self.model.new_int_var(0, len(cluster.pods), "")
-        below_min_domains = len(domains) < constraint.min_domains
-        for d in domains:
-            self.model.add(min_count <= running_counts[d] + sum(terms[d]))
-        if below_min_domains:
-            self.model.add(min_count == 0)
-        for d in domains:
-            if incoming[d]:
-                receives_pod = self.model.new_bool_var("")
-                self.model.add_max_equality(receives_pod, incoming[d])
-                slack = int(constraint.max_skew - running_counts[d])
-                row = self.model.add(sum(terms[d]) <= min_count + slack)
-                row.only_enforce_if(receives_pod)
+                    domain.count_changes.append(-self.evicted[i])
+        constrained_pods = set(pods)
+        for n, d in enumerate(domain_of.tolist()):
+            for i, is_placed in self.on_node[n].items():
+                if n in counted_nodes and matches_selector(i):
+                    domains[d].count_changes.append(is_placed)
+                if i not in constrained_pods:
+                    continue
+                if d < 0:
+                    self.model.add(is_placed == 0)
+                else:
+                    domains[d].constrained_placements.append(is_placed)
+        return list(domains.values())
 
     def search(self, workers: int) -> BaselineResult:
         """Search the tiers from the highest priority down, each with half of the remaining time."""
@@ -240,6 +269,7 @@ class _BooleanModel:
             ]
             if placed:
                 goals.append((tiers.scheduled(level), placed, True))
+            # The victims whose evictions count in the tiers of this priority level.
             level_victims = {
                 v: cls
                 for v, cls in self.victim_class_of.items()

@@ -2,6 +2,16 @@
 
 It gets capacities, feasible nodes and per-node anti-affinity. Pods with topology spread or a gang stay in
 their domain. Disruption budgets only affect the order of the moves, which kubestow finds.
+
+The rebalancer returns an *assignment*: a node for each pod. kubestow's `Placement` holds it, and numbers the
+movable pods by *position*, which is also how they are named for the rebalancer. A move evicts a running pod
+and binds its *replacement*, a pending copy. These arrays of a `Placement` are indexed by position:
+
+    pods         the cluster's index of the replacement
+    pod_class    its class; `allowed[pod_class]` is a mask of the nodes that it may use
+    origin       its node in the input
+    node         its node in the assignment
+    moved        whether those two differ
 """
 
 import json
@@ -33,23 +43,24 @@ from kubestow.planners.packing.exclusion import conflicts
 from kubestow.planners.packing.priced_model import base_model
 from kubestow.solver.kernel.search import run_task
 
+Dimension = tuple[dict[int, float], dict[int, float]]
+"""A resource, as the rebalancer sees it: the demand by position, and the capacity by node."""
+
 
 def describe_free_nodes(snapshot: Snapshot, seconds: float, python: str) -> str:
-    """Describe the free nodes and moves of its assignment, and of the part that passes the replay."""
+    """Run the rebalancer with the interpreter `python`, and return a table cell: "8 (10); 40 moves (52)".
+
+    The cell has the free nodes and the moves that pass the replay. The numbers in brackets are those of the
+    rebalancer's whole assignment.
+    """
     round_ = move_round(snapshot, MoveRequest(goal="free-nodes"))
     move_spec = round_.mobility
-    placement = Placement(build_problem(round_.cluster, mobility=move_spec), run_task, 0)
-    data = json.dumps({**_encode(placement, move_spec), "seconds": math.ceil(seconds)})
-    with TemporaryDirectory() as folder:
-        result, worker = Path(folder, "result.json"), Path(__file__).with_name("rebalancer_worker.py")
-        run = subprocess.run(
-            [python, "-I", worker, result], input=data, text=True, capture_output=True, check=False
-        )
-        if run.returncode:
-            raise RuntimeError(f"rebalancer failed: {run.stderr[-2000:]}")
-        nodes = placement.origin.copy()
-        for p, node in json.loads(result.read_text()).items():
-            nodes[int(p)] = int(node)
+    # kubestow's local search never runs on this placement, so its kernel and seed do not matter.
+    placement = Placement(build_problem(round_.cluster, mobility=move_spec), kernel=run_task, seed=0)
+    worker_input = {**_encode(placement, move_spec), "seconds": math.ceil(seconds)}
+    nodes = placement.origin.copy()
+    for position, node in _run_worker(python, worker_input).items():
+        nodes[int(position)] = int(node)
     placement.assign(nodes)
     moves = _ordered_moves(placement, move_spec)
     if error := replay_error(placement.problem, moves):
@@ -61,41 +72,93 @@ def describe_free_nodes(snapshot: Snapshot, seconds: float, python: str) -> str:
     return f"{node_counts}; {len(outcome.victims):,} moves ({placement.moved.sum():,})"
 
 
+def _run_worker(python: str, worker_input: dict[str, Any]) -> dict[str, str]:
+    """Run `rebalancer_worker.py`, and return the node of each position."""
+    worker = Path(__file__).with_name("rebalancer_worker.py")
+    with TemporaryDirectory() as folder:
+        result_file = Path(folder, "result.json")
+        command: list[str | Path] = [python, "-I", worker, result_file]
+        data = json.dumps(worker_input)
+        run = subprocess.run(command, input=data, text=True, capture_output=True, check=False)
+        if run.returncode:
+            raise RuntimeError(f"rebalancer failed: {run.stderr[-2000:]}")
+        assignment: dict[str, str] = json.loads(result_file.read_text())
+    return assignment
+
+
 def _encode(placement: Placement, move_spec: Mobility) -> dict[str, Any]:
-    """Return the worker's input: the current assignment, capacity dimensions and anti-affinity groups."""
-    cluster, nodes = placement.problem.cluster, range(len(placement.may_receive_pods))
-    model = base_model(placement.problem)
-    demands = model.demand[placement.pod_class].T.astype(float)
-    dimensions = []  # pairs of demand by pod and capacity by node
-    for demand, capacity in zip(demands, model.capacity.T, strict=True):
-        if largest := demand.max():
-            scaled_demand = {p: amount / largest for p, amount in enumerate(demand) if amount}
-            dimensions.append((scaled_demand, dict(enumerate(capacity / largest))))
-    by_mask, anti_affinity = defaultdict(list), {}
-    for k, (key, _, one, other) in enumerate(conflicts(placement.problem)):
-        if key == HOSTNAME and (members := (one & other)[cluster.count_class_of[placement.pods]]).any():
-            anti_affinity[k] = [str(p) for p in np.flatnonzero(members)]
-    for p, pod in enumerate(placement.pods.tolist()):
-        mask = placement.allowed[placement.pod_class[p]] & move_spec.rules.nodes(placement.problem.state, pod)
-        for key in {rule.topology_key for rule in hard_constraints(cluster, pod)} - {HOSTNAME}:
-            mask &= cluster.domains(key).ids == cluster.domains(key).ids[placement.origin[p]]
-        mask[placement.origin[p]] = True
-        by_mask[mask.tobytes()].append(p)
-    for flags, pods in by_mask.items():  # an infeasible node has no capacity for these pods
-        dimensions.append((dict.fromkeys(pods, 1.0), {n: float(len(pods) * flags[n]) for n in nodes}))
+    """Return the worker's input. `kept` lists the nodes that cannot be freed."""
+    nodes = range(placement.problem.cluster.n_nodes)
     return {
-        "assignment": {n: [str(p) for p in np.flatnonzero(placement.origin == n)] for n in nodes},
-        "dimensions": dimensions,
-        "apart": anti_affinity,
-        "kept": [str(n) for n in np.flatnonzero(move_spec.has_unmovable_pod)],
+        "assignment": {n: _names(placement.origin == n) for n in nodes},
+        "dimensions": _resource_dimensions(placement) + _feasibility_dimensions(placement, move_spec),
+        "apart": _anti_affinity_groups(placement),
+        "kept": _names(move_spec.has_unmovable_pod),
     }
+
+
+def _names(mask: NDArray[np.bool_]) -> list[str]:
+    """Return the rebalancer's names for the positions or nodes in a mask."""
+    return [str(index) for index in np.flatnonzero(mask)]
+
+
+def _resource_dimensions(placement: Placement) -> list[Dimension]:
+    """Return a dimension for each requested resource, scaled so that the largest request is 1."""
+    model = base_model(placement.problem)
+    demand_by_resource = model.demand[placement.pod_class].T.astype(float)
+    dimensions = []
+    for demand, capacity in zip(demand_by_resource, model.capacity.T, strict=True):
+        if largest := demand.max():
+            scaled_demand = {position: amount / largest for position, amount in enumerate(demand) if amount}
+            dimensions.append((scaled_demand, dict(enumerate(capacity / largest))))
+    return dimensions
+
+
+def _feasibility_dimensions(placement: Placement, move_spec: Mobility) -> list[Dimension]:
+    """Keep pods on their feasible nodes, by an artificial resource for each distinct set of such nodes.
+
+    Each pod with that set needs one unit. A feasible node has enough for all of them; the others have none.
+    """
+    positions_by_nodes = defaultdict(list)
+    for position in range(len(placement.pods)):
+        positions_by_nodes[_feasible_nodes(placement, move_spec, position).tobytes()].append(position)
+    dimensions = []
+    for mask_bytes, positions in positions_by_nodes.items():
+        capacity = np.where(np.frombuffer(mask_bytes, dtype=np.bool_), float(len(positions)), 0.0)
+        dimensions.append((dict.fromkeys(positions, 1.0), dict(enumerate(capacity.tolist()))))
+    return dimensions
+
+
+def _feasible_nodes(placement: Placement, move_spec: Mobility, position: int) -> NDArray[np.bool_]:
+    """Return a mask of the nodes to which a pod may move, and of its own node."""
+    cluster, state = placement.problem.cluster, placement.problem.state
+    replacement, origin = int(placement.pods[position]), placement.origin[position]
+    class_nodes: NDArray[np.bool_] = placement.allowed[placement.pod_class[position]]
+    mask = class_nodes & move_spec.rules.nodes(state, replacement)
+    for key in {rule.topology_key for rule in hard_constraints(cluster, replacement)} - {HOSTNAME}:
+        domain_of = cluster.domains(key).ids
+        mask &= domain_of == domain_of[origin]
+    mask[origin] = True
+    return mask
+
+
+def _anti_affinity_groups(placement: Placement) -> dict[int, list[str]]:
+    """Return groups of pods of which a node may have only one: those that have a rule and also match it."""
+    # The masks of `conflicts` are indexed by count class, a set of pods that all selectors treat equally.
+    count_class = placement.problem.cluster.count_class_of[placement.pods]
+    groups = {}
+    for number, (topology_key, _, has_rule, matches_rule) in enumerate(conflicts(placement.problem)):
+        is_member = has_rule[count_class] & matches_rule[count_class]
+        if topology_key == HOSTNAME and is_member.any():
+            groups[number] = _names(is_member)
+    return groups
 
 
 def _ordered_moves(placement: Placement, move_spec: Mobility) -> list[Move]:
     """Order the moves. Without a complete order, pods that cannot reach their target take another."""
-    original = {new: old for old, new in move_spec.replacement_by_pod.items()}
-    leaving = tuple(sorted(original[pod] for pod in placement.pods[placement.moved]))
-    targets = Counter(
+    original_of = {replacement: pod for pod, replacement in move_spec.replacement_by_pod.items()}
+    leaving = tuple(sorted(original_of[replacement] for replacement in placement.pods[placement.moved]))
+    targets = Counter(  # the moved pods by (class, target node)
         zip(
             placement.pod_class[placement.moved].tolist(),
             placement.node[placement.moved].tolist(),
@@ -104,34 +167,35 @@ def _ordered_moves(placement: Placement, move_spec: Mobility) -> list[Move]:
     )
     if (order := greedy_order(placement.problem, Relocations(leaving, targets))).is_complete:
         return order.moves
-    return _best_effort_moves(placement, move_spec, original)
+    return _best_effort_moves(placement, move_spec, original_of)
 
 
-def _best_effort_moves(placement: Placement, move_spec: Mobility, original: dict[int, int]) -> list[Move]:
+def _best_effort_moves(placement: Placement, move_spec: Mobility, original_of: dict[int, int]) -> list[Move]:
     """Move pods to their targets in repeated passes, until a pass moves none.
 
     A last pass sends the pods that remain on nodes to be freed to any node that stays in use.
     """
     state = placement.problem.state.copy()
-    nodes = np.arange(len(placement.may_receive_pods))
+    nodes = np.arange(placement.problem.cluster.n_nodes)
     in_use = move_spec.has_unmovable_pod | np.isin(nodes, placement.node)
     moves: list[Move] = []
 
-    def try_move(p: int, allowed_nodes: NDArray[np.bool_]) -> None:
+    def try_move(position: int, allowed_nodes: NDArray[np.bool_]) -> None:
         nonlocal state
-        pod = original[placement.pods[p]]
+        pod = original_of[placement.pods[position]]
         state, steps = try_moving(placement.problem, state, [pod], allowed_nodes, first_node)
         moves.extend(steps or ())
 
     remaining = np.flatnonzero(placement.moved).tolist()
     while remaining:
-        for p in remaining:
-            try_move(p, nodes == placement.node[p])
-        blocked = [p for p in remaining if state.node_of[placement.pods[p]] < 0]
+        for position in remaining:
+            try_move(position, nodes == placement.node[position])
+        # A pod has not moved if its replacement is still unbound.
+        blocked = [position for position in remaining if state.node_of[placement.pods[position]] < 0]
         if len(blocked) == len(remaining):
             break
         remaining = blocked
-    for p in remaining:
-        if not in_use[placement.origin[p]]:
-            try_move(p, in_use)
+    for position in remaining:
+        if not in_use[placement.origin[position]]:
+            try_move(position, in_use)
     return moves

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import time
 from importlib import import_module
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
@@ -29,6 +29,23 @@ Row = tuple[float, float, list[int], list[float]]
 """A linear row: its lower limit, upper limit, columns and coefficients."""
 
 
+class _Literal(NamedTuple):
+    """A Boolean variable x, or its negation. As a number it is `offset + sign * x`: x or 1 - x."""
+
+    variable: int
+    sign: int
+    offset: int
+
+    @classmethod
+    def decode(cls, reference: int) -> _Literal:
+        """Read CP-SAT's encoding, in which the negation of variable k is -k - 1."""
+        return cls(reference, sign=1, offset=0) if reference >= 0 else cls(-reference - 1, sign=-1, offset=1)
+
+    def negated(self) -> _Literal:
+        """Return the opposite literal."""
+        return _Literal(self.variable, sign=-self.sign, offset=1 - self.offset)
+
+
 def plan(problem: Problem, seconds: float, workers: int) -> BaselineResult:
     """Solve the tiers in order, each with half of the remaining time."""
     try:
@@ -46,7 +63,7 @@ def plan(problem: Problem, seconds: float, workers: int) -> BaselineResult:
     bounds: dict[str, int] = {}
     values: np.ndarray[Any, Any] | None = None
     proven = True
-    goals = [goal for goal in context.goals if goal.low < goal.high]
+    goals = [goal for goal in context.goals if goal.low < goal.high]  # skip the constant tiers
     for number, goal in enumerate(goals):
         remaining = deadline - time.monotonic()
         if remaining <= 0:
@@ -82,41 +99,41 @@ def _round_bound(bound: float, goal: Goal) -> int:
 
 def _build(highspy: Any, proto: Any) -> Any:
     """Return a HiGHS solver that holds the linearised CP-SAT model."""
-    lower, upper = [], []
+    variable_min, variable_max = [], []
     for variable in proto.variables:
         low, *_, high = list(variable.domain)
-        lower.append(low)
-        upper.append(high)
+        variable_min.append(low)
+        variable_max.append(high)
     columns: list[int] = []
     coefficients: list[float] = []
     starts, row_low, row_high = [0], [], []
     for constraint in proto.constraints:
-        for low, high, index, value in rows_of(constraint, lower, upper):
-            merged: dict[int, float] = {}
-            for k, v in zip(index, value, strict=True):
-                merged[k] = merged.get(k, 0.0) + v
+        for low, high, row_columns, row_coefficients in rows_of(constraint, variable_min, variable_max):
+            merged: dict[int, float] = {}  # a column may occur only once in a row
+            for column, coefficient in zip(row_columns, row_coefficients, strict=True):
+                merged[column] = merged.get(column, 0.0) + coefficient
             columns += merged.keys()
             coefficients += merged.values()
             starts.append(len(columns))
             row_low.append(low)
             row_high.append(high)
     program = highspy.HighsLp()
-    program.num_col_, program.num_row_ = len(lower), len(row_low)
-    program.col_cost_ = np.zeros(len(lower))
-    program.col_lower_, program.col_upper_ = np.array(lower, float), np.array(upper, float)
+    program.num_col_, program.num_row_ = len(variable_min), len(row_low)
+    program.col_cost_ = np.zeros(len(variable_min))
+    program.col_lower_, program.col_upper_ = np.array(variable_min, float), np.array(variable_max, float)
     program.row_lower_, program.row_upper_ = np.array(row_low, float), np.array(row_high, float)
     program.a_matrix_.format_ = highspy.MatrixFormat.kRowwise
     program.a_matrix_.start_ = np.array(starts)
     program.a_matrix_.index_ = np.array(columns)
     program.a_matrix_.value_ = np.array(coefficients, float)
-    program.integrality_ = [highspy.HighsVarType.kInteger] * len(lower)
+    program.integrality_ = [highspy.HighsVarType.kInteger] * len(variable_min)
     solver = highspy.Highs()
     solver.silent()
     solver.passModel(program)
     return solver
 
 
-def rows_of(constraint: Any, lower: Sequence[int], upper: Sequence[int]) -> Iterator[Row]:
+def rows_of(constraint: Any, variable_min: Sequence[int], variable_max: Sequence[int]) -> Iterator[Row]:
     """Yield linear rows with the same integer solutions as a CP-SAT constraint.
 
     Raises
@@ -128,9 +145,11 @@ def rows_of(constraint: Any, lower: Sequence[int], upper: Sequence[int]) -> Iter
     if constraint.has_linear():
         linear = constraint.linear
         low, *middle, high = list(linear.domain)
-        if middle:
+        if middle:  # the domain has several intervals
             raise NotImplementedError("no rows with gaps")
-        yield from _linear_rows(list(linear.vars), list(linear.coeffs), low, high, enforcement, lower, upper)
+        yield from _linear_rows(
+            list(linear.vars), list(linear.coeffs), low, high, enforcement, variable_min, variable_max
+        )
     elif constraint.has_bool_or():
         yield _literal_row(list(constraint.bool_or.literals), 1, UNBOUNDED, enforcement)
     elif constraint.has_bool_and():
@@ -145,19 +164,23 @@ def rows_of(constraint: Any, lower: Sequence[int], upper: Sequence[int]) -> Iter
 
 
 def _literal_row(literals: list[int], low: int, high: int, enforcement: list[int]) -> Row:
-    """Return a row over literals; an enforced row must have a lower limit of 1.
+    """Return the row `low <= Σ literal + Σ (1 - enforcement literal) <= high`.
 
-    In CP-SAT, a literal k < 0 is the negation of variable -k - 1.
+    An enforced row must be a clause, with `low` 1 and no upper limit: one false enforcement literal then
+    satisfies it.
     """
-    signs = [(k, 1.0) if k >= 0 else (-k - 1, -1.0) for k in literals]
-    negated = sum(sign < 0 for _, sign in signs)
-    signs += [(k, -1.0) if k >= 0 else (-k - 1, 1.0) for k in enforcement]
+    terms = [*map(_Literal.decode, literals), *_negations(enforcement)]
+    offset = sum(term.offset for term in terms)
     return (
-        -np.inf if low == -UNBOUNDED else low - negated - sum(k >= 0 for k in enforcement),
-        np.inf if high == UNBOUNDED else high - negated,
-        [k for k, _ in signs],
-        [sign for _, sign in signs],
+        -np.inf if low == -UNBOUNDED else low - offset,
+        np.inf if high == UNBOUNDED else high - offset,
+        [term.variable for term in terms],
+        [float(term.sign) for term in terms],
     )
+
+
+def _negations(literals: list[int]) -> list[_Literal]:
+    return [_Literal.decode(reference).negated() for reference in literals]
 
 
 def _linear_rows(
@@ -166,12 +189,22 @@ def _linear_rows(
     low: int,
     high: int,
     enforcement: list[int],
-    lower: Sequence[int],
-    upper: Sequence[int],
+    variable_min: Sequence[int],
+    variable_max: Sequence[int],
 ) -> Iterator[Row]:
-    """Yield a linear constraint; if it has enforcement literals, yield a big-M row for each side."""
-    min_activity = sum(c * (lower[v] if c > 0 else upper[v]) for v, c in zip(variables, weights, strict=True))
-    max_activity = sum(c * (upper[v] if c > 0 else lower[v]) for v, c in zip(variables, weights, strict=True))
+    """Yield rows for `low <= activity <= high`, in which the activity is Σ weight·variable.
+
+    With enforcement literals, of which F are false, each side gets a row of its own:
+
+        activity - M·F <= high    with M = max_activity - high
+        activity + M·F >= low     with M = low - min_activity
+    """
+    min_activity = sum(
+        c * (variable_min[v] if c > 0 else variable_max[v]) for v, c in zip(variables, weights, strict=True)
+    )
+    max_activity = sum(
+        c * (variable_max[v] if c > 0 else variable_min[v]) for v, c in zip(variables, weights, strict=True)
+    )
     coefficients = [float(c) for c in weights]
     if not enforcement:
         yield (
@@ -181,26 +214,18 @@ def _linear_rows(
             coefficients,
         )
         return
-    literals = [(k, 1) if k >= 0 else (-k - 1, 0) for k in enforcement]
-    index = [*variables, *(k for k, _ in literals)]
+    # F is the sum of the negated literals. Its constant part moves into the row's limit.
+    negations = _negations(enforcement)
+    offset = sum(literal.offset for literal in negations)
+    columns = [*variables, *(literal.variable for literal in negations)]
     if high < max_activity:
         big_m = max_activity - high
-        extra = [float(big_m) if positive else -float(big_m) for _, positive in literals]
-        yield (
-            -np.inf,
-            high + big_m * sum(positive for _, positive in literals),
-            index,
-            [*coefficients, *extra],
-        )
+        big_m_terms = [float(-big_m * literal.sign) for literal in negations]
+        yield -np.inf, high + big_m * offset, columns, [*coefficients, *big_m_terms]
     if low > min_activity:
         big_m = low - min_activity
-        extra = [-float(big_m) if positive else float(big_m) for _, positive in literals]
-        yield (
-            low - big_m * sum(positive for _, positive in literals),
-            np.inf,
-            index,
-            [*coefficients, *extra],
-        )
+        big_m_terms = [float(big_m * literal.sign) for literal in negations]
+        yield low - big_m * offset, np.inf, columns, [*coefficients, *big_m_terms]
 
 
 def _set_objective(highspy: Any, solver: Any, goal: Goal, variables: int) -> None:

@@ -28,7 +28,7 @@ def main(arguments: Sequence[str]) -> int:
                 print(f"{key:<22} {verdict.label:<9} {cpu_time:>18}  {verdict.reason}", flush=True)
                 verdicts.append(verdict)
     print(", ".join(f"{count} {label}" for label, count in Counter(v.label for v in verdicts).most_common()))
-    return int(any(verdict.fails for verdict in verdicts))
+    return 1 if any(verdict.fails for verdict in verdicts) else 0
 
 
 def _run_row(
@@ -38,11 +38,13 @@ def _run_row(
     key = f"{gate_round.name}/{seed}"
     source, digest = prepare_input(gate_round, seed, folder)
     result = measure(gate_round, source, seed, options.scale)
-    reference, cpu_time = None, f"{result.cpu_seconds:.1f} CPU s"
+    cpu_time = f"{result.cpu_seconds:.1f} CPU s"
+    reference_tiers = None
     if options.against is not None:
-        reference, cpu_seconds = measure(gate_round, source, seed, options.scale, options.against)
-        cpu_time = f"{cpu_seconds:.1f} -> {cpu_time}"
-    verdict = judge(digest, result.tiers, records.get(key), reference)
+        reference = measure(gate_round, source, seed, options.scale, options.against)
+        reference_tiers = reference.tiers
+        cpu_time = f"{reference.cpu_seconds:.1f} -> {cpu_time}"
+    verdict = judge(digest, result.tiers, records.get(key), reference_tiers)
     if options.update and verdict.label != "UNSOUND":
         record = updated_record(
             digest,

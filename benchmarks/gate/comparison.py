@@ -10,7 +10,8 @@ from typing import Final, NamedTuple, TypeAlias
 MAX_LOSS: Final = 0.005
 """The share of the reference's value that the first differing tier may lose."""
 
-_PRICE_TOLERANCE: Final = 1e-7
+_TOLERANCE: Final = 1e-7
+"""Values that differ by no more than this are equal. It matters only for tiers with fractional values."""
 
 
 class TierResult(NamedTuple):
@@ -23,11 +24,17 @@ class TierResult(NamedTuple):
 
     def prefers(self, first: float, second: float) -> bool:
         """Whether the first value is strictly better than the second in this tier."""
-        return (first - second if self.sense == "max" else second - first) > _PRICE_TOLERANCE
+        return (first - second if self.sense == "max" else second - first) > _TOLERANCE
 
-    def bound_excludes(self, value: float | None) -> bool:
-        """Whether a value, or another bound, lies beyond this bound. None stands for no bound."""
-        return self.bound is not None and (value is None or self.prefers(value, self.bound))
+    def bound_excludes(self, value: float) -> bool:
+        """Whether a value is better than this tier's bound allows."""
+        return self.bound is not None and self.prefers(value, self.bound)
+
+    def has_tighter_bound_than(self, other: "TierResult") -> bool:
+        """Whether this bound excludes more values than the other. Any bound is tighter than none."""
+        if other.bound is None:
+            return self.bound is not None
+        return self.bound_excludes(other.bound)
 
 
 Tiers: TypeAlias = tuple[TierResult, ...]
@@ -38,7 +45,7 @@ def comparable_tiers(first: Tiers, second: Tiers) -> list[tuple[TierResult, Tier
     pairs = []
     for one, other in zip(first, second, strict=True):
         pairs.append((one, other))
-        if abs(one.value - other.value) > _PRICE_TOLERANCE:
+        if abs(one.value - other.value) > _TOLERANCE:
             break
     return pairs
 
@@ -68,7 +75,7 @@ def merge_best(first: Tiers, second: Tiers) -> Tiers:
     """Return the better plan, with the tightest bounds that hold for it."""
     better, worse = (second, first) if is_better(second, first) else (first, second)
     tightened = [
-        one._replace(bound=other.bound) if other.bound_excludes(one.bound) else one
+        one._replace(bound=other.bound) if other.has_tighter_bound_than(one) else one
         for one, other in comparable_tiers(better, worse)
     ]
     return (*tightened, *better[len(tightened) :])
@@ -90,8 +97,8 @@ def describe_difference(result: Tiers, reference: Tiers) -> tuple[str, str]:
         values = f"{_number(reference_tier.value)} -> {_number(tier.value)}"
         return verdict, f"{tier.name} {values} ({bounds})"
     for tier, reference_tier in pairs:
-        if tier.bound_excludes(reference_tier.bound) or reference_tier.bound_excludes(tier.bound):
-            verdict = "tighter" if tier.bound_excludes(reference_tier.bound) else "looser"
+        if tier.has_tighter_bound_than(reference_tier) or reference_tier.has_tighter_bound_than(tier):
+            verdict = "tighter" if tier.has_tighter_bound_than(reference_tier) else "looser"
             bounds = f"bound {_number(reference_tier.bound)} -> {_number(tier.bound)}"
             return verdict, f"{tier.name} {_number(tier.value)} ({bounds})"
     return "same", describe_gap(result)

@@ -141,17 +141,17 @@ def test_benchmark_resumes_after_last_case(tmp_path, monkeypatch):
 def test_packing_rows_aggregate_by_nodes_and_time():
     packing_ = module("packing")
 
-    def row(methods, successes, every=1):
+    def row(methods, successes, stride=1):
         shares = {
             f"{solver_name}_{metric}": successes for solver_name in methods for metric in packing_.OUTCOMES
         }
-        return {"nodes": 4, "seconds": 1.0, "methods": methods, "every": every, "count": 10, **shares}
+        return {"nodes": 4, "seconds": 1.0, "methods": methods, "stride": stride, "count": 10, **shares}
 
     with_baselines, kubestow_only = row(packing_.ALL_SOLVERS, 5), row(("ours",), 10)
     [line] = packing_.by_nodes_and_limit([with_baselines, kubestow_only])
     assert (line["count"], line["ours"]) == (20, "75% · 75% · 75%")
     assert (line["baseline_count"], line["mip"], line["best"]) == (10, "50% · 50% · 50%", "50%")
-    [line] = packing_.by_nodes_and_limit([row(packing_.ALL_SOLVERS, 5, every=3), kubestow_only])
+    [line] = packing_.by_nodes_and_limit([row(packing_.ALL_SOLVERS, 5, stride=3), kubestow_only])
     assert (line["count"], line["ours"]) == (10, "100% · 100% · 100%"), "sampled rows do not count"
     assert (line["baseline_count"], line["mip"]) == (10, "50% · 50% · 50%")
     [line] = packing_.by_nodes_and_limit([kubestow_only])
