@@ -2,7 +2,12 @@
 
 The time limit covers indexing, the greedy baseline, the search, and building and replaying the plan. The
 baseline always finishes, since the plan must be no worse than it. So do building and replay, for which time
-is reserved. See docs/model.md.
+is reserved. See docs/model.md. The steps of a run are:
+
+    indexing, greedy, search, polishing, output, certificates (if requested)
+
+*Polishing* undoes needless evictions and moves pods to preferred nodes (`solver.polish`). *Output* is
+building the plan document and replaying it.
 
 Ctrl-C ends a search with its best plan, which is still built and replayed. Before the baseline finishes there
 is no plan, so the interrupt is raised. A second Ctrl-C is raised immediately.
@@ -27,7 +32,7 @@ from .failures import collecting_errors, containing_errors
 from .options import ProgressCallback, SolveOptions
 from .ordering.pdb_order import compliant_victims_first
 from .plans.document import build_plan
-from .plans.effort import Duration, seconds_to_finish
+from .plans.effort import Stopwatch, seconds_to_finish
 from .plans.greedy_baseline import greedy_outcome
 from .plans.objective import evaluate_outcome
 from .plans.outcome import SolvedRound
@@ -183,30 +188,38 @@ def load_solver() -> None:
 #: The phase that builds the plan document, before the replay.
 PLAN_DOCUMENT_PHASE: Final = "building the plan: pods"
 
-# The largest share of the time limit that is reserved for building and replaying the plan.
-_MAX_RESERVED_SHARE: Final = 0.5
+# The largest share of the time limit that is reserved for output.
+_MAX_OUTPUT_SHARE: Final = 0.5
 # The same for the caller's work on the plan, which must not leave the search without time.
 _MAX_FOLLOW_UP_SHARE: Final = 0.1
 
-# The most of the time limit that is reserved for the final passes, and the seconds that they always get.
-_POLISH_SHARE: Final = 0.1
+# The largest share of the time limit that is reserved for polishing.
+_RESERVED_POLISH_SHARE: Final = 0.1
+# The largest share that polishing may use, if the search has ended early and left it more.
+_MAX_POLISH_SHARE: Final = 0.2
+# Polishing gets these seconds even if no time is left.
 _MIN_POLISH_SECONDS: Final = 0.1
-# Seconds before the final passes are aborted, even if less time is left: they undo needless evictions.
-_REPRIEVE_GRACE: Final = 1.0
-# Seconds that the final passes may take beyond a quarter of the time of the greedy baseline.
-_QUICK_POLISH: Final = 2.0
+# So that a quickly proven round does not wait for it, polishing is also limited to these seconds plus this
+# share of greedy's time, which stands for the size of the round.
+_POLISH_BASE_SECONDS: Final = 2.0
+_POLISH_GREEDY_SHARE: Final = 0.25
+# Undoing needless evictions is aborted only after these seconds, even if less time is left.
+_MIN_REPRIEVE_SECONDS: Final = 1.0
 
-# The share of the time limit that is kept for certificates, and the seconds per pod to build their rows.
+# The share of the time limit that certificates may use even if the limit is then exceeded.
 _CERTIFY_SHARE: Final = 0.08
-_CERTIFY_PER_POD: Final = 3e-5
-# Seconds that certificates may take after a short search, within the time limit.
+# If time is left, certificates may take these seconds or this share of the run so far, whichever is more.
 _CERTIFY_SECONDS: Final = 6.0
-# Pending pods from which greedy takes long enough for local search to start beside it.
+_CERTIFY_ELAPSED_SHARE: Final = 0.25
+# The seconds per pod to build the rows of a certificate. With less time than that, none is attempted.
+_CERTIFY_PER_POD: Final = 3e-5
+
+# With at least this many pending pods, greedy is slow enough that local search starts while it runs.
 _HEAD_START_PODS: Final = 2_000
 # A run is reported as late if it exceeds its time limit by this share, plus some seconds.
 _LATE_SHARE: Final = 0.1
 _LATE_SECONDS: Final = 2.0
-# Seconds of a search for which no time is left.
+# The time limit of a search for which no time is left; a limit must be positive.
 _INSTANT: Final = 1e-6
 
 
@@ -230,16 +243,17 @@ class _Round:
         follow_up: Callable[[Cluster], float] | None = None,
     ) -> None:
         self._follow_up = follow_up
-        self._reserved_for_caller = 0.0
         self._options = options
         self._after = after
         self._listener = listener
-        self._waited = waited
+        self._loading_seconds = waited
         self._start = monotonic()
-        begin = Duration.now()
+        stopwatch = Stopwatch()
         self._interrupted = False
-        self._reserved = 0.0  # seconds for building and replaying the plan, and for the caller
-        self._finishing: float | None = None  # seconds that building and replaying the last plan took
+        # `_divide_time` sets these two.
+        self._seconds_for_caller = 0.0  # reserved for the caller's `follow_up`
+        self._seconds_reserved = 0.0  # those, plus the seconds reserved for output
+        self._last_output_seconds: float | None = None  # measured, once a plan has been built and replayed
         snapshot = options.applied_to(snapshot)
         self._cluster = build_cluster(snapshot, listener, like=like if after is None else after.cluster)
         require_supported(self._cluster)
@@ -248,16 +262,14 @@ class _Round:
             if searching and len(self._cluster.pending) >= _HEAD_START_PODS:
                 from .decomposition.head_start import start_local_search
 
-                with (
-                    collecting_errors(),
-                    containing_errors(),
-                ):  # the search proper meets the same error, and reports it
+                # An error is dropped here: the main search meets it again, and reports it.
+                with collecting_errors(), containing_errors():
                     self._head_start = start_local_search(self._cluster, options, self._start, listener)
             self._greedy, self._greedy_value = greedy_outcome(self._cluster, options.prefer, listener)
         except BaseException:
             self.__exit__()
             raise
-        self._spent = begin.since()  # on indexing and greedy
+        self._greedy_duration = stopwatch.elapsed()  # including indexing
 
     def __enter__(self) -> _Round:
         return self
@@ -268,13 +280,13 @@ class _Round:
 
     def greedy(self) -> SolvedRound:
         """Return greedy's outcome as a plan, replayed by its own steps."""
-        begin = monotonic() - self._spent.wall
+        begin = monotonic() - self._greedy_duration.wall  # so that the plan's time includes greedy's run
         stats = Stats(verified=True, admissible=self._greedy.admissible)
-        return self._finished(self._greedy, self._greedy_value, None, "greedy", stats, begin)
+        return self._build_and_replay(self._greedy, self._greedy_value, None, "greedy", stats, begin)
 
     def optimal(self, progress: ProgressCallback | None, known: Outcome | None = None) -> SolvedRound:
         """Search, take the better of the best admissible plan and greedy's outcome, replay it."""
-        with collecting_errors() as errors, self._limited():
+        with collecting_errors() as errors, self._under_work_limit():
             result = self._polished(self._search(progress, known))
         best, value, bounds = result.best, result.valuation, result.bounds
         if not self._greedy.admissible and self._greedy_value.costs < value.costs:
@@ -289,7 +301,7 @@ class _Round:
             progress=result.points if self._options.work_limit is None else (),
             methods=result.methods,
         )
-        solved = self._finished(best, value, bounds, "optimal", stats, self._start)
+        solved = self._build_and_replay(best, value, bounds, "optimal", stats, self._start)
         if self._options.certifier and not solved.plan.stats.interrupted:
             with collecting_errors() as certificate_errors, containing_errors():
                 solved = replace(solved, plan=self._certified(solved.plan, self._options.certifier))
@@ -302,16 +314,20 @@ class _Round:
         limit, seconds = self._options.time_limit, monotonic() - self._start
         if self._options.work_limit is not None or seconds <= (1 + _LATE_SHARE) * limit + _LATE_SECONDS:
             return []
-        greedy, finishing = self._spent.wall, self._finishing or 0.0
+        greedy, output = self._greedy_duration.wall, self._last_output_seconds or 0.0
         return [
             f"the time limit of {limit:g} s was exceeded: indexing and greedy took {greedy:.1f} s, "
-            f"the search {seconds - greedy - finishing:.1f} s, and building and replaying the plan "
-            f"{finishing:.1f} s; greedy and the replay always finish, so raise the limit"
+            f"the search {seconds - greedy - output:.1f} s, and building and replaying the plan "
+            f"{output:.1f} s; greedy and the replay always finish, so raise the limit"
         ]
 
     @contextmanager
-    def _limited(self) -> Iterator[None]:
-        """Let the block count work instead of time, if there is a work limit."""
+    def _under_work_limit(self) -> Iterator[None]:
+        """Let the block count work instead of time, if there is a work limit.
+
+        In the block, `monotonic()` returns work units counted from 0, so `_start` is 0 and the work limit
+        serves as the time limit. One local worker makes the run repeatable.
+        """
         options, start = self._options, self._start
         if options.work_limit is None:
             yield
@@ -329,10 +345,12 @@ class _Round:
         begin = monotonic()
         interrupted = False
         certificates = []
-        with self._limited():
-            limit, spent = self._options.time_limit, monotonic() - self._start
-            remaining = limit - spent - self._reserved_for_caller
-            seconds = min(max(_CERTIFY_SECONDS, spent / 4), max(remaining, _CERTIFY_SHARE * limit))
+        with self._under_work_limit():
+            limit, elapsed = self._options.time_limit, monotonic() - self._start
+            remaining = limit - elapsed - self._seconds_for_caller
+            useful_seconds = max(_CERTIFY_SECONDS, _CERTIFY_ELAPSED_SHARE * elapsed)
+            available_seconds = max(remaining, _CERTIFY_SHARE * limit)
+            seconds = min(useful_seconds, available_seconds)
             if seconds < _CERTIFY_PER_POD * len(self._cluster.pods):
                 return plan
             try:
@@ -344,21 +362,23 @@ class _Round:
         return plan.model_copy(update={"certificates": tuple(certificates), "stats": stats})
 
     def _polished(self, result: RoundResult) -> RoundResult:
-        """Run the final passes. Ctrl-C waits for them, unless it comes twice."""
+        """Polish the best plan. Ctrl-C waits for this, unless it comes twice."""
         from .polish.finishing import polished
 
         options = self._options
-        remaining = self._start + options.time_limit - self._reserved - monotonic()
-        seconds = max(_MIN_POLISH_SECONDS, min(remaining, 2 * _POLISH_SHARE * options.time_limit))
-        if not is_metering():  # a round that was proven early should not wait long for this
-            seconds = min(seconds, _QUICK_POLISH + self._spent.wall / 4)
-        # Soft constraints are polished until `deadline`. Needless evictions are undone until `end`.
-        deadline = Deadline.after(0 if result.interrupted or options.tiers is not None else seconds)
-        end = Deadline.after(max(remaining, _REPRIEVE_GRACE))
+        remaining = self._start + options.time_limit - self._seconds_reserved - monotonic()
+        seconds = max(_MIN_POLISH_SECONDS, min(remaining, _MAX_POLISH_SHARE * options.time_limit))
+        if not is_metering():
+            seconds = min(seconds, _POLISH_BASE_SECONDS + _POLISH_GREEDY_SHARE * self._greedy_duration.wall)
+        skips_relocation = result.interrupted or options.tiers is not None
+        relocation_deadline = Deadline.after(0 if skips_relocation else seconds)
+        reprieve_deadline = Deadline.after(max(remaining, _MIN_REPRIEVE_SECONDS))
         try:
-            with end.enforced():
+            with reprieve_deadline.enforced():
                 result, interrupted = run_to_the_end(
-                    lambda: polished(self._cluster, result, self._greedy.placed, options.prefer, deadline)
+                    lambda: polished(
+                        self._cluster, result, self._greedy.placed, options.prefer, relocation_deadline
+                    )
                 )
         except KeyboardInterrupt:
             raise Unreplayed from None
@@ -377,7 +397,7 @@ class _Round:
 
             require_engine(self._options)
             if not self._interrupted:
-                options = replace(self._options, time_limit=self._search_limit())
+                options = replace(self._options, time_limit=self._divide_time())
                 with containing_errors():
                     return search_round(
                         cluster,
@@ -401,32 +421,35 @@ class _Round:
         """Return the warm start from the previous round."""
         return COLD if self._after is None else WarmStart.of(self._after, self._cluster)
 
-    def _search_limit(self) -> float:
-        """Return the seconds from the start at which the search must end."""
+    def _divide_time(self) -> float:
+        """Reserve time for the steps after the search; return when it must end, in seconds from the start."""
         limit = self._options.time_limit
         if is_metering():
-            return (1 - _POLISH_SHARE) * limit
+            return (1 - _RESERVED_POLISH_SHARE) * limit
         if monotonic() - self._start >= limit:
             return _INSTANT
-        certifying = min(_CERTIFY_SHARE * limit, _CERTIFY_SECONDS) if self._options.certifier else 0.0
-        finishing = min(self._reserve(), _MAX_RESERVED_SHARE * limit)
+        certificate_seconds = (
+            min(_CERTIFY_SHARE * limit, _CERTIFY_SECONDS) if self._options.certifier else 0.0
+        )
+        output_seconds = min(self._estimate_output_seconds(), _MAX_OUTPUT_SHARE * limit)
         if self._follow_up is not None:
-            seconds = self._follow_up(self._cluster) * finishing
-            self._reserved_for_caller = min(seconds, _MAX_FOLLOW_UP_SHARE * limit)
-        self._reserved = finishing + self._reserved_for_caller
-        polishing = min(_POLISH_SHARE * limit, finishing + self._spent.wall)
-        return max(limit - self._reserved - polishing - certifying, _INSTANT)
+            follow_up_seconds = self._follow_up(self._cluster) * output_seconds
+            self._seconds_for_caller = min(follow_up_seconds, _MAX_FOLLOW_UP_SHARE * limit)
+        self._seconds_reserved = output_seconds + self._seconds_for_caller
+        # Polishing scores nodes as greedy does, and replays the plan as output does.
+        polish_seconds = min(_RESERVED_POLISH_SHARE * limit, output_seconds + self._greedy_duration.wall)
+        return max(limit - self._seconds_reserved - polish_seconds - certificate_seconds, _INSTANT)
 
-    def _reserve(self) -> float:
+    def _estimate_output_seconds(self) -> float:
         """Estimate the seconds needed to build and replay a plan.
 
         The time measured for greedy's plan is used if there is one.
         """
-        if self._finishing is not None:
-            return self._finishing
-        return seconds_to_finish(self._cluster, self._greedy, self._spent)
+        if self._last_output_seconds is not None:
+            return self._last_output_seconds
+        return seconds_to_finish(self._cluster, self._greedy, self._greedy_duration)
 
-    def _finished(
+    def _build_and_replay(
         self,
         outcome: Outcome,
         value: ObjectiveVector,
@@ -454,10 +477,10 @@ class _Round:
             except KeyboardInterrupt:
                 raise Unreplayed from None
         self._interrupted |= interrupted
-        self._finishing = monotonic() - begin
+        self._last_output_seconds = monotonic() - begin
         final = stats.model_copy(
             update={
-                "wall_seconds": round(self._waited + monotonic() - start, 3),
+                "wall_seconds": round(self._loading_seconds + monotonic() - start, 3),
                 "interrupted": stats.interrupted or interrupted,
                 "progress": progress_of(stats.progress, plan.tiers, begin - self._start),
             }

@@ -98,6 +98,10 @@ class Deadline:
         """Return an earlier deadline that leaves some seconds for later work."""
         return Deadline(self.at - seconds)
 
+    def extended_by(self, seconds: float) -> Deadline:
+        """Return a deadline that is some seconds later."""
+        return Deadline(self.at + seconds)
+
     def enforcing(self, listener: ProgressListener = ignore_progress) -> ProgressListener:
         """Wrap a listener so that a progress update after the deadline raises `OutOfTime`."""
 

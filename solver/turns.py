@@ -3,9 +3,10 @@
 A tier is *open* until its value meets its bound. A *turn* is one run of a method on a tier, and a *stall* is
 a turn that does not improve the tier.
 
-A pair's budget doubles with each of its turns. The next turn goes to the pair that will then have had the
-least time for its weight. A turn without a gain halves that weight, and a change of the plan above the tier
-restores it.
+A pair's *budget*, the seconds of its next turn, doubles with each of its turns. Its *debt* is the time that
+it will have had after that turn, divided by its weight. The pair with the least debt gets the next turn, so
+time is shared in proportion to the weights. A turn without a gain halves the pair's weight, and a change in
+the costs of the higher tiers restores it.
 """
 
 from __future__ import annotations
@@ -16,17 +17,22 @@ from typing import TYPE_CHECKING, Final
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-# A tier is nearly closed within one unit, or within this share of its value.
-_NARROW_GAP: Final = 0.01
-# The weight of the next open tier, relative to a tier that has just improved, and its growth with each stall.
-_BELOW_IMPROVING: Final = 0.3
-_GROWTH_PER_STALL: Final = 2.0
-_MAX_STALLS: Final = 4
-# The limit of that weight: below a nearly closed tier, and below any other.
-_BELOW_NARROW: Final = 3.0
-_BELOW_WIDE: Final = 0.5
-# The most halvings of a pair's weight.
-_MAX_IDLE: Final = 3
+# A tier is nearly closed if its gap is at most one unit, or this share of its value.
+_NEARLY_CLOSED_GAP: Final = 0.01
+
+# Each open tier's weight is that of the open tier above it, times a *ratio* that depends on the upper tier.
+# The ratio if the upper tier has just improved.
+_INITIAL_RATIO: Final = 0.3
+# Each stall of the upper tier multiplies the ratio by this, for at most `_MAX_COUNTED_STALLS` stalls.
+_RATIO_GROWTH_PER_STALL: Final = 2.0
+_MAX_COUNTED_STALLS: Final = 4
+# The largest ratio if the upper tier is nearly closed, so that little can be gained there.
+_MAX_RATIO_IF_NEARLY_CLOSED: Final = 3.0
+# The largest ratio otherwise.
+_MAX_RATIO: Final = 0.5
+
+# How often turns without a gain may halve a pair's weight.
+_MAX_HALVINGS: Final = 3
 
 
 @dataclass
@@ -35,41 +41,46 @@ class Account:
 
     Attributes
     ----------
-    given : tuple of int
+    costs_above : tuple of int
         The costs of the tiers above.
     spent : float
-        The seconds used so far.
+        The seconds used so far; see `reset_if_costs_changed`.
     growth : float
         The next turn's budget, as a multiple of the first.
-    idle : int
-        The latest turns without a gain.
+    weight_halvings : int
+        The number of turns since the last gain, up to `_MAX_HALVINGS`.
     finished_at_costs : tuple of int or None
         The costs, down to that tier, at which the method reported that it can gain no more.
     """
 
-    given: tuple[int, ...] = ()
+    costs_above: tuple[int, ...] = ()
     spent: float = 0.0
     growth: float = 1.0
-    idle: int = 0
+    weight_halvings: int = 0
     finished_at_costs: tuple[int, ...] | None = None
 
-    def reset_if_costs_changed(self, given: tuple[int, ...]) -> None:
-        """Note the costs of the tiers above; a change makes it a new problem."""
-        if given != self.given:
-            self.given = given
+    def reset_if_costs_changed(self, costs_above: tuple[int, ...]) -> None:
+        """Record the costs of the tiers above.
+
+        If they have changed, the method faces a new, but similar, problem. It regains its full weight, half
+        of its time so far is forgotten, and its budget is halved, though not below the first.
+        """
+        if costs_above != self.costs_above:
+            self.costs_above = costs_above
             self.spent /= 2
             self.growth = max(self.growth / 2, 1)
-            self.idle = 0
+            self.weight_halvings = 0
 
     def debt(self, first_budget: float, weight: float) -> float:
         """Return the time per weight after one more turn. The pair with the least gets the next turn."""
-        return (self.spent + self.growth * first_budget) * 2.0**self.idle / weight
+        seconds_after_turn = self.spent + self.growth * first_budget
+        return seconds_after_turn * 2.0**self.weight_halvings / weight
 
     def record(self, seconds: float, *, gained: bool) -> None:
-        """Note a turn."""
+        """Record a turn, and whether it gained anything."""
         self.spent += seconds
         self.growth *= 2
-        self.idle = 0 if gained else min(self.idle + 1, _MAX_IDLE)
+        self.weight_halvings = 0 if gained else min(self.weight_halvings + 1, _MAX_HALVINGS)
 
 
 def tier_weights(values: Sequence[int], gaps: Sequence[int], stalls: Mapping[int, int]) -> dict[int, float]:
@@ -82,8 +93,9 @@ def tier_weights(values: Sequence[int], gaps: Sequence[int], stalls: Mapping[int
     weight = 1.0
     for tier, (value, gap) in enumerate(zip(values, gaps, strict=True)):
         if gap > 0:
-            below = _BELOW_IMPROVING * _GROWTH_PER_STALL ** min(stalls.get(tier, 0), _MAX_STALLS)
             weights[tier] = weight
-            is_nearly_closed = gap <= max(1, _NARROW_GAP * abs(value))
-            weight *= min(below, _BELOW_NARROW if is_nearly_closed else _BELOW_WIDE)
+            n_stalls = min(stalls.get(tier, 0), _MAX_COUNTED_STALLS)
+            ratio = _INITIAL_RATIO * _RATIO_GROWTH_PER_STALL**n_stalls
+            is_nearly_closed = gap <= max(1, _NEARLY_CLOSED_GAP * abs(value))
+            weight *= min(ratio, _MAX_RATIO_IF_NEARLY_CLOSED if is_nearly_closed else _MAX_RATIO)
     return weights

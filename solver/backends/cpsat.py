@@ -120,9 +120,7 @@ def solve(
     bounds: list[float] = []
     if early_bounds:
         solver.best_bound_callback = bounds.append
-    if (
-        work.is_metering()
-    ):  # under a work limit, use deterministic time and one worker, for a repeatable result
+    if work.is_metering():  # deterministic time and one worker make the result repeatable
         parameters = solver.parameters
         limit = parameters.max_time_in_seconds / work.CP_SAT
         parameters.max_deterministic_time = min(parameters.max_deterministic_time, limit)

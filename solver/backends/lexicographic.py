@@ -41,10 +41,29 @@ class LexicographicResult:
     def value(self, goal: Goal) -> int:
         """Return a goal's value in the solution."""
         assert self.solution is not None
-        terms = goal.terms
-        return terms.constant + sum(
-            c * self.solution[v.index] for c, v in zip(terms.coefficients, terms.variables, strict=True)
-        )
+        return _value(goal, self.solution)
+
+
+def _value(goal: Goal, solution: Sequence[int]) -> int:
+    terms = goal.terms
+    return terms.constant + sum(
+        c * solution[v.index] for c, v in zip(terms.coefficients, terms.variables, strict=True)
+    )
+
+
+def _cost(goal: Goal, solution: Sequence[int]) -> int:
+    """Return a goal's value with the sign that makes smaller better."""
+    return -_value(goal, solution) if goal.sense == "max" else _value(goal, solution)
+
+
+def _keep_better(best: LexicographicResult, goal: Goal, solution: list[int], bound: int) -> None:
+    """Merge a run into `best`. A run that is cut short may have a worse solution or bound than `best`."""
+    if best.solution is None or _cost(goal, solution) <= _cost(goal, best.solution):
+        best.solution = solution
+    if goal.sense == "max":
+        best.bounds[goal.name] = min(bound, best.bounds.get(goal.name, goal.high))
+    else:
+        best.bounds[goal.name] = max(bound, best.bounds.get(goal.name, goal.low))
 
 
 def solve_lexicographic(
@@ -52,7 +71,7 @@ def solve_lexicographic(
 ) -> LexicographicResult:
     """Optimise the goals in order, fixing each at its optimum in the model before the next."""
     best = LexicographicResult()
-    runs = [(1, _SINGLE_WORKER_SHARE), (options.workers, 1.0)]
+    runs = [(1, _SINGLE_WORKER_SHARE), (options.workers, 1.0)]  # (workers, share of the remaining time)
     for goal in goals:
         if deadline.expired or best.interrupted:
             return best
@@ -62,24 +81,20 @@ def solve_lexicographic(
         start = best.solution or ()
         model.proto.solution_hint.vars.extend(range(len(start)))
         model.proto.solution_hint.values.extend(start)
-        sign = -1 if maximize else 1  # turns a value into a cost
         for workers, share in runs:
             solver = cpsat.new_solver(replace(options, workers=workers), share * deadline.remaining)
             result = cpsat.solve(solver, model, if_infeasible="proof", if_interrupted="return")
-            if result.bound is not None:
-                # A run that is cut short may end with a worse solution or bound than an earlier one.
-                run = LexicographicResult(solution=cpsat.values(solver).tolist())
-                if best.solution is None or sign * run.value(goal) <= sign * best.value(goal):
-                    best.solution = run.solution
-                known_bound = best.bounds.get(goal.name, goal.high if maximize else goal.low)
-                best.bounds[goal.name] = (min if maximize else max)(result.bound, known_bound)
+            if result.has_solution:
+                assert result.bound is not None  # every solution comes with a bound
+                _keep_better(best, goal, cpsat.values(solver).tolist(), result.bound)
             if result.interrupted or result.optimal or result.infeasible:
                 break
         best.interrupted = result.interrupted
         best.infeasible = result.infeasible and best.solution is None
         if not result.optimal:
             return best
-        best.bounds[goal.name] = value = best.value(goal)
+        value = best.value(goal)
+        best.bounds[goal.name] = value
         model.add(expression >= value if maximize else expression <= value)
     best.optimal = True
     return best

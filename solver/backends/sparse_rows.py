@@ -106,7 +106,7 @@ class Sparse:
 class Rows:
     """A model as rows.
 
-    - `low`, `high` (variables,): the domains.
+    - `variable_lower`, `variable_upper` (variables,): the domains.
     - `row_lower`, `row_upper` (rows,): limits on `terms`; `linear.LOWEST` and `linear.HIGHEST` mean
       unbounded.
     - `literals`: each row's enforcement literals, with value 1, or 0 if negated.
@@ -118,6 +118,16 @@ class Rows:
     row_lower: Ints
     row_upper: Ints
     literals: Sparse
+
+    @property
+    def n_variables(self) -> int:
+        """The number of variables."""
+        return len(self.variable_lower)
+
+    @property
+    def n_rows(self) -> int:
+        """The number of rows."""
+        return len(self.row_lower)
 
     def joined(self, newer: Rows) -> Rows:
         """Append the rows and variables that were added to the same model later."""

@@ -92,23 +92,23 @@ def linearise(rows: Rows) -> Rows:
     """Replace the enforcement literals of all rows by big-M terms."""
     unconditional, upper, lower = row_origins(rows)
     lowest, highest = _activity_range(rows)
-    # The big-M of a row is how far its activity can exceed its ceiling, or fall below its floor.
+    # The big-M of a row is how far its activity can pass its limit: positive above, and negative below.
     above = np.maximum(highest[upper] - rows.row_upper[upper], 0)
     below = np.minimum(lowest[lower] - rows.row_lower[lower], 0)
-    ceiling_terms, ceiling = _with_big_m(rows, upper, rows.row_upper[upper], above)
-    floor_terms, floor = _with_big_m(rows, lower, rows.row_lower[lower], below)
+    upper_terms, upper_limits = _with_big_m(rows, upper, rows.row_upper[upper], above)
+    lower_terms, lower_limits = _with_big_m(rows, lower, rows.row_lower[lower], below)
     return Rows(
         variable_lower=rows.variable_lower,
         variable_upper=rows.variable_upper,
-        terms=rows.terms.take(unconditional).stacked(ceiling_terms, floor_terms).canonical(),
-        row_lower=np.concatenate((rows.row_lower[unconditional], np.full(len(upper), LOWEST), floor)),
-        row_upper=np.concatenate((rows.row_upper[unconditional], ceiling, np.full(len(lower), HIGHEST))),
+        terms=rows.terms.take(unconditional).stacked(upper_terms, lower_terms).canonical(),
+        row_lower=np.concatenate((rows.row_lower[unconditional], np.full(len(upper), LOWEST), lower_limits)),
+        row_upper=np.concatenate((rows.row_upper[unconditional], upper_limits, np.full(len(lower), HIGHEST))),
         literals=_no_literals(len(unconditional) + len(upper) + len(lower)),
     )
 
 
 def _activity_range(rows: Rows) -> tuple[Ints, Ints]:
-    """Return each row's minimum and maximum activity."""
+    """Return each row's minimum and maximum activity, the value of its linear expression."""
     column, value = rows.terms.column, rows.terms.value
     at_low, at_high = value * rows.variable_lower[column], value * rows.variable_upper[column]
     low = Sparse(rows.terms.start, column, np.minimum(at_low, at_high))
@@ -118,11 +118,17 @@ def _activity_range(rows: Rows) -> tuple[Ints, Ints]:
 
 
 def _with_big_m(rows: Rows, chosen: Ints, limits: Ints, big_m: Ints) -> tuple[Sparse, Ints]:
-    """Return the terms and limits of the `chosen` rows, each relaxed by `big_m` for every false literal."""
+    """Return the terms and limits of the `chosen` rows, each relaxed by `big_m` for every false literal.
+
+    With positive literals x and negated literals y, Σ(1 - x) + Σy literals are false. An upper limit becomes
+
+        terms + M·Σx - M·Σy <= limit + M·n_positive
+
+    and a lower limit the same with `>=` and a negative M.
+    """
     literals = rows.literals.take(chosen)
-    signed = np.where(literals.value > 0, 1, -1) * big_m[literals.row]
-    big_m_terms = Sparse(literals.start, literals.column, signed)
-    positive = Sparse(literals.start, literals.column, literals.value).times(
-        np.ones_like(rows.variable_lower)
-    )
-    return rows.terms.take(chosen).with_entries_of(big_m_terms), limits + big_m * positive
+    is_positive = literals.value == 1  # the value is 0 for a negated literal
+    coefficients = np.where(is_positive, 1, -1) * big_m[literals.row]
+    big_m_terms = Sparse(literals.start, literals.column, coefficients)
+    n_positive = np.bincount(literals.row[is_positive], minlength=len(chosen))
+    return rows.terms.take(chosen).with_entries_of(big_m_terms), limits + big_m * n_positive

@@ -33,10 +33,10 @@ from ...models.errors import InternalError
 from ...models.plan import MethodStats
 from ...models.progress import ProgressListener, ignore_progress
 from ...models.tiers import FALLBACK
+from .. import failures
 from ..deadline import Deadline, OutOfTime, monotonic, peek_clock
 from ..engines.base import Lost
 from ..engines.engine import engine_for
-from ..failures import containing_errors, report
 from ..plans.objective import evaluate_outcome
 from ..plans.outcome import Outcome
 from ..search.array_search import bound_open_tiers
@@ -60,9 +60,9 @@ if TYPE_CHECKING:
     from ..options import Progress, ProgressCallback, SolveOptions
     from ..plans.objective import ObjectiveVector
 
-# The fewest (class, node) pairs for which a component gets its own search, and the most components that are
-# searched separately.
+# A part's *weight* is its number of (class, node) pairs. Parts that are lighter than this are merged.
 MIN_PART_WEIGHT = 200
+# So are parts with less than 1 / MAX_PARTS of the total weight.
 MAX_PARTS = 32
 
 # Share of the time for bounding the whole round, if the bounds of its parts do not add up.
@@ -176,9 +176,12 @@ def _total_statistics(results: Sequence[PartResult]) -> tuple[MethodStats, ...]:
     )
 
 
-def _contain(lost: Lost) -> None:
-    """Report a lost worker as an internal error; its part keeps the baseline's plan."""
-    with containing_errors():
+def _note_lost_worker(lost: Lost) -> None:
+    """Turn a lost worker's error into a note on the plan; its part keeps greedy's plan.
+
+    The error is raised so that `containing_errors` decides, as for any other, whether it is fatal instead.
+    """
+    with failures.containing_errors():
         raise lost.error
 
 
@@ -203,7 +206,7 @@ class _PartSearches:
         self._start = start
         self._bounding_seconds = _BOUNDING_SHARE * options.time_limit
         self._deadline = Deadline(start + options.time_limit).reserving(self._bounding_seconds)
-        self._base = evaluate_outcome(cluster, Outcome(), options.prefer)
+        self._empty_plan = evaluate_outcome(cluster, Outcome(), options.prefer)
         self._start_times: dict[int, float] = {}
 
     def search(self, parts: Sequence[Part]) -> RoundResult:
@@ -211,18 +214,20 @@ class _PartSearches:
         shared = SharedRound(self._cluster.snapshot, self._options, [self._cluster])
         results: dict[int, PartResult] = {}
         interrupted = False
-        progress = CombinedProgress([t.name for t in self._base.tiers], self._base.by_name(), len(parts))
+        progress = CombinedProgress(
+            [t.name for t in self._empty_plan.tiers], self._empty_plan.by_name(), len(parts)
+        )
         try:
             with engine_for(self._options, len(parts)) as engine:
                 tasks = self._tasks(parts, engine.slots, results)
                 for number, result in engine.run(
-                    search_part, shared, tasks, lambda k, item: self._report(progress.record(k, item))
+                    search_part, shared, tasks, lambda k, item: self._show_progress(progress.record(k, item))
                 ):
                     if isinstance(result, Lost):
                         results[number] = replace(self._unsearched(parts[number]), interrupted=False)
-                        _contain(result)
+                        _note_lost_worker(result)
                         continue
-                    report(result.errors)
+                    failures.report(result.errors)
                     results[number] = result
                     progress.record_result(number, result.values, result.bounds)
         except KeyboardInterrupt:
@@ -241,20 +246,27 @@ class _PartSearches:
         The engine asks for a task when one of its `slots` is free. `results` grows meanwhile.
         """
         workers = self._options.workers
-        total = sum(part.weight + 1 for part in parts)
-        weights = [sqrt(part.weight + 1) for part in parts]  # even a small part has fixed costs
+        total_weight = sum(part.weight + 1 for part in parts)
+        # Time is shared by the square root of the weight, because even a small part has fixed costs.
+        time_weights = [sqrt(part.weight + 1) for part in parts]
         for number, part in enumerate(parts):
             if any(result.interrupted for result in results.values()):
                 return
             remaining = self._deadline.remaining
-            share = remaining * slots * weights[number] / sum(weights[number:])
-            concurrent = min(slots, len(parts) - len(results))
+            if number + slots >= len(parts):  # no other part will need this slot
+                seconds = remaining
+            else:  # the parts that have not started share the remaining time of all slots
+                share = remaining * slots * time_weights[number] / sum(time_weights[number:])
+                seconds = min(remaining, share)
+            # Parts that run together share the workers equally, but a heavy part gets more.
+            n_concurrent = min(slots, len(parts) - len(results))
+            workers_by_weight = round(workers * part.weight / total_weight)
             self._start_times[number] = monotonic() - self._start
             yield PartTask(
                 pods=part.pods,
                 candidate=restrict(self._cluster, self._greedy, part),
-                seconds=remaining if number + slots >= len(parts) else min(remaining, share),
-                workers=max(1, workers // concurrent, round(workers * part.weight / total)),
+                seconds=seconds,
+                workers=max(1, workers // n_concurrent, workers_by_weight),
                 warm_start=self._warm_start_of(part),
             )
 
@@ -263,12 +275,12 @@ class _PartSearches:
         return COLD if start is None else WarmStart(start=restrict(self._cluster, start, part))
 
     def _unsearched(self, part: Part) -> PartResult:
-        """Return the result of a part that was skipped after an interrupt."""
+        """Return the result of a part without a search, marked as interrupted."""
         cluster = self._cluster.with_queue(part.pods)
         candidate = in_part(cluster, restrict(self._cluster, self._greedy, part))
         return unsearched_part(cluster, candidate, self._options.prefer, interrupted=True)
 
-    def _report(self, progress: Progress) -> None:
+    def _show_progress(self, progress: Progress) -> None:
         if self._progress is not None:
             self._progress(replace(progress, seconds=peek_clock() - self._start))
 
@@ -277,32 +289,36 @@ class _PartSearches:
         best = unite([result.best for result in results])
         valuation = evaluate_outcome(self._cluster, best, self._options.prefer)
         incumbent = Incumbent(self._cluster, best, valuation)
-        base = self._base.by_name()
-        for k, (tier, bounds) in enumerate(zip(valuation.tiers, bounds_of_parts(base, results), strict=True)):
-            constant = base[tier.name] * (len(results) - 1)  # every part includes the empty plan's value
+        empty_values = self._empty_plan.by_name()
+        part_bounds = bounds_of_parts(empty_values, results)
+        for k, (tier, bounds) in enumerate(zip(valuation.tiers, part_bounds, strict=True)):
+            # Every part includes the empty plan's value, which the round counts only once.
+            constant = empty_values[tier.name] * (len(results) - 1)
             total = sum(result.values[tier.name] for result in results) - constant
             if total != tier.value:
                 message = f"{tier.name}: the components add up to {total}, the round has {tier.value}"
                 raise InternalError(message, {"parts": [dict(result.values) for result in results]})
             bound = sum(bounds) - constant
-            # a cost is never negative
-            incumbent.add_bound(
-                tier.name, bound if tier.sense == "max" else max(0, bound), valuation.costs[:k]
-            )
+            if tier.sense == "min":
+                bound = max(0, bound)  # a minimised tier is never negative
+            incumbent.add_bound(tier.name, bound, valuation.costs[:k])
         if incumbent.bounds() != valuation.by_name() and not interrupted:
             # Use the time that was reserved for bounding the round as a whole.
-            deadline = max(self._deadline, Deadline.after(0)).reserving(-self._bounding_seconds)
-            with containing_errors(), suppress(OutOfTime), deadline.enforced():
+            deadline = max(self._deadline, Deadline.after(0)).extended_by(self._bounding_seconds)
+            with failures.containing_errors(), suppress(OutOfTime), deadline.enforced():
                 bound_open_tiers(self._problem, incumbent, self._options.seed, deadline)
+        records = [self._record(k, part) for k, part in enumerate(results)]
         return RoundResult(
             best,
             valuation,
-            {name: (bound, bound == incumbent.value(name)) for name, bound in incumbent.bounds().items()},
-            sum(result.variables for result in results),
-            sum(result.constraints for result in results),
-            interrupted,
-            tuple(added_up(self._base.tiers, [self._record(k, part) for k, part in enumerate(results)])),
-            _total_statistics(results),
+            bounds={
+                name: (bound, bound == incumbent.value(name)) for name, bound in incumbent.bounds().items()
+            },
+            variables=sum(result.variables for result in results),
+            constraints=sum(result.constraints for result in results),
+            interrupted=interrupted,
+            points=tuple(added_up(self._empty_plan.tiers, records)),
+            methods=_total_statistics(results),
         )
 
     def _record(self, number: int, part: PartResult) -> PartRecord:
@@ -313,7 +329,11 @@ class _PartSearches:
             for point in part.points
         ]
         initial_values = dict(part.values)
-        if points:
-            first = {point.tier: point.value for point in reversed(points)}
-            initial_values |= first if self._greedy.admissible else self._base.by_name()
+        if points and self._greedy.admissible:
+            earliest_values: dict[str, int] = {}
+            for point in points:
+                earliest_values.setdefault(point.tier, point.value)
+            initial_values |= earliest_values
+        elif points:
+            initial_values |= self._empty_plan.by_name()
         return PartRecord(points, initial_values, part.trivial_bounds)

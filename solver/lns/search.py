@@ -31,11 +31,11 @@ if TYPE_CHECKING:
 
     from ortools.sat.python import cp_model
 
-    from ..backends.sparse_rows import Ints, Rows
+    from ..backends.sparse_rows import Bools, Ints, Rows
     from ..deadline import Deadline
     from ..model.round_model import RoundModel
     from ..model.solution import Solution
-    from ..model.submodel import Submodel
+    from ..model.submodel import Submodel, Submodels
     from ..options import SolveOptions
     from .neighbourhoods import NeighbourhoodOperator
     from .params import LnsParams
@@ -75,46 +75,53 @@ class LargeNeighbourhoodSearch:
         self.variable_index = model.variable_index
         self._neighbourhoods = Neighbourhoods(self.variable_index, options.seed, params)
         self._steps = 0
-        self._rows: Rows | None = None
-        self._cost = np.zeros(0, dtype=np.int64)
         self._stopped = threading.Event()
+        # `start` sets the remaining attributes. These describe the model:
+        self._rows: Rows | None = None
+        self._is_decision: Bools  # by variable
+        self._auxiliary: Sparse  # the auxiliary variables of each row
+        self._auxiliary_node: Ints  # by variable; see `_auxiliary_nodes`
+        self._submodels: Submodels  # also holds the current solution
+        # These have a cost for each variable:
+        self._cost = np.zeros(0, dtype=np.int64)  # of the searched tiers, as one weighted sum
+        self._protected_costs: Ints  # a row for each protected tier
+        self._tie_break_costs: list[Ints]  # for the tiers that break ties, most important first
 
     def start(
         self,
-        names: Sequence[str],
+        searched_tiers: Sequence[str],
         counts: Mapping[tuple[int, int], int],
         evictions: Mapping[int, int],
         seconds: float,
-        vector: Sequence[str] = (),
+        protected_tiers: Sequence[str] = (),
     ) -> bool:
-        """Start from a plan's counts and evictions, to improve the adjacent tiers `names` as one sum.
-
-        Return whether values for the auxiliary variables were found in time.
+        """Start from a plan's counts and evictions; return whether the auxiliary values were found in time.
 
         Parameters
         ----------
-        names : sequence of str
-            The caller keeps their weighted sum within `round_model.WEIGHT_LIMIT`.
+        searched_tiers : sequence of str
+            Adjacent tiers to improve as one weighted sum, which must be within `round_model.WEIGHT_LIMIT`.
         counts, evictions : mapping
             The new pods by (class, node), and the evicted pods by victim class.
-        vector : sequence of str
-            The tiers that a step must leave lexicographically no worse; by default `names`.
+        protected_tiers : sequence of str
+            The tiers that a step must leave lexicographically no worse. They include the searched tiers,
+            which are the default.
         """
         model = self._model
         if self._rows is not model.rows:
             self._rows = model.rows
-            self._is_decision = np.zeros(len(self._rows.variable_lower), dtype=bool)
+            self._is_decision = np.zeros(self._rows.n_variables, dtype=bool)
             self._is_decision[self.variable_index.decision_variables] = True
-            self._auxiliary = _columns(self._rows, ~self._is_decision)  # the auxiliary variables of each row
+            self._auxiliary = _columns(self._rows, ~self._is_decision)
             self._auxiliary_node = self._auxiliary_nodes(self._rows)
-        self._cost = model.sum_of(names)
-        self._tier_costs = np.array([model.cost(name) for name in vector or names if name in model.goals])
-        below = vector[vector.index(names[-1]) + 1 :] if vector and names else ()
-        # Of the tiers below, only those that belong to a priority level (`LEVEL_TIER_PATTERN`) break ties.
-        self._lower_tier_costs = [
-            model.cost(name) for name in below if name in model.goals and LEVEL_TIER_PATTERN.fullmatch(name)
-        ]
-        if model.complete(counts, evictions, names, seconds) is not Completion.COMPLETE:
+        protected_tiers = protected_tiers or searched_tiers
+        self._cost = model.sum_of(searched_tiers)
+        self._protected_costs = np.array(
+            [model.cost(name) for name in protected_tiers if name in model.goals]
+        )
+        tie_break_tiers = _tie_break_tiers(searched_tiers, protected_tiers)
+        self._tie_break_costs = [model.cost(name) for name in tie_break_tiers if name in model.goals]
+        if model.complete(counts, evictions, searched_tiers, seconds) is not Completion.COMPLETE:
             return False
         self._submodels = model.submodels
         self._neighbourhoods.start(self.point)
@@ -125,14 +132,12 @@ class LargeNeighbourhoodSearch:
         nodes = self.variable_index.node_of(rows.terms.column)
         has_node = nodes >= 0
         # A row belongs to a single node if the lowest and highest node of its decision variables are equal.
-        row_lowest, row_highest = min_max_by_group(
-            rows.terms.row[has_node], nodes[has_node], len(rows.row_lower)
-        )
+        row_lowest, row_highest = min_max_by_group(rows.terms.row[has_node], nodes[has_node], rows.n_rows)
         row = self._auxiliary.row
         single = row_lowest[row] == row_highest[row]
         # Apply the same test to the nodes of such rows, for each auxiliary variable.
         lowest, highest = min_max_by_group(
-            self._auxiliary.column[single], row_lowest[row[single]], len(rows.variable_lower)
+            self._auxiliary.column[single], row_lowest[row[single]], rows.n_variables
         )
         return np.where(lowest == highest, lowest, -1)
 
@@ -173,7 +178,9 @@ class LargeNeighbourhoodSearch:
     def _draw(self, seconds: float) -> _Step | None:
         """Prepare a step; None if the neighbourhoods that were drawn have no variable that can change."""
         self._steps += 1
-        for _ in range(self._params.max_empty_draws if len(self.variable_index.nodes) else 0):
+        if len(self.variable_index.nodes) == 0:
+            return None
+        for _ in range(self._params.max_empty_draws):
             operator, nodes = self._neighbourhoods.draw()
             submodel = self._submodels.extract(self.variables_to_free(nodes))
             if submodel is not None and (submodel.low < submodel.high).any():
@@ -183,35 +190,39 @@ class LargeNeighbourhoodSearch:
     def _step(self, operator: NeighbourhoodOperator, submodel: Submodel, seconds: float) -> _Step:
         base = self._submodels.x[submodel.variables]
         submodel.set_objective(self._objective(submodel))
+        # Some steps get no hint, so that they can find another solution of equal cost.
         is_hinted = self._steps % self._params.unhinted_every != 0
         if is_hinted:
             submodel.model.proto.solution_hint.vars.extend(range(len(base)))
             submodel.model.proto.solution_hint.values.extend(base.tolist())
         solver = self._model.new_solver(min(self._neighbourhoods.step_time_limit, seconds))
         solver.parameters.num_workers = 1
-        solver.parameters.linearization_level = 2
+        solver.parameters.linearization_level = 2  # the strongest LP relaxation
         solver.parameters.random_seed = (self._options.seed + self._steps) % 2**31
         return _Step(operator, submodel, base, solver)
 
     def _objective(self, submodel: Submodel) -> Ints:
         """Return the cost of the tiers being searched, with the tiers below as a tie-break."""
-        if not self._lower_tier_costs:
+        if not self._tie_break_costs:
             return self._cost
         variables, span = submodel.variables, submodel.high - submodel.low
-        lower_tiers = np.sum(
-            [rank * cost[variables] for rank, cost in enumerate(reversed(self._lower_tier_costs), 1)], axis=0
+        # The last tier has weight 1, the one above it 2, and so on. This only approximates their order;
+        # `_worsens` enforces it.
+        tie_break = np.sum(
+            [weight * cost[variables] for weight, cost in enumerate(reversed(self._tie_break_costs), 1)],
+            axis=0,
         )
         # The scale puts the searched tiers above any tie-break. The sum must stay exact as a float.
-        scale = int(np.abs(lower_tiers) @ span) + 1
+        scale = int(np.abs(tie_break) @ span) + 1
         if scale * max(1, int(np.abs(self._cost[variables]) @ submodel.high)) >= 2**53:
             return self._cost
         objective = np.zeros_like(self._cost)
-        objective[variables] = scale * self._cost[variables] + lower_tiers
+        objective[variables] = scale * self._cost[variables] + tie_break
         return objective
 
     def _worsens(self, variables: Ints, change: Ints) -> bool:
         """Whether a change makes the objective vector lexicographically worse."""
-        deltas = (int(cost[variables] @ change) for cost in self._tier_costs)
+        deltas = (int(cost[variables] @ change) for cost in self._protected_costs)
         first_change = next((delta for delta in deltas if delta), 0)
         return first_change > 0
 
@@ -269,13 +280,21 @@ class LargeNeighbourhoodSearch:
         self._neighbourhoods.update(variables[is_decision], change[is_decision])
 
 
-def _columns(rows: Rows, selected: np.ndarray) -> Sparse:
+def _tie_break_tiers(searched_tiers: Sequence[str], protected_tiers: Sequence[str]) -> list[str]:
+    """Return the protected tiers below the searched ones that belong to a priority level."""
+    if not searched_tiers:
+        return []
+    first_below = protected_tiers.index(searched_tiers[-1]) + 1
+    return [name for name in protected_tiers[first_below:] if LEVEL_TIER_PATTERN.fullmatch(name)]
+
+
+def _columns(rows: Rows, selected: Bools) -> Sparse:
     """Return the `selected` variables of each row, from both its terms and its enforcement literals."""
     row = np.concatenate((rows.terms.row, rows.literals.row))
     column = np.concatenate((rows.terms.column, rows.literals.column))
     is_selected = selected[column]
     order = np.argsort(row[is_selected], kind="stable")
-    start = np.concatenate(([0], np.cumsum(np.bincount(row[is_selected], minlength=len(rows.row_lower)))))
+    start = np.concatenate(([0], np.cumsum(np.bincount(row[is_selected], minlength=rows.n_rows))))
     return Sparse(
         start.astype(np.int64), column[is_selected][order], np.ones(int(is_selected.sum()), dtype=np.int64)
     )

@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections import Counter, deque
 from dataclasses import dataclass
 from itertools import chain
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...encoders.terms import Terms
 from ...framework.dra.allocation import Allocation, Pick, allocation_from_picks
@@ -33,16 +33,28 @@ if TYPE_CHECKING:
     from ...framework.dra.devices import Device
 
 
+class AlternativeKey(NamedTuple):
+    """Identifies one alternative of a claim's request, for the pods whose devices have one attribute value.
+
+    `attribute_value` is the value that a `matchAttribute` constraint requires the claim's devices to share,
+    or None. `request` is the request's index, and `rank` the alternative's position in it.
+    """
+
+    attribute_value: Any
+    request: int
+    rank: int
+
+
 @dataclass(frozen=True)
 class ClaimSolution:
     """The values of the variables of one `ClaimAssignment`.
 
-    `pods` is the number of pods that take each alternative, by `_AlternativeKey`. `device_counts` pairs each
-    of the assignment's nonzero device counts with its value.
+    `pods` is the number of pods that take each alternative. `device_counts` pairs each of the assignment's
+    nonzero device counts with its value.
     """
 
     assignment: ClaimAssignment
-    pods: Mapping[tuple[Any, int, int], int]
+    pods: Mapping[AlternativeKey, int]
     device_counts: tuple[tuple[DeviceCount, int], ...]
 
 
@@ -69,24 +81,24 @@ class DeviceSolution:
 
 
 def read_devices(
-    variables: DeviceVariables, value: Callable[[Terms], int], counts: Mapping[tuple[int, int], int]
+    variables: DeviceVariables, evaluate: Callable[[Terms], int], counts: Mapping[tuple[int, int], int]
 ) -> DeviceSolution:
-    """Read the device decisions, given `value`, which evaluates a linear expression in the solution.
+    """Read the device decisions, given `evaluate`, which returns the value of a linear expression.
 
     `counts` has the pods of each (class, node) pair; pairs without pods are skipped.
     """
 
-    def read(choice: ClaimAssignment) -> ClaimSolution:
-        pods = {key: value(terms) for key, terms in choice.alternatives.items()}
-        device_counts = tuple((item, n) for item in choice.device_counts if (n := value(item.count)))
-        return ClaimSolution(choice, {key: n for key, n in pods.items() if n}, device_counts)
+    def read(assignment: ClaimAssignment) -> ClaimSolution:
+        pods = {AlternativeKey(*key): evaluate(terms) for key, terms in assignment.alternatives.items()}
+        device_counts = tuple((item, n) for item in assignment.device_counts if (n := evaluate(item.count)))
+        return ClaimSolution(assignment, {key: n for key, n in pods.items() if n}, device_counts)
 
     def holds(literal: cp_model.IntVar) -> bool:
-        return value(Terms().add(literal, 1)) == 1
+        return evaluate(Terms().add(literal, 1)) == 1
 
     private = {
-        key: [read(choice) for choice in choices]
-        for key, choices in variables.private.items()
+        key: [read(assignment) for assignment in assignments]
+        for key, assignments in variables.private.items()
         if counts.get(key)
     }
     return DeviceSolution(
@@ -96,10 +108,12 @@ def read_devices(
             if any(solution.pods for solution in solutions)
         },
         common={
-            key: read(choice) for (key, _), (choice, literal) in variables.common.items() if holds(literal)
+            key: read(assignment)
+            for (key, _node), (assignment, literal) in variables.common.items()
+            if holds(literal)
         },
         released=frozenset(key for key, literal in variables.released.items() if holds(literal)),
-        values=tuple(value(Terms().add(variable, 1)) for variable in variables.decision_variables()),
+        values=tuple(evaluate(Terms().add(variable, 1)) for variable in variables.decision_variables()),
     )
 
 
@@ -117,8 +131,8 @@ def allocate_devices(
     for pod, node in placed.items():
         pods_on.setdefault((class_of[pod], node), []).append(pod)
     pool = _DevicePool(devices)
-    private = {key: pool.take(choices) for key, choices in solution.private.items() if key in pods_on}
-    common = {key: pool.take([choice]) for key, choice in solution.common.items()}
+    private = {key: pool.take(solutions) for key, solutions in solution.private.items() if key in pods_on}
+    common = {key: pool.take([claim_solution]) for key, claim_solution in solution.common.items()}
     # Admin access does not take a device away from other claims, so these devices are chosen last.
     for claims in (*private.values(), *common.values()):
         pool.take_for_admin(claims)
@@ -156,24 +170,21 @@ def _deallocated(
     return tuple(claim_indices)
 
 
-_AlternativeKey = tuple[Any, int, int]
-"""The value of the attribute that the devices must share, the request's index and the alternative's rank."""
-
-
 class _ClaimDevices:
     """The devices set aside for one claim of the pods of a class on a node, to be distributed among them."""
 
     def __init__(self, solution: ClaimSolution) -> None:
         self.solution = solution
         self.node = solution.assignment.node
-        self.devices: dict[_AlternativeKey, deque[Pick]] = {}
+        self.devices: dict[AlternativeKey, deque[Pick]] = {}
 
     def add(self, count: DeviceCount, device: Device) -> None:
         """Add a device."""
         pick = Pick(
             count.alternative, device, count.alternative.consumption(device) if device.shared else None
         )
-        self.devices.setdefault((count.attribute_value, count.request, count.rank), deque()).append(pick)
+        key = AlternativeKey(count.attribute_value, count.request, count.rank)
+        self.devices.setdefault(key, deque()).append(pick)
 
     def has(self, device: Device) -> bool:
         """Whether the device is set aside for this claim."""
@@ -191,22 +202,32 @@ class _ClaimDevices:
         """Yield the devices of each pod in turn."""
         requests = range(len(self.solution.assignment.spec.requests))
         remaining = dict(self.solution.pods)
-        for value in list(dict.fromkeys(value for value, _, _ in remaining)):
+        for attribute_value in dict.fromkeys(key.attribute_value for key in remaining):
             pods_by_request: Counter[int] = Counter()
-            for (key_value, request, _), pods in remaining.items():
-                if key_value == value:
-                    pods_by_request[request] += pods
+            for key, pods in remaining.items():
+                if key.attribute_value == attribute_value:
+                    pods_by_request[key.request] += pods
             # Every pod takes one alternative of each request, so any one request gives the number of pods.
-            for _ in range(next(iter(pods_by_request.values()))):
-                yield [pick for r in requests for pick in self._take_request(remaining, value, r)]
+            n_pods = next(iter(pods_by_request.values()))
+            for _ in range(n_pods):
+                yield [pick for r in requests for pick in self._take_request(remaining, attribute_value, r)]
 
-    def _take_request(self, remaining: dict[_AlternativeKey, int], value: Any, request: int) -> list[Pick]:
+    def _take_request(
+        self, remaining: dict[AlternativeKey, int], attribute_value: Any, request: int
+    ) -> list[Pick]:
         """Give one pod the devices of a request, from the first alternative that still has pods to serve.
 
-        A device's shares are consecutive. If a request may not use a device twice, the device has at most one
-        share per pod, so with k pods left every k-th share is on a different device.
+        `remaining` counts those pods, and is updated. An alternative that asks for all matching devices has
+        no fixed count, so its picks are divided equally.
+
+        The shares of one device are consecutive, and a pod may need different devices. With k pods left, a
+        pod therefore takes every k-th share: of the shares A, A, B, B, each of two pods gets A and B.
         """
-        key = next(key for key, pods in remaining.items() if key[:2] == (value, request) and pods > 0)
+        key = next(
+            key
+            for key, pods in remaining.items()
+            if key.attribute_value == attribute_value and key.request == request and pods > 0
+        )
         pods_left = remaining[key]
         remaining[key] -= 1
         picks = self.devices[key]
@@ -239,6 +260,7 @@ class _DevicePool:
         free = [
             d for d in self._matching(count, claim.node) if count.kind.shared or d.number not in self._used
         ]
+        # A shared kind is a single device, which gives all the shares.
         for k in range(number):
             device = free[0] if count.kind.shared else free[k]
             self._used.add(device.number)

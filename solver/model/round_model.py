@@ -42,8 +42,6 @@ WEIGHT_LIMIT = 2**40
 # The share of the time that `complete` may use. The variables that it solves for are few, or easy.
 COMPLETION_SHARE = 0.1
 
-_UNBOUNDED = (LOWEST, HIGHEST)
-
 
 class Completion(Enum):
     """The result of extending a plan to all variables."""
@@ -94,7 +92,7 @@ class RoundModel:
     def __post_init__(self) -> None:
         self._rows: Rows | None = None
         self._submodels: Submodels | None = None
-        self._read_constraints = 0
+        self._n_constraints_read = 0  # how many of the constraints are in `_rows`
         self._range_rows: dict[str, int] = {}  # the constraint of each tier that `set_ranges` has limited
         self.reading_seconds = 0.0
         self.context = encode(self.problem, self.options.prefer, self.listener)
@@ -113,15 +111,14 @@ class RoundModel:
     @property
     def rows(self) -> Rows:
         """The model as sparse rows, including all constraints added so far."""
-        rows, first = self._rows, self._read_constraints
-        if rows is None or first < self.constraints:
-            n_read = 0 if rows is None else len(rows.variable_lower)
+        if self._rows is None or self._n_constraints_read < self.constraints:
+            n_variables_read = 0 if self._rows is None else self._rows.n_variables
             start = monotonic()
-            new = rows_of(self.context.model, first, n_read, self.listener)
+            new_rows = rows_of(self.context.model, self._n_constraints_read, n_variables_read, self.listener)
             self.reading_seconds = max(self.reading_seconds, monotonic() - start)
-            self._rows = rows = new if rows is None else rows.joined(new)
-            self._read_constraints = self.constraints
-        return rows
+            self._rows = new_rows if self._rows is None else self._rows.joined(new_rows)
+            self._n_constraints_read = self.constraints
+        return self._rows
 
     def cost(self, name: str) -> Ints:
         """Return each variable's coefficient in a tier, as a cost to minimise. The constant is omitted."""
@@ -140,11 +137,13 @@ class RoundModel:
     def set_ranges(self, ranges: Mapping[str, tuple[int | None, int | None]]) -> None:
         """Restrict some tiers to (lowest, highest) ranges, which replace those of the previous call."""
         proto = self.context.model.proto
-        for name in (name for name in {**self._range_rows, **ranges} if name in self.goals):
-            terms, values = self.goals[name].terms, ranges.get(name, (None, None))
-            low, high = (
-                end if v is None else v - terms.constant for v, end in zip(values, _UNBOUNDED, strict=True)
-            )
+        for name in {**self._range_rows, **ranges}:  # a tier that is no longer in `ranges` becomes unbounded
+            if name not in self.goals:
+                continue
+            terms = self.goals[name].terms
+            lowest, highest = ranges.get(name, (None, None))
+            low = LOWEST if lowest is None else lowest - terms.constant
+            high = HIGHEST if highest is None else highest - terms.constant
             if name not in self._range_rows:
                 self._range_rows[name] = self.constraints
                 add_row(self.context.model, terms.coefficients, terms.variables, low, high)
@@ -153,8 +152,8 @@ class RoundModel:
             if list(domain) != [low, high]:
                 domain[0], domain[1] = low, high
                 # If the old range is already in the sparse rows, they must be read again.
-                if self._rows is not None and self._range_rows[name] < self._read_constraints:
-                    self._rows, self._read_constraints = None, 0
+                if self._rows is not None and self._range_rows[name] < self._n_constraints_read:
+                    self._rows, self._n_constraints_read = None, 0
 
     def add_nogood(self, conflict: Component, relaxing: Component, solution: Solution) -> None:
         """Exclude a solution whose steps cannot be ordered, and others that fail for the same reason.
@@ -167,9 +166,9 @@ class RoundModel:
 
     def _values(self, component: Component, solution: Solution) -> Iterator[tuple[cp_model.IntVar, int]]:
         """Yield the variables of a component with their values in a solution."""
-        for key, variable in self.context.counts.items():
-            if key[0] in component.classes:
-                yield variable, solution.counts.get(key, 0)
+        for (cls, node), variable in self.context.counts.items():
+            if cls in component.classes:
+                yield variable, solution.counts.get((cls, node), 0)
         for v in sorted(component.victims):
             yield self.context.evictions[v], solution.evictions.get(v, 0)
         devices = device_variables(self.context)
@@ -191,10 +190,13 @@ class RoundModel:
 
     @property
     def submodels(self) -> Submodels:
-        """The extractor of submodels for the current rows. Its point is set by `complete`."""
+        """The extractor of submodels, in which some variables are free and all others are fixed.
+
+        It holds a current value for every variable, in `x`. These are zero until `complete` sets them.
+        """
         rows = self.rows
         if self._submodels is None or self._submodels.rows is not rows:
-            self._submodels = Submodels(rows, np.zeros(len(rows.variable_lower), dtype=np.int64))
+            self._submodels = Submodels(rows, np.zeros(rows.n_variables, dtype=np.int64))
         return self._submodels
 
     def complete(
@@ -211,10 +213,10 @@ class RoundModel:
         submodels = self.submodels
         submodels.set_all_values(self.variable_index.values(counts, evictions, self.variables))
         self.values = None
-        others = np.ones(self.variables, dtype=bool)
-        others[self.variable_index.decision_variables] = False
-        if others.any():
-            submodel = submodels.extract(np.flatnonzero(others))
+        is_auxiliary = np.ones(self.variables, dtype=bool)
+        is_auxiliary[self.variable_index.decision_variables] = False
+        if is_auxiliary.any():
+            submodel = submodels.extract(np.flatnonzero(is_auxiliary))
             if submodel is None:
                 return Completion.REFUSED
             submodel.set_objective(self.sum_of(names))
@@ -304,7 +306,7 @@ class WeightedSum:
         return self._signed((round(total) - self._rest_low) // self.weights[0])
 
     def first_bound(self, lower: int) -> int:
-        """Bound of the first tier, given a lower bound of the sum. Its cost is whole, so it rounds up."""
+        """Bound of the first tier, given a lower bound of the sum. An integer cost rounds up."""
         bound = -((self._rest_high - lower) // self.weights[0])  # ceil((lower - rest_high) / weight)
         low, high = _cost_range(self.first)
         return self._signed(min(max(bound, low), high))
@@ -332,8 +334,8 @@ def combinable_tiers(
 ) -> list[str]:
     """Return the longest prefix of `names` whose weighted sum stays within `WEIGHT_LIMIT`.
 
-    With `separate_placements`, tiers that count placed pods are searched alone. Tiers that the model lacks
-    add nothing to the range.
+    With `separate_placements`, every maximised tier is searched alone; apart from the `scores` preference,
+    these are the tiers of placed pods. Tiers that the model lacks add nothing to the range.
     """
     group = [names[0]]
     for name in names[1:]:

@@ -53,17 +53,15 @@ class Submodels:
     def __init__(self, rows: Rows, x: Ints) -> None:
         self.rows = rows
         # The transposes have a row for each variable, so their `column` is a row of the model.
-        self.columns = rows.terms.transposed(len(rows.variable_lower))
-        self.literals = rows.literals.transposed(len(rows.variable_lower))
-        self._free_index = np.full(
-            len(rows.variable_lower), -1
-        )  # scratch space of `extract`; -1 between calls
+        self.columns = rows.terms.transposed(rows.n_variables)
+        self.literals = rows.literals.transposed(rows.n_variables)
+        self._free_index = np.full(rows.n_variables, -1)  # scratch space of `extract`; -1 between calls
         self.floor = np.maximum(rows.row_lower, -MAX_LIMIT)
         self.ceiling = np.minimum(rows.row_upper, MAX_LIMIT)
         self.set_all_values(x)
 
     def set_all_values(self, x: Ints) -> None:
-        """Move to another point, which may violate rows."""
+        """Replace the point by one that may violate rows."""
         self.x = x.copy()
         self.activity = self.rows.terms.times(self.x)
 

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 class OrderContext:
     """A problem indexed by pod, with the operations that an order search applies to a state.
 
-    `rank` is each pending pod's position in the queue. `nodes_of_preemptors` has, for each victim, the nodes
+    `rank` is each pending pod's position in the queue. `preemptor_nodes_of` has, for each victim, the nodes
     on which its preemptor may be placed.
     """
 
@@ -35,7 +35,7 @@ class OrderContext:
         self.class_of = {i: c for c in problem.classes for i in c.pods}
         self.victim_class = {i: v for v in problem.victims for i in v.pods}
         self.rank = {i: k for k, i in enumerate(problem.cluster.pending)}
-        self.nodes_of_preemptors = {i: preemptor_nodes(self.cluster, i) for i in self.victim_class}
+        self.preemptor_nodes_of = {i: preemptor_nodes(self.cluster, i) for i in self.victim_class}
 
     def fits(self, state: State, pod: int, node: int, assignment: Assignment) -> bool:
         """Whether a pod passes every filter on a node now, with its devices."""
@@ -70,7 +70,7 @@ class OrderContext:
         return tuple(tuple((r.request, r.id) for r in results) for results in given)
 
     def may_preempt(self, pod: int, victim: int) -> bool:
-        """Whether a pod on one of the victim's `nodes_of_preemptors` may be its preemptor."""
+        """Whether a pod on one of the victim's `preemptor_nodes_of` may be its preemptor."""
         return may_preempt(self.cluster, pod, victim)
 
 

@@ -47,7 +47,7 @@ class GreedyOrder:
         self._victims: dict[int, list[int]] = {}
         pods = context.cluster.pods
         for v in sorted(assignment.victims, key=lambda v: (pods[v].priority, -pods[v].start.timestamp(), v)):
-            for n in context.nodes_of_preemptors[v]:
+            for n in context.preemptor_nodes_of[v]:
                 self._victims.setdefault(n, []).append(v)
         batches: dict[tuple[int, int], deque[int]] = {}
         for i in sorted(assignment.placed, key=context.rank.__getitem__):
@@ -69,8 +69,8 @@ class GreedyOrder:
             self._on_node.setdefault(batch.node, []).append(batch)
         self._n_unbound = len(assignment.placed)
         self._n_unbound_last = sum(len(batch.pods) for batch in self._batches if batch.phase == _LAST)
-        # For each phase, a heap of the numbers of the batches to try; other batches wait for an event.
-        self._to_try: tuple[list[int], ...] = ([], [], [], [])
+        # For each phase, a heap of the numbers of the *ready* batches; other batches wait for an event.
+        self._ready: tuple[list[int], ...] = ([], [], [], [])
         self._blocked: dict[Hashable, dict[int, _Batch]] = {}  # by event and batch number
         self._try_again(self._batches)
         # A heap of the nodes with victims, by the queue position of their first unbound pod.
@@ -79,19 +79,25 @@ class GreedyOrder:
         heapify(self._victim_nodes)
 
     def run(self) -> bool:
-        """Fill `moves`; return False if the order gets stuck."""
-        retried_all = False  # whether every batch has been queued again since the last step
+        """Fill `moves`; return False if the order gets stuck.
+
+        Carriers are the hardest to bind, so they get the first chance after every step that can affect them.
+        Counted pods are therefore bound one at a time: one may unblock a carrier, and the next block it
+        again. Independent pods affect no carrier, so many are bound at once. A `_LAST` pod may block pods of
+        the other phases, so while any of these remain, no more than one is bound before they are retried.
+        """
+        retried_all = False  # whether every batch has been retried since the last step
         while True:
             if (
-                self._bind_phase(_CARRIERS, once=False)
-                or self._bind_phase(_COUNTED, once=True)
-                or self._bind_phase(_INDEPENDENT, once=False)
+                self._bind_phase(_CARRIERS, only_one=False)
+                or self._bind_phase(_COUNTED, only_one=True)
+                or self._bind_phase(_INDEPENDENT, only_one=False)
             ):
                 retried_all = False
                 continue
             if not self._n_unbound:
                 return not any(self._victims.values())
-            if self._evict_one() or self._bind_phase(_LAST, once=self._earlier_phases_remain()):
+            if self._evict_one() or self._bind_phase(_LAST, only_one=self._earlier_phases_remain()):
                 retried_all = False
             elif retried_all:
                 return False
@@ -102,20 +108,20 @@ class GreedyOrder:
     def _earlier_phases_remain(self) -> bool:
         return self._n_unbound > self._n_unbound_last
 
-    def _bind_phase(self, phase: int, *, once: bool) -> bool:
-        """Bind one pod of each batch that fits, or just one pod if `once`; return whether any was bound."""
+    def _bind_phase(self, phase: int, *, only_one: bool) -> bool:
+        """Bind one pod of each batch that fits, or `only_one` in all; return whether any was bound."""
         bound = False
-        to_try = self._to_try[phase]
+        ready = self._ready[phase]
         unfinished = []  # the batches that had a pod bound and have more
-        if once:
-            candidates = to_try
-        else:  # take a snapshot, so that batches that are queued meanwhile wait for the next call
-            candidates = sorted(to_try)
-            to_try.clear()
-        while candidates and not (once and bound):
+        if only_one:
+            candidates = ready
+        else:  # take a snapshot, so that batches that become ready meanwhile wait for the next call
+            candidates = sorted(ready)
+            ready.clear()
+        while candidates and not (only_one and bound):
             batch = self._batches[heappop(candidates)]
             if events := self._awaited_events(batch):
-                batch.queued = False
+                batch.is_ready = False
                 for event in events:
                     self._blocked.setdefault(event, {})[batch.number] = batch
                 continue
@@ -131,7 +137,7 @@ class GreedyOrder:
             self._changed((batch.node,), batch.component)
             bound = True
         for number in unfinished:
-            heappush(to_try, number)
+            heappush(ready, number)
         return bound
 
     def _awaited_events(self, batch: _Batch) -> list[Hashable]:
@@ -142,7 +148,7 @@ class GreedyOrder:
         if self._context.fits(self._state, pod, node, self._assignment):
             return []
         devices = self._context.problem.devices
-        # `needs_allocated_claims`: the pod needs claims that another pod must allocate first.
+        # Devices and claims can be shared between nodes, so a step anywhere may help.
         if devices is not None and (
             devices.index.needs_devices(pod) or devices.index.needs_allocated_claims(pod)
         ):
@@ -157,9 +163,9 @@ class GreedyOrder:
 
     def _try_again(self, batches: Iterable[_Batch]) -> None:
         for batch in batches:
-            if batch.pods and not batch.queued:
-                batch.queued = True
-                heappush(self._to_try[batch.phase], batch.number)
+            if batch.pods and not batch.is_ready:
+                batch.is_ready = True
+                heappush(self._ready[batch.phase], batch.number)
 
     def _is_last_preemptor(self, pod: int, node: int) -> bool:
         """Whether binding the pod now would leave a running victim without a preemptor."""
@@ -170,19 +176,27 @@ class GreedyOrder:
 
     def _has_preemptor(self, victim: int, excluded: int | None = None) -> bool:
         """Whether an unbound pod, other than `excluded` and its gang, could be the victim's preemptor."""
-        return any(
-            (batch.pods[0] != excluded or len(batch.pods) > 1)
-            and self._context.may_preempt(batch.pods[0], victim)
-            and not self._gangs.has_started(batch.pods[0])
-            and not self._gangs.same_gang(batch.pods[0], excluded)
-            for n in self._context.nodes_of_preemptors[victim]
-            for batch in self._on_node.get(n, ())
-            if batch.pods
-        )
+        for node in self._context.preemptor_nodes_of[victim]:
+            for batch in self._on_node.get(node, ()):
+                if not batch.pods:
+                    continue
+                pod = batch.pods[0]  # stands for all pods of the batch
+                if pod == excluded and len(batch.pods) == 1:
+                    continue
+                # A gang's victims must leave before its first member binds. For a gang that has started, or
+                # that `excluded` is about to start, it is too late.
+                if self._gangs.has_started(pod) or self._gangs.same_gang(pod, excluded):
+                    continue
+                if self._context.may_preempt(pod, victim):
+                    return True
+        return False
 
     def _evict_one(self) -> bool:
-        """Evict the least important victim on the first queued pod's node; return whether there was one."""
-        popped = []
+        """Evict the least important victim that has a preemptor; return whether there was one.
+
+        Nodes are tried in the order in which their first unbound pods appear in the scheduler's queue.
+        """
+        popped = []  # heap entries to put back
         evicted = False
         while self._victim_nodes and not evicted:
             rank, node = heappop(self._victim_nodes)
@@ -196,13 +210,13 @@ class GreedyOrder:
             victim = next((v for v in victims if self._has_preemptor(v)), None)
             popped.append((rank, node))
             if victim is not None:
-                home = int(self._state.node_of[victim])
-                for n in self._context.nodes_of_preemptors[victim]:
+                victim_node = int(self._state.node_of[victim])
+                for n in self._context.preemptor_nodes_of[victim]:
                     self._victims[n].remove(victim)
                 self._context.evict(self._state, self.moves, victim, self._assignment)
                 relations, index = self._context.relations, self._context.victim_class[victim].index
                 self._changed(
-                    (home, *self._context.nodes_of_preemptors[victim]),
+                    (victim_node, *self._context.preemptor_nodes_of[victim]),
                     relations.component_of_victim.get(index),
                 )
                 evicted = True
@@ -226,11 +240,11 @@ def _phase(relations: Relations, cls: PodClass) -> int:
 
 @dataclass
 class _Batch:
-    """The unbound pods of one class and node, in queue order. `queued` is set while it is in `_to_try`."""
+    """The unbound pods of one class and node, in queue order. `is_ready` is set while it is in `_ready`."""
 
     number: int
     node: int
     phase: int
     component: int | None
     pods: deque[int]
-    queued: bool = False
+    is_ready: bool = False

@@ -65,6 +65,8 @@ class Sequencer:
         if greedy.run():
             return OrderResult(tuple(greedy.moves))
         # Evict the victims outside all components, order each component, and bind the other pods last.
+        # `moves` starts with the deallocations and evictions that lead to the state `base`. Components do not
+        # affect each other, so each is searched from that same state, and its steps are appended.
         base, moves = self.context.start(assignment)
         independent_victims = [v for v in sorted(assignment.victims) if self._victim_component(v) is None]
         for v in independent_victims:
@@ -93,16 +95,19 @@ class Sequencer:
         """Search all steps as one component, after the separate orders of the components failed together."""
         problem = self._problem
         everything = Component(
-            frozenset(c.index for c in problem.classes),
-            frozenset(v.index for v in problem.victims),
-            problem.devices is not None,
+            classes=frozenset(c.index for c in problem.classes),
+            victims=frozenset(v.index for v in problem.victims),
+            depends_on_devices=problem.devices is not None,
         )
         base, moves = self.context.start(assignment)
-        result = self._search(moves, assignment, everything, base, self._limit // 10, deadline)
+        limit = self._limit // 10  # a last resort, in which each state has many more successors
+        result = self._search(moves, assignment, everything, base, limit, deadline)
         if result.verdict is Verdict.FOUND:
             return OrderResult(result.moves)
         if problem.devices is not None and not problem.devices.distinct_devices:
-            # The solution only counts devices, so another choice of them might have an order.
+            # The solution only counts devices, so another choice of them might have an order. `_failure`
+            # allows for that only if the choice is known to matter (`ignores_identity`). Here the components
+            # have affected each other in an unforeseen way, so any choice might matter.
             return OrderResult(None, partial=partial)
         return self._failure(result.verdict, everything, assignment, partial)
 
@@ -127,18 +132,33 @@ class Sequencer:
             component.depends_on_devices and assignment.deallocated
         ):
             return result
+        return self._search_with_late_deallocations(moves, assignment, component, base, limit, deadline)
+
+    def _search_with_late_deallocations(
+        self,
+        moves: list[Move],
+        assignment: Assignment,
+        component: Component,
+        base: State,
+        limit: int,
+        deadline: Deadline,
+    ) -> DfsResult[Move]:
+        """Search as `_search` does, but let the search choose when to deallocate each claim."""
+        # Rebuild `base` with the same evictions, and no deallocations. `moves` already has those evictions.
         still_allocated = replace(assignment, deallocated=())
         state, _ = self.context.start(still_allocated)
         for v in sorted(assignment.victims):
-            if base.node_of[v] < 0:
+            is_evicted_in_base = base.node_of[v] < 0
+            if is_evicted_in_base:
                 self.context.evict(state, [], v, still_allocated)
         result = DfsOrder(
-            self.context, still_allocated, component, state, limit, deadline, assignment.deallocated
+            self.context, still_allocated, component, state, limit, deadline, claims=assignment.deallocated
         ).run()
         if result.verdict is not Verdict.FOUND:
             return result
-        before = (move for move in moves if not isinstance(move, Deallocate))
-        return replace(result, moves=(*before, *result.moves))
+        # The deallocations are now among the component's steps.
+        earlier_moves = (move for move in moves if not isinstance(move, Deallocate))
+        return replace(result, moves=(*earlier_moves, *result.moves))
 
     def _failure(
         self, verdict: Verdict, component: Component, assignment: Assignment, partial: tuple[Move, ...]
@@ -146,6 +166,7 @@ class Sequencer:
         """Return the result of a failed search.
 
         The component is a conflict only if the search was exhaustive and other devices could not have helped.
+        They could if it matters which device a claim gets, but the model only counts devices.
         """
         devices = self._problem.devices
         if verdict is Verdict.LIMIT_REACHED or (
@@ -166,7 +187,7 @@ class Sequencer:
             c.index
             for c in problem.classes
             if any(
-                c.mask[list(self.context.nodes_of_preemptors[v])].any() and self.context.may_preempt(c.pod, v)
+                c.mask[list(self.context.preemptor_nodes_of[v])].any() and self.context.may_preempt(c.pod, v)
                 for v in victims
             )
         }
@@ -196,7 +217,7 @@ class Sequencer:
             k = self._victim_component(v)
             if k is not None:
                 used.add(k)
-                for n in self.context.nodes_of_preemptors[v]:
+                for n in self.context.preemptor_nodes_of[v]:
                     components_on.setdefault(n, set()).add(k)
         gangs = GangTracker(self._problem.cluster, assignment.placed)
         for i, node in assignment.placed.items():

@@ -51,19 +51,22 @@ def devices_for(
     index = device_index(cluster)
     if index is None or state.claims is None or not index.needs_devices(pod):
         return NO_ALLOCATIONS
-    *claims, generated = unallocated_claims(cluster, state, pod)
-    allocations = {key: chosen[key] for key in (*claims, generated) if key in chosen}
-    if all(key in allocations for key in claims) and (
-        generated in allocations or not device_backed_resources(cluster, pod)
-    ):
+    claims = unallocated_claims(cluster, state, pod)
+    allocations = {key: chosen[key] for key in claims if key in chosen}
+    unchosen = set(claims) - allocations.keys()
+    if unchosen and not device_backed_resources(cluster, pod):  # the pod needs no generated claim
+        unchosen.discard(generated_claim_key(cluster, pod))
+    if not unchosen:
         return allocations
-    return {**framework_for(cluster, pod).reserve(state, pod, node), **allocations}
+    allocator_choice = framework_for(cluster, pod).reserve(state, pod, node)
+    return {**allocator_choice, **allocations}
 
 
 def unallocated_claims(cluster: Cluster, state: State, pod: int) -> tuple[str, ...]:
     """Return the keys of the claims that binding a pod may allocate; none if it needs no devices.
 
-    The last key is that of the claim for its extended resources, which is generated only on some nodes.
+    They include `generated_claim_key`, although that claim is generated only if devices of the pod's node
+    provide its extended resources.
     """
     index = device_index(cluster)
     if index is None or state.claims is None or not index.needs_devices(pod):

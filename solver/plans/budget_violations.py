@@ -13,9 +13,8 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from dataclasses import dataclass, replace
-from functools import reduce
 from itertools import zip_longest
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -23,8 +22,12 @@ if TYPE_CHECKING:
 # The change in the cost of each tier, most important first.
 Cost = tuple[int, ...]
 
-# The key of equivalent victims: the exceeded budgets that cover them, and the cost of one.
-VictimKind = tuple[tuple[int, ...], Cost]
+
+class VictimKind(NamedTuple):
+    """The key of equivalent victims: the exceeded budgets that cover them, and the cost of one."""
+
+    budgets: tuple[int, ...]
+    cost: Cost
 
 
 @dataclass(frozen=True)
@@ -67,11 +70,11 @@ def violating_victims(
     if not excess:
         return frozenset()
     kinds: dict[VictimKind, list[int]] = {}
-    cost_of: dict[int, Cost] = {}
+    cost_of: dict[int, Cost] = {}  # of the victims that may violate an exceeded budget
     for c in charges:
         budgets = tuple(b for b in c.budgets if b in excess)
         if budgets and c.may_violate:
-            kinds.setdefault((budgets, c.cost), []).append(c.pod)
+            kinds.setdefault(VictimKind(budgets, c.cost), []).append(c.pod)
             cost_of[c.pod] = c.cost
     chosen = _choose(_independent_budgets(excess, kinds), kinds)
     if chosen is not None and max_violations is not None and len(chosen) > max_violations:
@@ -81,11 +84,18 @@ def violating_victims(
         return None
     # Prefer the set that the Eviction API would refuse in this order, if it is equally good.
     refused = [c.pod for c, refusing in simulate_evictions(charges, allowed) if refusing]
-    if cost_of.keys() >= set(refused) and (max_violations is None or len(refused) <= max_violations):
-        costs, min_costs = (reduce(_add_costs, map(cost_of.__getitem__, pods)) for pods in (refused, chosen))
-        if costs == min_costs:
-            return frozenset(refused)
+    all_may_violate = all(pod in cost_of for pod in refused)
+    is_within_limit = max_violations is None or len(refused) <= max_violations
+    if all_may_violate and is_within_limit and _total_cost(refused, cost_of) == _total_cost(chosen, cost_of):
+        return frozenset(refused)
     return frozenset(chosen)
+
+
+def _total_cost(pods: Iterable[int], cost_of: Mapping[int, Cost]) -> Cost:
+    total: Cost = ()
+    for pod in pods:
+        total = _add_costs(total, cost_of[pod])
+    return total
 
 
 def _choose(
@@ -93,11 +103,14 @@ def _choose(
     kinds: Mapping[VictimKind, list[int]],
     max_violations: int | None = None,
 ) -> list[int] | None:
-    """Choose the violating victims for each set of exceeded budgets; None if infeasible."""
+    """Choose the violating victims of all components; None if that is infeasible.
+
+    A component maps each of its budgets to its *excess*: how many of the budget's victims must violate.
+    """
     chosen: list[int] = []
     by_first_budget: dict[int, list[VictimKind]] = {}  # all budgets of a kind are in one component
     for kind in kinds:
-        by_first_budget.setdefault(kind[0][0], []).append(kind)
+        by_first_budget.setdefault(kind.budgets[0], []).append(kind)
     for excess in components:
         covered = sorted((kind for b in excess for kind in by_first_budget.get(b, ())), key=_search_order)
         search = _ViolationSearch(covered, [len(kinds[k]) for k in covered], max_violations)
@@ -105,7 +118,8 @@ def _choose(
         if search.best is None:
             return None
         for kind, count in zip(covered, search.best, strict=True):
-            chosen += kinds[kind][len(kinds[kind]) - count :]
+            victims = kinds[kind]
+            chosen += victims[len(victims) - count :]  # the last `count`, which may be 0
     return chosen
 
 
@@ -174,23 +188,32 @@ class _ViolationSearch:
                 cost = _add_costs(cost, unit_cost, count) if count else cost
             if self.best is not None and cost >= self._best_cost:
                 continue
-            if all(sum(counts[k] for k in self._kinds_under[b]) >= n for b, n in excess.items()):
+            is_solution = all(sum(counts[k] for k in self._kinds_under[b]) >= n for b, n in excess.items())
+            if is_solution:
                 self.best, self._best_cost = counts, cost
                 continue
-            budgets, _ = self._kinds[len(decided)]
+            # Branch on the count of the next kind.
+            budgets = self._kinds[len(decided)].budgets
             max_useful = min(self._sizes[len(decided)], max(remaining.get(b, 0) for b in budgets))
             for count in range(max_useful + 1):  # the largest count is searched first
                 left = {b: n - count if b in budgets else n for b, n in remaining.items()}
                 stack.append(((*decided, count), {b: n for b, n in left.items() if n > 0}))
 
     def _relaxed_counts(self, decided: Sequence[int], excess: Mapping[int, int]) -> list[int] | None:
-        """Complete the `decided` counts; no solution with them is cheaper or smaller. None if there is none.
+        """Extend the `decided` counts to all kinds, optimistically; None if they cannot lead to a solution.
 
-        Only budgets that share no victim are satisfied, the narrowest first. The cheapest other victims then
-        raise the total to the largest excess. That is exact if one budget covers several separate ones.
+        The result may leave a budget exceeded. But its cost and its total count are lower bounds for every
+        solution that starts with `decided`, for two reasons:
+
+        1. Budgets that share no undecided victim each need their own violations. Such budgets are picked
+           greedily, those with the fewest undecided kinds first, and each takes its cheapest victims.
+        2. The total must reach the largest excess. The cheapest remaining victims make up the difference.
+
+        This is exact for nested budgets. If A and B are each exceeded by 1, and a budget over both by 3, the
+        result is the cheapest victim of A, the cheapest of B, and the cheapest of the rest.
         """
-        first = len(decided)
-        counts = [*decided, *[0] * (len(self._kinds) - first)]
+        n_decided = len(decided)
+        counts = [*decided, *[0] * (len(self._kinds) - n_decided)]
 
         def take_cheapest(kinds: Iterable[int], number: int) -> None:
             for k in kinds:
@@ -198,16 +221,16 @@ class _ViolationSearch:
                 counts[k] += taken
                 number -= taken
 
-        undecided = {b: [k for k in self._kinds_under[b] if k >= first] for b in excess}
-        claimed: set[int] = set()
+        undecided = {b: [k for k in self._kinds_under[b] if k >= n_decided] for b in excess}
+        used_kinds: set[int] = set()
         for b in sorted(excess, key=lambda b: (len(undecided[b]), -excess[b])):
             if sum(self._sizes[k] for k in undecided[b]) < excess[b]:
                 return None
-            if claimed.isdisjoint(undecided[b]):
-                claimed.update(undecided[b])
+            if used_kinds.isdisjoint(undecided[b]):
+                used_kinds.update(undecided[b])
                 take_cheapest(undecided[b], excess[b])
-        missing = max(excess.values(), default=0) - sum(counts[first:])
-        take_cheapest(range(first, len(counts)), max(missing, 0))
+        missing = max(excess.values(), default=0) - sum(counts[n_decided:])
+        take_cheapest(range(n_decided, len(counts)), max(missing, 0))
         return counts
 
 

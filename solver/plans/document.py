@@ -55,41 +55,24 @@ def build_plan(
         Tier -> (bound, proven); None for the greedy baseline, which proves nothing.
     """
     keys, names = [p.key for p in cluster.pods], cluster.node_names
-    tiers = tuple(
-        Tier(
-            name=t.name,
-            sense=t.sense,
-            value=t.value,
-            bound=None if bounds is None else bounds[t.name][0],
-            proven=bounds is not None and bounds[t.name][1],
-        )
-        for t in valuation.tiers
-    )
-    initial = State.initial(cluster).node_of
-    bound_to = bound_nodes(outcome.moves)
-    evictions = tuple(
-        Eviction(
-            pod=keys[v],
-            node=names[int(initial[v]) if initial[v] >= 0 else bound_to[v]],
-            preemptor=None if p is None else keys[p],
-            violates=valuation.violates.get(v, ()),
-        )
-        for v, p in outcome.victims.items()
-        if not cluster.pods[v].terminating
-    )
+    tiers = []
+    for tier in valuation.tiers:
+        bound, proven = (None, False) if bounds is None else bounds[tier.name]
+        tiers.append(Tier(name=tier.name, sense=tier.sense, value=tier.value, bound=bound, proven=proven))
+    evictions = _evictions(cluster, outcome, valuation)
     domains = placements_of(cluster, outcome.placed, outcome.victims)
     steps = steps_of(cluster, outcome)
     end = end_state(cluster, outcome)
     violating = {e.pod for e in evictions if e.violates}
-    waiting = (*cluster.pending, *cluster.gated, *cluster.untried)
+    unbound_in_input = (*cluster.pending, *cluster.gated, *cluster.untried)
     return Plan(
         conditions=conditions_of(
-            cluster.snapshot, ((cluster.pods[i].pod, i in outcome.placed) for i in waiting)
+            cluster.snapshot, ((cluster.pods[i].pod, i in outcome.placed) for i in unbound_in_input)
         ),
         instance=cluster.snapshot.name,
         scheduler=scheduler,
         status="OPTIMAL" if all(t.proven for t in tiers) else "FEASIBLE",
-        tiers=tiers,
+        tiers=tuple(tiers),
         steps=steps,
         bindings=tuple(
             Binding(pod=keys[i], node=names[n])
@@ -125,6 +108,26 @@ def build_plan(
     )
 
 
+def _evictions(cluster: Cluster, outcome: Outcome, valuation: ObjectiveVector) -> tuple[Eviction, ...]:
+    """List the victims, except those that were already terminating in the input."""
+    initial_node, bound_to = State.initial(cluster).node_of, bound_nodes(outcome.moves)
+    evictions = []
+    for victim, preemptor in outcome.victims.items():
+        if cluster.pods[victim].terminating:
+            continue
+        # Greedy may evict a pod that it has bound earlier in the same round, which has no initial node.
+        node = int(initial_node[victim]) if initial_node[victim] >= 0 else bound_to[victim]
+        evictions.append(
+            Eviction(
+                pod=cluster.pods[victim].key,
+                node=cluster.node_names[node],
+                preemptor=None if preemptor is None else cluster.pods[preemptor].key,
+                violates=valuation.violates.get(victim, ()),
+            )
+        )
+    return tuple(evictions)
+
+
 def steps_of(cluster: Cluster, outcome: Outcome) -> tuple[Step, ...]:
     """Return the moves of an outcome as the steps of a plan."""
     return tuple(_step(cluster, move) for move in outcome.moves)
@@ -153,14 +156,14 @@ def _unschedulable(cluster: Cluster, outcome: Outcome, end: State) -> tuple[Unsc
     nominate_waiting(outcome, end)
     diagnoses: dict[Hashable, Diagnosis] = {}
     entries = []
-    for i, kind in unscheduled_pods(cluster, outcome):
-        if kind not in diagnoses:
-            diagnoses[kind] = diagnose(cluster, end, i)
+    for i, reason_key in unscheduled_pods(cluster, outcome):
+        if reason_key not in diagnoses:
+            diagnoses[reason_key] = diagnose(cluster, end, i)
         entries.append(
             Unschedulable(
                 pod=cluster.pods[i].key,
-                message=diagnoses[kind].message,
-                blocked_by=diagnoses[kind].blocked_by,
+                message=diagnoses[reason_key].message,
+                blocked_by=diagnoses[reason_key].blocked_by,
             )
         )
     return tuple(entries)
@@ -184,28 +187,43 @@ def nominate_waiting(outcome: Outcome, end: State) -> None:
 
 
 def fallbacks_of(cluster: Cluster, outcome: Outcome) -> tuple[Fallback, ...]:
-    """Report each spread constraint that fell back (KEP-3990), with the skew when its pod was bound."""
-    carriers = {i for i in cluster.pending if fallen_back_constraints(cluster, i)}
-    if not carriers:
+    """Report each spread constraint that fell back (KEP-3990), with the skew when its pod was bound.
+
+    Such a constraint no longer filters nodes. The fallback is `applied` if the constraint would have rejected
+    the pod's node: the skew is too large, or is None because the node lacks the topology key.
+    """
+    pods = [i for i in cluster.pending if fallen_back_constraints(cluster, i)]
+    if not pods:
         return ()
+    skews = _skews_at_binding(cluster, outcome, set(pods))
+    fallbacks = []
+    for i in pods:
+        is_placed = i in outcome.placed
+        for k, constraint in enumerate(fallen_back_constraints(cluster, i)):
+            skew = skews[i, k] if is_placed else None
+            fallbacks.append(
+                Fallback(
+                    pod=cluster.pods[i].key,
+                    topology_key=constraint.topology_key,
+                    criteria=constraint.criteria,
+                    applied=is_placed and (skew is None or skew > constraint.max_skew),
+                    skew=skew,
+                    max_skew=constraint.max_skew,
+                )
+            )
+    return tuple(fallbacks)
+
+
+def _skews_at_binding(
+    cluster: Cluster, outcome: Outcome, pods: set[int]
+) -> dict[tuple[int, int], int | None]:
+    """Return the skew that each binding of `pods` causes, by pod and index in `fallen_back_constraints`."""
     skews: dict[tuple[int, int], int | None] = {}
     state = State.initial(cluster)
     for move in outcome.moves:
-        if isinstance(move, Bind) and move.pod in carriers:
+        if isinstance(move, Bind) and move.pod in pods:
             for k, constraint in enumerate(fallen_back_constraints(cluster, move.pod)):
                 counts = domain_counts(cluster, state, move.pod, constraint)
-                skews[move.pod, k] = counts.skew(move.node, int(constraint.self_match))
+                skews[move.pod, k] = counts.skew(move.node, 1 if constraint.self_match else 0)
         apply_moves(cluster, state, [move], outcome.allocations)
-    return tuple(
-        Fallback(
-            pod=cluster.pods[i].key,
-            topology_key=constraint.topology_key,
-            criteria=constraint.criteria,
-            applied=i in outcome.placed and ((skew := skews[i, k]) is None or skew > constraint.max_skew),
-            skew=skews[i, k] if i in outcome.placed else None,
-            max_skew=constraint.max_skew,
-        )
-        for i in cluster.pending
-        if i in carriers
-        for k, constraint in enumerate(fallen_back_constraints(cluster, i))
-    )
+    return skews

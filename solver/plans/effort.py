@@ -37,11 +37,11 @@ if TYPE_CHECKING:
 # The number of steps that are timed.
 _SAMPLE_STEPS: Final = 256
 
-# How often the initial state is built, in addition to the sampled work.
+# How often the initial state is built outside the sampled work; measured on generated racks and on openb.
 _INITIAL_STATES: Final = 4
 
-# The ratio of all work to the sampled work. The sample does not compare lists, count domains or evaluate
-# tiers. Both constants were measured on generated racks and on the openb trace.
+# The ratio of all work to the sampled work, measured on the same rounds. The sample omits some work, such as
+# evaluating the tiers and checking the plan's bindings and evictions against its steps.
 _TOTAL_TO_SAMPLED: Final = 2.25
 
 # Additional pods that a plan may place by displacing others, as a share of greedy's placed pods. Assuming
@@ -64,20 +64,21 @@ class Duration(NamedTuple):
     wall: float
     cpu: float
 
-    @classmethod
-    def now(cls) -> Duration:
-        """Read both clocks."""
-        return cls(monotonic(), time.thread_time())
-
-    def since(self) -> Duration:
-        """Return the time spent since this reading."""
-        now = Duration.now()
-        return Duration(now.wall - self.wall, now.cpu - self.cpu)
-
     @property
     def slowdown(self) -> float:
         """The ratio of wall time to CPU time, at least 1."""
         return max(1.0, self.wall / self.cpu) if self.cpu > 0 else 1.0
+
+
+class Stopwatch:
+    """Measures the `Duration` since its creation."""
+
+    def __init__(self) -> None:
+        self._wall_start, self._cpu_start = monotonic(), time.thread_time()
+
+    def elapsed(self) -> Duration:
+        """Return the time so far."""
+        return Duration(monotonic() - self._wall_start, time.thread_time() - self._cpu_start)
 
 
 def seconds_to_finish(cluster: Cluster, outcome: Outcome, greedy: Duration) -> float:
@@ -95,23 +96,27 @@ def seconds_to_finish(cluster: Cluster, outcome: Outcome, greedy: Duration) -> f
     _rehearse(cluster, outcome, moves[:_SAMPLE_STEPS])
     # A full garbage collection during the sample would also be extrapolated to all other steps.
     with collection_paused():
-        initial = _cpu_seconds(lambda: State.initial(cluster))
+        initial_state_seconds = _cpu_seconds(lambda: State.initial(cluster))
         sample_seconds = _cpu_seconds(lambda: _rehearse(cluster, outcome, moves[:_SAMPLE_STEPS]))
-    steps = sample_seconds * max(1, len(moves) / _SAMPLE_STEPS) + _INITIAL_STATES * initial
-    return greedy.slowdown * (
-        _TOTAL_TO_SAMPLED * steps
-        + _unscheduled_seconds(cluster, outcome, _TOTAL_TO_SAMPLED * sample_seconds / _SAMPLE_STEPS, greedy)
+    n_samples = max(1, len(moves) / _SAMPLE_STEPS)  # how many such samples make up the plan
+    greedy_plan_seconds = _TOTAL_TO_SAMPLED * (
+        sample_seconds * n_samples + _INITIAL_STATES * initial_state_seconds
     )
+    seconds_per_step = _TOTAL_TO_SAMPLED * sample_seconds / _SAMPLE_STEPS
+    unscheduled_seconds = _unscheduled_seconds(cluster, outcome, seconds_per_step, greedy)
+    return greedy.slowdown * (greedy_plan_seconds + unscheduled_seconds)
 
 
-def _unscheduled_seconds(cluster: Cluster, outcome: Outcome, step_seconds: float, greedy: Duration) -> float:
+def _unscheduled_seconds(
+    cluster: Cluster, outcome: Outcome, seconds_per_step: float, greedy: Duration
+) -> float:
     """Estimate the CPU time for greedy's unscheduled pods, given the cost of one placed pod."""
     if len(outcome.placed) == len(cluster.pending):
         return 0.0
     end = end_state(cluster, outcome)
     # Each is either placed or explained in the plan, never both.
-    placed = step_seconds * _extra_placements(cluster, outcome, end)
-    return max(placed, _diagnosis_seconds(cluster, outcome, end, greedy.cpu))
+    placing_seconds = seconds_per_step * _extra_placements(cluster, outcome, end)
+    return max(placing_seconds, _diagnosis_seconds(cluster, outcome, end, greedy.cpu))
 
 
 def _extra_placements(cluster: Cluster, outcome: Outcome, end: State) -> int:
@@ -129,24 +134,23 @@ def _extra_placements(cluster: Cluster, outcome: Outcome, end: State) -> int:
 
 
 def _diagnosis_seconds(cluster: Cluster, outcome: Outcome, end: State, greedy_seconds: float) -> float:
-    """Estimate the CPU time to explain the unscheduled pods, from a sample of the distinct ones.
+    """Estimate the CPU time to explain the unscheduled pods, from a sample of them.
 
+    Pods with the same key in `unscheduled_pods` share one diagnosis, so one of them represents the rest.
     The estimate is capped at the time that greedy spent on the same number of pods.
     """
-    kinds = list({kind: i for i, kind in unscheduled_pods(cluster, outcome)}.values())
-    if not kinds:
+    representatives = list({key: pod for pod, key in unscheduled_pods(cluster, outcome)}.values())
+    if not representatives:
         return 0.0
-    spent, sampled = 0.0, 0
+    sample_seconds, n_sampled = 0.0, 0
     nominate_waiting(outcome, end)
-    for i in Random(0).sample(kinds, len(kinds)):
-        spent += _cpu_seconds(partial(diagnose, cluster, end, i))
-        sampled += 1
-        if spent >= _SAMPLING_SHARE * greedy_seconds:
+    for pod in Random(0).sample(representatives, len(representatives)):
+        sample_seconds += _cpu_seconds(partial(diagnose, cluster, end, pod))
+        n_sampled += 1
+        if sample_seconds >= _SAMPLING_SHARE * greedy_seconds:
             break
-    return min(
-        spent / sampled * len(kinds),
-        (1 - len(outcome.placed) / max(1, len(cluster.pending))) * greedy_seconds,
-    )
+    unscheduled_share = 1 - len(outcome.placed) / max(1, len(cluster.pending))
+    return min(sample_seconds / n_sampled * len(representatives), unscheduled_share * greedy_seconds)
 
 
 def _cpu_seconds(work: Callable[[], object]) -> float:

@@ -100,7 +100,9 @@ def evaluate_outcome(
     charges = _charges(cluster, outcome, evicted)
     allowed = [b.allowed for b in budgets(cluster)]
     violating = violating_victims(charges, allowed, cluster.snapshot.limits.violations)
-    within_limits = violating is not None and not any(True for _ in broken_limits(cluster, evicted, 0))
+    # `violating_victims` has enforced the limit on violations, so only the other limits are tested here.
+    breaks_other_limit = any(True for _ in broken_limits(cluster, evicted, violations=0))
+    within_limits = violating is not None and not breaks_other_limit
     if violating is None:
         violating = _violating_if_invalid(charges, allowed, cluster.snapshot.limits.violations)
     values = _level_tiers(cluster, outcome, evicted, violating)
@@ -137,14 +139,12 @@ def _level_tiers(
         costs.update(_cost(cluster, v, violates=v in violating))
     values: list[TierValue] = []
     weights = placed_weight(cluster, outcome.placed)
-    if (
-        cluster.protected_pods
-    ):  # planners add these two tiers: pods that must keep a place, and the pods in question
+    # Planners add these two tiers: how many protected pods are placed, and whether any queried pod is.
+    if cluster.protected_pods:
         values.append(TierValue(tiers.KEPT, "max", sum(i in outcome.placed for i in cluster.protected_pods)))
     if cluster.queried_pods:
-        values.append(
-            TierValue(tiers.ASKED, "max", int(any(i in outcome.placed for i in cluster.queried_pods)))
-        )
+        is_any_placed = any(i in outcome.placed for i in cluster.queried_pods)
+        values.append(TierValue(tiers.ASKED, "max", 1 if is_any_placed else 0))
     for level, victims in victim_priorities(cluster).items():
         if cluster.snapshot.weight_by:
             values.append(TierValue(tiers.weight(level), "max", weights[tiers.weight(level)]))
@@ -204,8 +204,12 @@ def _charges(cluster: Cluster, outcome: Outcome, evicted: Sequence[int]) -> list
         if not charged:
             continue
         priority, guard = pods[v].priority, pods[v].min_priority_to_violate_pdb
-        highest_priority = max(strongest.get(n, priority) for n in preemptor_nodes(cluster, v))
-        may_violate = guard is None or highest_priority >= max(guard, priority + 1)
+        may_violate = True
+        if guard is not None:
+            required = max(guard, priority + 1)  # a preemptor must reach the guard, and outrank the victim
+            may_violate = any(
+                n in strongest and strongest[n] >= required for n in preemptor_nodes(cluster, v)
+            )
         if (priority, guard) not in costs:
             change = _cost(cluster, v, violates=True)
             change.subtract(_cost(cluster, v, violates=False))
@@ -220,15 +224,12 @@ def _tiers_of_victims(level: int, victims: Sequence[int]) -> list[str]:
 
 def _cost(cluster: Cluster, victim: int, *, violates: bool) -> Counter[str]:
     """Return a victim's contribution to each tier; a guarded victim that violates counts at its guard."""
-    levels, priority, guard = (
-        cluster.levels,
-        cluster.pods[victim].priority,
-        cluster.pods[victim].min_priority_to_violate_pdb,
-    )
+    levels, pod = cluster.levels, cluster.pods[victim]
+    priority, guard = pod.priority, pod.min_priority_to_violate_pdb
     level = charged_level(levels, priority, guard if violates else None)
     if level is None:  # no pending pod reaches its guard: the outcome is invalid, so ignore the guard
         level = charged_level(levels, priority)
-    if level is None:
+    if level is None:  # no pending pod outranks the victim
         return Counter()
     return Counter([tiers.evicted(level, priority), *([tiers.violations(level)] if violates else ())])
 
@@ -242,9 +243,10 @@ def _violates(
     leave before compliant victims, they are those of its PDBs that the compliant victims use up.
     """
     keys = [b.key for b in budgets(cluster)]
-    charged = Counter(b for c in charges if c.pod not in violating for b in c.budgets)
-    return {
-        c.pod: tuple(keys[b] for b in refusing or c.budgets if charged[b] >= allowed[b])
-        for c, refusing in simulate_evictions(charges, allowed, violating)
-        if c.pod in violating
-    }
+    n_compliant = Counter(b for c in charges if c.pod not in violating for b in c.budgets)  # by PDB
+    violated_by_victim = {}
+    for charge, refusing in simulate_evictions(charges, allowed, violating):
+        if charge.pod in violating:
+            used_up = [b for b in charge.budgets if n_compliant[b] >= allowed[b]]
+            violated_by_victim[charge.pod] = tuple(keys[b] for b in refusing or used_up)
+    return violated_by_victim

@@ -23,9 +23,11 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
 
     from ...framework.dra.allocation import Allocation
+    from ...framework.dra.index import DeviceIndex
     from ...framework.index.cluster import Cluster
     from ...framework.state.moves import Move
     from ...framework.state.state import State
+    from ...models.kubernetes.resource_api import ResourceClaim
     from ...models.kubernetes.scheduling import PodGroup
     from ...models.plan import Step
 
@@ -144,10 +146,12 @@ def _reservations(cluster: Cluster, i: int, allocations: Mapping[str, Allocation
     if index is None:
         return ()
     pod = cluster.pods[i].pod
-    generated = [key for key in (generated_claim_key(cluster, i),) if key in allocations]
+    generated_key = generated_claim_key(cluster, i)
+    generated = [generated_key] if generated_key in allocations else []
     groups = _pod_groups_by_key(cluster)
     reservations = []
     for key, consumer in index.consumers_of(i, generated):
+        # The consumer is the pod's index, or a string "podgroups <namespace>/<name>" for its group.
         if isinstance(consumer, int):
             reference = {"resource": "pods", "name": pod.name, "uid": pod.metadata.uid}
         else:
@@ -173,36 +177,22 @@ def _claims(
     index = device_index(cluster)
     if index is None:
         return ()
-    node_of, pod_index = bound_nodes(moves), cluster.pod_index
-    touched = {key: -1 for key in allocations}  # claim -> a new pod that reserves it, or -1
-    touched |= {claim_keys(cluster)[m.claim]: -1 for m in moves if isinstance(m, Deallocate)}
-    touched |= {r.claim: pod_index[pod.pod] for pod in pods for r in pod.reservations}
-    evicted = {pod_index[pod.pod] for pod in pods} - node_of.keys()
-    for key, claim in index.claims.items():
-        consumers = (index.consumer(claim.namespace, reference) for reference in claim.status.reserved_for)
-        if key not in touched and any(consumer in evicted for consumer in consumers):
-            touched[key] = -1
+    node_of = bound_nodes(moves)
+    # For each claim that a newly bound pod reserves, such a pod.
+    reserving_pod = {r.claim: cluster.pod_index[pod.pod] for pod in pods for r in pod.reservations}
+    deallocated = {claim_keys(cluster)[m.claim] for m in moves if isinstance(m, Deallocate)}
+    victims = {cluster.pod_index[pod.pod] for pod in pods} - node_of.keys()
     statuses = ClaimStatuses(cluster) if allocations else None
     claims = []
-    for key in sorted(touched):
-        existing, written = index.claims.get(key), None
-        if existing is not None:
+    for key in sorted({*allocations, *deallocated, *reserving_pod, *_claims_reserved_for(index, victims)}):
+        if (existing := index.claims.get(key)) is not None:
+            allocation_document = None
             if key in allocations and statuses is not None:
-                written = statuses.allocation(existing.spec.devices, allocations[key])
-            claims.append(
-                TouchedClaim(
-                    claim=key,
-                    api_version=existing.api_version,
-                    uid=existing.metadata.uid,
-                    consumers=tuple(
-                        reference.model_dump(by_alias=True, mode="json", exclude_defaults=True)
-                        for reference in existing.status.reserved_for
-                    ),
-                    allocated=existing.status.allocation is not None,
-                    allocation=written,
-                )
-            )
-        elif statuses is not None and (pod := touched[key]) >= 0:
+                allocation_document = statuses.allocation(existing.spec.devices, allocations[key])
+            claims.append(_existing_claim(key, existing, allocation_document))
+        elif statuses is not None and key in reserving_pod:
+            # The claim does not exist yet: the scheduler generates it for the pod's extended resources.
+            pod = reserving_pod[key]
             requests, mappings = statuses.generated_claim(pod, node_of[pod])
             claims.append(
                 TouchedClaim(
@@ -215,6 +205,32 @@ def _claims(
                 )
             )
     return tuple(claims)
+
+
+def _claims_reserved_for(index: DeviceIndex, pods: Collection[int]) -> list[str]:
+    """Return the keys of the claims that the input reserves for any of these pods."""
+    return [
+        key
+        for key, claim in index.claims.items()
+        if any(index.consumer(claim.namespace, reference) in pods for reference in claim.status.reserved_for)
+    ]
+
+
+def _existing_claim(
+    key: str, claim: ResourceClaim, allocation_document: dict[str, Any] | None
+) -> TouchedClaim:
+    """Describe a claim of the input, with its new `status.allocation` if the plan allocates it."""
+    return TouchedClaim(
+        claim=key,
+        api_version=claim.api_version,
+        uid=claim.metadata.uid,
+        consumers=tuple(
+            reference.model_dump(by_alias=True, mode="json", exclude_defaults=True)
+            for reference in claim.status.reserved_for
+        ),
+        allocated=claim.status.allocation is not None,
+        allocation=allocation_document,
+    )
 
 
 def _served_version(cluster: Cluster) -> Any:

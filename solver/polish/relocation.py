@@ -8,6 +8,7 @@ placed pod. Edits are chosen in the plan's end state and then verified together 
 from __future__ import annotations
 
 from collections import Counter
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -30,11 +31,13 @@ from ..plans.preemptors import may_preempt
 from .candidate import apply_by_bisection
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from ...framework.definitions.arrays import Bools, Ints
     from ...framework.dra.allocation import Allocation
+    from ...framework.state.moves import Move
     from ..deadline import Deadline
+    from ..plans.outcome import Outcome
     from .candidate import Candidate
 
 Edit = dict[int, int]
@@ -68,25 +71,44 @@ def relocate(plan: Candidate, baseline: Mapping[int, int], deadline: Deadline) -
     search.run(deadline.fraction(_SEARCH_SHARE))
 
     def apply(edits: Sequence[Edit]) -> bool:
-        """Revise the plan with these edits; return whether that was accepted."""
-        nodes = {pod: node for edit in edits for pod, node in edit.items()}
-        stale = {key for pod in nodes for key in search.claims.get(pod, ())}
-        old = plan.outcome
-        chosen = {key: devices for key, devices in old.allocations.items() if key not in stale}
-        moves = [Bind(m.pod, nodes.get(m.pod, m.node)) if isinstance(m, Bind) else m for m in old.moves]
-        # Bind moved pods last: they may need a later victim's capacity, or take a later pod's devices.
-        moved_last = sorted(moves, key=lambda move: isinstance(move, Bind) and move.pod in nodes)
-        victims_first = sorted(moved_last, key=lambda move: isinstance(move, Bind))
-        orders = (victims_first, moved_last) if old.victims else (moved_last,)
-        return any(plan.try_replace(order, chosen) for order in orders)
+        """Apply these edits to the plan; return whether that was accepted."""
+        new_nodes = {pod: node for edit in edits for pod, node in edit.items()}
+        # The allocator chooses new devices for the moved pods.
+        moved_claims = {key for pod in new_nodes for key in search.private_claims.get(pod, ())}
+        allocations = {
+            key: devices for key, devices in plan.outcome.allocations.items() if key not in moved_claims
+        }
+        return any(plan.try_replace(order, allocations) for order in _orders(plan.outcome, new_nodes))
 
     apply_by_bisection(search.edits, apply, deadline)
+
+
+def _orders(outcome: Outcome, new_nodes: Edit) -> list[list[Move]]:
+    """Return the orders to try for a plan's steps, in which some pods are bound to new nodes.
+
+    Moved pods are bound last: they may need a later victim's capacity, or take a later pod's devices.
+    """
+    unchanged: list[Move] = []
+    moved: list[Move] = []
+    for move in outcome.moves:
+        if isinstance(move, Bind) and move.pod in new_nodes:
+            moved.append(Bind(move.pod, new_nodes[move.pod]))
+        else:
+            unchanged.append(move)
+    if not outcome.victims:
+        return [unchanged + moved]
+    # If all victims leave first, any new pod on their node can be their preemptor. That fails if a pod needs
+    # a victim while it binds, as with pod affinity, so the original order is tried next.
+    bindings = [move for move in unchanged if isinstance(move, Bind)]
+    other_steps = [move for move in unchanged if not isinstance(move, Bind)]
+    return [other_steps + bindings + moved, unchanged + moved]
 
 
 class _Relocation:
     """Chooses edits by applying them to the end state of a plan.
 
-    `edits` lists them in order. `claims` has the keys of the newly allocated claims that only one pod uses.
+    `edits` lists them in order. `private_claims` has, by pod, the keys of the newly allocated ResourceClaims
+    that only this pod uses.
     """
 
     def __init__(self, plan: Candidate, baseline: Mapping[int, int]) -> None:
@@ -95,16 +117,19 @@ class _Relocation:
         self._state = end_state(cluster, plan.outcome)
         self._placed = plan.outcome.placed
         self.edits: list[Edit] = []
-        self.claims: dict[int, list[str]] = {}
+        self.private_claims: dict[int, list[str]] = {}
         self._victims: dict[int, list[int]] = {}  # by the node of their preemptor
         for victim, preemptor in plan.outcome.victims.items():
+            # In greedy's outcome the preemptor is None if it ended up elsewhere. The first node that could
+            # have a preemptor then stands in; for an ordinary victim that is its own node.
             node = preemptor_nodes(cluster, victim)[0] if preemptor is None else self._placed[preemptor]
             self._victims.setdefault(node, []).append(victim)
         for key in plan.outcome.allocations:
             assert self._state.claims is not None
             consumers = self._state.claims.reserved.get(key, ())
+            # A consumer is a pod's index, or the name of something else, such as a pod group.
             if len(consumers) == 1 and isinstance(pod := next(iter(consumers)), int):
-                self.claims.setdefault(pod, []).append(key)
+                self.private_claims.setdefault(pod, []).append(key)
         self._movable = list(self._without_shared_claims())
         self._movable_array = np.array(self._movable, dtype=np.int64)
         self._class_of = np.array([info.cls for info in cluster.pods])
@@ -124,15 +149,17 @@ class _Relocation:
             ]
             for i in self._placed
         }
-        bound = {
+        bound_volume_claims = {
             (c.namespace, c.name)
             for c in self._cluster.snapshot.persistent_volume_claims
             if c.spec.volume_name
         }
-        users = Counter(key for keys in volumes.values() for key in keys if key not in bound)
+        # A volume claim that is already bound does not depend on where this round places its pods.
+        users = Counter(key for keys in volumes.values() for key in keys if key not in bound_volume_claims)
         for i in self._placed:
-            private = len(self.claims.get(i, ())) >= len(pods[i].pod.spec.resource_claims)
-            if private and all(users[key] <= 1 for key in volumes[i]):
+            # There may be one more private claim than the spec lists: that for extended resources.
+            all_claims_private = len(self.private_claims.get(i, ())) >= len(pods[i].pod.spec.resource_claims)
+            if all_claims_private and all(users[key] <= 1 for key in volumes[i]):
                 yield i
 
     def run(self, deadline: Deadline) -> None:
@@ -163,7 +190,7 @@ class _Relocation:
         """Permute equivalent pods so that as many as possible have their baseline node."""
         classes: dict[int, list[int]] = {}
         for pod in self._movable:
-            if pod not in self.claims and self._baseline.get(pod) != self._node(pod):
+            if pod not in self.private_claims and self._baseline.get(pod) != self._node(pod):
                 classes.setdefault(self._cluster.pods[pod].cls, []).append(pod)
         for pods in classes.values():
             # The class keeps its number of pods on each node. Pods without their baseline node get the rest.
@@ -197,14 +224,14 @@ class _Relocation:
 
     def _move_by_score(self, pod: int) -> None:
         """Move a pod to the best feasible node, then try a swap that suits the soft constraints better."""
-        current, framework = self._node(pod), framework_for(self._cluster, pod)
-        nodes, scores = self._scores(pod, among=None)
+        current = self._node(pod)
+        nodes, scores = self._feasible_scores(pod)
         if scores.max() > scores[nodes == current][0]:
             self._move({pod: int(nodes[scores.argmax()])})
         if not self._has_soft_constraints[pod]:
             return
         current = self._node(pod)
-        nodes, scores = self._scores(pod, framework.static_mask(pod))
+        nodes, scores = self._soft_scores(pod)
         gains = np.zeros(self._cluster.n_nodes, dtype=np.int64)
         gains[nodes] = scores - scores[nodes == current][0]
         others = self._movable_array[gains[self._state.node_of[self._movable_array]] > 0]
@@ -217,34 +244,47 @@ class _Relocation:
         """Return how much the pod's score for soft constraints drops if it moves to a node."""
         if not self._has_soft_constraints[pod]:
             return 0
-        nodes, scores = self._scores(pod, framework_for(self._cluster, pod).static_mask(pod))
+        nodes, scores = self._soft_scores(pod)
         return int(scores[nodes == self._node(pod)].sum() - scores[nodes == node].sum())
 
-    def _scores(self, pod: int, among: Bools | None) -> tuple[Ints, Ints]:
-        """Return the nodes to which a pod may move, including its current node, and the score of each.
+    def _feasible_scores(self, pod: int) -> tuple[Ints, Ints]:
+        """Return the nodes on which a pod fits, and their scores from all plugins."""
+        with self._unbound(pod) as current:
+            feasible = framework_for(self._cluster, pod).bindable(self._state, pod)
+            return self._score(pod, current, feasible)
 
-        With `among` at None, these are the feasible nodes, scored by all plugins. Otherwise they are the
-        nodes in that mask, even full ones, scored by soft constraints only.
-        """
-        state, current = self._state, self._node(pod)
-        framework, devices = framework_for(self._cluster, pod), self._devices(pod)
-        state.take_back(pod)
-        nodes = framework.bindable(state, pod) if among is None else np.flatnonzero(among)
-        nodes = nodes[self._allowed(pod, current)[nodes]]
+    def _soft_scores(self, pod: int) -> tuple[Ints, Ints]:
+        """Return the nodes that pass a pod's static filters, even if full, scored by `SOFT_PLUGINS`."""
+        candidates = np.flatnonzero(framework_for(self._cluster, pod).static_mask(pod))
+        with self._unbound(pod) as current:
+            return self._score(pod, current, candidates, only_plugins=SOFT_PLUGINS)
+
+    @contextmanager
+    def _unbound(self, pod: int) -> Iterator[int]:
+        """Take a pod off its node for the duration of the block, and yield that node."""
+        node, devices = self._node(pod), self._devices(pod)
+        self._state.take_back(pod)
+        yield node
+        self._state.place(pod, node, devices)
+
+    def _score(
+        self, pod: int, current: int, candidates: Ints, only_plugins: Sequence[str] | None = None
+    ) -> tuple[Ints, Ints]:
+        """Return the candidates to which an unbound pod may move, then its `current` node, with scores."""
+        nodes = candidates[self._allowed(pod, current)[candidates]]
         nodes = np.append(nodes[nodes != current], current)
-        by_plugin = framework.score(state, pod, nodes) if len(nodes) > 1 else {}
-        state.place(pod, current, devices)
+        by_plugin = framework_for(self._cluster, pod).score(self._state, pod, nodes) if len(nodes) > 1 else {}
         total = np.zeros(len(nodes), dtype=np.int64)
-        if not isinstance(by_plugin, Status):
+        if not isinstance(by_plugin, Status):  # a status means that scoring failed
             for name, scores in by_plugin.items():
-                if among is None or name in SOFT_PLUGINS:
+                if only_plugins is None or name in only_plugins:
                     total += scores
         return nodes, total
 
     def _devices(self, pod: int) -> dict[str, Allocation]:
         """Return the current allocations of the claims that only this pod uses."""
         allocations = {} if self._state.claims is None else self._state.claims.allocations
-        return {key: allocations[key] for key in self.claims.get(pod, ()) if key in allocations}
+        return {key: allocations[key] for key in self.private_claims.get(pod, ()) if key in allocations}
 
     def _partners(self, pod: int, others: Ints, gains: Ints | None = None) -> list[int]:
         """Return a few of `others` that have the resources to swap with a pod.
@@ -287,31 +327,32 @@ class _Relocation:
         The filters must pass, device choices must be no worse, and every victim must keep a preemptor.
         """
         cluster, state = self._cluster, self._state
-        before = {pod: (self._node(pod), self._devices(pod)) for pod in edit}
+        old_nodes = {pod: self._node(pod) for pod in edit}
+        old_devices = {pod: self._devices(pod) for pod in edit}
         for pod in edit:
             state.take_back(pod)
         applied = []
         for pod, node in edit.items():
-            if not fits(cluster, state, pod, node) or not self._allowed(pod, before[pod][0])[node]:
+            if not fits(cluster, state, pod, node) or not self._allowed(pod, old_nodes[pod])[node]:
                 break
             apply_moves(cluster, state, [Bind(pod, node)])
             applied.append(pod)
         rank_change = sum(
             total_alternative_rank(cluster, self._devices(pod)) - total_alternative_rank(cluster, devices)
-            for pod, (_, devices) in before.items()
+            for pod, devices in old_devices.items()
             if devices
         )
         if (
             len(applied) == len(edit)
             and rank_change <= 0
-            and all(self._has_preemptors(node) for node, _ in before.values())
+            and all(self._has_preemptors(node) for node in old_nodes.values())
         ):
             self.edits.append(edit)
             return True
         for pod in reversed(applied):
             state.take_back(pod)
-        for pod, (node, devices) in before.items():
-            state.place(pod, node, devices)
+        for pod, node in old_nodes.items():
+            state.place(pod, node, old_devices[pod])
         return False
 
     def _has_preemptors(self, node: int) -> bool:

@@ -58,26 +58,34 @@ def _reprieve(plan: Candidate, *, terminating: bool) -> None:
     while units := [unit for unit in _units(plan, terminating=terminating) if unit not in needed]:
         check = _NodeCheck(plan.cluster, plan.outcome)
         if len(plan.outcome.moves) > _FEW_STEPS:
-            units = list(filter(check.put_back, units))
+            # Each unit that is put back stays in the check's state, so earlier units take precedence.
+            units = [unit for unit in units if check.try_put_back(unit)]
         else:  # the order may change too, so only a lack of resources rules a unit out
             units = [unit for unit in units if all(map(check.has_capacity, unit))]
         if not units:
             return
         rejected = apply_by_bisection(units, reprieves.try_without)
-        # A pod that stays can raise a spread minimum, so after a success all units are tried again.
-        needed = needed.union(rejected) if len(rejected) == len(units) else set()
+        if len(rejected) == len(units):
+            needed.update(rejected)
+        else:  # a reprieved pod can raise a spread minimum and make other evictions needless, so retry all
+            needed.clear()
 
 
 def _units(plan: Candidate, *, terminating: bool) -> list[Unit]:
-    """Return the units of the plan's evicted or terminating pods, the most expensive first."""
+    """Return the units of the plan's evicted or terminating pods, in the order in which to reprieve them."""
     pods = plan.cluster.pods
-    victims = sorted(
-        (v for v in plan.outcome.victims if pods[v].terminating == terminating),
-        key=lambda v: (-pods[v].priority, v not in plan.value.violates, pods[v].usage, v),
-    )
-    return list(
-        dict.fromkeys(g.evicted_together if (g := unit_group(plan.cluster, v)) else (v,) for v in victims)
-    )
+
+    def reprieve_order(victim: int) -> tuple[int, bool, tuple[int, ...], int]:
+        """Highest priority first, then those that violate a PDB, then the smallest, so that more fit."""
+        respects_pdbs = victim not in plan.value.violates
+        return -pods[victim].priority, respects_pdbs, pods[victim].usage, victim
+
+    victims = [v for v in plan.outcome.victims if pods[v].terminating == terminating]
+    units = []
+    for victim in sorted(victims, key=reprieve_order):
+        group = unit_group(plan.cluster, victim)
+        units.append(group.evicted_together if group else (victim,))
+    return list(dict.fromkeys(units))
 
 
 class _Reprieves:
@@ -122,26 +130,30 @@ class _NodeCheck:
         if (claims := self._state.claims) is not None:
             for key, allocation in claims.allocations.items():
                 for pod in claims.reserved.get(key, ()):
-                    if isinstance(pod, int):
+                    if isinstance(pod, int):  # other consumers, such as pod groups, are names
                         self._devices.setdefault(pod, {})[key] = allocation
         apply_moves(cluster, self._state, (move for move in outcome.moves if not isinstance(move, Bind)))
         self._new: dict[int, list[int]] = {}  # the newly placed pods of each node
         for pod, node in outcome.placed.items():
             self._new.setdefault(node, []).append(pod)
 
-    def put_back(self, unit: Unit) -> bool:
-        """Put victims back unless that makes a filter reject a new pod there; return whether they stay."""
+    def try_put_back(self, unit: Unit) -> bool:
+        """Put victims back on their nodes and return True, unless a filter would then reject a new pod."""
         if not all(map(self.has_capacity, unit)):
             return False
         state, pods = self._state, self._cluster.pods
         nodes = {pods[v].initial_node for v in unit}
-        before = {node: self._rejected(node, self._outcome.allocations) for node in nodes}
+        rejected_before = {node: self._rejected(node, self._outcome.allocations) for node in nodes}
         for v in unit:
             allocated = () if state.claims is None else state.claims.allocations
+            # Restore the claims that were deallocated when the victim left.
             lost = {key: devices for key, devices in self._devices.get(v, {}).items() if key not in allocated}
             state.place(v, pods[v].initial_node, lost)
         choices = _device_choices(self._outcome)
-        if any(all(self._rejected(node, chosen) <= before[node] for node in nodes) for chosen in choices):
+        if any(
+            all(self._rejected(node, chosen).issubset(rejected_before[node]) for node in nodes)
+            for chosen in choices
+        ):
             return True
         for v in reversed(unit):
             state.take_back(v)
@@ -151,15 +163,14 @@ class _NodeCheck:
         """Whether the victim's node has the resources for it and for the new pods."""
         cluster, node = self._cluster, self._cluster.pods[victim].initial_node
         free = cluster.allocatable[:, node] - self._state.requested[:, node] - cluster.usage[victim]
-        # Skip pods whose extended resources may come from devices, and those whose profile checks none.
-        demands = (
-            resource_demand(cluster, i)
-            for i in self._new.get(node, ())
-            if not device_backed_resources(cluster, i)
-        )
-        totals = map(sum, zip(*filter(None, demands), strict=True))  # by resource
+        total_demand = [0] * len(free)  # by resource
+        for pod in self._new.get(node, ()):
+            if device_backed_resources(cluster, pod):  # these may come from devices instead of the node
+                continue
+            if demand := resource_demand(cluster, pod):  # None if the pod's profile checks no resources
+                total_demand = [total + amount for total, amount in zip(total_demand, demand, strict=True)]
         return all(
-            total <= max(available, 0) for total, available in zip(totals, free.tolist(), strict=False)
+            total <= max(available, 0) for total, available in zip(total_demand, free.tolist(), strict=True)
         )
 
     def _rejected(self, node: int, chosen: Mapping[str, Allocation]) -> set[int]:

@@ -80,7 +80,7 @@ def test_time_is_reserved_only_if_a_pdb_can_be_violated(monkeypatch, command):
         return search_limits[0]
 
     monkeypatch.setattr(search, "search_round", recording)
-    monkeypatch.setattr("kubestow.solver.api._Round._reserve", lambda _: 4.0)
+    monkeypatch.setattr("kubestow.solver.api._Round._estimate_output_seconds", lambda _: 4.0)
     without_pdbs = first_limit(replace(ks.load(VIOLATING).snapshot, pod_disruption_budgets=()))
     assert first_limit(VIOLATING, limits=EvictionLimits(violations=0)) == without_pdbs
     assert first_limit(VIOLATING) == pytest.approx(without_pdbs - 6.0)
