@@ -1,16 +1,24 @@
-"""Enumerate every allocation that a pod's claims could get on a node, under any allocator.
+"""Allotments: all the device allocations that a pod's claims could get on a node, under any allocator.
 
-Device properties come from the API objects, and current usage from the framework's state. An allocation is
-valid if `framework.dra.checker` accepts it; neither the allocator nor an encoder is used. Equivalent devices
-(same slice, content and taints) are used in order, starting with the first free one.
+An allotment maps each unallocated claim of one pod to an allocation. Candidates are built claim by claim,
+and `framework.dra.checker` decides which are valid; neither the allocator nor an encoder is used.
+
+Equivalent devices (same slice, content and taints) are used in order, starting with the first free one. So
+a request for one of three identical GPUs has one allotment, not three.
+
+A device is *shared* if it allows several allocations at once, and *exclusive* otherwise.
 """
 
+from collections import Counter
+from dataclasses import replace
 from itertools import combinations_with_replacement, product
+from typing import Any, NamedTuple
 
 from kubestow.framework.dra import checker_capacity
 from kubestow.framework.dra.allocation import allocation_from_document
 from kubestow.framework.dra.capacity import capacities, consumption
 from kubestow.framework.dra.checker import Checker, NewAllocation
+from kubestow.framework.dra.devices import DeviceId
 from kubestow.framework.dra.extended import (
     claim_for,
     device_backed_resources,
@@ -21,232 +29,286 @@ from kubestow.framework.dra.index import device_index
 from kubestow.models.kubernetes.quantity import format_quantity
 
 
+def extended_claim_key(info):
+    """Return the key of the implicit claim through which devices serve a pod's extended resources."""
+    return f"{info.key}-extended-resources"
+
+
+class _Pick(NamedTuple):
+    """One device, chosen for a request or for one of its `firstAvailable` alternatives."""
+
+    request_name: str  # "request" or "request/alternative"
+    request: Any
+    device_id: DeviceId
+
+
 class AllocationEnumerator:
-    """The allocations of a cluster's claims."""
+    """Lists the allotments of a cluster's pods. Pods and nodes are given by their indices."""
 
     def __init__(self, cluster):
         self.cluster = cluster
-        self.index = device_index(cluster)
+        self.index = device_index(cluster)  # None if the round needs no devices
         self._checker = Checker(cluster.snapshot)
+        # The checker's own reading of the ResourceSlices. It decides which devices a request may get.
         self._published = self._checker.devices
-        self._device_list_cache = {}
+        self._picks_cache = {}
         self._consumption_cache = {}
-        if self.index is not None:
-            _ = self.index.specs  # puts taints on the devices
-            devices = self.index.inventory.devices
-            self._device = {}
-            for device in sorted(devices, key=lambda d: d.slice.generation):
-                self._device[device.id] = device
-            self._signatures = {d.id: self._signature(d) for d in devices}
+        if self.index is None:
+            return
+        devices = _devices_with_taints(self.index)
+        # The framework's devices. A state tracks their usage by `identity`, an integer that stands for the
+        # id. If several generations of a pool list the same id, the newest overwrites the others.
+        oldest_first = sorted(devices, key=lambda device: device.slice.generation)
+        self._device_by_id = {device.id: device for device in oldest_first}
+        self._equivalence_keys = {device.id: _equivalence_key(device) for device in devices}
+        self._shared_identities = [
+            device.identity for device in self._device_by_id.values() if self._is_shared(device.id)
+        ]
 
-    def of(self, state, pod, node):
-        """Return every way to allocate a pod's unallocated claims on a node.
-
-        Each way maps claims to allocations. A pod that needs no devices has exactly one, the empty mapping.
-        """
+    def allotments(self, state, pod, node):
+        """Return all allotments of a pod on a node. A pod that needs no devices has one, the empty dict."""
         if self.index is None or state.claims is None or not self.index.needs_devices(pod):
             return [{}]
-        unallocated = {
-            c.key: self.index.claims[c.key].spec.devices
-            for c in self.index.claims_of(pod)
-            if c.key not in state.claims.allocations
+        claims = self._unallocated_claims(state, pod, node)
+        allocations_per_claim = [self._allocations(state, key, claim, node) for key, claim in claims.items()]
+        candidates = (dict(zip(claims, chosen, strict=True)) for chosen in product(*allocations_per_claim))
+        return [allotment for allotment in candidates if self._is_feasible(state, allotment)]
+
+    def _unallocated_claims(self, state, pod, node):
+        """Return the `spec.devices` of each claim that the pod still needs allocated, by claim key."""
+        claims = {
+            claim.key: self.index.claims[claim.key].spec.devices
+            for claim in self.index.claims_of(pod)
+            if claim.key not in state.claims.allocations
         }
-        resources = {
+        # Devices serve an extended resource only on nodes that do not have it as an allocatable resource.
+        extended_resources = {
             name: mapped_resources(self.cluster)[name]
             for name in device_backed_resources(self.cluster, pod)
             if not nodes_with_allocatable(self.cluster, name)[node]
         }
-        if resources:
+        if extended_resources:
             info = self.cluster.pods[pod]
-            unallocated[f"{info.key}-extended-resources"] = claim_for(info.pod, resources)
-        options = [self._of_claim(state, key, claim, node) for key, claim in unallocated.items()]
-        candidates = (dict(zip(unallocated, chosen, strict=True)) for chosen in product(*options))
+            claims[extended_claim_key(info)] = claim_for(info.pod, extended_resources)
+        return claims
+
+    # -- one claim on its own --
+
+    def _allocations(self, state, claim_key, claim, node):
+        """Return the allocations of one claim that take no exclusive device from another claim."""
+        allocations = [self._to_allocation(picks, node) for picks in self._valid_picks(state, claim, node)]
         return [
-            new_allocations for new_allocations in candidates if self._is_feasible(state, new_allocations)
+            _with_unique_share_ids(allocation, claim_key)
+            for allocation in allocations
+            if not self._takes_device_in_use(state, allocation)
         ]
 
-    # -- one claim --
+    def _valid_picks(self, state, claim, node):
+        """Return each tuple of picks that satisfies all requests and constraints of a claim."""
+        cache_key = (claim.model_dump_json(), node, self._relevant_usage(state, claim))
+        if cache_key not in self._picks_cache:
+            options_per_request = [self._request_options(state, request, node) for request in claim.requests]
+            candidates = [sum(chosen, ()) for chosen in product(*options_per_request)]
+            self._picks_cache[cache_key] = [
+                picks for picks in candidates if self._checker_accepts(claim, picks, node)
+            ]
+        return self._picks_cache[cache_key]
 
-    def _of_claim(self, state, key, claim, node):
-        """Return the allocations of one claim on its own, from devices that no other claim holds."""
-        allocations = []
-        for results in self._device_lists(state, claim, node):
-            documents = [self._document(k, *result) for k, result in enumerate(results)]
-            allocation = allocation_from_document(
-                documents, self._device.__getitem__, self.cluster.node_names[node]
-            )
-            if not self._is_in_use(state, allocation):
-                allocations.append(allocation)
-        return [self._with_unique_share_ids(key, allocation) for allocation in allocations]
+    def _relevant_usage(self, state, claim):
+        """Return the part of the state on which a claim's picks depend, as a hashable value.
 
-    def _device_lists(self, state, claim, node):
-        """Return the device lists that selectors, taints and constraints allow.
-
-        Each entry of a list is (request name, device request, device id).
+        Only a request for all devices depends on the state: it skips shared devices that are too full.
         """
-        key = (claim.model_dump_json(), node, self._share_usage_key(state, claim))
-        if key not in self._device_list_cache:
-            choices = [self._of_request(state, request, node) for request in claim.requests]
-            lists = [sum(chosen, ()) for chosen in product(*choices)]
-            self._device_list_cache[key] = [
-                results for results in lists if self._is_valid(claim, results, node)
+        modes = {item.allocation_mode for request in claim.requests for _, item in _alternatives(request)}
+        if "All" not in modes:
+            return ()
+        return tuple(tuple(state.claims.consumed(identity).items()) for identity in self._shared_identities)
+
+    def _request_options(self, state, request, node):
+        """Yield each tuple of picks that could serve one request."""
+        for name, alternative in _alternatives(request):
+            for device_ids in self._device_combinations(state, alternative, node):
+                yield tuple(_Pick(name, alternative, device_id) for device_id in device_ids)
+
+    def _device_combinations(self, state, request, node):
+        """Yield each combination of matching devices that has the size that a request asks for."""
+        matching = [
+            device_id
+            for device_id, device in self._published.accessible(self.cluster.nodes[node]).items()
+            if self._published.matches(request, device) and checker_capacity.has_capacities(request, device)
+        ]
+        if request.allocation_mode == "All":
+            yield [
+                device_id
+                for device_id in matching
+                if not self._is_shared(device_id) or self._has_capacity(state, request, device_id)
             ]
-        return self._device_list_cache[key]
+            return
+        for chosen in combinations_with_replacement(matching, request.count):
+            repeated = [device_id for device_id in chosen if chosen.count(device_id) > 1]
+            if all(self._is_shared(device_id) for device_id in repeated):
+                yield chosen
 
-    def _of_request(self, state, request, node):
-        alternatives = [(request.name, request.exactly)] if request.exactly is not None else []
-        alternatives += [(f"{request.name}/{item.name}", item) for item in request.first_available]
-        for name, device_request in alternatives:
-            eligible = [
-                id_
-                for id_, served in self._published.accessible(self._node(node)).items()
-                if self._published.matches(device_request, served)
-                and checker_capacity.has_capacities(device_request, served)
-            ]
-            if device_request.allocation_mode == "All":
-                eligible = [
-                    id_
-                    for id_ in eligible
-                    if not self._shared(id_) or self._has_capacity(state, device_request, id_)
-                ]
-                yield tuple((name, device_request, id_) for id_ in eligible)
-            else:
-                for chosen in combinations_with_replacement(eligible, device_request.count):
-                    if all(chosen.count(id_) == 1 or self._shared(id_) for id_ in chosen):
-                        yield tuple((name, device_request, id_) for id_ in chosen)
-
-    def _is_valid(self, claim, results, node):
-        """Whether the checker accepts these devices for a claim when nothing else is allocated."""
-        if not results:
+    def _checker_accepts(self, claim, picks, node):
+        """Whether the checker accepts these picks for a claim when nothing else is allocated."""
+        if not picks or any(self._consumption(pick.request, pick.device_id) is None for pick in picks):
             return False
-        if any(self._amounts(device_request, id_) is None for _, device_request, id_ in results):
-            return False
-        documents = [self._document(k, *result) for k, result in enumerate(results)]
-        name = self.cluster.node_names[node]
-        allocation = allocation_from_document(documents, self._device.__getitem__, name)
-        new = NewAllocation("x/y", claim, allocation, name)
-        return not any(True for _ in self._checker.faults([new]))
+        allocation = self._to_allocation(picks, node)
+        new = NewAllocation("any-namespace/any-claim", claim, allocation, self.cluster.node_names[node])
+        first_fault = next(iter(self._checker.faults([new])), None)
+        return first_fault is None
 
-    def _document(self, k, request, device_request, id_):
-        document = {"request": request, "driver": id_[0], "pool": id_[1], "device": id_[2]}
-        if getattr(device_request, "admin_access", False):
+    def _to_allocation(self, picks, node):
+        results = [self._result_document(pick, share_id=str(k)) for k, pick in enumerate(picks)]
+        node_name = self.cluster.node_names[node]
+        return allocation_from_document(results, self._device_by_id.__getitem__, node_name)
+
+    def _result_document(self, pick, share_id):
+        """Return a pick as an entry of a ResourceClaim's `status.allocation.devices.results`."""
+        driver, pool, device_name = pick.device_id
+        document = {"request": pick.request_name, "driver": driver, "pool": pool, "device": device_name}
+        if getattr(pick.request, "admin_access", False):  # `firstAvailable` alternatives lack the field
             document["adminAccess"] = True
-        if self._shared(id_):
-            document["shareID"] = str(k)
-            amounts = self._amounts(device_request, id_)
-            document["consumedCapacity"] = {n: format_quantity(amount) for n, amount in amounts.items()}
+        if self._is_shared(pick.device_id):
+            amounts = self._consumption(pick.request, pick.device_id)
+            document["shareID"] = share_id
+            document["consumedCapacity"] = {name: format_quantity(amount) for name, amount in amounts.items()}
         return document
 
-    def _with_unique_share_ids(self, key, allocation):
-        """Prefix the share ids of an allocation with the claim's key, to make them unique."""
-        results = tuple(
-            type(r)(r.request, r.id, r.admin, f"{key} {r.share}" if r.share else "", r.consumed)
-            for r in allocation.results
-        )
-        return type(allocation)(results, allocation.selector)
-
-    def _amounts(self, device_request, id_):
-        requested = device_request.capacity.requests if device_request.capacity is not None else {}
-        key = id_, tuple(requested.items())
-        if key not in self._consumption_cache:
-            self._consumption_cache[key] = consumption(self._device[id_].spec, id_[0], requested)
-        return self._consumption_cache[key]
-
-    # -- usage by other claims --
-
-    def _shared(self, id_):
-        return self._published.allows_shares(self._device[id_].spec)
-
-    def _has_capacity(self, state, device_request, id_):
-        """Whether a shared device has enough left."""
-        amounts = self._amounts(device_request, id_)
-        if amounts is None:
-            return False
-        used = state.claims.consumed(self._device[id_].identity)
-        capacity = capacities(self._device[id_].spec, id_[0])
-        return all(used.get(name, 0) + amount <= capacity[name].value for name, amount in amounts.items())
-
-    def _share_usage_key(self, state, claim):
-        """Return a cache key for the shared devices that a request for all devices would count."""
-        alternatives = [
-            device_request
-            for r in claim.requests
-            for device_request in (r.exactly, *r.first_available)
-            if device_request
-        ]
-        if not any(device_request.allocation_mode == "All" for device_request in alternatives):
-            return ()
-        shared = [device.identity for id_, device in self._device.items() if self._shared(id_)]
-        return tuple(tuple(state.claims.consumed(identity).items()) for identity in shared)
-
-    def _is_in_use(self, state, allocation):
+    def _takes_device_in_use(self, state, allocation):
+        """Whether an allocation has a device that another claim holds exclusively; `adminAccess` may."""
         return any(
-            not result.admin and state.claims.in_use(self._device[result.id].identity)
+            not result.admin and state.claims.in_use(self._identity(result.id))
             for result in allocation.results
         )
 
-    def _is_feasible(self, state, new_allocations):
-        """Whether the allocations fit together in this state, and use equivalent devices in order."""
-        if not new_allocations:
+    # -- all claims of the pod together --
+
+    def _is_feasible(self, state, allotment):
+        """Whether an allotment fits beside the state's allocations, and uses equivalent devices in order."""
+        if not allotment:
             return True
-        in_use = state.claims.allocations
-        all_allocations = {**in_use, **new_allocations}
-        if list(checker_capacity.faults(self._published, all_allocations, list(new_allocations))):
+        all_allocations = {**state.claims.allocations, **allotment}
+        if list(checker_capacity.faults(self._published, all_allocations, list(allotment))):
             return False
-        return self._are_compatible(state, new_allocations) and self._in_order(state, new_allocations)
+        # A request with `adminAccess` takes nothing from other pods. But while its own pod's claims are
+        # allocated, it uses up devices, capacity and counters like any other request. The next checks
+        # therefore include it.
+        results = [result for allocation in allotment.values() for result in allocation.results]
+        return (
+            not self._repeats_exclusive_device(results)
+            and self._fits_shared_capacity(state, results)
+            and self._fits_counters(state, results)
+            and self._uses_equivalent_devices_in_order(state, results)
+        )
 
-    def _are_compatible(self, state, new_allocations):
-        """Whether a pod's claims are compatible with each other, with `adminAccess` counted as any other.
+    def _repeats_exclusive_device(self, results):
+        """Whether a result without `adminAccess` has an exclusive device that an earlier result has."""
+        earlier_ids = set()
+        for result in results:
+            if result.id in earlier_ids and not result.admin and not self._is_shared(result.id):
+                return True
+            earlier_ids.add(result.id)
+        return False
 
-        A request with `adminAccess` takes nothing from other pods' claims, but the capacity that it asks for
-        must be free. A device that it received is not given to a later claim of the same pod.
-        """
-        seen, shares, partitions = set(), {}, []
-        for allocation in new_allocations.values():
-            for result in allocation.results:
-                device = self._device[result.id]
-                if not self._shared(result.id):
-                    if result.id in seen and not result.admin:
-                        return False
-                    seen.add(result.id)
-                else:
-                    for name, amount in result.consumed:
-                        shares.setdefault((result.id, name), []).append(amount)
-                if device.identity not in partitions or not self._shared(result.id):
-                    partitions.append(device.identity)
-        for (id_, name), amounts in shares.items():
-            used = state.claims.consumed(self._device[id_].identity).get(name, 0)
-            if used + sum(amounts) > capacities(self._device[id_].spec, id_[0])[name].value:
-                return False
+    def _fits_shared_capacity(self, state, results):
+        """Whether each shared device has enough capacity left for all its new shares."""
+        amounts_by_device = {}
+        for result in results:
+            if self._is_shared(result.id):
+                amounts_by_device.setdefault(result.id, Counter()).update(dict(result.consumed))
+        return all(self._fits(state, device_id, amounts) for device_id, amounts in amounts_by_device.items())
+
+    def _fits_counters(self, state, results):
+        """Whether the devices stay within the counters that they consume, such as a card's memory."""
+        # An exclusive device consumes its counters once per result, and a shared device once in total.
+        newly_charged = []
+        for result in results:
+            identity = self._identity(result.id)
+            is_charged_already = identity in newly_charged or state.claims.is_held(identity)
+            if not (self._is_shared(result.id) and is_charged_already):
+                newly_charged.append(identity)
         counters = self.index.inventory.counters
-        for value, consumers in zip(counters.values, counters.consumers, strict=True):
-            in_use = {i for i in consumers if state.claims.is_held(i)}
-            # a device that is held and given to `adminAccess` as well counts twice, unless it is shared
-            shared = {d.identity for id_, d in self._device.items() if self._shared(id_)}
-            added = [consumers[i] for i in partitions if i in consumers and not (i in in_use and i in shared)]
-            if added and sum(consumers[i] for i in in_use) + sum(added) > value:
+        for limit, amount_by_identity in zip(counters.values, counters.consumers, strict=True):
+            used = sum(
+                amount for identity, amount in amount_by_identity.items() if state.claims.is_held(identity)
+            )
+            added = [amount_by_identity[i] for i in newly_charged if i in amount_by_identity]
+            # A counter that is already exceeded matters only if one of these devices consumes it.
+            if added and used + sum(added) > limit:
                 return False
         return True
 
-    def _in_order(self, state, new_allocations):
-        """Whether equivalent devices are used in order, starting with the first free one."""
-        free = {}
-        for id_, signature in self._signatures.items():
-            if not self._shared(id_) and not state.claims.in_use(self._device[id_].identity):
-                free.setdefault(signature, []).append(id_)
-        for allocation in new_allocations.values():
-            for result in allocation.results:
-                if result.admin or self._shared(result.id):
-                    continue
-                if free[self._signatures[result.id]].pop(0) != result.id:
-                    return False
+    def _uses_equivalent_devices_in_order(self, state, results):
+        """Whether each exclusive device is the first free one among its equivalent devices."""
+        free_ids_by_key = {}
+        for device_id, key in self._equivalence_keys.items():
+            if not self._is_shared(device_id) and not state.claims.in_use(self._identity(device_id)):
+                free_ids_by_key.setdefault(key, []).append(device_id)
+        for result in results:
+            if result.admin or self._is_shared(result.id):
+                continue
+            first_free_id = free_ids_by_key[self._equivalence_keys[result.id]].pop(0)
+            if result.id != first_free_id:
+                return False
         return True
 
-    def _signature(self, device):
-        """Return the properties that distinguish a device from others in its slice."""
-        spec = device.spec.model_copy(update={"name": ""})
-        taints = tuple((t.key, t.value, t.effect) for t in device.taints)
-        return device.slice.number, spec.model_dump_json(), taints
+    # -- one device --
 
-    def _node(self, n):
-        return self.cluster.nodes[n]
+    def _identity(self, device_id):
+        return self._device_by_id[device_id].identity
+
+    def _is_shared(self, device_id):
+        return self._published.allows_shares(self._device_by_id[device_id].spec)
+
+    def _consumption(self, request, device_id):
+        """Return how much a request consumes of each capacity of a device; None if the device refuses it."""
+        requested = request.capacity.requests if request.capacity is not None else {}
+        cache_key = device_id, tuple(requested.items())
+        if cache_key not in self._consumption_cache:
+            device = self._device_by_id[device_id]
+            self._consumption_cache[cache_key] = consumption(device.spec, device.id.driver, requested)
+        return self._consumption_cache[cache_key]
+
+    def _has_capacity(self, state, request, device_id):
+        """Whether a shared device has enough capacity left for a request."""
+        amounts = self._consumption(request, device_id)
+        return amounts is not None and self._fits(state, device_id, amounts)
+
+    def _fits(self, state, device_id, amounts):
+        """Whether these amounts, by capacity name, are still free on a shared device."""
+        device = self._device_by_id[device_id]
+        used = state.claims.consumed(device.identity)
+        capacity = capacities(device.spec, device.id.driver)
+        return all(used.get(name, 0) + amount <= capacity[name].value for name, amount in amounts.items())
+
+
+def _devices_with_taints(index):
+    """Return the cluster's devices with their `taints` filled in.
+
+    The index fills them in lazily, on the first read of `selections`: a DeviceTaintRule may have selectors.
+    """
+    _ = index.selections
+    return index.inventory.devices
+
+
+def _alternatives(request):
+    """Return (name, device request) for each way to serve a request: `exactly`, or `firstAvailable`."""
+    exactly = [(request.name, request.exactly)] if request.exactly is not None else []
+    return exactly + [(f"{request.name}/{item.name}", item) for item in request.first_available]
+
+
+def _equivalence_key(device):
+    """Return a key that is equal for devices of one slice that differ only in their names."""
+    spec = device.spec.model_copy(update={"name": ""})
+    taints = tuple((taint.key, taint.value, taint.effect) for taint in device.taints)
+    return device.slice.number, spec.model_dump_json(), taints
+
+
+def _with_unique_share_ids(allocation, claim_key):
+    """Prefix the share ids, which count from 0 in every claim, with the claim's key."""
+    results = tuple(
+        replace(result, share=f"{claim_key} {result.share}") if result.share else result
+        for result in allocation.results
+    )
+    return replace(allocation, results=results)

@@ -1,8 +1,16 @@
 """Decide whether a tiny cluster can be drained by trying every order, without a solver.
 
-A state records whether each pod is on a node, or evicted and not yet rebound. Pods that are terminating in
-the input count as gone. The search tries every next step from each state, and visits each state once.
+The search tries every next step from each state, and visits each state once. The steps are:
+
+    evict       a pod leaves a cordoned node, if its PodDisruptionBudgets allow that
+    bind        the replacement of an evicted pod goes to a node that is not cordoned
+    cordon      in a rolling drain, the next node is cordoned
+    uncordon    in a rolling drain, an emptied node counts as drained and accepts pods again
+
+Pods that are terminating in the input count as gone.
 """
+
+from typing import NamedTuple
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.runtime import framework_for
@@ -13,92 +21,121 @@ from kubestow.models.lifecycle.replacements import with_replacements
 from kubestow.models.moves import MoveOptions
 
 
-class DrainOracle:
-    """Searches all orders of the steps of one drain.
+class _Position(NamedTuple):
+    """Where one of the pods that have to move is."""
 
-    A state is (positions, cordoned nodes, drained nodes). A pod's position is (node, evicted, moved).
+    node: int  # its current node, or its last one if it is evicted
+    is_evicted: bool = False  # it has left, and its replacement is not bound yet
+    is_replaced: bool = False  # the replacement stands for it, no longer the original pod
+
+
+class _DrainState(NamedTuple):
+    positions: tuple[_Position, ...]  # in the order of `DrainOracle.originals`
+    cordoned: frozenset[int]
+    drained: frozenset[int]  # emptied and uncordoned again
+
+    def with_position(self, k, position):
+        return self._replace(positions=(*self.positions[:k], position, *self.positions[k + 1 :]))
+
+    def occupied_nodes(self):
+        return {position.node for position in self.positions if not position.is_evicted}
+
+
+class DrainOracle:
+    """Searches all orders of the steps that drain the named `nodes`.
+
+    `rolling` is the number of nodes that may be cordoned at a time. If it is None, all are cordoned at the
+    start and stay cordoned.
     """
 
     def __init__(self, snapshot, nodes, rolling):
         before = build_cluster(snapshot)
-        self.rolling, self.nodes = rolling, frozenset(before.node_index[name] for name in nodes)
+        self.nodes = frozenset(before.node_index[name] for name in nodes)
+        self.is_rolling, self.nodes_at_a_time = bool(rolling), rolling
         movability = movable(before, MoveOptions())
-        self.blocked = any(before.pods[i].initial_node in self.nodes for i in movability.blocking())
+        self.has_blocking_pod = any(before.pods[i].initial_node in self.nodes for i in movability.blocking())
         to_move = [i for i in movability.pods if before.pods[i].initial_node in self.nodes]
-        added = with_replacements(snapshot, [before.pods[i].key for i in to_move])
-        self.cluster = build_cluster(added.snapshot)
+        extended = with_replacements(snapshot, [before.pods[i].key for i in to_move])
+        self.cluster = build_cluster(extended.snapshot)
         index = self.cluster.pod_index
-        self.replacement = {index[old]: index[new] for old, new in added.replacement.items()}
-        self.originals = sorted(self.replacement)
+        self.replacement_by_pod = {index[old]: index[new] for old, new in extended.replacement.items()}
+        self.originals = sorted(self.replacement_by_pod)
 
     def possible(self):
         """Whether some order empties the nodes without violating a budget or leaving a pod pending."""
-        if self.blocked:
+        if self.has_blocking_pod:
             return False
-        start = tuple((self.cluster.pods[old].initial_node, False, False) for old in self.originals)
-        cordoned = frozenset() if self.rolling else self.nodes
-        stack, seen = [(start, cordoned, frozenset())], set()
+        start = _DrainState(
+            positions=tuple(_Position(self.cluster.pods[i].initial_node) for i in self.originals),
+            cordoned=frozenset() if self.is_rolling else self.nodes,
+            drained=frozenset(),
+        )
+        stack, seen = [start], set()
         while stack:
-            drain_state = stack.pop()
-            if drain_state in seen:
+            drain = stack.pop()
+            if drain in seen:
                 continue
-            seen.add(drain_state)
-            if self._is_finished(*drain_state):
+            seen.add(drain)
+            if self._is_finished(drain):
                 return True
-            stack.extend(self._successors(*drain_state))
+            stack.extend(self._after_pod_steps(drain))
+            if self.is_rolling:
+                stack.extend(self._after_node_steps(drain))
         return False
 
-    def _is_finished(self, positions, cordoned, drained):
-        if any(evicted for _, evicted, _ in positions):
+    def _is_finished(self, drain):
+        if any(position.is_evicted for position in drain.positions):
             return False
-        if self.rolling:
-            return drained == self.nodes
-        return not any(node in self.nodes for node, _, _ in positions)
+        if self.is_rolling:
+            return drain.drained == self.nodes
+        return self.nodes.isdisjoint(drain.occupied_nodes())
 
-    def _successors(self, positions, cordoned, drained):
-        state = self._state(positions)
-        for k, old in enumerate(self.originals):
-            node, evicted, moved = positions[k]
-            if evicted:
-                new = self.replacement[old]
+    def _after_pod_steps(self, drain):
+        """Yield the state after each possible binding or eviction."""
+        state = self._framework_state(drain.positions)
+        for k, original in enumerate(self.originals):
+            position = drain.positions[k]
+            if position.is_evicted:
                 for n in range(self.cluster.n_nodes):
-                    if n not in cordoned and self._accepts(state, new, n):
-                        yield self._replaced(positions, k, (n, False, True)), cordoned, drained
-            elif node in cordoned and self._budgets_hold(self._replaced(positions, k, (node, True, moved))):
-                yield self._replaced(positions, k, (node, True, moved)), cordoned, drained
-        if self.rolling:
-            for n in cordoned:
-                if not any(node == n and not evicted for node, evicted, _ in positions):
-                    yield positions, cordoned - {n}, drained | {n}
-            if len(cordoned) < self.rolling:
-                for n in self.nodes - cordoned - drained:
-                    yield positions, cordoned | {n}, drained
+                    if n not in drain.cordoned and self._accepts(state, self.replacement_by_pod[original], n):
+                        yield drain.with_position(k, _Position(n, is_replaced=True))
+            elif position.node in drain.cordoned:
+                after_eviction = drain.with_position(k, position._replace(is_evicted=True))
+                if self._budgets_hold(after_eviction.positions):
+                    yield after_eviction
 
-    @staticmethod
-    def _replaced(positions, k, position):
-        return (*positions[:k], position, *positions[k + 1 :])
+    def _after_node_steps(self, drain):
+        """Yield the state after uncordoning an empty node, or after cordoning one more."""
+        for n in drain.cordoned - drain.occupied_nodes():
+            yield drain._replace(cordoned=drain.cordoned - {n}, drained=drain.drained | {n})
+        if len(drain.cordoned) < self.nodes_at_a_time:
+            for n in self.nodes - drain.cordoned - drain.drained:
+                yield drain._replace(cordoned=drain.cordoned | {n})
 
-    def _state(self, positions):
-        """Build the framework's state for these positions of the pods."""
+    def _framework_state(self, positions):
+        """Build the state that the filters read, for these positions of the pods."""
         cluster = self.cluster
         state = State(cluster)
         for i in cluster.bound:
-            if i not in self.replacement and not cluster.pods[i].terminating:
+            if i not in self.replacement_by_pod and not cluster.pods[i].terminating:
                 state.place(i, cluster.pods[i].initial_node)
-        for old, (node, evicted, moved) in zip(self.originals, positions, strict=True):
-            if not evicted:
-                state.place(self.replacement[old] if moved else old, node)
+        for original, position in zip(self.originals, positions, strict=True):
+            if not position.is_evicted:
+                pod = self.replacement_by_pod[original] if position.is_replaced else original
+                state.place(pod, position.node)
         return state
 
-    def _accepts(self, state, new, node):
-        passes = framework_for(self.cluster, new).filter_node(state, new, node).ok
-        return passes and nodes_for_member(self.cluster, state, new)[node]
+    def _accepts(self, state, pod, node):
+        """Whether a pod passes the filters, and the topology rules of its pod group, on a node."""
+        passes = framework_for(self.cluster, pod).filter_node(state, pod, node).ok
+        return passes and nodes_for_member(self.cluster, state, pod)[node]
 
     def _budgets_hold(self, positions):
+        """Whether every budget allows the pods that are currently evicted to be down together."""
         evicted = [
-            self.cluster.pods[old]
-            for old, position in zip(self.originals, positions, strict=True)
-            if position[1]
+            self.cluster.pods[original]
+            for original, position in zip(self.originals, positions, strict=True)
+            if position.is_evicted
         ]
         for budget in self.cluster.snapshot.pod_disruption_budgets:
             covered = [

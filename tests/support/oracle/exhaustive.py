@@ -9,6 +9,8 @@ The search is depth first over these steps, and visits each state once:
     leave v                a terminating pod disappears, and now needs a preemptor
     deallocate c           a claim that is unreserved, or reserved for one pending pod, loses its devices
 
+A class is a set of interchangeable pending pods.
+
 A state is a plan if no pod is marked and every victim has a preemptor. A preemptor is bound to the victim's
 node after the victim left, has a strictly higher priority, and is allowed to preempt. There are three
 special cases:
@@ -72,7 +74,7 @@ def best_plan(cluster, prefer="none", *, by_class=True):
     """
     search = _PlanSearch(cluster, prefer, by_class)
     search.visit()
-    return BestPlan(search.best, search.best_moves, search.best_allocations, len(search.seen))
+    return BestPlan(search.best_tiers, search.best_moves, search.best_allocations, len(search.seen))
 
 
 def all_tiers(cluster):
@@ -96,49 +98,68 @@ def _leaves_by_itself(cluster, victim):
 
 
 class _PlanSearch:
+    """The depth-first search. Each step changes the attributes, calls `visit`, and undoes its changes."""
+
     def __init__(self, cluster, prefer, by_class):
         self.cluster = cluster
         self.prefer = prefer
+
+        # The current branch.
         self.state = State.initial(cluster)
-        self.devices = Devices(cluster, self.state)
-        self.allotments = AllocationEnumerator(cluster)
-        self.awaitable = {v for v in cluster.bound if _leaves_by_itself(cluster, v)}
         self.moves = []
+        self.placed = {}  # the node of each newly bound pod
+        self.allocations = {}  # the new allocations, by claim key
+
+        self.devices = Devices(cluster, self.state)
+        self.enumerator = AllocationEnumerator(cluster)
         self.seen = set()
-        self.feasible = {}
-        self.allocation_cache = {}
-        self.placed = {}
-        self.allocations = {}
-        groups = {}
-        for i in cluster.pending:
-            if not self._waits_for_group(i):
-                groups.setdefault(self._equivalence_key(i) if by_class else i, []).append(i)
-        self.classes = list(groups.values())
-        self.gangs = [self._gang(pods[0]) for pods in self.classes]
+        self.feasible_nodes_cache = {}
+        self.allotments_cache = {}
+
+        # By running pod v.
+        self.leaving_by_themselves = {v for v in cluster.bound if _leaves_by_itself(cluster, v)}
         self.preemptor_nodes = {v: nodes_of_preemptors(cluster, v) for v in cluster.bound}
+
+        # By class c.
+        self.classes = self._classes(by_class)
+        self.gang_of_class = [self._gang(pods[0]) for pods in self.classes]
         self.n_pending = [len(pods) for pods in self.classes]
-        self.counts = [[0] * cluster.n_nodes for _ in self.classes]
-        self.reachable = self._reachable_nodes()
-        self.victims = [
-            v for v in cluster.bound if self._has_preemptor(v, self.n_pending) and not self._is_protected(v)
-        ]
+        self.n_placed_on_node = [[0] * cluster.n_nodes for _ in self.classes]
+        self.reachable_nodes = self._reachable_nodes()
+
+        # By position k in `victims`, the running pods that some plan might evict.
+        self.victims = [v for v in cluster.bound if self._has_preemptor(v) and not self._is_protected(v)]
         self.status = [PRESENT] * len(self.victims)
-        self.started_gangs = [frozenset()] * len(self.victims)
-        self.needs_mark = [self._counts_for_spread(v) for v in self.victims]
-        self.best = tiers_of(cluster, {}, (), prefer)
-        self.best_costs = costs(self.best)
+        # The gangs that already had a bound member when the victim left. They cannot be its preemptor.
+        self.gangs_started_before = [frozenset()] * len(self.victims)
+        self.needs_separate_mark = [self._counts_for_spread(v) for v in self.victims]
+        self.eviction_levels = [eviction_level(cluster, v) for v in self.victims]
+
+        # The best plan so far, which at first is to do nothing.
+        self.best_tiers = tiers_of(cluster, {}, (), prefer)
+        self.best_costs = costs(self.best_tiers)
         self.best_moves, self.best_allocations = (), {}
-        self.names = list(self.best)
-        self.levels = [eviction_level(cluster, v) for v in self.victims]
+        self.tier_names = list(self.best_tiers)
 
     # -- facts about the round --
 
+    def _classes(self, by_class):
+        """Return the pods of each class. Without `by_class`, each pod is a class of its own."""
+        pods_by_key = {}
+        for i in self.cluster.pending:
+            if not self._waits_for_group(i):
+                key = self._equivalence_key(i) if by_class else i
+                pods_by_key.setdefault(key, []).append(i)
+        return list(pods_by_key.values())
+
     def _equivalence_key(self, i):
         """Return a key that is equal for interchangeable pods."""
-        return self.devices.equivalence_key(i), self.cluster.pods[i].pod.metadata.annotations.get("worth")
+        # Test rounds that weigh pods by an annotation call it "worth".
+        weight = self.cluster.pods[i].pod.metadata.annotations.get("worth")
+        return self.devices.equivalence_key(i), weight
 
     def _reachable_nodes(self):
-        """Return the nodes that each class can fit once all possible victims are gone."""
+        """Return, for each class, a mask of the nodes that it fits once all possible victims are gone."""
         cluster = self.cluster
         masks = [framework_for(cluster, pods[0]).static_mask(pods[0]) for pods in self.classes]
         free_capacity = cluster.allocatable - self.state.requested
@@ -155,7 +176,7 @@ class _PlanSearch:
             request = np.array(self._filtered_request(pods[0])).reshape(-1, 1)
             fits = (request <= free_capacity) | (request == 0)
             for name in device_backed_resources(cluster, pods[0]):
-                # devices may serve it where the node does not
+                # On nodes that lack this extended resource, devices may provide it.
                 fits[cluster.resource_index[name]] |= ~nodes_with_allocatable(cluster, name)
             reachable.append(mask & fits.all(axis=0))
         return reachable
@@ -172,6 +193,7 @@ class _PlanSearch:
             if name in args.ignored_resources or name.split("/")[0] in args.ignored_resource_groups
         }
         amounts = zip(cluster.resources, cluster.pods[pod].request, strict=True)
+        # Only extended resources, whose names have a slash, can be ignored.
         return [0 if name in ignored and "/" in name else amount for name, amount in amounts]
 
     def _waits_for_group(self, pod):
@@ -191,10 +213,17 @@ class _PlanSearch:
         preemptor = self.cluster.pods[pod]
         outranks = preemptor.priority > self.cluster.pods[victim].priority
         return (
-            preemptor.preempts and (outranks or victim in self.awaitable) and self._queues_allow(pod, victim)
+            preemptor.preempts
+            and (outranks or victim in self.leaving_by_themselves)
+            and self._queues_allow(pod, victim)
         )
 
     def _queues_allow(self, pod, victim):
+        """Whether the policies of a queueing system, such as Kueue, let a pod preempt a victim.
+
+        A victim in a `victim_class` needs a preemptor that lists this class. Any other victim must be
+        below the preemptor's `evicts_below`, if it has one.
+        """
         queueing, target = self.cluster.pods[pod].pod.spec.queueing, self.cluster.pods[victim]
         if target.terminating:
             return True
@@ -202,13 +231,13 @@ class _PlanSearch:
             return queueing is not None and target.pod.spec.queueing.victim_class in queueing.preempts
         return queueing is None or target.priority < queueing.evicts_below
 
-    def _has_preemptor(self, victim, pending_counts, started=frozenset()):
-        """Whether a pending pod could be a victim's preemptor; members of `started` gangs cannot."""
+    def _has_preemptor(self, victim, started_gangs=frozenset()):
+        """Whether a pending pod could be a victim's preemptor; members of `started_gangs` cannot."""
         return any(
-            pending_counts[c]
-            and any(self.reachable[c][n] for n in self.preemptor_nodes[victim])
+            self.n_pending[c] > 0
+            and any(self.reachable_nodes[c][n] for n in self.preemptor_nodes[victim])
             and self._may_preempt(pods[0], victim)
-            and self.gangs[c] not in started
+            and self.gang_of_class[c] not in started_gangs
             for c, pods in enumerate(self.classes)
         )
 
@@ -229,15 +258,16 @@ class _PlanSearch:
         return limit is not None and evicted > limit
 
     def _gangs_with_bound_member(self):
-        """Return the gangs with a bound member."""
+        """Return the gangs that have started: those of which this branch has bound a member."""
         bound = (
             g
-            for g, pods, remaining in zip(self.gangs, self.classes, self.n_pending, strict=True)
+            for g, pods, remaining in zip(self.gang_of_class, self.classes, self.n_pending, strict=True)
             if remaining < len(pods)
         )
         return frozenset(g for g in bound if g is not None)
 
     def _counts_for_spread(self, victim):
+        """Whether a spread constraint of some pending pod counts this victim."""
         return any(
             spread_matches(self.cluster, constraint, pods[0], victim)
             for pods in self.classes
@@ -249,57 +279,59 @@ class _PlanSearch:
     def visit(self):
         """Visit this state and all its successors."""
         state_key = (
-            tuple(map(tuple, self.counts)),
+            tuple(map(tuple, self.n_placed_on_node)),
             tuple(self.status),
-            tuple(self.started_gangs),
-            self._bindings(),
+            tuple(self.gangs_started_before),
+            self._volumes_and_devices(),
         )
         if state_key in self.seen:
             return
         self.seen.add(state_key)
-        if self._exceeds_eviction_limit() or not self._can_improve():
+        if self._exceeds_eviction_limit() or self._has_stranded_victim() or not self._can_improve():
             return
         if MARKED not in self.status and NEEDS_PREEMPTOR not in self.status:
             self._record_plan()
         for c, pods in enumerate(self.classes):
             if self.n_pending[c]:
-                pod = pods[-self.n_pending[c]]
-                for n in self._feasible(c, pod):
-                    for new_allocations in self._possible_allocations(c, pod, n):
+                pod = pods[-self.n_pending[c]]  # the first that is not placed yet
+                for n in self._feasible_nodes(c, pod):
+                    for new_allocations in self._allotments(pod, n):
                         self._bind(c, pod, n, new_allocations)
         started = self._gangs_with_bound_member()
         for k, v in enumerate(self.victims):
-            if self.status[k] in (PRESENT, MARKED) and self._has_preemptor(v, self.n_pending, started):
-                self._move(k, v)
-        for claim in self.devices.idle(self.state):
+            if self.status[k] in (PRESENT, MARKED) and self._has_preemptor(v, started):
+                self._advance_victim(k, v)
+        for claim in self.devices.idle_claims(self.state):
             self._deallocate(claim)
 
-    def _bindings(self):
-        return self.devices.key(self.state, self.placed, self.allocations)
+    def _volumes_and_devices(self):
+        """Return the current volume bindings and device allocations as a hashable value."""
+        return self.devices.state_key(self.state, self.placed, self.allocations)
 
-    def _feasible(self, c, pod):
+    def _feasible_nodes(self, c, pod):
         """Return the nodes on which a pod passes every filter in the current state."""
         # Filters do not distinguish the two statuses of a victim that has left.
-        physical = tuple(min(status, NEEDS_PREEMPTOR) for status in self.status)
-        key = (c, tuple(map(tuple, self.counts)), physical, self._bindings())
-        if key not in self.feasible:
+        statuses = tuple(NEEDS_PREEMPTOR if status == PREEMPTED else status for status in self.status)
+        key = (c, tuple(map(tuple, self.n_placed_on_node)), statuses, self._volumes_and_devices())
+        if key not in self.feasible_nodes_cache:
             check = framework_for(self.cluster, pod).filter_node
             nodes = range(self.cluster.n_nodes)
-            self.feasible[key] = [n for n in nodes if check(self.state, pod, n).ok]
-        return self.feasible[key]
+            self.feasible_nodes_cache[key] = [n for n in nodes if check(self.state, pod, n).ok]
+        return self.feasible_nodes_cache[key]
 
-    def _possible_allocations(self, c, pod, n):
+    def _allotments(self, pod, n):
         """Return the possible device allocations of a pod on a node, cached by the devices in use."""
-        key = (pod, n, self.devices.held(self.state))
-        if key not in self.allocation_cache:
-            self.allocation_cache[key] = self.allotments.of(self.state, pod, n)
-        return self.allocation_cache[key]
+        key = (pod, n, self.devices.allocated_devices(self.state))
+        if key not in self.allotments_cache:
+            self.allotments_cache[key] = self.enumerator.allotments(self.state, pod, n)
+        return self.allotments_cache[key]
 
     def _bind(self, c, pod, n, new_allocations):
+        """Bind a pod of class c to node n, where it becomes the preemptor of every victim that it can."""
         saved_status = list(self.status)
         self.state.place(pod, n, new_allocations)
         self.n_pending[c] -= 1
-        self.counts[c][n] += 1
+        self.n_placed_on_node[c][n] += 1
         self.placed[pod] = n
         self.allocations |= new_allocations
         self.moves.append(Bind(pod, n))
@@ -308,7 +340,7 @@ class _PlanSearch:
                 self.status[k] == NEEDS_PREEMPTOR
                 and n in self.preemptor_nodes[v]
                 and self._may_preempt(pod, v)
-                and self.gangs[c] not in self.started_gangs[k]
+                and self.gang_of_class[c] not in self.gangs_started_before[k]
             ):
                 self.status[k] = PREEMPTED
         self.visit()
@@ -317,29 +349,29 @@ class _PlanSearch:
         del self.placed[pod]
         for key in new_allocations:
             del self.allocations[key]
-        self.counts[c][n] -= 1
+        self.n_placed_on_node[c][n] -= 1
         self.n_pending[c] += 1
         self.state.take_back(pod)
 
-    def _move(self, k, v):
+    def _advance_victim(self, k, v):
         """Mark a victim or let it leave. Do both at once if no spread constraint counts it."""
-        status, started = self.status[k], self.started_gangs[k]
-        steps, before = len(self.moves), self.state
+        status, started = self.status[k], self.gangs_started_before[k]
+        n_moves, before = len(self.moves), self.state
         self.state = before.copy()
         terminating = bool(self.state.terminating[v])
         if not terminating:
             self.state.mark_terminating(v)
             self.moves.append(Mark(v))
-        if terminating or not self.needs_mark[k]:
+        if terminating or not self.needs_separate_mark[k]:
             self.state.remove(v)
             self.moves.append(Leave(v))
-            self.status[k], self.started_gangs[k] = NEEDS_PREEMPTOR, self._gangs_with_bound_member()
+            self.status[k], self.gangs_started_before[k] = NEEDS_PREEMPTOR, self._gangs_with_bound_member()
         else:
             self.status[k] = MARKED
         self.visit()
-        del self.moves[steps:]
+        del self.moves[n_moves:]
         self.state = before
-        self.status[k], self.started_gangs[k] = status, started
+        self.status[k], self.gangs_started_before[k] = status, started
 
     def _deallocate(self, claim):
         before = self.state
@@ -350,53 +382,61 @@ class _PlanSearch:
         self.moves.pop()
         self.state = before
 
-    # -- objective values --
+    # -- pruning and objective values --
+
+    def _has_stranded_victim(self):
+        """Whether a victim is leaving or has left, but no pending pod can become its preemptor."""
+        for k, v in enumerate(self.victims):
+            if self.status[k] == MARKED:
+                started_gangs = self._gangs_with_bound_member()
+            elif self.status[k] == NEEDS_PREEMPTOR:
+                started_gangs = self.gangs_started_before[k]
+            else:
+                continue
+            if not self._has_preemptor(v, started_gangs):
+                return True
+        return False
 
     def _can_improve(self):
         """Whether placing all remaining pods without another eviction would beat the best plan."""
-        for k, v in enumerate(self.victims):
-            started = (
-                self.started_gangs[k]
-                if self.status[k] == NEEDS_PREEMPTOR
-                else self._gangs_with_bound_member()
-            )
-            if self.status[k] in (MARKED, NEEDS_PREEMPTOR) and not self._has_preemptor(
-                v, self.n_pending, started
-            ):
-                return False
         pods = self.cluster.pods
         max_placed = Counter(pods[i].priority for i in self.placed)
         for c, members in enumerate(self.classes):
-            if self.reachable[c].any():
+            if self.reachable_nodes[c].any():
                 max_placed[pods[members[0]].priority] += self.n_pending[c]
         min_evicted = Counter(
-            (self.levels[k], pods[v].priority)
+            (self.eviction_levels[k], pods[v].priority)
             for k, v in enumerate(self.victims)
             if self.status[k] != PRESENT and not pods[v].terminating
         )
+        # A lower bound on the cost of each tier. Tiers that are left out have the bound 0.
         optimistic = {f"scheduled[priority={level}]": -count for level, count in max_placed.items()}
         optimistic |= {
-            f"evicted[priority={level},victim={q}]": count for (level, q), count in min_evicted.items()
+            f"evicted[priority={level},victim={priority}]": count
+            for (level, priority), count in min_evicted.items()
         }
         if self.cluster.snapshot.weight_by:
             placeable = [
-                i for c, members in enumerate(self.classes) if self.reachable[c].any() for i in members
+                i for c, members in enumerate(self.classes) if self.reachable_nodes[c].any() for i in members
             ]
             optimistic |= {
                 f"weight[priority={p}]": -weight_of(self.cluster, placeable, p) for p in self.cluster.levels
             }
         # The final score is unknown, so assume that it is very high.
         optimistic["scores"] = -(10**9)
-        return tuple(optimistic.get(name, 0) for name in self.names) < self.best_costs
+        return tuple(optimistic.get(name, 0) for name in self.tier_names) < self.best_costs
+
+    def _evicted(self):
+        return {v for k, v in enumerate(self.victims) if self.status[k] == PREEMPTED}
 
     def _tiers(self):
-        evicted = {v for k, v in enumerate(self.victims) if self.status[k] == PREEMPTED}
-        return tiers_of(self.cluster, self.placed, evicted, self.prefer, self.allocations)
+        """Return the tiers of the current plan, or None if it breaks a guard or a rule of a pod group."""
+        return tiers_of(self.cluster, self.placed, self._evicted(), self.prefer, self.allocations)
 
     def _record_plan(self):
         tiers = self._tiers()
         if tiers is not None and costs(tiers) < self.best_costs:
-            self.best, self.best_costs = tiers, costs(tiers)
+            self.best_tiers, self.best_costs = tiers, costs(tiers)
             self.best_moves, self.best_allocations = tuple(self.moves), dict(self.allocations)
 
 
@@ -405,7 +445,10 @@ class _Enumeration(_PlanSearch):
 
     def __init__(self, cluster):
         super().__init__(cluster, "none", by_class=True)
-        self.plans, self.best_costs = [self.best], (float("inf"),)
+        self.plans = [self.best_tiers]
+
+    def _can_improve(self):
+        return True
 
     def _record_plan(self):
         if (tiers := self._tiers()) is not None:

@@ -51,21 +51,25 @@ def best_moves(cluster, successors, goal, *, most=None, memory=False):
     """
     search = _MoveSearch(cluster, dict(successors), goal, most, memory)
     search.visit()
-    return BestMoves(search.best, len(search.seen))
+    return BestMoves(search.best_costs, len(search.seen))
 
 
 class _MoveSearch:
-    def __init__(self, cluster, successors, goal, most, memory):
-        self.cluster, self.successors, self.goal, self.memory = cluster, successors, goal, memory
-        self.max_moves = len(successors) if most is None else most
-        self.origin = {replacement: v for v, replacement in successors.items()}
-        self.pending = [i for i in cluster.pending if i not in self.origin]
-        self.initial_node = {v: cluster.pods[v].initial_node for v in successors}
+    """The depth-first search. `v` is a movable running pod, and `i` a pending pod or a replacement."""
+
+    def __init__(self, cluster, replacement_by_pod, goal, max_moves, memory):
+        self.cluster, self.goal = cluster, goal
+        self.replacement_by_pod = replacement_by_pod
+        self.minimises_moved_memory = memory
+        self.max_moves = len(replacement_by_pod) if max_moves is None else max_moves
+        self.original_by_replacement = {replacement: v for v, replacement in replacement_by_pod.items()}
+        self.pending = [i for i in cluster.pending if i not in self.original_by_replacement]
+        self.initial_node = {v: cluster.pods[v].initial_node for v in replacement_by_pod}
         self.state = State.initial(cluster)
-        self.status = dict.fromkeys(successors, STAYS)
-        self.placement = {}
+        self.status = dict.fromkeys(replacement_by_pod, STAYS)
+        self.placement = {}  # the node of each pod that this branch has bound
         self.seen = set()
-        self.best = None
+        self.best_costs = None
 
     def visit(self):
         claims = self.state.claims.allocations if self.state.claims else {}
@@ -76,19 +80,21 @@ class _MoveSearch:
         self.seen.add(key)
         if all(status not in (MARKED, AWAY) for status in self.status.values()):
             self._record_plan()
-        for v in self.successors:
+        for v in self.replacement_by_pod:
             if self.status[v] == MARKED:
                 self._advance(v, AWAY)
             elif self.status[v] == STAYS and self._may_evict(v):
                 self._advance(v, MARKED)
-        for i in (*self.pending, *(self.successors[v] for v, f in self.status.items() if f == AWAY)):
+        replacements = [self.replacement_by_pod[v] for v, status in self.status.items() if status == AWAY]
+        for i in (*self.pending, *replacements):
             if i in self.placement:
                 continue
             for n in range(self.cluster.n_nodes):
-                if self._passes(i, n):
+                if self._may_bind(i, n):
                     self._bind(i, n)
 
     def _advance(self, v, status):
+        """Mark pod v (status MARKED) or let it leave (AWAY), search on, and undo the step."""
         before, old = self.state.copy(), self.status[v]
         if status == MARKED:
             self.state.mark_terminating(v)
@@ -103,7 +109,7 @@ class _MoveSearch:
         before = self.state.copy()
         self.state.place(i, n, framework_for(self.cluster, i).reserve(self.state, i, n))
         self.placement[i] = n
-        v = self.origin.get(i)
+        v = self.original_by_replacement.get(i)
         if v is not None:
             self.status[v] = REPLACED
         self.visit()
@@ -113,6 +119,7 @@ class _MoveSearch:
         self.state = before
 
     def _may_evict(self, v):
+        """Whether the limit on moves and the pod's budgets allow one more eviction."""
         if sum(status != STAYS for status in self.status.values()) >= self.max_moves:
             return False
         for budget in budgets_charged_for(self.cluster, v):
@@ -121,43 +128,52 @@ class _MoveSearch:
                 return False
         return True
 
-    def _passes(self, i, n):
-        if i in self.origin and (
-            (n == self.initial_node[self.origin[i]] and not self.cluster.pods[i].pod.spec.resource_claims)
-            or not nodes_for_member(self.cluster, self.state, i)[n]
-        ):
-            return False
+    def _may_bind(self, i, n):
+        if i in self.original_by_replacement:
+            is_same_node = n == self.initial_node[self.original_by_replacement[i]]
+            # Returning to the same node is useful only to get other devices there.
+            if is_same_node and not self.cluster.pods[i].pod.spec.resource_claims:
+                return False
+            if not nodes_for_member(self.cluster, self.state, i)[n]:
+                return False
         return framework_for(self.cluster, i).filter_node(self.state, i, n).ok
 
     def _record_plan(self):
         moved = [v for v, status in self.status.items() if status == REPLACED]
-        if any(True for _ in group_violation_messages(self.cluster, self.placement, moved)):
+        if list(group_violation_messages(self.cluster, self.placement, moved)):
             return
         memory = self.cluster.resources.index("memory")
         bytes_moved = sum(int(self.cluster.usage[v][memory]) for v in moved)
-        costs = (*self._goal_costs(), len(moved), *([bytes_moved] if self.memory else []))
-        if self.best is None or costs < self.best:
-            self.best = costs
+        costs = (*self._goal_costs(), len(moved))
+        if self.minimises_moved_memory:
+            costs = (*costs, bytes_moved)
+        if self.best_costs is None or costs < self.best_costs:
+            self.best_costs = costs
 
     def _goal_costs(self):
+        """Return the costs of the goal's tiers. A tier that is maximised is negated."""
         cluster = self.cluster
         node_of = self.state.node_of
         if callable(self.goal):
             return self.goal(self.state, [i for i in self.pending if i in self.placement])
         running = [i for i in range(len(cluster.pods)) if node_of[i] >= 0]
-        loads = [sum(node_of[i] == n for i in running) for n in range(cluster.n_nodes)]
+        pods_per_node = [sum(node_of[i] == n for i in running) for n in range(cluster.n_nodes)]
         if self.goal == "admit":
             levels = sorted({cluster.pods[i].priority for i in self.pending}, reverse=True)
             admitted = [cluster.pods[i].priority for i in self.pending if i in self.placement]
-            return (*(-admitted.count(level) for level in levels), 0, 0, 0)
+            # The rounds of this search have none of these three soft constraints.
+            fallback = first_available = desired_count = 0
+            return (*(-admitted.count(level) for level in levels), fallback, first_available, desired_count)
         if self.goal == "skew":
             return (self._skew(running),)
         if self.goal == "pack":
-            return (sum(load > 0 for load in loads),)
+            return (sum(count > 0 for count in pods_per_node),)
         if self.goal == "spread":
-            return (sum(load**2 for load in loads),)
+            return (sum(count**2 for count in pods_per_node),)
+        assert self.goal == "free-nodes", self.goal
         nodes_in_use = {int(node_of[i]) for i in running if not self._goes_with_its_node(i)}
-        return (len(nodes_in_use) - cluster.n_nodes,)
+        n_free_nodes = cluster.n_nodes - len(nodes_in_use)
+        return (-n_free_nodes,)
 
     def _skew(self, running):
         """Return the total excess over maxSkew. Supports only `matchLabels`, with every node eligible."""
@@ -172,12 +188,14 @@ class _MoveSearch:
             domain = {node.name: node.metadata.labels[key] for node in nodes}
             counts = dict.fromkeys(domain.values(), 0)
             for i in running:
-                matches = dict(labels).items() <= pods[i].metadata.labels.items()
-                counts[domain[self.cluster.node_names[self.state.node_of[i]]]] += matches
+                if dict(labels).items() <= pods[i].metadata.labels.items():
+                    node_name = self.cluster.node_names[self.state.node_of[i]]
+                    counts[domain[node_name]] += 1
             lowest = min(counts.values()) if len(counts) >= min_domains else 0
             total += sum(max(count - lowest - max_skew, 0) for count in counts.values())
         return total
 
     def _goes_with_its_node(self, i):
+        """Whether a pod need not be moved for its node to count as free."""
         info = self.cluster.pods[i]
         return info.terminating or is_daemon(info.pod) or is_mirror(info.pod)

@@ -9,11 +9,16 @@ from kubestow.simulation.autoscaler import first_fit, waste
 
 
 class Filters:
-    """Fills nodes with pods that pass kube-scheduler's filters.
+    """A stand-in for `FirstFitPacker` that asks kube-scheduler's filters whether a pod fits a node.
+
+    All methods take the purchase so far: `counts` is the number of new nodes of each offer, and `placed`
+    maps the key of each pod that is already packed to its node's name.
 
     Parameters
     ----------
-    limits : Limits
+    provisioning : ProvisioningProblem
+        Builds the cluster that results from a purchase.
+    limits : PurchaseLimits
         The limits on the number of new nodes.
     """
 
@@ -21,33 +26,39 @@ class Filters:
         self._provisioning, self._limits = provisioning, limits
 
     def place_on_nodes(self, counts, placed):
-        """Place the pods that fit; return all placed pods and the remaining ones."""
+        """Pack more pods without adding a node; return the new `placed` and the remaining pods' keys."""
         cluster, state = self._cluster(counts, placed)
         pending = [i for i in cluster.pending if cluster.pods[i].key not in placed]
         remaining = first_fit(cluster, state, _decreasing(cluster, pending), range(cluster.n_nodes))
         return _placed(cluster, state), [cluster.pods[i].key for i in remaining]
 
     def expansion_option(self, offer, counts, placed):
-        """Fill new nodes of an offer as long as each takes a pod."""
-        current, new_placements, option = counts, dict[str, str](), None
-        while (extended := self._limits.with_one_node([offer], current)) != current:
-            names = self._provisioning.names(extended)[offer][counts[offer] :]
-            cluster, state = self._cluster(extended, {**placed, **new_placements})
+        """Add nodes of the offer with index `offer`, one at a time, as long as each takes a pod.
+
+        Return the resulting `ExpansionOption`, or None if no node can be added or the first takes no pod.
+        """
+        option, new_placements = None, {}
+        accepted_counts = counts
+        while True:
+            next_counts = self._limits.with_one_node([offer], accepted_counts)
+            if next_counts == accepted_counts:  # the limits allow no further node
+                return option
+            added_nodes = self._provisioning.names(next_counts)[offer][counts[offer] :]
+            cluster, state = self._cluster(next_counts, {**placed, **new_placements})
             unplaced = _decreasing(cluster, [i for i in cluster.pending if state.node_of[i] < 0])
-            if (
-                remaining := first_fit(cluster, state, unplaced, [cluster.node_index[names[-1]]])
-            ) == unplaced:
-                break
+            newest_node = cluster.node_index[added_nodes[-1]]
+            remaining = first_fit(cluster, state, unplaced, [newest_node])
+            if remaining == unplaced:  # the newest node took no pod
+                return option
+            accepted_counts = next_counts
             new_placements = {pod: node for pod, node in _placed(cluster, state).items() if pod not in placed}
-            current = extended
-            option = ExpansionOption(
-                offer, extended, len(names), new_placements, waste(cluster, state, set(names))
-            )
+            wasted = waste(cluster, state, set(added_nodes))
+            option = ExpansionOption(offer, accepted_counts, len(added_nodes), new_placements, wasted)
             if not remaining:
-                break
-        return option
+                return option
 
     def node_names(self, counts, placed):
+        """Return each placed pod's node name. Unlike in `FirstFitPacker`, `placed` already holds names."""
         return placed
 
     def _cluster(self, counts, placed):
@@ -63,6 +74,7 @@ class Filters:
 
 
 def _decreasing(cluster, pods):
+    """Return the pods in the order in which the estimator packs them: by priority, then by size."""
     total = np.asarray(cluster.allocatable, dtype=float).sum(axis=1)
     usage = np.array([cluster.usage[i] for i in pods], dtype=float).reshape(len(pods), len(total))
     priorities = np.array([cluster.pods[i].priority for i in pods], dtype=np.int64)

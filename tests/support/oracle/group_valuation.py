@@ -1,4 +1,8 @@
-"""The rules and soft constraints of pod groups, computed from their definitions for `valuation`."""
+"""The rules and soft constraints of pod groups, computed from their definitions for `valuation`.
+
+An end state is given by `placed`, the node of each newly scheduled pod, and `evicted`, the running pods that
+have left. A group is "evicted whole" if its disruptionMode, or that of a composite group above it, is `all`.
+"""
 
 import math
 
@@ -23,12 +27,12 @@ def is_broken(cluster, placed, evicted):
     growing = [group for group, _ in _groups_with_new_members(cluster, placed)]
     if any(
         _breaks_group_rules(cluster, group, final_members(group, cluster, placed, evicted))
-        or not _leaving_with(cluster, group).isdisjoint(evicted)
+        or not _eviction_unit(cluster, group).isdisjoint(evicted)
         for group in growing
     ):
         return True
     trees = Trees(cluster.snapshot)
-    if not trees.inner or not growing:
+    if not trees.composites or not growing:
         return False
     node_of = {g.key: list(final_members(g, cluster, placed, evicted).values()) for g in groups(cluster)}
     return trees.is_broken(node_of, {g.key for g in growing}, lambda n, key: _label(cluster, n, key))
@@ -39,17 +43,17 @@ def evicted_with(cluster, v):
     group = group_of(cluster, v)
     if group is None or cluster.pods[v].terminating:
         return {v}
-    return _leaving_with(cluster, group) or {v}
+    return _eviction_unit(cluster, group) or {v}
 
 
-def _leaving_with(cluster, group):
+def _eviction_unit(cluster, group):
     """Return the running pods that are evicted as one unit with a group; empty if there is no such unit."""
     trees = Trees(cluster.snapshot)
-    top = trees.topmost_evicted_whole(group.key)
-    if top is not None and cluster.snapshot.feature_gates.enabled("WorkloadAwarePreemption"):
-        together = [g for g in groups(cluster) if top in trees.path(g.key)]
+    ancestor = trees.topmost_evicted_whole(group.key)
+    if ancestor is not None and cluster.snapshot.feature_gates.enabled("WorkloadAwarePreemption"):
+        together = [g for g in groups(cluster) if ancestor in trees.path(g.key)]
     else:
-        together = [group] if _is_evicted_whole(cluster, group) else []
+        together = [group] if _has_disruption_mode_all(cluster, group) else []
     members = [cluster.pods[i] for g in together for i in g.members]
     return {info.index for info in members if info.initial_node >= 0 and not info.terminating}
 
@@ -65,22 +69,27 @@ def nodes_of_preemptors(cluster, v):
     return {cluster.pods[i].initial_node for i in evicted_with(cluster, v)}
 
 
-def _is_evicted_whole(cluster, group):
+def _has_disruption_mode_all(cluster, group):
     snapshot = cluster.snapshot
     if not snapshot.feature_gates.enabled("WorkloadAwarePreemption"):
         return False
     specs = {item.key: item.spec for item in snapshot.pod_groups}
     specs |= {f"{w.key}/{spec.name}": spec for w in snapshot.workloads for spec in w.spec.pod_group_templates}
-    parts = group.key.split("/")
-    spec = specs.get(group.key if len(parts) == 2 else "/".join(parts[:3]))
+    # A group's key is "namespace/group", or "namespace/workload/template/replica" for a replica of a
+    # Workload's template. Keeping three parts drops only the replica.
+    spec_key = "/".join(group.key.split("/")[:3])
+    spec = specs.get(spec_key)
     return spec is not None and spec.disruption_mode == "all"
 
 
-def _breaks_group_rules(cluster, group, final):
-    if group.waiting_reason is not None or (group.min_count is not None and len(final) < group.min_count):
+def _breaks_group_rules(cluster, group, node_by_member):
+    """Whether a group that gains members is waiting, below its minCount, or not in one domain."""
+    if group.waiting_reason is not None or (
+        group.min_count is not None and len(node_by_member) < group.min_count
+    ):
         return True
     for key in group.topology_keys:
-        domains = {_label(cluster, n, key) for n in final.values()}
+        domains = {_label(cluster, n, key) for n in node_by_member.values()}
         if len(domains) > 1 or None in domains:
             return True
     return False
@@ -94,7 +103,7 @@ def final_members(group, cluster, placed, evicted):
 
 
 def has_preferences(cluster):
-    """Whether a group with pending members has a preferred key, so that the round has the tier."""
+    """Whether a group with pending members has a preferred key, which adds the tier "preferredTopology"."""
     return any(group.pending and group.preferred_keys for group in groups(cluster))
 
 
@@ -148,7 +157,9 @@ def _spare_slots(cluster, placed, evicted, template_pod, n):
         ):
             request[r] = 0
     spare = 0
-    while slots > spare and all((spare + 1) * a <= f for a, f in zip(request, free, strict=True) if a):
+    while slots > spare and all(
+        (spare + 1) * amount <= left for amount, left in zip(request, free, strict=True) if amount
+    ):
         spare += 1
     return spare
 

@@ -1,107 +1,110 @@
-"""Exhaustive searches for plans of a tiny round that place one of the queried pods."""
+"""Exhaustive searches that answer whether and how a tiny round can place a queried pod.
 
-from support.oracle.exhaustive import MARKED, NEEDS_PREEMPTOR, PREEMPTED, _PlanSearch, costs
-from support.oracle.valuation import tiers_of
+The queried pods (`Cluster.queried_pods`) are those that `why` or `suggest` is asked about. Each search is a
+variant of the one in `exhaustive`, which calls `_record_plan` in every state that is a complete plan.
+"""
+
+from support.oracle.exhaustive import _PlanSearch, costs
+
+
+class _QuerySearch(_PlanSearch):
+    """Visits every plan of a round with queried pods. Subclasses decide what to record."""
+
+    def __init__(self, cluster):
+        super().__init__(cluster, prefer="none", by_class=True)
+
+    def _equivalence_key(self, i):
+        """A queried pod is not interchangeable with one that is not queried."""
+        return i in self.cluster.queried_pods, super()._equivalence_key(i)
+
+    def _can_improve(self):
+        """Never prune by cost: a plan that places a queried pod may be worse than the best one."""
+        return True
+
+    def _places_queried_pod(self):
+        return any(i in self.placed for i in self.cluster.queried_pods)
 
 
 class _PlanFound(Exception):
-    """A plan that places one of the pods."""
+    """Ends the recursive search early."""
 
 
-class _PlacementSearch(_PlanSearch):
-    def __init__(self, cluster):
-        self._queried = cluster.queried_pods
-        super().__init__(cluster, "none", by_class=True)
-
-    def _equivalence_key(self, i):
-        return i in self._queried, super()._equivalence_key(i)
-
-    def _can_improve(self):
-        for k, v in enumerate(self.victims):
-            started = (
-                self.started_gangs[k]
-                if self.status[k] == NEEDS_PREEMPTOR
-                else self._gangs_with_bound_member()
-            )
-            if self.status[k] in (MARKED, NEEDS_PREEMPTOR) and not self._has_preemptor(
-                v, self.n_pending, started
-            ):
-                return False
-        return True
+class _FirstPlanSearch(_QuerySearch):
+    """Raises `_PlanFound` at the first admissible plan that places a queried pod."""
 
     def _record_plan(self):
-        if self._queried.isdisjoint(self.placed):
-            return
-        evicted = {v for k, v in enumerate(self.victims) if self.status[k] == PREEMPTED}
-        if tiers_of(self.cluster, self.placed, evicted, "none", self.allocations) is not None:
+        if self._places_queried_pod() and self._tiers() is not None:
             raise _PlanFound
 
 
 def places_any(cluster):
-    """Whether some plan places a pod that `Snapshot.asked` names."""
+    """Whether some admissible plan places at least one queried pod."""
     try:
-        _PlacementSearch(cluster).visit()
+        _FirstPlanSearch(cluster).visit()
     except _PlanFound:
         return True
     return False
 
 
-class _QuerySearch(_PlacementSearch):
-    """Finds the best plan when placing one of the queried pods is the highest tier."""
+class _QueryFirstSearch(_QuerySearch):
+    """Finds the best plan under a new highest tier, "asked": 1 if a queried pod is placed, else 0."""
 
     def __init__(self, cluster):
         super().__init__(cluster)
-        self.best_costs = (0, *self.best_costs)
+        # The search starts from the empty plan, which places no queried pod.
+        self.best_tiers = {"asked": ("max", 0), **self.best_tiers}
 
     def _record_plan(self):
-        evicted = {v for k, v in enumerate(self.victims) if self.status[k] == PREEMPTED}
-        tiers = tiers_of(self.cluster, self.placed, evicted, "none", self.allocations)
-        if tiers is None:
+        usual_tiers = self._tiers()
+        if usual_tiers is None:  # not admissible
             return
-        placed = int(not self._queried.isdisjoint(self.placed))
-        vector = (-placed, *costs(tiers))
-        if vector < self.best_costs:
-            self.best_costs, self.best = vector, {"asked": ("max", placed), **tiers}
+        tiers = {"asked": ("max", 1 if self._places_queried_pod() else 0), **usual_tiers}
+        if costs(tiers) < costs(self.best_tiers):
+            self.best_tiers = tiers
 
 
 def best_tiers(cluster):
     """Return the nonzero tier values of the best plan when placing a queried pod is the highest tier."""
-    search = _QuerySearch(cluster)
+    search = _QueryFirstSearch(cluster)
     search.visit()
-    return {name: value for name, (_, value) in search.best.items() if value}
+    return {name: value for name, (_sense, value) in search.best_tiers.items() if value}
 
 
-class _SuggestionSearch(_PlacementSearch):
-    """Finds the best plan, and the best one that places a queried pod and harms no protected pod."""
+class _HelpfulPlanSearch(_QuerySearch):
+    """Finds the costs of the best plan, and those of the best helpful plan (see `best_plan_helps`)."""
 
     def __init__(self, cluster):
-        self._protected = cluster.protected_pods
         super().__init__(cluster)
-        self.best_helpful = None
+        self.best_helpful_costs = None
 
     def _equivalence_key(self, i):
-        return i in self._protected, super()._equivalence_key(i)
+        return i in self.cluster.protected_pods, super()._equivalence_key(i)
 
     def _record_plan(self):
-        evicted = {v for k, v in enumerate(self.victims) if self.status[k] == PREEMPTED}
-        tiers = tiers_of(self.cluster, self.placed, evicted, "none", self.allocations)
-        if tiers is None:
+        tiers = self._tiers()
+        if tiers is None:  # not admissible
             return
-        vector = costs(tiers)
-        if vector < self.best_costs:
-            self.best_costs = vector
-        pending = {i for i in self._protected if self.cluster.pods[i].initial_node < 0}
-        places_required_pods = not self._queried.isdisjoint(self.placed) and pending <= self.placed.keys()
-        if places_required_pods and self._protected.isdisjoint(evicted):
-            self.best_helpful = vector if self.best_helpful is None else min(vector, self.best_helpful)
+        plan_costs = costs(tiers)
+        self.best_costs = min(self.best_costs, plan_costs)
+        is_helpful = self._places_queried_pod() and not self._harms_protected_pod()
+        if is_helpful and (self.best_helpful_costs is None or plan_costs < self.best_helpful_costs):
+            self.best_helpful_costs = plan_costs
+
+    def _harms_protected_pod(self):
+        evicted = self._evicted()
+        for i in self.cluster.protected_pods:
+            was_pending = self.cluster.pods[i].initial_node < 0
+            if i in evicted or (was_pending and i not in self.placed):
+                return True
+        return False
 
 
 def best_plan_helps(cluster):
-    """Whether some optimal plan places a pod of `Snapshot.asked` and harms no pod of `Snapshot.kept`.
+    """Whether one of the round's optimal plans is helpful.
 
-    A protected pod is harmed if it is evicted or stays pending. This is not a constraint of the search:
-    optimality refers to the round without it.
+    A plan is helpful if it places a queried pod, and neither evicts a protected pod
+    (`Cluster.protected_pods`) nor leaves one pending. "Optimal" means best among all plans, helpful or not.
     """
-    search = _SuggestionSearch(cluster)
+    search = _HelpfulPlanSearch(cluster)
     search.visit()
-    return search.best_helpful is not None and search.best_helpful <= search.best_costs
+    return search.best_helpful_costs == search.best_costs

@@ -1,6 +1,7 @@
 """Tests of the exhaustive search, the reference valuation and the generator of rounds."""
 
 import ast
+from collections import Counter
 from dataclasses import replace
 from itertools import combinations
 from pathlib import Path
@@ -77,11 +78,13 @@ def test_best_plan_is_admissible(make, seed):
 
 
 def by_definition(cluster, placed, evicted, allocations=()):
+    """Return an end state's nonzero tier values from the reference valuation; None if it breaks a rule."""
     tiers = tiers_of(cluster, placed, evicted, allocations=allocations)
     return None if tiers is None else {name: value for name, (_, value) in tiers.items() if value}
 
 
 def by_solver(cluster, placed, evicted, moves=None, allocations=()):
+    """Return the same as `by_definition`, but from the solver's own objective."""
     if moves is None:
         marked = [v for v in evicted if not cluster.pods[v].terminating]
         moves = [
@@ -108,7 +111,7 @@ def test_both_valuations_agree_on_the_best_plan(make, seed):
 
 @pytest.mark.parametrize("seed", range(few_or_all(25, 150)))
 def test_both_valuations_agree_on_any_end_state(seed):
-    """The end states need not be reachable: nodes are chosen from the position in the queue."""
+    """The end states need not be reachable: pods, nodes and victims are picked by arithmetic on the seed."""
     cluster = build_cluster(small(seed))
     placed = {
         pod: (3 * k + seed) % cluster.n_nodes for k, pod in enumerate(cluster.pending) if (k + seed) % 3
@@ -119,33 +122,51 @@ def test_both_valuations_agree_on_any_end_state(seed):
     assert by_solver(cluster, placed, evicted) == by_definition(cluster, placed, evicted)
 
 
+MARKERS = {
+    "spread": "DoNotSchedule",
+    "affinity": "podAffinity",
+    "anti-affinity": "podAntiAffinity",
+    "ports": "hostPort",
+    "taints": "taints:",
+    "node selector": "nodeSelector:",
+    "node affinity": "nodeAffinity:",
+    "fallback": "fallbackCriteria",
+    "budgets": "PodDisruptionBudget",
+    "guards": "allowDisruptionByPriority",
+    "terminating": "deletionTimestamp",
+    "never": "preemptionPolicy: Never",
+    "extended": "example.com/gpu",
+    "gated": "schedulingGates",
+    "foreign": "other-scheduler",
+    "minDomains": "minDomains",
+    "policies": "nodeTaintsPolicy: Honor",
+    "disrupted pods": "disruptedPods",
+    "namespaces": "namespace: other",
+    "soft": "ScheduleAnyway",
+}
+"""The constraint families that a string in a round's manifest reveals."""
+
+COMPUTED_FAMILIES = {
+    "unlabelled",
+    "running anti-affinity",
+    "victims",
+    "selector of others",
+    "matching without the constraint",
+    "differ in maxSkew",
+    "differ in eligible nodes",
+    "two budgets",
+    "self affinity",
+}
+"""The families that `families_in` finds by inspecting the cluster."""
+
+TOPOLOGY_KEYS = ("topology.kubernetes.io/zone", "kubernetes.io/hostname")
+
+
 def families_in(snapshot):
-    """Which families a round uses, as its manifest shows."""
+    """Return the names of the families that a round uses."""
     text = manifest(snapshot)
     cluster = build_cluster(snapshot)
-    markers = {
-        "spread": "DoNotSchedule",
-        "affinity": "podAffinity",
-        "anti-affinity": "podAntiAffinity",
-        "ports": "hostPort",
-        "taints": "taints:",
-        "node selector": "nodeSelector:",
-        "node affinity": "nodeAffinity:",
-        "fallback": "fallbackCriteria",
-        "budgets": "PodDisruptionBudget",
-        "guards": "allowDisruptionByPriority",
-        "terminating": "deletionTimestamp",
-        "never": "preemptionPolicy: Never",
-        "extended": "example.com/gpu",
-        "gated": "schedulingGates",
-        "foreign": "other-scheduler",
-        "minDomains": "minDomains",
-        "policies": "nodeTaintsPolicy: Honor",
-        "disrupted pods": "disruptedPods",
-        "namespaces": "namespace: other",
-        "soft": "ScheduleAnyway",
-    }
-    families = {name for name, word in markers.items() if word in text}
+    families = {name for name, word in MARKERS.items() if word in text}
     if any(
         len(cluster.domains(key).values) and not cluster.domains(key).present.all() for key in TOPOLOGY_KEYS
     ):
@@ -183,34 +204,31 @@ def _interactions(cluster):
             yield "self affinity"
 
 
-TOPOLOGY_KEYS = ("topology.kubernetes.io/zone", "kubernetes.io/hostname")
-
-
 @pytest.mark.parametrize("make", [tiny, small])
 @pytest.mark.slow
 def test_generator_covers_every_family(make):
     """At least ten of 300 rounds use each family."""
-    counts = {}
-    for seed in range(300):
-        for family in families_in(make(seed)):
-            counts[family] = counts.get(family, 0) + 1
-    assert len(counts) == 29
+    counts = Counter(family for seed in range(300) for family in families_in(make(seed)))
+    assert set(counts) == set(MARKERS) | COMPUTED_FAMILIES
     assert {family: count for family, count in counts.items() if count < 10} == {}
 
 
 @pytest.mark.slow
 def test_tiny_rounds_cover_hard_cases():
     """The rounds include evictions, violations, fallback costs and inadmissible greedy outcomes."""
-    counts = {"evicted": 0, "violations": 0, "fallback": 0, "unscheduled": 0, "greedy inadmissible": 0}
+    cases_seen = set()
     for seed in range(300):
         cluster = build_cluster(tiny(seed))
-        tiers = best_plan(cluster).tiers
-        for word in counts:
-            counts[word] += any(name.startswith(word) and value for name, (_, value) in tiers.items())
-        placed = sum(value for name, (_, value) in tiers.items() if name.startswith("scheduled"))
-        counts["unscheduled"] += placed < len(cluster.pending)
-        counts["greedy inadmissible"] += not greedy_outcome(cluster)[0].admissible
-    assert {word: count for word, count in counts.items() if not count} == {}
+        values = {name: value for name, (_, value) in best_plan(cluster).tiers.items()}
+        for prefix in ("evicted", "violations", "fallback"):
+            if any(value for name, value in values.items() if name.startswith(prefix)):
+                cases_seen.add(prefix)
+        n_placed = sum(value for name, value in values.items() if name.startswith("scheduled"))
+        if n_placed < len(cluster.pending):
+            cases_seen.add("unscheduled")
+        if not greedy_outcome(cluster)[0].admissible:
+            cases_seen.add("greedy inadmissible")
+    assert cases_seen == {"evicted", "violations", "fallback", "unscheduled", "greedy inadmissible"}
 
 
 def test_family_shares_are_probabilities():

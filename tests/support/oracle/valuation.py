@@ -3,6 +3,9 @@
 Everything is read from labels, priorities and the parsed constraints, and sets are enumerated, so this is
 slow. A level is a priority that some pending pod has. A pod's guard is the lowest priority that may violate
 its PodDisruptionBudgets (KEP-4664).
+
+Throughout, `placed` maps each newly scheduled pod to its node. `removed` are the running pods that have left,
+and `evicted` are those of them that were not already terminating.
 """
 
 from itertools import combinations
@@ -23,6 +26,13 @@ from support.oracle.group_valuation import (
     nodes_of_preemptors,
     preferred_excess,
 )
+
+# kube-scheduler's default weights of its score plugins, and the highest score that a plugin gives.
+NODE_AFFINITY_WEIGHT = 2
+TAINT_TOLERATION_WEIGHT = 3
+INTER_POD_AFFINITY_WEIGHT = 2
+TOPOLOGY_SPREAD_WEIGHT = 2
+MAX_NODE_SCORE = 100
 
 
 def levels_of(cluster):
@@ -114,12 +124,11 @@ def level_tiers(cluster, placed, evicted, violating):
             tiers[f"weight[priority={level}]"] = "max", weight_of(cluster, placed, level)
         tiers[f"scheduled[priority={level}]"] = "max", sum(pods[i].priority == level for i in placed)
         tiers[f"violations[priority={level}]"] = "min", sum(v in violating for v in level_victims)
-        below = {pods[v].priority for v in cluster.bound if level in _levels(cluster, v)}
-        for q in sorted(below, reverse=True):
-            tiers[f"evicted[priority={level},victim={q}]"] = (
-                "min",
-                sum(pods[v].priority == q for v in level_victims),
-            )
+        # There is a tier for each priority that a victim at this level could have, even if its value is 0.
+        victim_priorities = {pods[v].priority for v in cluster.bound if level in _possible_levels(cluster, v)}
+        for priority in sorted(victim_priorities, reverse=True):
+            n_evicted = sum(pods[v].priority == priority for v in level_victims)
+            tiers[f"evicted[priority={level},victim={priority}]"] = "min", n_evicted
     return tiers
 
 
@@ -127,13 +136,14 @@ def _cost_vector(tiers):
     return [-value if sense == "max" else value for sense, value in tiers.values()]
 
 
-def _levels(cluster, victim):
+def _possible_levels(cluster, victim):
     """Return the levels at which a victim can be counted, with or without a violation."""
     covered = any(b.charges(cluster, victim) for b in budgets(cluster))
     return {eviction_level(cluster, victim), eviction_level(cluster, victim, violates=covered)}
 
 
 def _may_violate(cluster, placed, victim):
+    """Whether a victim has no guard, or a newly placed pod could be its preemptor and reaches the guard."""
     info = cluster.pods[victim]
     if info.min_priority_to_violate_pdb is None:
         return True
@@ -153,11 +163,12 @@ def fallback_excess(cluster, placed, removed):
 
 def excess_of(cluster, placed, removed, constraints_of):
     """Sum the final excess over maxSkew of the domains that received a pod with the constraint."""
-    groups = {}
+    # Equal constraints of several pods are counted once. Each entry is (constraint, eligible nodes, pods).
+    distinct = {}
     for i in placed:
         for constraint in constraints_of(cluster, i):
             mask = eligible_nodes(cluster, i, constraint)
-            group_key = (
+            key = (
                 constraint.namespace,
                 constraint.topology_key,
                 constraint.selector,
@@ -165,15 +176,18 @@ def excess_of(cluster, placed, removed, constraints_of):
                 constraint.min_domains,
                 mask.tobytes(),
             )
-            groups.setdefault(group_key, (constraint, mask, []))[2].append(i)
-    return sum(_excess(cluster, placed, removed, *group) for group in groups.values())
+            _, _, constrained_pods = distinct.setdefault(key, (constraint, mask, []))
+            constrained_pods.append(i)
+    return sum(_excess(cluster, placed, removed, *entry) for entry in distinct.values())
 
 
 def _excess(cluster, placed, removed, constraint, mask, constrained_pods):
+    """Return the excess over maxSkew of one constraint, which `constrained_pods` have."""
+
     def domain(n):
         return cluster.nodes[n].metadata.labels.get(constraint.topology_key)
 
-    def counts(i):
+    def is_counted(i):
         info, selector = cluster.pods[i], constraint.selector
         # An empty selector counts no pod.
         matches = selector is not None and selector.requirements and selector.matches(info.labels)
@@ -184,13 +198,13 @@ def _excess(cluster, placed, removed, constraint, mask, constrained_pods):
     node_of = {i: n for i, n in running.items() if i not in removed} | placed
     totals = {domain(n): 0 for n in eligible}
     for i, n in node_of.items():
-        if n in eligible and counts(i):
+        if n in eligible and is_counted(i):
             totals[domain(n)] += 1
     minimum = min(totals.values()) if len(totals) >= constraint.min_domains and totals else 0
     received = {domain(placed[i]) for i in constrained_pods}
     excess = sum(max(0, totals[d] - minimum - constraint.max_skew) for d in received & totals.keys())
     # A node without the key costs one more than a domain that contains every matching pod.
-    worst = max(0, sum(1 for i in (*running, *cluster.pending) if counts(i)) - constraint.max_skew)
+    worst = max(0, sum(1 for i in (*running, *cluster.pending) if is_counted(i)) - constraint.max_skew)
     unlabelled = [i for i in constrained_pods if domain(placed[i]) is None and requires_all_keys(cluster, i)]
     return excess + len(unlabelled) * (worst + 1)
 
@@ -204,7 +218,8 @@ def alternative_ranks(cluster, allocations):
         served = {result.request for result in allocations[claim.key].results}
         for request in claim.spec.devices.requests:
             for rank, alternative in enumerate(request.first_available):
-                total += rank * (f"{request.name}/{alternative.name}" in served)
+                if f"{request.name}/{alternative.name}" in served:
+                    total += rank
     return total
 
 
@@ -230,19 +245,21 @@ def soft_points(cluster, placed, removed):
     """Return the soft-constraint score of newly scheduled pods, with kube-scheduler's default weights."""
     node_of = final_placement(cluster, placed, removed)
     points = sum(
-        2 * _node_points(cluster, i, n)
-        - 3 * 100 * _untolerated_soft_taints(cluster, i, n)
-        + 2 * _affinity_points(cluster, i, node_of)
+        NODE_AFFINITY_WEIGHT * _node_points(cluster, i, n)
+        - TAINT_TOLERATION_WEIGHT * MAX_NODE_SCORE * _untolerated_soft_taints(cluster, i, n)
+        + INTER_POD_AFFINITY_WEIGHT * _affinity_points(cluster, i, node_of)
         for i, n in placed.items()
     )
 
     def schedule_anyway_constraints(cluster, i):
         return [c for c in soft_constraints(cluster, i) if c.when == "ScheduleAnyway"]
 
-    return points - 2 * 100 * excess_of(cluster, placed, removed, schedule_anyway_constraints)
+    spread_excess = excess_of(cluster, placed, removed, schedule_anyway_constraints)
+    return points - TOPOLOGY_SPREAD_WEIGHT * MAX_NODE_SCORE * spread_excess
 
 
 def _node_points(cluster, i, n):
+    """Sum the weights of the pod's preferred node affinity terms that node n matches."""
     affinity = cluster.pods[i].pod.spec.affinity
     node = cluster.nodes[n]
     preferred = affinity.node_affinity.preferred if affinity and affinity.node_affinity else ()
@@ -294,12 +311,25 @@ def weight_of(cluster, placed, level):
     weight_by, pods = cluster.snapshot.weight_by, cluster.pods
     level_pods = [pods[i] for i in placed if pods[i].priority == level]
     if weight_by == "cpu":
-        return sum(info.request[0] for info in level_pods)
+        return sum(info.request[cluster.resource_index["cpu"]] for info in level_pods)
     if weight_by == "annotation:worth":
         return sum(int(info.pod.metadata.annotations.get("worth", 1)) for info in level_pods)
-    gangs = [g for g in groups(cluster) if g.min_count]
-    started = [
-        g for g in gangs if len(g.running) < g.min_count <= len(g.running) + len({*g.members} & {*placed})
-    ]
-    single_pods = sum(all(info.index not in g.members for g in gangs) for info in level_pods)
-    return single_pods + sum(max(pods[i].priority for i in g.pending) == level for g in started)
+    return _count_jobs(cluster, placed, level)
+
+
+def _count_jobs(cluster, placed, level):
+    """Count the placed pods of a priority that are in no gang, plus the gangs that start at that priority.
+
+    A gang starts if it reaches its minCount in this round. It has its pending members' highest priority.
+    """
+    pods = cluster.pods
+    gangs = [group for group in groups(cluster) if group.min_count]
+    gang_members = {i for gang in gangs for i in gang.members}
+    n_jobs = sum(pods[i].priority == level for i in placed if i not in gang_members)
+    for gang in gangs:
+        n_before = len(gang.running)
+        n_after = n_before + sum(i in placed for i in gang.members)
+        starts = n_before < gang.min_count and n_after >= gang.min_count
+        if starts and max(pods[i].priority for i in gang.pending) == level:
+            n_jobs += 1
+    return n_jobs
