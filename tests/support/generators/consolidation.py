@@ -5,6 +5,7 @@ come from `moves_round`: with or without an owner, and with PodDisruptionBudgets
 affinity.
 """
 
+from collections import Counter
 from dataclasses import replace
 from itertools import product
 from random import Random
@@ -61,51 +62,66 @@ def best_costs(snapshot, catalogue):
     Its entries are the scheduled pods per priority (negated), the price in millionths, the number of moves
     and the number of new nodes.
     """
-    sizes = {item.name: item.metadata.labels.get("size") for item in snapshot.nodes}
-    zones = {item.name: item.metadata.labels["topology.kubernetes.io/zone"] for item in snapshot.nodes}
-    offers = {offer.group: offer for offer in catalogue.offers}
-    group_by_node = {n: size for n, size in sizes.items() if size and offers[size].zone in ("", zones[n])}
-    limits = {item.name: item.maximum for item in catalogue.limits}
-    provisioning = build_request(
-        snapshot, catalogue, apply_changes, MoveOptions(), "", SolveOptions()
-    ).provisioning
-    best = None
-    for counts in product(range(MAX_NEW_NODES + 1), repeat=len(catalogue.offers)):
-        if any(
-            n > _max_new_nodes(offer, limits, group_by_node)
-            for n, offer in zip(counts, catalogue.offers, strict=True)
-        ):
-            continue
-        move_problem = build_move_cluster(
-            provisioning.expand_with_fitting_daemons(counts).snapshot, MoveOptions()
+    offer_by_node = _offer_by_node(snapshot, catalogue)
+    request = build_request(snapshot, catalogue, apply_changes, MoveOptions(), "", SolveOptions())
+    possible_counts = [
+        range(_max_new_nodes(offer, catalogue, offer_by_node) + 1) for offer in catalogue.offers
+    ]
+    return min(
+        _costs_with_purchase(counts, request.provisioning, catalogue, offer_by_node)
+        for counts in product(*possible_counts)
+    )
+
+
+def _offer_by_node(snapshot, catalogue):
+    """Return the offer that prices each existing node, by node name.
+
+    A node belongs to no offer, and so costs nothing, if it has no `size` label or if the node group of that
+    size is restricted to another zone.
+    """
+    offer_by_size = {offer.group: offer for offer in catalogue.offers}
+    offer_by_node = {}
+    for node in snapshot.nodes:
+        labels = node.metadata.labels
+        offer = offer_by_size.get(labels.get("size"))
+        if offer is not None and offer.zone in ("", labels["topology.kubernetes.io/zone"]):
+            offer_by_node[node.name] = offer
+    return offer_by_node
+
+
+def _costs_with_purchase(counts, provisioning, catalogue, offer_by_node):
+    """Return the best cost vector of the plans that buy `counts[k]` nodes of offer k."""
+    with_new_nodes = provisioning.expand_with_fitting_daemons(counts).snapshot
+    move_cluster = build_move_cluster(with_new_nodes, MoveOptions())
+    cluster = move_cluster.cluster
+    pending = [i for i in cluster.pending if i not in move_cluster.original_by_replacement]
+    priorities = sorted({cluster.pods[i].priority for i in pending}, reverse=True)
+    price_of_new_nodes = catalogue.price(counts)
+
+    def scheduled_and_price(state, scheduled_pods):
+        nodes_in_use = {cluster.node_names[n] for n in state.node_of.tolist() if n >= 0}
+        price_of_kept_nodes = sum(
+            offer.price for name, offer in offer_by_node.items() if name in nodes_in_use
         )
-        cluster, new_price = move_problem.cluster, catalogue.price(counts)
-        levels = sorted(
-            {
-                cluster.pods[i].priority
-                for i in cluster.pending
-                if i not in move_problem.original_by_replacement
-            },
-            reverse=True,
+        n_scheduled = Counter(cluster.pods[i].priority for i in scheduled_pods)
+        return (
+            *(-n_scheduled[priority] for priority in priorities),
+            price_of_new_nodes + price_of_kept_nodes,
         )
 
-        def costs_of_end_state(state, admitted, cluster=cluster, new_price=new_price, levels=levels):
-            nodes_in_use = {cluster.node_names[n] for n in state.node_of.tolist() if n >= 0}
-            price = sum(offers[size].price for n, size in group_by_node.items() if n in nodes_in_use)
-            placed = [cluster.pods[i].priority for i in admitted]
-            return (*(-placed.count(level) for level in levels), new_price + price)
-
-        costs = best_moves(cluster, move_problem.replacement_by_pod, costs_of_end_state).costs
-        costs = (*costs, sum(counts))
-        best = costs if best is None else min(best, costs)
-    return best
+    # `best_moves` appends the number of moves.
+    costs = best_moves(cluster, move_cluster.replacement_by_pod, goal=scheduled_and_price).costs
+    return (*costs, sum(counts))
 
 
-def _max_new_nodes(offer, limits, group_by_node):
+def _max_new_nodes(offer, catalogue, offer_by_node):
     """Return how many nodes of an offer can be added to the existing ones."""
-    maximum = limits[offer.group]
-    existing = list(group_by_node.values()).count(offer.group)
-    return min(offer.stock, MAX_NEW_NODES if maximum is None else max(maximum - existing, 0))
+    max_new = min(offer.stock, MAX_NEW_NODES)
+    max_group_size = next(limit.maximum for limit in catalogue.limits if limit.name == offer.group)
+    if max_group_size is None:
+        return max_new
+    n_existing = sum(other.group == offer.group for other in offer_by_node.values())
+    return min(max_new, max(max_group_size - n_existing, 0))
 
 
 def costs_of(plan):

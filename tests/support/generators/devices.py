@@ -14,6 +14,7 @@ The rounds include:
 
 from dataclasses import replace
 from random import Random
+from typing import NamedTuple
 
 from hypothesis import strategies as st
 
@@ -43,29 +44,29 @@ MAX_DEVICES = 6
 """The maximum number of devices in a tiny round."""
 
 FEATURES = {
-    "network": 0.35,
-    "models": 0.6,
-    "links": 0.6,
+    "network": 0.35,  # devices that several nodes can access
+    "models": 0.6,  # the attribute "model"
+    "links": 0.6,  # the attribute "link"
     "taints": 0.25,
     "rules": 0.1,  # DeviceTaintRules
     "partitions": 0.25,
-    "shares": 0.25,
-    "per device": 0.1,
+    "shares": 0.25,  # devices that are shared by capacity
+    "per device": 0.1,  # perDeviceNodeSelection
     "all": 0.2,  # allocationMode All
     "first": 0.45,  # firstAvailable
-    "match": 0.4,
-    "distinct": 0.2,
-    "admin": 0.15,
+    "match": 0.4,  # matchAttribute
+    "distinct": 0.2,  # distinctAttribute
+    "admin": 0.15,  # adminAccess
     "common": 0.45,  # claims that several pods use
     "held": 0.5,  # running pods with devices
     "idle": 0.35,  # allocated claims that may be deallocated
     "from template": 0.2,
-    "extended": 0.2,
-    "missing": 0.08,
-    "outdated": 0.08,
+    "extended": 0.2,  # a DeviceClass that serves an extended resource
+    "missing": 0.08,  # pods that name a claim that does not exist
+    "outdated": 0.08,  # a slice of the pool's previous generation
     "unguarded": 0.05,  # selectors that fail on a missing attribute
 }
-"""The share of rounds that use each kind of device or claim."""
+"""The probability that a round uses each feature."""
 
 
 def tiny_devices(seed):
@@ -105,14 +106,37 @@ def mixed(rng, size, name, *, max_devices=MAX_DEVICES):
     ).snapshot()
 
 
+class _RequestSpec(NamedTuple):
+    """The arguments of the builders `request` and `alternative`."""
+
+    selectors: tuple
+    fields: dict
+
+
+class _ClaimSpec(NamedTuple):
+    """The arguments of the builder `claim`."""
+
+    requests: list
+    constraints: dict
+
+
+class _ClaimChoice(NamedTuple):
+    """How a pod gets one of its claims."""
+
+    source: str  # "own", "from template", "group" or "common"
+    common_name: str | None = None  # only for "common": the existing claim that the pod joins
+    spec: _ClaimSpec | None = None  # for the other sources: the claim to create
+
+
 class _DeviceGenerator(Choices):
     def __init__(self, rng, base_round, max_devices):
         super().__init__(rng, FEATURES)
         self.base = base_round
         self.devices_left = max_devices
         self.objects = []
-        self.devices_by_node = {}
-        self.free = {}
+        self.preallocatable = {}  # by node, the devices that claims may already hold in the input
+        self.groups = {group.key: group for group in base_round.pod_groups}
+        self.common_claims = []  # the names of the claims that several pods may use
         self.claims_by_template = {}
         self.claim_count = 0
 
@@ -127,8 +151,8 @@ class _DeviceGenerator(Choices):
         self._add_network_devices()
         if self.uses("rules"):
             self.objects.append(taint_rule("rule", "worn", "NoSchedule", device=self.pick("g0", "g1")))
-        self.groups = {group.key: group for group in self.base.pod_groups}
-        self.shared_claims = self._add_shared_claims() if self.uses("common") or self.uses("idle") else []
+        if self.uses("common") or self.uses("idle"):
+            self.common_claims = self._add_common_claims()
         pods = tuple(self._pod(pod) for pod in self.base.pods)
         fields = {"pod_groups": tuple(self.groups.values())}
         parts = {field: [] for field in FIELDS.values()}
@@ -153,28 +177,27 @@ class _DeviceGenerator(Choices):
             devices = [device | location for device, location in zip(devices, locations, strict=True)]
             self.objects.append(slice_(f"{node}-each", *devices, pool=node, perDeviceNodeSelection=True))
         elif devices:
-            self.objects.append(slice_on(node, *devices, of=self.pick(1, 1, 1, 1, 1, 1, 2)))
+            # A pool that announces two slices is incomplete, because only this one exists.
+            slice_count = self.pick(1, 1, 1, 1, 1, 1, 2)
+            self.objects.append(slice_on(node, *devices, of=slice_count))
         if self.uses("outdated") and devices and self.chance(0.5):
             old = gpu("old", model="a", link=0)
             self.objects.append(slice_on(node, old, name=f"{node}-old", generation=0))
-        self.devices_by_node[node] = [
-            (node, device) for device in devices if device.get("nodeName", node) == node
-        ]
+        self.preallocatable[node] = devices
 
     def _add_partitions(self, node):
         """Add a card that can be allocated whole or in halves."""
         self.devices_left -= 3
         takes = {"full": "4", "half-0": "2", "half-1": self.pick("2", "2", "3")}
-        devices = [
-            self._device(f"{name}", takes={"card": {"memory": amount}}) for name, amount in takes.items()
-        ]
+        devices = [self._device(name, takes={"card": {"memory": amount}}) for name, amount in takes.items()]
         counters = {"card": {"memory": "4"}}
         if self.chance(0.5):
             self.objects.append(slice_on(node, *devices, counters=counters))
         else:
             self.objects.append(slice_on(node, *devices, of=2))
             self.objects.append(slice_(f"{node}-counters", pool=node, of=2, counters=counters, nodeName=node))
-        self.devices_by_node[node] = [(node, device) for device in self.rng.sample(devices, 1)]
+        # Two allocated partitions could already exceed the counter, so only one may be.
+        self.preallocatable[node] = self.rng.sample(devices, 1)
 
     def _add_network_devices(self):
         number = min(self.devices_left, self.pick(1, 2)) if self.uses("network") else 0
@@ -226,22 +249,19 @@ class _DeviceGenerator(Choices):
             fields["distinct"] = self.pick("model", "link")
         if fields and self.chance(0.3):
             fields["over"] = [self.pick(*names)]
-        return requests, fields
+        return _ClaimSpec(requests, fields)
 
     def _request(self, name, admin):
         if self.uses("first") and self.chance(0.6):
-            alternatives = [self._request_spec() for _ in range(self.pick(2, 2, 3))]
+            specs = [self._request_spec() for _ in range(self.pick(2, 2, 3))]
             if self.chance(0.6):
-                # the last alternative is easy to satisfy, and the first one is demanding
-                alternatives[-1] = ((), {"of": "gpu", "tolerate": ("worn", "slow")})
-                alternatives[0][1].update(count=2, mode=None)
-            return first_of(
-                name,
-                *(
-                    alternative(f"a{k}", *e, **request_fields)
-                    for k, (e, request_fields) in enumerate(alternatives)
-                ),
-            )
+                # Make the first alternative demanding, and the last one easy to satisfy.
+                specs[0].fields.update(count=2, mode=None)
+                specs[-1] = _RequestSpec(selectors=(), fields={"of": "gpu", "tolerate": ("worn", "slow")})
+            alternatives = [
+                alternative(f"a{k}", *spec.selectors, **spec.fields) for k, spec in enumerate(specs)
+            ]
+            return first_of(name, *alternatives)
         expressions, request_fields = self._request_spec()
         if admin and self.uses("admin") and self.chance(0.4):
             request_fields["admin"] = True
@@ -261,11 +281,11 @@ class _DeviceGenerator(Choices):
             request_fields["tolerate"] = self.pick((), ("worn",), ("worn", "slow"))
         if self.uses("shares") and self.chance(0.6):
             request_fields["capacity"] = {"memory": self.pick("1", "2", "3")}
-        return expressions, request_fields
+        return _RequestSpec(expressions, request_fields)
 
     # -- claims that several pods may use --
 
-    def _add_shared_claims(self):
+    def _add_common_claims(self):
         names = []
         for k in range(self.pick(1, 1, 2)):
             name = f"common-{k}"
@@ -295,19 +315,16 @@ class _DeviceGenerator(Choices):
 
     def _take_device(self, node):
         """Take a node's next free device, and return it as an entry of `claim(has=...)`, or None."""
-        free = self.free.setdefault(node, list(self.devices_by_node.get(node, ())))
+        free = self.preallocatable.get(node)
         if not free:
             return None
-        pool, device = free.pop()
+        device = free.pop()
+        request_name, pool = "r", node
         if not device["allowMultipleAllocations"]:
-            return "r", pool, device["name"]
+            return request_name, pool, device["name"]
         amounts = {f"{DRIVER}/memory": self.pick("1", "2")}
-        return (
-            "r",
-            pool,
-            device["name"],
-            {"shareID": f"share-{node}-{len(free)}", "consumedCapacity": amounts},
-        )
+        share = {"shareID": f"share-{node}-{len(free)}", "consumedCapacity": amounts}
+        return request_name, pool, device["name"], share
 
     # -- pods --
 
@@ -316,12 +333,12 @@ class _DeviceGenerator(Choices):
             return pod
         if pod.spec.node_name:
             return self._running(pod)
-        template = pod.name.partition("-")[0]
+        template = pod.name.partition("-")[0]  # copies of a pod are named TEMPLATE-NUMBER
         if template not in self.claims_by_template:
             self.claims_by_template[template] = self._choose_claims() if self.chance(0.75) else []
         entries, statuses = [], []
-        for k, (source, content) in enumerate(self.claims_by_template[template]):
-            entry, status = self._entry(pod, f"e{k}", source, content)
+        for k, choice in enumerate(self.claims_by_template[template]):
+            entry, status = self._entry(pod, f"e{k}", choice)
             entries.append(entry)
             statuses += status
         return self._with_claims(pod, entries, statuses)
@@ -348,45 +365,45 @@ class _DeviceGenerator(Choices):
         """Choose the claims of a pod; all copies of its template get the same."""
         # Repeated entries are more likely. "own" is a claim that only this pod uses.
         sources = ["own"] * 3
-        if self.shared_claims:
+        if self.common_claims:
             sources += ["common"] * 2
         if self.uses("from template"):
             sources.append("from template")
         if self.groups:
             sources += ["group"] * 2
-        entries = []
-        for source in (self.pick(*sources) for _ in range(self.pick(1, 1, 1, 1, 2))):
-            entries.append(
-                (source, self.pick(*self.shared_claims) if source == "common" else self._claim_spec())
-            )
-        return entries
+        choices = []
+        for _ in range(self.pick(1, 1, 1, 1, 2)):
+            source = self.pick(*sources)
+            if source == "common":
+                choices.append(_ClaimChoice(source, common_name=self.pick(*self.common_claims)))
+            else:
+                choices.append(_ClaimChoice(source, spec=self._claim_spec()))
+        return choices
 
-    def _entry(self, pod, entry, source, content):
+    def _entry(self, pod, entry_name, choice):
         """Return a `resourceClaims` entry of a pod and its statuses; add the claim if the pod owns it."""
-        if source == "common":
-            return PodResourceClaim(name=entry, resource_claim_name=content), []
+        if choice.source == "common":
+            return PodResourceClaim(name=entry_name, resource_claim_name=choice.common_name), []
         reference = pod.spec.scheduling_group
         group = self.groups.get(f"{pod.namespace}/{reference.pod_group_name}") if reference else None
-        if source == "group" and group is not None:
-            return self._group_claim_entry(group, entry, content)
-        requests, fields = content
+        if choice.source == "group" and group is not None:
+            return self._group_claim_entry(group, entry_name, choice.spec)
         self.claim_count += 1
         name = f"own-{self.claim_count}"
         if not (self.uses("missing") and self.chance(0.3)):
-            owner = pod.name if source == "from template" else None
-            self.objects.append(claim(name, *requests, owner=owner, **fields))
-        if source == "from template":
-            template_entry = PodResourceClaim(name=entry, resource_claim_template_name="t")
-            return template_entry, [PodResourceClaimStatus(name=entry, resource_claim_name=name)]
-        return PodResourceClaim(name=entry, resource_claim_name=name), []
+            owner = pod.name if choice.source == "from template" else None
+            self.objects.append(claim(name, *choice.spec.requests, owner=owner, **choice.spec.constraints))
+        if choice.source == "from template":
+            template_entry = PodResourceClaim(name=entry_name, resource_claim_template_name="t")
+            return template_entry, [PodResourceClaimStatus(name=entry_name, resource_claim_name=name)]
+        return PodResourceClaim(name=entry_name, resource_claim_name=name), []
 
-    def _group_claim_entry(self, group, entry, content):
+    def _group_claim_entry(self, group, entry_name, claim_spec):
         """Return an entry for a claim of the pod's group, which all members share."""
-        name = f"of-{group.name}-{entry}"
-        item = PodResourceClaim(name=entry, resource_claim_name=name)
+        name = f"of-{group.name}-{entry_name}"
+        item = PodResourceClaim(name=entry_name, resource_claim_name=name)
         if item not in group.spec.resource_claims:
-            requests, fields = content
-            self.objects.append(claim(name, *requests, **fields))
+            self.objects.append(claim(name, *claim_spec.requests, **claim_spec.constraints))
             spec = group.spec.model_copy(update={"resource_claims": (*group.spec.resource_claims, item)})
             self.groups[group.key] = group.model_copy(update={"spec": spec})
         return item, []

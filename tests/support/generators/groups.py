@@ -27,19 +27,19 @@ TINY = Size(nodes=(2, 3, 4, 4), running=(0, 1, 2, 3, 4), pending=(2, 3, 4, 5, 6)
 
 FEATURES = {
     "gang": 0.75,
-    "topology": 0.75,
-    "nested": 0.3,
-    "crossing": 0.3,
-    "preferred": 0.35,
-    "desired": 0.4,
-    "running": 0.5,
-    "gated": 0.15,
-    "waiting": 0.08,
-    "replicas": 0.15,
-    "unlabelled": 0.2,
-    "one priority": 0.6,
+    "topology": 0.75,  # required topology keys
+    "nested": 0.3,  # nodes also have a block, which contains all racks
+    "crossing": 0.3,  # nodes also have a row, which cuts across the racks
+    "preferred": 0.35,  # a preferred topology key
+    "desired": 0.4,  # desiredCount
+    "running": 0.5,  # members that already run
+    "gated": 0.15,  # members with scheduling gates
+    "missing group": 0.08,  # pods may name a group that does not exist
+    "replicas": 0.15,  # groups are replicas of a Workload's templates, not PodGroups
+    "unlabelled": 0.2,  # some nodes lack a topology label
+    "one priority": 0.6,  # a group's pending members all have the same priority
 }
-"""The share of rounds that use each kind of group."""
+"""The probability that a round uses each feature."""
 
 
 def tiny_groups(seed):
@@ -70,25 +70,28 @@ class GroupGenerator(Choices):
     def snapshot(self):
         """Return the round with its groups."""
         self.names = ["g", "h"][: self.pick(1, 2, 2)]
-        self.replicas = self.uses("replicas")
         self.priority_by_group = {}
         self.group_by_template = {}
         self.member_counts = dict.fromkeys(self.names, 0)
         pods = tuple(self._pod(pod) for pod in self.base.pods)
-        specs = {
-            name: self._rules(name) for name in self.names if not (self.uses("waiting") and self.chance(0.3))
-        }
+        specs = {}
+        for name in self.names:
+            is_missing = self.uses("missing group") and self.chance(0.3)
+            if not is_missing:
+                specs[name] = self._rules(name)
         nodes = tuple(self._node(k, node) for k, node in enumerate(self.base.nodes))
-        if self.replicas:
+        if self.uses("replicas"):
             templates = [{"name": name, **spec} for name, spec in specs.items()]
             workloads = (workload("w", *templates),) if templates else ()
             return replace(self.base, nodes=nodes, pods=pods, workloads=workloads)
         version = "v1beta1" if self.chance(0.1) else "v1alpha2"
-        groups = tuple(self._group(name, spec, version) for name, spec in specs.items())
+        groups = tuple(group(name, version=version, **spec) for name, spec in specs.items())
         return replace(self.base, nodes=nodes, pods=pods, pod_groups=groups)
 
     def _node(self, k, node):
-        labels = {RACK: f"r{k % 2 + 1}"} if not self.chance(0.15) else {RACK: f"r{self.pick(1, 2)}"}
+        # Nodes alternate between two racks, but some get a random one.
+        rack_number = self.pick(1, 2) if self.chance(0.15) else k % 2 + 1
+        labels = {RACK: f"r{rack_number}"}
         if self.uses("crossing"):
             labels[ROW] = f"w{k // 2 + 1}"
         if self.uses("nested"):
@@ -103,7 +106,7 @@ class GroupGenerator(Choices):
         if name is None:
             return pod
         self.member_counts[name] += 1
-        if self.replicas:
+        if self.uses("replicas"):
             replica = self.pick("0", "0", "1")
             change = {
                 "workload_ref": WorkloadReference(name="w", pod_group=name, pod_group_replica_key=replica)
@@ -123,7 +126,7 @@ class GroupGenerator(Choices):
             return self.pick(*self.names) if self.uses("running") and self.chance(0.35) else None
         if gated:
             return self.pick(*self.names) if self.uses("gated") else None
-        template = pod.name.partition("-")[0]
+        template = pod.name.partition("-")[0]  # copies of a pod are named TEMPLATE-NUMBER
         if template not in self.group_by_template:
             self.group_by_template[template] = self.pick(*self.names) if self.chance(0.85) else None
         if self.group_by_template[template] is not None and self.chance(0.1):
@@ -134,7 +137,8 @@ class GroupGenerator(Choices):
         """Return the spec fields for a group's policy and constraints."""
         spec = {}
         if self.uses("gang") and self.chance(0.8):
-            min_count = self.member_counts[name] - self.pick(0, 0, 0, 1, 1, 2, 3, -1)
+            n_spare_members = self.pick(0, 0, 0, 1, 1, 2, 3, -1)  # with -1, the gang is one member short
+            min_count = self.member_counts[name] - n_spare_members
             spec["schedulingPolicy"] = {"gang": {"minCount": max(1, min_count)}}
         else:
             desired = self.pick(1, 2, 3, 4, 6) if self.uses("desired") else None
@@ -147,9 +151,6 @@ class GroupGenerator(Choices):
         if self.uses("preferred"):
             topology.append({"key": self.pick(RACK, ROW, "kubernetes.io/hostname"), "mode": "Preferred"})
         return {**spec, "schedulingConstraints": {"topology": topology}}
-
-    def _group(self, name, spec, version):
-        return group(name, version=version, **spec)
 
 
 def tiny_equivalent_gangs(seed):

@@ -88,7 +88,10 @@ def _replaced(value, names):
 
 
 def scaled(documents, rng):
-    """Scale cpu, memory and storage by `FACTOR`, and add an unusable remainder to each node."""
+    """Multiply all amounts of cpu, memory and storage by `FACTOR`.
+
+    Each node also gets a random remainder below `FACTOR`, which is too small for any scaled request.
+    """
     copies = deepcopy(documents)
     for document in copies:
         if document["kind"] == "Node":
@@ -105,6 +108,7 @@ def scaled(documents, rng):
 
 
 def _scale(amounts, remainder):
+    """Scale a resource list in place; `remainder()` gives the millicores or bytes to add to each amount."""
     for name in SCALED_RESOURCES:
         if name in amounts:
             unit = Fraction(1, 1000) if name == "cpu" else 1
@@ -117,7 +121,11 @@ def _scale(amounts, remainder):
 
 
 def padded(documents, rng):
-    """Add irrelevant objects: a node that accepts no pod, finished pods, a namespace and an unknown kind."""
+    """Add objects that do not change the optimum, and shuffle.
+
+    They are a node that accepts no pod, a namespace, an object of an unknown kind, a pod that runs on that
+    node in that namespace, and finished copies of up to three pods.
+    """
     pods = [item for item in documents if item["kind"] == "Pod"]
     extra_objects = [
         {
@@ -134,7 +142,17 @@ def padded(documents, rng):
             "metadata": {"name": "g"},
             "spec": {"nodeName": "n1"},
         },
-        _running_pod("elsewhere", {"metadata": {"name": "agent"}}),
+        {
+            "apiVersion": "v1",
+            "kind": "Pod",
+            "metadata": {"name": "agent", "namespace": "elsewhere"},
+            "spec": {
+                "nodeName": "useless",
+                "priority": TOP_PRIORITY,
+                "containers": [{"name": "c", "image": "i"}],
+            },
+            "status": {"phase": "Running"},
+        },
     ]
     for k, item in enumerate(rng.sample(pods, min(3, len(pods)))):
         meta = {**item["metadata"], "name": f"finished-{k}"}
@@ -143,18 +161,3 @@ def padded(documents, rng):
         status = {"phase": rng.choice(["Succeeded", "Failed"])}
         extra_objects.append({**item, "metadata": meta, "spec": spec, "status": status})
     return shuffled([*documents, *extra_objects], rng)
-
-
-def _running_pod(namespace, pod):
-    """Return a pod that runs on the node `extra_objects`, in the given namespace."""
-    return {
-        "apiVersion": "v1",
-        "kind": "Pod",
-        "metadata": {**pod["metadata"], "namespace": namespace},
-        "spec": {
-            "nodeName": "useless",
-            "priority": TOP_PRIORITY,
-            "containers": [{"name": "c", "image": "i"}],
-        },
-        "status": {"phase": "Running"},
-    }

@@ -13,7 +13,7 @@ Every profile keeps a queue sort plugin and a bind plugin, since kube-scheduler 
 from dataclasses import replace
 from random import Random
 
-from kubestow.framework.definitions.default_plugins import PLUGINS as ENTRIES
+from kubestow.framework.definitions.default_plugins import PLUGINS
 from kubestow.models.kubernetes.config import KubeSchedulerConfiguration
 from kubestow.models.kubernetes.features import KNOWN_GATES, FeatureGates
 from support.generators.devices import tiny_devices, tiny_mixed
@@ -21,8 +21,8 @@ from support.generators.groups import tiny_groups
 from support.generators.rounds import GPU, tiny
 from support.generators.volumes import tiny_volumes
 
-PLUGINS = [name for name in ENTRIES if name not in ("PrioritySort", "DefaultBinder")]
-FILTERS = [name for name in PLUGINS if "filter" in ENTRIES[name].points]
+OPTIONAL_PLUGINS = [name for name in PLUGINS if name not in ("PrioritySort", "DefaultBinder")]
+FILTERS = [name for name in OPTIONAL_PLUGINS if "filter" in PLUGINS[name].points]
 CONFIG_KEYS = {
     "pre_enqueue": "preEnqueue",
     "pre_filter": "preFilter",
@@ -34,6 +34,19 @@ CONFIG_KEYS = {
     "pre_bind": "preBind",
 }
 DISABLED_WITH_FILTER = {"DynamicResources": ("reserve", "preBind")}
+"""The extension points that are disabled together with a plugin's filter.
+
+Without its filter, DynamicResources allocates nothing, so its later points would fail to bind the pod.
+"""
+
+CHANGES = [
+    *["disable plugin"] * 4,
+    *["disable plugin at one point"] * 3,
+    "disable all at one point",
+    "disable all, then enable some",
+    "enable a filter explicitly",
+]
+"""The changes to a profile's plugins. Repeated entries are more likely."""
 
 GENERATORS = (tiny, tiny_groups, tiny_devices, tiny_mixed, tiny_volumes)
 
@@ -59,7 +72,7 @@ def profiled(rng, snapshot):
     names = ["default-scheduler", "second", "third"][: rng.choice((1, 2, 2, 2, 3))]
     profiles = [_profile(rng, name) for name in names]
     if len(names) > 1 and rng.random() < 0.4:
-        profiles[0] = {"schedulerName": names[0]}
+        profiles[0] = {"schedulerName": names[0]}  # the default plugins
     configuration = KubeSchedulerConfiguration.model_validate({"profiles": profiles})
     scheduler_by_group = {}
 
@@ -99,12 +112,12 @@ def _change_plugins(rng, plugins):
         if {"name": plugin} not in enabled:
             enabled.append({"name": plugin})
 
-    kind = rng.randrange(10)
-    plugin = rng.choice(FILTERS if rng.random() < 0.8 else PLUGINS)
-    if kind < 4:
+    change = rng.choice(CHANGES)
+    plugin = rng.choice(FILTERS if rng.random() < 0.8 else OPTIONAL_PLUGINS)
+    if change == "disable plugin":
         disable("multiPoint", plugin)
-    elif kind < 7:
-        points = [point for point in ENTRIES[plugin].points if point in CONFIG_KEYS]
+    elif change == "disable plugin at one point":
+        points = [point for point in PLUGINS[plugin].points if point in CONFIG_KEYS]
         weight = [5 if point == "filter" else 1 for point in sorted(points)]
         [point] = rng.choices(sorted(points), weight)
         config_keys = {CONFIG_KEYS[point]}
@@ -112,7 +125,7 @@ def _change_plugins(rng, plugins):
             config_keys.update(DISABLED_WITH_FILTER.get(plugin, ()))
         for config_key in config_keys:
             disable(config_key, plugin)
-    elif kind == 7:
+    elif change == "disable all at one point":
         point = rng.choice(("filter", "postFilter", "score", "preBind", "reserve"))
         disable(point, "*")
         if point == "score":
@@ -120,19 +133,20 @@ def _change_plugins(rng, plugins):
         if point == "filter":
             for enabled_plugin in rng.sample(FILTERS, rng.randint(0, 6)):
                 enable("filter", enabled_plugin)
-    elif kind == 8:
+    elif change == "disable all, then enable some":
         disable("multiPoint", "*")
         for enabled_plugin in (
             "PrioritySort",
             "DefaultBinder",
-            *rng.sample(PLUGINS, rng.randint(4, len(PLUGINS))),
+            *rng.sample(OPTIONAL_PLUGINS, rng.randint(4, len(OPTIONAL_PLUGINS))),
         ):
             enable("multiPoint", enabled_plugin)
-    else:
+    elif change == "enable a filter explicitly":  # which changes the order of the filters
         enable("filter", plugin if plugin in FILTERS else "NodeName")
 
 
 def _arguments(rng):
+    """Return a `pluginConfig` with random arguments for one or two plugins."""
     spread = {
         "maxSkew": 1,
         "topologyKey": "topology.kubernetes.io/zone",

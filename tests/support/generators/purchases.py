@@ -33,7 +33,7 @@ FEATURES = {
     "daemons": 0.3,
     "gang": 0.25,
     "devices": 0.2,
-    "levels": 0.3,
+    "levels": 0.3,  # two priorities
     "price limit": 0.25,
     "minimum size": 0.15,
 }
@@ -152,29 +152,40 @@ def _slice(devices):
     }
 
 
-def purchases(round_, usable=None):
-    """Return every purchase within the groups' limits and the price limit, cheapest first."""
-    catalogue = usable or round_.catalogue
+def purchases(catalogue, budget):
+    """Return every purchase within the groups' limits and the price limit, cheapest first.
+
+    A purchase is a tuple with the number of nodes to buy of each offer.
+    """
     allowed = [
         counts
         for counts in product(range(COUNT_LIMIT), repeat=len(catalogue.offers))
-        if catalogue.allows(counts) and (round_.budget is None or catalogue.price(counts) <= round_.budget)
+        if catalogue.allows(counts) and (budget is None or catalogue.price(counts) <= budget)
     ]
     return sorted(allowed, key=lambda counts: (catalogue.price(counts), sum(counts), counts))
 
 
 def best_objective(round_):
-    """Return the objective value of the best purchase by exhaustive search, or None if there is none."""
+    """Return the smallest `objective` of any purchase by exhaustive search, or None if none is allowed."""
     provisioning = ProvisioningProblem(round_.snapshot, round_.catalogue, SolveOptions(), apply_changes)
+    # The round's catalogue with the same prices, but no stock of the offers that the planner finds too small.
+    catalogue = provisioning.catalogue
     best = None
-    for counts in purchases(round_, provisioning.catalogue):
-        price, nodes = round_.catalogue.price(counts), sum(counts)
-        if best is not None and best <= objective(provisioning.max_placed, price, nodes):
+    for counts in purchases(catalogue, round_.budget):
+        price, n_nodes = catalogue.price(counts), sum(counts)
+        # Later purchases cost at least as much. Stop if even placing the maximum would not be better.
+        if best is not None and best <= objective(provisioning.max_placed, price, n_nodes):
             break
-        snapshot = replace(
-            provisioning.expand_with_fitting_daemons(counts).snapshot, limits=provisioning.snapshot.limits
-        )
-        tiers = best_plan(build_cluster(snapshot)).tiers
-        placed = tuple(tiers[f"scheduled[priority={level}]"][1] for level in provisioning.levels)
-        best = min(filter(None, (best, objective(placed, price, nodes))))
+        value = objective(_max_placed_with(provisioning, counts), price, n_nodes)
+        if best is None or value < best:
+            best = value
     return best
+
+
+def _max_placed_with(provisioning, counts):
+    """Return how many pods of each priority the best plan places after a purchase."""
+    snapshot = provisioning.expand_with_fitting_daemons(counts).snapshot
+    # Provisioning evicts no pod, which the eviction limits of its own snapshot express.
+    snapshot = replace(snapshot, limits=provisioning.snapshot.limits)
+    values = {name: value for name, (_sense, value) in best_plan(build_cluster(snapshot)).tiers.items()}
+    return tuple(values[f"scheduled[priority={level}]"] for level in provisioning.levels)

@@ -1,4 +1,9 @@
-"""Tiny rounds for checking suggestions against every set of steps, each solved exhaustively."""
+"""Tiny rounds for checking suggestions against every set of steps, each solved exhaustively.
+
+A *step* is one change that `suggest` can propose to get a pod scheduled. A *series* has the steps that relax
+the same rule further and further, such as maxSkew + 1 and maxSkew + 2; a suggestion takes at most one of
+them. The *menu* of a question has all the steps that may be taken.
+"""
 
 import random
 from dataclasses import replace
@@ -50,10 +55,10 @@ def suggestion_question(seed, max_series=4):
     rng = random.Random(seed)
     snapshot = disturbed_round(seed)
     before = solve_round(snapshot, OPTIONS)
-    subjects = list(subjects_of(before, None))
+    subjects = list(subjects_of(before, names=None))
     if not subjects or not before.plan.stats.admissible:
         return None
-    subject, equivalent = rng.choice(subjects)
+    subject, equivalent_pods = rng.choice(subjects)
     options = SuggestOptions(others_may_wait=rng.random() < 0.4, costs=StepCosts(max_skew=2, budget=1))
 
     def reduce_menu(menu):
@@ -62,7 +67,15 @@ def suggestion_question(seed, max_series=4):
         return Menu(tuple(step for step in menu.steps if step.series in chosen))
 
     return question_of(
-        snapshot, before, subject, equivalent, options, OPTIONS, apply_changes, 60.0, reduce_menu
+        snapshot,
+        before=before,
+        subject=subject,
+        equivalent_pods=equivalent_pods,
+        options=options,
+        solve_options=OPTIONS,
+        apply_changes=apply_changes,
+        seconds=60.0,
+        choose=reduce_menu,
     )
 
 
@@ -74,7 +87,7 @@ def step_sets(menu):
 
 
 def helps(question, steps):
-    """Whether the steps help, by exhaustive search of the changed round."""
+    """Whether, after the steps, an optimal plan places the subject and harms no protected pod."""
     trials = question.trials
     try:
         changed = apply_changes(question.snapshot, trials.change_set(steps))
@@ -82,22 +95,27 @@ def helps(question, steps):
         return False  # the API server refuses it
     after, _ = with_daemons_and_budgets(question.snapshot, changed)
     protected = tuple(sorted(trials.protected | {step.moved_pod for step in steps if step.moved_pod}))
-    return best_plan_helps(
-        build_cluster(replace(after, asked=tuple(sorted(question.subject.keys)), kept=protected))
-    )
+    queried = tuple(sorted(question.subject.keys))
+    # `asked` and `kept` are the snapshot's fields for the queried and the protected pods.
+    return best_plan_helps(build_cluster(replace(after, asked=queried, kept=protected)))
+
+
+def _lowest_helpful_cost(question):
+    """Return the cost of the cheapest set of steps that helps, or None if no set does."""
+    for steps in step_sets(question.menu):
+        if helps(question, steps):
+            return sum(step.cost for step in steps)
+    return None
 
 
 def answer_errors(question):
-    """Return the errors that an exhaustive search finds in the answer, and the answer's kind."""
+    """Answer the question, and check the answer by exhaustive search.
+
+    Return the errors and the answer's verdict, such as "placed" (no step is needed) or "open" (undecided).
+    """
     question.run(lambda *_: None)
     answer, errors = question.answer(), []
-    cheapest = None
-    for steps in step_sets(question.menu):
-        cost = sum(step.cost for step in steps)
-        if cheapest is not None and cost > cheapest:
-            break
-        if helps(question, steps):
-            cheapest = cost
+    cheapest = _lowest_helpful_cost(question)
     suggested_cost = 0 if answer.answer == "placed" else None
     if answer.suggestions:
         suggested_cost = answer.suggestions[0].cost

@@ -7,10 +7,18 @@ The rounds include:
 - dynamic provisioning that is limited by zone or by storage capacity, and claims with a selected node;
 - attachment limits, some already exceeded, and volumes that are attached without a pod;
 - in-tree disks, and volumes that are reserved for a claim.
+
+Each round has four StorageClasses:
+
+    wait    binds to static volumes only, once a pod is scheduled
+    make    provisions volumes in any zone
+    both    has static volumes and also provisions, possibly only in some zones
+    now     binds immediately, so a pod with an unbound claim of it cannot be scheduled
 """
 
 from dataclasses import replace
 from random import Random
+from typing import NamedTuple
 
 from hypothesis import strategies as st
 
@@ -36,14 +44,14 @@ FEATURES = {
     "provisioned": 0.4,
     "bound": 0.5,
     "shared": 0.5,
-    "exclusive": 0.3,
-    "limits": 0.6,
-    "disks": 0.3,
-    "attachments": 0.2,
-    "reserved": 0.2,
-    "capacity": 0.4,
+    "exclusive": 0.3,  # ReadWriteOncePod claims
+    "limits": 0.6,  # attachment limits of CSINodes
+    "disks": 0.3,  # in-tree disks
+    "attachments": 0.2,  # VolumeAttachments
+    "reserved": 0.2,  # volumes whose claimRef names an unbound claim
+    "capacity": 0.4,  # CSIStorageCapacities
 }
-"""The share of rounds that use each kind of volume."""
+"""The probability that a round uses each feature."""
 
 
 def tiny_volumes(seed):
@@ -64,6 +72,16 @@ tiny_volume_rounds = st.randoms(use_true_random=False).map(
 def volume_round(rng, size, name):
     """Make a round and give its pods volumes."""
     return _VolumeGenerator(rng, generate(rng, size, name)).snapshot()
+
+
+class _VolumeChoice(NamedTuple):
+    """One volume of a pod. The source says which other fields apply."""
+
+    source: str  # "bound" or "unbound" (a claim of the pod's own), "shared" (a claim), or "disk" (in-tree)
+    class_name: str = ""  # unbound: the StorageClass
+    size: int = 0  # unbound
+    name: str = ""  # shared, disk
+    read_only: bool = False  # disk
 
 
 class _VolumeGenerator(Choices):
@@ -100,11 +118,11 @@ class _VolumeGenerator(Choices):
     def _add_shared_claim(self, name, namespace):
         exclusive = self.uses("exclusive") and self.chance(0.7)
         modes = ("ReadWriteOncePod",) if exclusive else ("ReadWriteOnce",)
-        kind = self.pick("bound", "bound", "wait", "both", "make")
-        if kind == "bound":
+        class_name = self.pick(None, None, "wait", "both", "make")  # None: the claim is already bound
+        if class_name is None:
             self._add_bound_claim(name, namespace, modes)
         else:
-            self.storage.append(claim(name, self.pick(1, 2), kind, namespace=namespace, modes=modes))
+            self.storage.append(claim(name, self.pick(1, 2), class_name, namespace=namespace, modes=modes))
 
     def _add_bound_claim(self, name, namespace="default", modes=("ReadWriteOnce",)):
         """Add a claim with the volume that it is bound to."""
@@ -140,49 +158,61 @@ class _VolumeGenerator(Choices):
                 self._choose_volumes(running) if self.chance(0.5 if running else 0.75) else []
             )
         volumes = [
-            Volume.model_validate({"name": f"v{k}"} | self._source(pod, *volume_choice))
+            Volume.model_validate({"name": f"v{k}"} | self._source(pod, volume_choice))
             for k, volume_choice in enumerate(self.volumes_by_template[template])
         ]
         return pod.model_copy(update={"spec": pod.spec.model_copy(update={"volumes": tuple(volumes)})})
 
     def _choose_volumes(self, running):
         """Choose the volumes of a pod; all copies of its template get the same."""
-        # Multiplying a list by a Boolean includes it only if the round uses that feature.
-        kinds = [("bound",)] * (self.uses("bound") or running)
+        # Candidates are drawn even if their feature is off, so that each seed keeps its round.
+        candidates = []
+        if self.uses("bound") or running:
+            candidates.append(_VolumeChoice("bound"))
         if not running:
-            kinds += [("wait", self.pick(1, 2, 4)), ("both", self.pick(1, 2))] * self.uses("static")
-            kinds += [("make", self.pick(1, 2))] * self.uses("provisioned")
-        kinds += [("shared", self.pick(*self.shared_claims))] * (
-            self.uses("shared") or self.uses("exclusive")
-        )
-        kinds += [("disk", self.pick("d1", "d2"), self.chance(0.5))] * self.uses("disks")
-        return [self.rng.choice(kinds) for _ in range(self.pick(1, 1, 2))] if kinds else []
+            static = _VolumeChoice("unbound", class_name="wait", size=self.pick(1, 2, 4))
+            static_or_provisioned = _VolumeChoice("unbound", class_name="both", size=self.pick(1, 2))
+            provisioned = _VolumeChoice("unbound", class_name="make", size=self.pick(1, 2))
+            if self.uses("static"):
+                candidates += [static, static_or_provisioned]
+            if self.uses("provisioned"):
+                candidates.append(provisioned)
+        shared = _VolumeChoice("shared", name=self.pick(*self.shared_claims))
+        disk = _VolumeChoice("disk", name=self.pick("d1", "d2"), read_only=self.chance(0.5))
+        if self.uses("shared") or self.uses("exclusive"):
+            candidates.append(shared)
+        if self.uses("disks"):
+            candidates.append(disk)
+        if not candidates:
+            return []
+        return [self.rng.choice(candidates) for _ in range(self.pick(1, 1, 2))]
 
-    def _source(self, pod, kind, *details):
-        if kind == "shared":
-            return {"persistentVolumeClaim": {"claimName": details[0]}}
-        if kind == "disk":
-            return {"gcePersistentDisk": {"pdName": details[0], "readOnly": details[1]}}
+    def _source(self, pod, choice):
+        """Return the source field of a pod's volume, and add the claim if it is the pod's own."""
+        if choice.source == "shared":
+            return {"persistentVolumeClaim": {"claimName": choice.name}}
+        if choice.source == "disk":
+            return {"gcePersistentDisk": {"pdName": choice.name, "readOnly": choice.read_only}}
         self.claim_count += 1
         name = f"own-{self.claim_count}"
-        if kind == "bound":
+        if choice.source == "bound":
             self._add_bound_claim(name, pod.namespace)
         else:
-            self._add_unbound_claim(name, pod.namespace, kind, details[0])
+            self._add_unbound_claim(name, pod.namespace, choice.class_name, choice.size)
         return {"persistentVolumeClaim": {"claimName": name}}
 
-    def _add_unbound_claim(self, name, namespace, kind, size):
+    def _add_unbound_claim(self, name, namespace, class_name, size):
         details = {}
         if self.chance(0.15):
             details["select"] = {"media": "ssd"}
-        if kind != "wait" and self.chance(0.1):
+        if class_name != "wait" and self.chance(0.1):
             details["selected"] = self.pick(*self.nodes)
         if self.chance(0.03):
-            kind = "now"
-        self.storage.append(claim(name, size, kind, namespace=namespace, **details))
+            class_name = "now"
+        self.storage.append(claim(name, size, class_name, namespace=namespace, **details))
         if self.uses("reserved") and self.chance(0.4):
             place = [self.pick(*self.nodes)]
-            self.storage.append(volume(f"for-{name}", size, kind, on=place, to=f"{namespace}/{name}"))
+            self.storage.append(volume(f"for-{name}", size, class_name, on=place, to=f"{namespace}/{name}"))
 
     # -- unbound volumes, and nodes --
 
@@ -195,8 +225,8 @@ class _VolumeGenerator(Choices):
                 location = {"zones": [self.pick(*ZONES)]} if self.chance(0.5) else {}
             modes = ("ReadWriteOncePod",) if self.chance(0.3) else ("ReadWriteOnce",)
             labels = {"media": self.pick("ssd", "hdd")}
-            size, kind = self.pick(1, 2, 2, 4, 5), self.pick("wait", "wait", "wait", "both")
-            self.storage.append(volume(f"free-{k}", size, kind, labels=labels, modes=modes, **location))
+            size, class_name = self.pick(1, 2, 2, 4, 5), self.pick("wait", "wait", "wait", "both")
+            self.storage.append(volume(f"free-{k}", size, class_name, labels=labels, modes=modes, **location))
 
     def _add_limits_and_capacities(self):
         if self.uses("limits"):

@@ -8,6 +8,13 @@ The rounds include:
 - preemptors that fit only one node, and pods that never preempt;
 - a spread constraint or an anti-affinity that counts members;
 - PodDisruptionBudgets over members, other pods or both, and guards.
+
+A pod's guard is the lowest priority that may violate its budgets (KEP-4664). The three generators build on
+each other:
+
+    tiny_wholes             plain pod groups
+    tiny_wholes_in_trees    the same groups below a CompositePodGroup, which is not itself evicted whole
+    tiny_whole_trees        the same tree with a CompositePodGroup that is evicted whole
 """
 
 from dataclasses import replace
@@ -24,8 +31,18 @@ GUARDS = (None, None, None, None, 15, 20, 30, 35)
 MAX_PODS = 7
 """The maximum number of pods, small enough for the exhaustive search."""
 
+WHOLE_GROUP = "w"
+"""The running group that is always evicted whole."""
+OTHER_GROUP = "u"
+"""A second running group, which is evicted whole in half of the rounds."""
+PENDING_GANG = "g"
+WORKLOAD = "w"
+
 SHAPES = ("plain", "plain", "pinned", "pinned", "spread", "anti")
+"""The constraint that pending pods tend to have in a round: none, one node, spread or anti-affinity."""
+
 SPELLINGS = (("v1alpha2", "PodGroup"), ("v1alpha3", "all"), ("v1beta1", {"all": {}}))
+"""Each API version of PodGroup, with the disruptionMode by which it says "evict whole"."""
 
 
 def tiny_wholes(seed):
@@ -50,7 +67,7 @@ def tiny_wholes_in_trees(seed):
     rng, base_round = Random(seed), tiny_wholes(seed)
     change = {
         "parent_composite_pod_group_name": "root",
-        "workload_ref": WorkloadTemplateReference(workload_name="w", template_name="t"),
+        "workload_ref": WorkloadTemplateReference(workload_name=WORKLOAD, template_name="t"),
     }
     pod_groups = tuple(
         item.model_copy(update={"spec": item.spec.model_copy(update=change)})
@@ -74,7 +91,9 @@ def tiny_whole_trees(seed):
     [root] = base_round.composite_pod_groups
     inner = composite("inner", gang=rng.choice((None, 1)), parent="root", disruptionMode="all")
     root_is_whole = rng.random() < 0.5
-    inner_children = {"w", "u", "g"} if rng.random() < 0.3 else {"w", "u"}
+    inner_children = {WHOLE_GROUP, OTHER_GROUP}
+    if rng.random() < 0.3:
+        inner_children.add(PENDING_GANG)
     change = {"parent_composite_pod_group_name": "inner"}
     pod_groups = tuple(
         item.model_copy(update={"spec": item.spec.model_copy(update=change)})
@@ -100,9 +119,9 @@ class _WholeGroupGenerator:
     def __init__(self, rng):
         self.rng = rng
         self.shape = rng.choice(SHAPES)
-        self.names = "abcd"[: rng.choice((1, 2, 2, 3, 3, 4))]
-        self.cores = {n: rng.randint(1, 3 if len(self.names) < 3 else 2) for n in self.names}
-        self.replicas = self.chance(0.1)
+        self.node_names = "abcd"[: rng.choice((1, 2, 2, 3, 3, 4))]
+        self.cores = {n: rng.randint(1, 3 if len(self.node_names) < 3 else 2) for n in self.node_names}
+        self.uses_replicas = self.chance(0.1)
 
     def chance(self, probability):
         """Return True with probability `probability`."""
@@ -113,7 +132,7 @@ class _WholeGroupGenerator:
         rng = self.rng
         nodes = [
             node(n, zone=f"z{k % 2}", cpu=str(self.cores[n])).label(rack=f"r{k % 2}")
-            for k, n in enumerate(self.names)
+            for k, n in enumerate(self.node_names)
         ]
         labels = rng.sample(({"app": "x"}, {"app": "y"}, {"tier": "front"}), rng.choice((0, 1, 1, 2)))
         budgets = [
@@ -128,19 +147,21 @@ class _WholeGroupGenerator:
         rng = self.rng
         version, mode = rng.choice(SPELLINGS)
         keys = ("rack",) if self.chance(0.2) else ()
-        gang = group("g", *keys, gang=rng.choice((1, 2, 2, 3)))
-        if self.replicas:
+        gang = group(PENDING_GANG, *keys, gang=rng.choice((1, 2, 2, 3)))
+        if self.uses_replicas:
             policy = {"gang": {"minCount": 1}}
-            return [workload("w", {"name": "w", "policy": policy, "disruptionMode": mode}), gang]
+            return [workload(WORKLOAD, {"name": WHOLE_GROUP, "policy": policy, "disruptionMode": mode}), gang]
+        # None makes a basic group, not a gang. These rounds try that only with v1alpha2.
         min_count = rng.choice((1, 1, 2, 3, None if version == "v1alpha2" else 1))
         return [
-            group("w", *keys, gang=min_count, version=version, disruptionMode=mode),
-            group("u", gang=1, disruptionMode=rng.choice(("Pod", "PodGroup"))),
+            group(WHOLE_GROUP, *keys, gang=min_count, version=version, disruptionMode=mode),
+            group(OTHER_GROUP, gang=1, disruptionMode=rng.choice(("Pod", "PodGroup"))),
             gang,
         ]
 
     def _member(self, item, name):
-        return item.replica("w", "w", name) if self.replicas else item.member(name)
+        """Put a pod in a running group. With replicas, both groups are replicas of one template."""
+        return item.replica(WORKLOAD, WHOLE_GROUP, name) if self.uses_replicas else item.member(name)
 
     def _running(self):
         rng, pods = self.rng, []
@@ -150,7 +171,9 @@ class _WholeGroupGenerator:
                 item = pod(f"v{len(pods)}").label(app=rng.choice("xy"), tier=rng.choice(("front", "back")))
                 item = item.req(cpu="1").on(n).started(rng.randint(1, 9)).priority(rng.choice((0, 0, 5, 10)))
                 if self.chance(0.7):
-                    item = self._member(item, rng.choice("wwwu"))
+                    item = self._member(
+                        item, rng.choice((WHOLE_GROUP, WHOLE_GROUP, WHOLE_GROUP, OTHER_GROUP))
+                    )
                     item = item.priority(group_priority) if self.chance(0.75) else item
                 guard = rng.choice(GUARDS)
                 item = item if guard is None else item.guard(guard)
@@ -160,20 +183,22 @@ class _WholeGroupGenerator:
     def _pending(self):
         rng = self.rng
         priorities = rng.sample(PRIORITIES, rng.choice((1, 2, 2, 3)))
-        gang = rng.choice((0, 0, 2, 2, 3))
+        gang_size = rng.choice((0, 0, 2, 2, 3))
         pods = [
             self._incoming(f"p{k}").priority(priorities[k % len(priorities)])
             for k in range(rng.choice((1, 1, 2, 3)))
         ]
-        level = rng.choice(priorities)
+        gang_priority = rng.choice(priorities)
         pods += [
             self._incoming(f"m{k}")
-            .priority(level if self.chance(0.8) else rng.choice(priorities))
-            .member("g")
-            for k in range(gang)
+            .priority(gang_priority if self.chance(0.8) else rng.choice(priorities))
+            .member(PENDING_GANG)
+            for k in range(gang_size)
         ]
         if self.chance(0.3):
-            new_member = self._member(self._incoming("more"), "w").priority(rng.choice((0, *priorities)))
+            new_member = self._member(self._incoming("more"), WHOLE_GROUP).priority(
+                rng.choice((0, *priorities))
+            )
             pods.insert(rng.randint(0, len(pods)), new_member)
         return pods
 
@@ -184,7 +209,7 @@ class _WholeGroupGenerator:
         if self.chance(0.1):
             item = item.never()
         if self.shape == "pinned" or self.chance(0.15):
-            item = item.nodes("hostname", "In", rng.choice(self.names))
+            item = item.nodes("hostname", "In", rng.choice(self.node_names))
         if self.shape == "spread" and self.chance(0.6):
             item = item.spread("hostname", select={"app": rng.choice("xy")}, max_skew=rng.choice((1, 1, 2)))
         if self.shape == "anti" and self.chance(0.6):

@@ -1,4 +1,9 @@
-"""Tiny rounds for checking the infeasibility cores of `why` by exhaustive search."""
+"""Tiny rounds for checking the infeasibility cores of `why` by exhaustive search.
+
+A *reason* is one rule that can keep the queried pod or group from being placed. A *core* is a set of reasons
+that does so even if all others are lifted, and from which no reason can be dropped. `why` first tries to
+prove a core *by counting* capacity, which needs no solver.
+"""
 
 import random
 from dataclasses import replace
@@ -49,39 +54,58 @@ def round_with_queried_group(seed):
 
 
 def answer_errors(snapshot, name=None):
-    """Return the errors that an exhaustive search finds in the answer, and the answer's kind.
+    """Check the answer of `why` about the group `name`, or by default about the first queried pod.
 
-    The subject is the group `name`, or by default the first queried pod.
+    Returns
+    -------
+    errors : list of str
+        Each way in which the answer contradicts the exhaustive search.
+    kind : str
+        "counted" if counting proves the core, and "searched" if that takes the solver. "placed" if no core
+        was checked, because the subject can be placed or because an error was found first.
     """
-    answer = placeable(snapshot, OPTIONS).verdict
     is_placeable = places_any(build_cluster(snapshot))
+    verdict = placeable(snapshot, OPTIONS).verdict
     errors = []
-    if (answer is Verdict.YES) != is_placeable:
-        errors.append(f"placeable is {answer.value}, some plan: {is_placeable}")
-    cluster = build_cluster(snapshot)
-    subject = find_subject(cluster, name or snapshot.asked[0])
+    if (verdict is Verdict.YES) != is_placeable:
+        errors.append(f"placeable is {verdict.value}, some plan: {is_placeable}")
+
+    subject = find_subject(build_cluster(snapshot), name or snapshot.asked[0])
     reasons = reasons_of(subject)
     counting_core = core_by_counting(subject, reasons)
-    if counting_core is not None and is_placeable:
-        errors.append(f"counting excludes an existing plan: {[reason.text for reason in counting_core]}")
-    rows = domain_counts(subject, reasons)
-    for key in {row["key"] for row in rows}:
-        if is_placeable and all(row["short"] for row in rows if row["key"] == key):
-            errors.append(f"no domain of {key!r} has capacity by counting, and some plan has one")
+    if is_placeable:
+        errors += _false_counting_claims(subject, reasons, counting_core)
     if is_placeable or errors:
         return errors, "placed"
-    core = find_core(snapshot, reasons, OPTIONS, counting_core)
-    if not core.proven:
-        errors.append("the core is not proven")
 
-    def placeable_under(active):
+    core = find_core(snapshot, reasons, OPTIONS, counting_core)
+    proof_for_pod = counting_proof(subject, core.reasons)
+    proof = proof_for_pod or counting_proof_of_group(subject, core.reasons)
+    return list(_core_errors(snapshot, reasons, core)), "counted" if proof else "searched"
+
+
+def _false_counting_claims(subject, reasons, counting_core):
+    """For a subject that can be placed, yield an error for each counting argument that denies it."""
+    if counting_core is not None:
+        yield f"counting excludes an existing plan: {[reason.text for reason in counting_core]}"
+    # Each row is one domain of a gang's topology key. "short" is the number of members that do not fit it.
+    rows = domain_counts(subject, reasons)
+    for key in {row["key"] for row in rows}:
+        if all(row["short"] > 0 for row in rows if row["key"] == key):
+            yield f"no domain of {key!r} has capacity by counting, and some plan has one"
+
+
+def _core_errors(snapshot, reasons, core):
+    """Yield an error if a core is unproven, does not block the subject, or is not minimal."""
+
+    def is_placeable_under(active):
         relaxed = [reason for reason in reasons if reason not in active]
         return places_any(build_cluster(lifted(snapshot, relaxed)))
 
-    if placeable_under(core.reasons):
-        errors.append(f"no core: {[reason.text for reason in core.reasons]}")
+    if not core.proven:
+        yield "the core is not proven"
+    if is_placeable_under(core.reasons):
+        yield f"the core does not block the subject: {[reason.text for reason in core.reasons]}"
     for reason in core.reasons:
-        if not placeable_under([item for item in core.reasons if item is not reason]):
-            errors.append(f"needless: {reason.text}")
-    by_counting = counting_proof(subject, core.reasons) or counting_proof_of_group(subject, core.reasons)
-    return errors, "counted" if by_counting else "searched"
+        if not is_placeable_under([other for other in core.reasons if other is not reason]):
+            yield f"the core blocks the subject even without: {reason.text}"
