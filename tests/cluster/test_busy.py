@@ -1,6 +1,9 @@
 """Scripts of moves in a cluster with slow pods and other actors.
 
 On a frozen node, the fake kubelet neither starts nor removes pods.
+
+A script steers a replacement to its planned node. By default it installs an admission policy that adds a
+scheduling gate to new pods of the moved workloads, and later releases each gated pod.
 """
 
 from support.control_plane.client import pod_path, poll_until
@@ -23,7 +26,8 @@ def test_replacements_run_before_old_pods_are_gone(cluster):
         for app in ("api", "web"):
             await_output(f"verify that shop/{app}")
             cluster.await_running(app)
-        # The policy is still needed for db-0, so the script has to release this pod.
+        # The admission policy stays until db-0 is replaced, so it also gates an additional web pod.
+        # The script has to release that pod.
         cluster.shell("kubectl scale deployment web -n shop --replicas 2")
         await_output("which replaces no moved pod")
         cluster.await_running("web", 2)
@@ -35,7 +39,8 @@ def test_last_replica_stays_until_replacement_is_ready(cluster):
     cluster.run(workload("web", 500, 2))
     cluster.add(node("n2"))
     answer = cluster.ask("drain", "n1")
-    cluster.add(node("added", 64))
+    # Neither a node nor a small pod that appears after planning may disturb the script.
+    cluster.add(node("added", cores=64))
     cluster.plane.kubelet.frozen.add("n2")
     with cluster.applying(answer) as await_output:
         await_output("is ready")
@@ -49,15 +54,18 @@ def test_finished_lost_and_new_pods_do_not_block_drain(cluster):
     cluster.run(workload("web", 500, 2), workload("cron", 100, kind="Job"))
     cluster.add(node("n2"))
     answer = cluster.ask("drain", "n1")
+    # Three things change after planning. First, the Job's pod finishes.
     cluster.api.call(
         "PATCH", f"{pod_path(cluster.pods('cron')[0])}/status", {"status": {"phase": "Succeeded"}}
     )
+    # Second, a web pod is lost. With n2 cordoned, its replacement lands on n1, where the plan expects it.
     cluster.shell("kubectl cordon n2; kubectl wait node/n2 '--for=jsonpath={.spec.taints[0].key}'")
     cluster.api.call("DELETE", pod_path(cluster.pods("web")[0]))
     cluster.await_running("web", 2)
     assert cluster.nodes_of("web") == ["n1", "n1"]
     cluster.shell("kubectl uncordon n2")
     poll_until(lambda: "unschedulable" not in str([item["spec"] for item in cluster.api.list("Node")]))
+    # Third, a new pod arrives on the target node.
     cluster.add(bare_pod("arrival", 10, nodeName="n2"))
     assert "skip shop/cron" in cluster.apply(answer).stdout
     assert (cluster.nodes_of("web"), cluster.cordoned(), cluster.leftovers()) == (["n2", "n2"], ["n1"], [])
@@ -118,6 +126,10 @@ def test_rolling_drain_without_maintain_says_so(cluster):
 
 
 def test_drain_handles_group_restart_and_node_bound_pod(cluster):
+    """A LeaderWorkerSet group restarts as a whole, and Longhorn's manager pod belongs to its node.
+
+    The manager is not replaced. The script evicts it last, once its operator has removed its budget.
+    """
     members = [workload(app, 500, kind="StatefulSet") for app in ("leader", "worker")]
     for item, node_name in zip(members, ("n1", "n2"), strict=True):
         item["spec"]["template"]["metadata"]["labels"] |= {f"{LWS}name": "chat", f"{LWS}group-index": "0"}
@@ -129,9 +141,11 @@ def test_drain_handles_group_restart_and_node_bound_pod(cluster):
     cluster.run(*members, manager)
     cluster.add(node("n3", role="leader"), budget("manager", minAvailable=1))
     answer = cluster.ask("drain", "n1")
-    # The worker is deleted before its eviction, as the group's controller would do.
-    restart = "kubectl delete pod worker-0 -n shop --wait=false"
-    kubectl = cluster.kubectl_with_write_hook("*mutatingadmissionpolicies\\ -f*", restart)
+    # As soon as the script has created its admission policy, delete the worker, as the group's controller
+    # would do. The shell pattern matches the arguments of that kubectl call.
+    kubectl = cluster.kubectl_with_write_hook(
+        pattern="*mutatingadmissionpolicies\\ -f*", command="kubectl delete pod worker-0 -n shop --wait=false"
+    )
     with cluster.applying(answer, KUBECTL=kubectl) as await_output:
         assert "verify that shop/worker-0 lands on n2" in await_output("once its operator allows it")
         assert (cluster.nodes_of("leader"), cluster.nodes_of("worker")) == (["n3"], ["n2"])

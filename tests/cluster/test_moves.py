@@ -2,10 +2,10 @@
 
 import pytest
 from support.control_plane.objects import (
-    DISK,
     DRA,
-    GPU,
-    GPU_REQUEST,
+    GPU_CLAIM_SPEC,
+    PVC_SPEC,
+    USES_GPU,
     anti_affinity,
     bare_pod,
     budget,
@@ -37,13 +37,13 @@ def test_steered_drain_survives_lost_responses_with_documented_role(cluster):
 
 
 def test_volumes_devices_ordered_pods_and_jobs_move(cluster):
-    cluster.add(node("n1"), gpu("n1", 2), resource(DRA, "ResourceClaim", "shared", spec=GPU_REQUEST))
-    claims = {"volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": DISK}]}
+    cluster.add(node("n1"), gpu("n1", 2), resource(DRA, "ResourceClaim", "shared", spec=GPU_CLAIM_SPEC))
+    claims = {"volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": PVC_SPEC}]}
     ignore = {"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget"}]}
     job = {"completionMode": "Indexed", "podFailurePolicy": {"rules": [ignore]}}
     cluster.run(
         workload("db", 500, 2, "StatefulSet", claims),
-        workload("train", 500, **GPU),
+        workload("train", 500, **USES_GPU),
         workload("pair", 500, 2, resourceClaims=[{"name": "gpu", "resourceClaimName": "shared"}]),
         workload("batch", 500, 1, "Job", job),
         workload("agent", 100, kind="DaemonSet"),
@@ -71,7 +71,8 @@ def test_rolling_drain_maintains_each_node_while_it_is_empty(cluster, steering):
 
 
 @pytest.mark.parametrize("kind", ["Deployment", "Pod"])
-def test_pending_pod_is_admitted_and_recreated_only_if_that_is_free(cluster, kind):
+def test_pending_pod_is_admitted_and_recreated_only_if_it_has_a_controller(cluster, kind):
+    """The script deletes a Deployment's pending pod to steer its replacement. It keeps a bare pod."""
     cluster.add(node("n1"))
     cluster.run(workload("web", 1000, priorityClassName="mid"))
     cluster.add(node("n2", 2), workload("big", 3500, kind=kind))
@@ -79,7 +80,8 @@ def test_pending_pod_is_admitted_and_recreated_only_if_that_is_free(cluster, kin
     before = cluster.uids("big")
     cluster.apply(cluster.ask("rebalance", "--goal", "admit"))
     assert (cluster.nodes_of("big"), cluster.nodes_of("web")) == (["n1"], ["n2"])
-    assert (cluster.uids("big") == before) == (kind != "Deployment")
+    was_recreated = cluster.uids("big") != before
+    assert was_recreated == (kind == "Deployment")
     assert (cluster.cordoned(), cluster.leftovers()) == ([], [])
 
 
@@ -101,14 +103,23 @@ def test_consolidation_needs_its_new_node(cluster):
 
 
 def test_only_moved_workloads_are_gated(cluster):
+    """The script adds its scheduling gate only to new pods of the workloads that it moves.
+
+    Right after the eviction, the test creates an unrelated pod that fits no node. Its reason must be
+    "Unschedulable", which shows that the scheduler tried it, and not "SchedulingGated".
+    """
     cluster.add(node("n1"))
     cluster.run(workload("web", 1000, **anti_affinity("web")))
     cluster.add(node("n2"))
     cluster.run(bare_pod("keeper", 1000, nodeName="n2"))
     cluster.save(workload("other", 64000), "other.json")
     create = "kubectl create -n shop -f other.json"
-    wait = "until kubectl get pods -n shop -l app=other -o yaml | grep reason: >reason; do sleep 0.1; done"
+    record_reason = (
+        "until kubectl get pods -n shop -l app=other -o yaml | grep reason: >reason; do sleep 0.1; done"
+    )
     answer = cluster.ask("rebalance", "--goal", "free-nodes")
-    cluster.apply(answer, KUBECTL=cluster.kubectl_with_write_hook("*/eviction*", f"{create}; {wait}"))
+    cluster.apply(
+        answer, KUBECTL=cluster.kubectl_with_write_hook("*/eviction*", f"{create}; {record_reason}")
+    )
     assert (cluster.folder / "reason").read_text().split() == ["reason:", "Unschedulable"]
     assert (cluster.nodes_of("web"), cluster.cordoned()) == (["n2"], ["n1"])

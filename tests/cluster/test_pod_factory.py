@@ -4,7 +4,7 @@ import json
 
 import pytest
 from support.control_plane.client import collection, poll_until
-from support.control_plane.objects import DISK, GPU, bare_pod, gpu, node, resource, workload
+from support.control_plane.objects import PVC_SPEC, USES_GPU, bare_pod, gpu, node, resource, workload
 
 from kubestow import load
 from kubestow.models.kubernetes.requests import pod_requests
@@ -55,9 +55,9 @@ def test_expanded_pods_are_admitted_like_real_ones(cluster, kind):
     poll_until(
         lambda: b"1Gi" in cluster.api.send("POST", f"{collection('Pod')}?dryRun=All", bare_pod("probe", 1))[1]
     )
-    claims = {"volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": DISK}]}
-    spec = {"runtimeClassName": kind.lower(), "priorityClassName": "mid", **GPU}
-    spec["volumes"] = [{"name": "scratch", "ephemeral": {"volumeClaimTemplate": {"spec": DISK}}}]
+    claims = {"volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": PVC_SPEC}]}
+    spec = {"runtimeClassName": kind.lower(), "priorityClassName": "mid", **USES_GPU}
+    spec["volumes"] = [{"name": "scratch", "ephemeral": {"volumeClaimTemplate": {"spec": PVC_SPEC}}}]
     item = workload("web", 500, 1, kind, claims if kind == "StatefulSet" else None, **spec)
     item["metadata"]["namespace"] = "shop"
     document = dump(cluster)

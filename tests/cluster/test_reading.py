@@ -3,13 +3,13 @@
 import json
 
 import pytest
-from support.control_plane.objects import GPU, bare_pod, documented_role, gpu, node, workload
+from support.control_plane.objects import USES_GPU, bare_pod, documented_role, gpu, node, workload
 
 
 @pytest.fixture
 def busy_cluster(cluster):
     cluster.add(node("n1"), gpu("n1"))
-    cluster.run(workload("web", 3000, **GPU))
+    cluster.run(workload("web", 3000, **USES_GPU))
     cluster.add(bare_pod("big", 2000))
     cluster.await_unschedulable("big")
     return cluster

@@ -4,7 +4,7 @@ import re
 
 import pytest
 from support.control_plane.client import poll_until
-from support.control_plane.objects import DISK, GPU, bare_pod, gpu, node, resource, workload
+from support.control_plane.objects import PVC_SPEC, USES_GPU, bare_pod, gpu, node, resource, workload
 from support.fakes.lossy_kubectl import lossy_kubectl
 from support.paths import ROOT
 
@@ -48,11 +48,11 @@ def test_plan_is_refused_if_its_node_is_full_or_gone(paused_cluster):
 
 
 def device_preemption(cluster):
-    cluster.add(node("n1"), gpu("n1"), resource("v1", "PersistentVolumeClaim", "data", spec=DISK))
-    cluster.run(workload("holder", 1000, **GPU))
+    cluster.add(node("n1"), gpu("n1"), resource("v1", "PersistentVolumeClaim", "data", spec=PVC_SPEC))
+    cluster.run(workload("holder", 1000, **USES_GPU))
     # kube-scheduler does not preempt for devices, so this pod stays pending.
     volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
-    cluster.add(bare_pod("vip", 1000, priorityClassName="high", volumes=volumes, **GPU))
+    cluster.add(bare_pod("vip", 1000, priorityClassName="high", volumes=volumes, **USES_GPU))
     cluster.await_unschedulable("vip")
     cluster.add(node("n2"))
     return cluster.ask("solve")
@@ -79,7 +79,7 @@ def test_plan_applies_with_documented_role_despite_lost_responses(cluster):
             "v1",
             "PersistentVolume",
             "disk",
-            spec=volume | {key: DISK[key] for key in ("accessModes", "storageClassName")},
+            spec=volume | {key: PVC_SPEC[key] for key in ("accessModes", "storageClassName")},
         )
     )
     poll_until(lambda: cluster.api.list("PersistentVolume")[0]["status"]["phase"] == "Available")
@@ -95,7 +95,7 @@ def test_cleanup_mode_after_kill_leaves_other_cordons(cluster):
     cluster.apply(
         plan, code=-9, KUBECTL=cluster.kubectl_with_write_hook("*/eviction*", "kill -9 $SCRIPT_PID")
     )
-    assert cluster.held() == ["n1"]
+    assert cluster.nodes_with_hold_taint() == ["n1"]
     cluster.apply(plan, CLEANUP="1")
     assert (cluster.cordoned(), cluster.leftovers()) == (["n2"], [])
 
@@ -105,7 +105,7 @@ def test_only_target_is_closed_and_concurrent_cordon_stays(cluster):
     cluster.plane.kubelet.frozen.add("n1")
     with cluster.applying(plan) as await_output:
         await_output("wait until pod")
-        assert cluster.held() == ["n1"]
+        assert cluster.nodes_with_hold_taint() == ["n1"]
         cluster.run(bare_pod("arrival", 10))
         cluster.shell("kubectl cordon n1")
     cluster.await_running("vip")

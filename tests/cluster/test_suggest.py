@@ -6,9 +6,9 @@ import pytest
 from support.control_plane.client import collection, poll_until
 from support.control_plane.objects import (
     DRA,
-    GPU,
-    GPU_REQUEST,
+    GPU_CLAIM_SPEC,
     HOST,
+    USES_GPU,
     ZONE,
     bare_pod,
     budget,
@@ -25,7 +25,18 @@ from kubestow.planners.diagnosis.suggest.kubectl import kubectl_lines
 
 KINDS = ("Pod", "Deployment", "StatefulSet", "Job", "DaemonSet")
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
-# The API server merges matchLabelKeys into the selectors of admitted pods.
+
+
+def in_team(item):
+    """Add the label `team`, which the constraints below name in their matchLabelKeys.
+
+    The API server merges that label into the selectors of an admitted pod. The pod then differs from its
+    template, and the suggested commands have to cope with that.
+    """
+    item["spec"].get("template", item)["metadata"]["labels"]["team"] = "a"
+    return item
+
+
 SPREAD = {"maxSkew": 1, "topologyKey": ZONE, "whenUnsatisfiable": "DoNotSchedule", "minDomains": 2}
 SPREAD |= {"labelSelector": {}, "matchLabelKeys": ["team"]}
 SSD = {"nodeSelectorTerms": [{"matchExpressions": [{"key": "disk", "operator": "Exists"}]}]}
@@ -38,7 +49,7 @@ def affinity(kind, *apps):
     return {"affinity": {kind: {REQUIRED: terms}}}
 
 
-OBSTACLES = {
+POD_FIELDS_BY_STEP = {
     "toleration": {"tolerations": [{"key": "other", "value": "without-operator"}]},
     "nodeSelector": {"nodeSelector": {"disk": "ssd"}},
     "nodeAffinity": {"affinity": {"nodeAffinity": {REQUIRED: SSD}}},
@@ -51,23 +62,27 @@ OBSTACLES = {
     "terminating": {"cpu": 3000},
     "uncordon": {},
 }
-OWNERS = {
-    **dict.fromkeys(OBSTACLES, KINDS),
+"""For each kind of step that `suggest` can propose, the fields of a pod that needs this step.
+
+For "toleration", "terminating" and "uncordon", the test also puts an obstacle on the node.
+"""
+
+KINDS_BY_STEP = {
+    **dict.fromkeys(POD_FIELDS_BY_STEP, KINDS),
     # A DaemonSet creates no pod for a node that these exclude.
     **dict.fromkeys(("toleration", "nodeSelector", "nodeAffinity"), KINDS[:-1]),
     # These commands touch neither the pod nor its owner.
     **dict.fromkeys(("terminating", "uncordon"), ("Pod",)),
 }
+"""The kinds of workload with which each step is tested."""
 
 
-def in_team(item):
-    item["spec"].get("template", item)["metadata"]["labels"]["team"] = "a"
-    return item
-
-
-def commands(cluster, step, *flags):
+def script_suggesting_only(cluster, step, *flags):
+    """Return the kubectl commands that `suggest` proposes for the web pod if `step` is the only option."""
     cluster.await_unschedulable("web")
-    costs = {other: "never" for other in (*OBSTACLES, "deallocate", "budget", "addNode") if other != step}
+    costs = {
+        other: "never" for other in (*POD_FIELDS_BY_STEP, "deallocate", "budget", "addNode") if other != step
+    }
     file = cluster.save({"kind": "StepCosts", "costs": costs}, "costs.json")
     [answer] = cluster.ask("suggest", "--all-pending", "--others-may-wait", "--costs", file, *flags)[
         "answers"
@@ -75,7 +90,9 @@ def commands(cluster, step, *flags):
     return "\n".join(answer["suggestions"][0]["kubectl"])
 
 
-@pytest.mark.parametrize("step, kind", [(step, kind) for step, kinds in OWNERS.items() for kind in kinds])
+@pytest.mark.parametrize(
+    "step, kind", [(step, kind) for step, kinds in KINDS_BY_STEP.items() for kind in kinds]
+)
 def test_pod_runs_after_suggested_commands(cluster, step, kind):
     cluster.add(node("n1", taint="team" if step == "toleration" else None))
     cluster.run(in_team(bare_pod("filler", 2000, nodeName="n1")))
@@ -87,9 +104,10 @@ def test_pod_runs_after_suggested_commands(cluster, step, kind):
         cluster.plane.kubelet.frozen.add("n1")
         cluster.shell("kubectl delete pod filler -n shop --wait=false")
     extra = {"backoffLimit": 0} if kind == "Job" else None
-    cluster.add(in_team(workload("web", kind=kind, extra=extra, **{"cpu": 1000, **OBSTACLES[step]})))
-    cluster.shell(commands(cluster, step, *flags))
-    assert step != "terminating" or not cluster.api.has("/api/v1/namespaces/shop/pods/filler")
+    cluster.add(in_team(workload("web", kind=kind, extra=extra, **{"cpu": 1000, **POD_FIELDS_BY_STEP[step]})))
+    cluster.shell(script_suggesting_only(cluster, step, *flags))
+    if step == "terminating":
+        assert not cluster.api.has("/api/v1/namespaces/shop/pods/filler")
     cluster.plane.kubelet.frozen.clear()
     cluster.await_running("web")
 
@@ -97,7 +115,7 @@ def test_pod_runs_after_suggested_commands(cluster, step, kind):
 def test_pod_survives_if_its_replacement_is_refused(cluster):
     limits = {"limits": [{"type": "Container", "min": {"cpu": "4500m"}}]}
     cluster.add(node("n1"), bare_pod("web", 5000))
-    script, before = commands(cluster, "request"), cluster.uids()
+    script, before = script_suggesting_only(cluster, "request"), cluster.uids()
     cluster.add(resource("v1", "LimitRange", "minimum", spec=limits))
     poll_until(
         lambda: cluster.api.send("POST", f"{collection('Pod')}?dryRun=All", bare_pod("probe", 1))[0] == 403
@@ -108,9 +126,9 @@ def test_pod_survives_if_its_replacement_is_refused(cluster):
 
 def test_suggested_pdb_change_allows_preemption(cluster):
     cluster.add(node("n1"), gpu("n1"))
-    cluster.run(workload("holder", 1000, **GPU))
-    cluster.add(budget("holder", minAvailable=1), bare_pod("web", 1000, priorityClassName="high", **GPU))
-    cluster.shell(commands(cluster, "budget", "--max-violations", 0))
+    cluster.run(workload("holder", 1000, **USES_GPU))
+    cluster.add(budget("holder", minAvailable=1), bare_pod("web", 1000, priorityClassName="high", **USES_GPU))
+    cluster.shell(script_suggesting_only(cluster, "budget", "--max-violations", 0))
     cluster.shell("kubectl wait -n shop pdb/holder '--for=jsonpath={.status.disruptionsAllowed}=1'")
     cluster.apply(cluster.ask("solve", "--max-violations", 0))
     cluster.await_running("web")
@@ -118,11 +136,11 @@ def test_suggested_pdb_change_allows_preemption(cluster):
 
 def test_idle_claim_is_deallocated(cluster):
     """The solver deallocates idle claims by itself, so the command is generated from the change."""
-    cluster.add(node("n1"), gpu("n1"), resource(DRA, "ResourceClaim", "idle", spec=GPU_REQUEST))
+    cluster.add(node("n1"), gpu("n1"), resource(DRA, "ResourceClaim", "idle", spec=GPU_CLAIM_SPEC))
     device = {"request": "gpu", "driver": "gpu.example.com", "pool": "n1", "device": "gpu-0"}
     status = {"status": {"allocation": {"devices": {"results": [device]}}}}
     cluster.api.call("PATCH", f"{collection('ResourceClaim', DRA)}/idle/status", status)
-    cluster.add(bare_pod("web", 1000, **GPU))
+    cluster.add(bare_pod("web", 1000, **USES_GPU))
     cluster.await_unschedulable("web")
     change = Patch("ResourceClaim/shop/idle", {"status": {"allocation": None}})
     cluster.shell(*kubectl_lines(snapshot_of([node("n1")]), ChangeSet(name="free", changes=(change,))))

@@ -1,4 +1,8 @@
-"""A server without MutatingAdmissionPolicy, and a scheduler that packs pods."""
+"""A server without MutatingAdmissionPolicy, and a scheduler that packs pods.
+
+An apply script normally steers each pod to its planned node through such a policy. Without one, it can steer
+by cordoning the other nodes.
+"""
 
 import pytest
 from support.control_plane.client import poll_until
@@ -32,10 +36,12 @@ def test_moves_that_need_no_steering_outlast_restart_of_api_server(cluster):
     cluster.run(workload("web", 1000))
     cluster.add(node("n2"))
     answer = cluster.ask("drain", "n1")
+    # On a frozen node the evicted pod never disappears, so the script keeps polling until it "is gone".
     cluster.plane.kubelet.frozen.add("n1")
-    (cluster.folder / "noting.sh").write_text('kubectl "$@" || { touch failed; exit 1; }')
-    with cluster.applying(answer, KUBECTL="sh noting.sh") as await_output:
+    (cluster.folder / "record_failure.sh").write_text('kubectl "$@" || { touch failed; exit 1; }')
+    with cluster.applying(answer, KUBECTL="sh record_failure.sh") as await_output:
         await_output("is gone")
+        # Keep the server down until one of these polls has failed.
         (cluster.folder / "failed").unlink(missing_ok=True)
         with cluster.plane.api_server_down():
             poll_until((cluster.folder / "failed").exists)

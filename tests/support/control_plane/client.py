@@ -3,7 +3,7 @@
 import json
 import ssl
 import time
-from contextlib import closing, contextmanager, nullcontext
+from contextlib import closing, contextmanager
 from copy import copy
 from http.client import HTTPSConnection
 
@@ -26,7 +26,12 @@ def poll_until(condition, seconds=90):
 def collection(kind, version="v1", namespace=NAMESPACE):
     """Return the API path of all objects of a kind."""
     name = kind.lower()
-    plural = f"{name}es" if name.endswith("s") else f"{name[:-1]}ies" if name.endswith("y") else f"{name}s"
+    if name.endswith("y"):
+        plural = f"{name[:-1]}ies"
+    elif name.endswith("s"):
+        plural = f"{name}es"
+    else:
+        plural = f"{name}s"
     scope = "" if kind in CLUSTER_SCOPED or not namespace else f"namespaces/{namespace}/"
     return f"/{'api' if version == 'v1' else 'apis'}/{version}/{scope}{plural}"
 
@@ -41,26 +46,38 @@ class Client:
     def __init__(self, port, certificate, token):
         self.port, self._token = port, token
         self._tls = ssl.create_default_context(cafile=certificate)
-        self._connection = None
+        self._session_connection = None
 
     def _connect(self):
         return closing(HTTPSConnection("127.0.0.1", self.port, context=self._tls, timeout=90))
 
     @contextmanager
     def session(self):
-        """Yield a client that keeps one connection open, for a single thread that is never idle."""
+        """Yield a copy of this client that sends all its requests over one connection.
+
+        Use it from one thread only, and without long pauses: it does not reconnect if the server closes an
+        idle connection.
+        """
         client = copy(self)
-        with self._connect() as client._connection:  # noqa: SLF001
+        with self._connect() as connection:
+            client._session_connection = connection  # noqa: SLF001
             yield client
 
     def send(self, method, path, body=None):
         """Return the status code and the body of the response."""
-        kind = "application/strategic-merge-patch+json" if method == "PATCH" else "application/json"
-        headers = {"Content-Type": kind} | ({"Authorization": f"Bearer {self._token}"} if self._token else {})
-        with nullcontext(self._connection) if self._connection else self._connect() as connection:
-            connection.request(method, path, None if body is None else json.dumps(body), headers)
-            response = connection.getresponse()
-            return response.status, response.read()
+        if self._session_connection is not None:
+            return self._send_over(self._session_connection, method, path, body)
+        with self._connect() as connection:
+            return self._send_over(connection, method, path, body)
+
+    def _send_over(self, connection, method, path, body):
+        content_type = "application/strategic-merge-patch+json" if method == "PATCH" else "application/json"
+        headers = {"Content-Type": content_type}
+        if self._token:
+            headers["Authorization"] = f"Bearer {self._token}"
+        connection.request(method, path, None if body is None else json.dumps(body), headers)
+        response = connection.getresponse()
+        return response.status, response.read()
 
     def call(self, method, path, body=None):
         """Return the object of a request that has to succeed."""
@@ -78,7 +95,7 @@ class Client:
         return self.call("GET", collection(kind, version, namespace=None))["items"]
 
     def create(self, item):
-        """Create an object. Admission refuses it for a moment if it refers to another new object."""
+        """Create an object. Retry on 403: admission briefly refuses one that refers to a new object."""
         path, deadline = collection(item["kind"], item["apiVersion"]), time.monotonic() + 30
         while (response := self.send("POST", path, item))[0] == 403 and time.monotonic() < deadline:
             time.sleep(0.1)

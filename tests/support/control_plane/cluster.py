@@ -91,7 +91,7 @@ class Cluster:
             node["metadata"]["name"] for node in self.api.list("Node") if node["spec"].get("unschedulable")
         ]
 
-    def held(self):
+    def nodes_with_hold_taint(self):
         """Return the nodes that have a script's `kubestow/hold` taint."""
         return [n["metadata"]["name"] for n in self.api.list("Node") if "kubestow/hold" in str(n["spec"])]
 
@@ -112,7 +112,7 @@ class Cluster:
         return result.stdout
 
     def ask(self, *arguments, code=0):
-        """Return the document of a command on the live cluster."""
+        """Run a kubestow command on the live cluster, and return its answer as a JSON document."""
         live = ("--live", "--kube-version", self.plane.release, "-o", "json")
         return json.loads(self.kubestow(*arguments, *live, code=code))
 

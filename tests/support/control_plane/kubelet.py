@@ -7,6 +7,13 @@ from support.control_plane.client import collection, pod_path
 from support.control_plane.objects import ZONE, resource
 
 
+def _may_wait_for_volume(pod):
+    """Whether a pod is unscheduled and uses a PersistentVolumeClaim, which may need provisioning."""
+    volumes = pod["spec"].get("volumes", ())
+    has_claim = any("persistentVolumeClaim" in volume or "ephemeral" in volume for volume in volumes)
+    return has_claim and "nodeName" not in pod["spec"]
+
+
 class Kubelet(Thread):
     """Starts bound pods and removes deleted ones. Pods on the nodes in `frozen` are left as they are."""
 
@@ -20,7 +27,8 @@ class Kubelet(Thread):
         self.join()
 
     def run(self):
-        with self._api.session() as self._api:
+        with self._api.session() as session:
+            self._api = session
             self._poll()
 
     def _poll(self):
@@ -29,20 +37,20 @@ class Kubelet(Thread):
             for pod in pods:
                 if pod["spec"].get("nodeName") not in (None, *self.frozen):
                     self._sync(pod)
-            if any(
-                "nodeName" not in pod["spec"] and "Claim" in str(pod["spec"].get("volumes")) for pod in pods
-            ):
+            if any(_may_wait_for_volume(pod) for pod in pods):
                 for claim in self._api.list("PersistentVolumeClaim"):
                     self._provision(claim)
 
     def _sync(self, pod):
+        """Remove a pod that is being deleted, or report a pending one as running and ready."""
+        # The uid keeps these requests away from a newer pod of the same name.
         identity = {"uid": pod["metadata"]["uid"]}
 
         def report(**status):
             self._api.send("PATCH", f"{pod_path(pod)}/status", {"metadata": identity, "status": status})
 
         if "deletionTimestamp" in pod["metadata"]:
-            if pod["metadata"].get("finalizers"):
+            if pod["metadata"].get("finalizers"):  # a Job releases its pod only once that has ended
                 report(phase="Failed")
             self._api.send("DELETE", pod_path(pod), {"gracePeriodSeconds": 0, "preconditions": identity})
         elif pod["status"]["phase"] == "Pending":
@@ -51,6 +59,7 @@ class Kubelet(Thread):
             report(phase="Running", startTime=now, conditions=[ready])
 
     def _provision(self, claim):
+        """Create a volume for an unbound claim, in the zone of the node that the scheduler selected."""
         meta, spec = claim["metadata"], claim["spec"]
         selected = meta.get("annotations", {}).get("volume.kubernetes.io/selected-node")
         if not selected or spec.get("volumeName"):

@@ -8,9 +8,11 @@ from support.paths import ROOT
 
 ZONE, HOST = "topology.kubernetes.io/zone", "kubernetes.io/hostname"
 DRA = "resource.k8s.io/v1"
-GPU_REQUEST = {"devices": {"requests": [{"name": "gpu", "exactly": {"deviceClassName": "gpu"}}]}}
-GPU = {"resourceClaims": [{"name": "gpu", "resourceClaimTemplateName": "gpu"}]}
-DISK = {
+GPU_CLAIM_SPEC = {"devices": {"requests": [{"name": "gpu", "exactly": {"deviceClassName": "gpu"}}]}}
+USES_GPU = {"resourceClaims": [{"name": "gpu", "resourceClaimTemplateName": "gpu"}]}
+"""The pod spec fields that give a pod its own claim for one GPU."""
+
+PVC_SPEC = {
     "accessModes": ["ReadWriteOnce"],
     "storageClassName": "zonal",
     "resources": {"requests": {"storage": "1Gi"}},
@@ -33,7 +35,11 @@ def selector(app):
 
 
 def anti_affinity(app, key=HOST):
-    """Return the pod fields of a required anti-affinity; such pods are always steered."""
+    """Return the pod spec fields of a required anti-affinity against the pods of `app`.
+
+    Tests also use it to force steering: an apply script never leaves such a pod's node to kube-scheduler,
+    but directs the pod to the planned one.
+    """
     terms = [{"topologyKey": key, "labelSelector": selector(app)}]
     return {"affinity": {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}}}
 
@@ -78,7 +84,7 @@ def shared_objects():
         resource("scheduling.k8s.io/v1", "PriorityClass", "high", value=1000),
         resource("storage.k8s.io/v1", "StorageClass", "zonal", **storage),
         resource(DRA, "DeviceClass", "gpu", spec={}),
-        resource(DRA, "ResourceClaimTemplate", "gpu", spec={"spec": GPU_REQUEST}),
+        resource(DRA, "ResourceClaimTemplate", "gpu", spec={"spec": GPU_CLAIM_SPEC}),
     ]
 
 
