@@ -106,14 +106,28 @@ def test_searches_read_one_clock():
     assert [name for name in readers if name.startswith(("solver.", "planners."))] == ["solver.deadline"]
 
 
+DIRECT_WRITES = (
+    # `Path.write_text` and `write_bytes`. The atomic helper has a `write_bytes` too, so these
+    # patterns match only a receiver that looks like a path: `(folder / name)`, `path`, `target` or `file`.
+    r"\)\.write_(text|bytes)\(",
+    r"\b(path|target)\.write_",
+    r"\bfile\.write_text\(",
+    r"\bopen\([^)]*\"[wxa]b?\"",  # `open` in a mode that writes
+    r"\.savefig\((?!image)",  # a figure, unless it goes to the in-memory buffer `image`
+    r"NamedTemporaryFile",
+)
+
+
 def test_files_are_written_through_atomic_helper():
-    direct = r"\)\.write_(text|bytes)\(|\b(path|target)\.write_|\bopen\([^)]*\"[wxa]b?\"|\.savefig\((?!image)"
-    direct += r"|NamedTemporaryFile|\bfile\.write_text\("
-    # The others open the null device, a lock, and the standard streams of a child process.
-    others = ["commands.group", "studies.folder", "studies.external"]
-    assert modules_matching(direct) == sorted(["models.output_file", *others])
+    direct_write = "|".join(DIRECT_WRITES)
+    assert modules_matching(direct_write) == [
+        "commands.group",  # opens the null device
+        "models.output_file",  # the helper itself
+        "studies.external",  # opens the standard streams of a child process
+        "studies.folder",  # opens a lock file
+    ]
     benchmarks = (ROOT / "benchmarks").rglob("*.py")
-    writers = [path.name for path in benchmarks if re.search(direct, path.read_text(encoding="utf-8"))]
+    writers = [path.name for path in benchmarks if re.search(direct_write, path.read_text(encoding="utf-8"))]
     # This one runs in another environment, which lacks kubestow.
     assert writers == ["rebalancer_worker.py"]
 
@@ -189,16 +203,19 @@ def test_checker_imports_no_encoder_and_only_cpsat_backend(module):
 
 @pytest.mark.slow
 def test_importing_checker_loads_no_solver():
-    """The second model is imported only for a core that nothing else proves."""
+    """The checker imports its own CP-SAT model only when it needs it.
+
+    That is when an answer claims that a set of rules is infeasible, and no simpler proof confirms it.
+    """
     code = "import sys, kubestow.planners.check.documents; sys.exit('ortools' in sys.modules)"
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0
 
 
 def test_recount_depends_only_on_models():
-    """Totals are recomputed without the index, filters or proofs that produced them."""
+    """The checker recomputes an answer's totals without the index, filters or proofs that produced them."""
     dependencies = reachable(IMPORT_GRAPH, "planners.check.recount")
-    parts = {"planners.check.proof_input", "planners.check.recount_pods"}
-    assert {module.partition(".")[0] for module in dependencies - parts} == {"models"}
+    own_helpers = {"planners.check.proof_input", "planners.check.recount_pods"}
+    assert {module.partition(".")[0] for module in dependencies - own_helpers} == {"models"}
 
 
 def test_architecture_diagram_is_current():

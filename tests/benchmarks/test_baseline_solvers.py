@@ -29,7 +29,9 @@ def module(name):
 
 
 ROUNDS = {
-    "packing with priorities": lambda: snapshot_of(packing(4, 4, 2, 1.0, seed=1)),
+    "packing with priorities": lambda: snapshot_of(
+        packing(nodes=4, pods_per_node=4, priorities=2, utilisation=1.0, seed=1)
+    ),
     "spreading and evictions": lambda: snapshot_of(deployments(4, 1, apps=4, demand=1.2, pods_per_node=5)),
     "a budget that must be violated": lambda: cluster(
         node("a", cpu="2"),
@@ -105,6 +107,7 @@ def test_highs_rows_are_equivalent_to_cp_sat_constraint(add_constraint):
     model = cp_model.CpModel()
     variables = [model.new_bool_var(f"x{k}") for k in range(4)]
     add_constraint(model, variables)
+    # Each row is (lower bound, upper bound, variable indices, coefficients).
     rows = [row for c in model.proto.constraints for row in mip.rows_of(c, [0] * 4, [1] * 4)]
     for point in product((0, 1), repeat=4):
         sums = [sum(v * point[k] for k, v in zip(index, values, strict=True)) for *_, index, values in rows]
@@ -139,19 +142,29 @@ def test_benchmark_resumes_after_last_case(tmp_path, monkeypatch):
 
 
 def test_packing_rows_aggregate_by_nodes_and_time():
+    """A summary line has the share of instances with each outcome, per solver.
+
+    A solver's cell is "beats greedy · beats greedy or proves it optimal · proves its own plan optimal".
+    "best" is the share on which no solver beats kubestow ("ours"). "count" and "baseline_count" are the
+    numbers of instances behind kubestow's cell and behind the baseline solvers' cells.
+    """
     packing_ = module("packing")
 
     def row(methods, successes, stride=1):
-        shares = {
-            f"{solver_name}_{metric}": successes for solver_name in methods for metric in packing_.OUTCOMES
-        }
-        return {"nodes": 4, "seconds": 1.0, "methods": methods, "stride": stride, "count": 10, **shares}
+        """Return a result for 10 instances, in which each method has each outcome `successes` times.
 
-    with_baselines, kubestow_only = row(packing_.ALL_SOLVERS, 5), row(("ours",), 10)
+        With `stride=3`, the row is a sample of every third configuration.
+        """
+        counts = {
+            f"{solver_name}_{outcome}": successes for solver_name in methods for outcome in packing_.OUTCOMES
+        }
+        return {"nodes": 4, "seconds": 1.0, "methods": methods, "stride": stride, "count": 10, **counts}
+
+    with_baselines, kubestow_only = row(packing_.ALL_SOLVERS, successes=5), row(("ours",), successes=10)
     [line] = packing_.by_nodes_and_limit([with_baselines, kubestow_only])
     assert (line["count"], line["ours"]) == (20, "75% · 75% · 75%")
     assert (line["baseline_count"], line["mip"], line["best"]) == (10, "50% · 50% · 50%", "50%")
-    [line] = packing_.by_nodes_and_limit([row(packing_.ALL_SOLVERS, 5, stride=3), kubestow_only])
+    [line] = packing_.by_nodes_and_limit([row(packing_.ALL_SOLVERS, successes=5, stride=3), kubestow_only])
     assert (line["count"], line["ours"]) == (10, "100% · 100% · 100%"), "sampled rows do not count"
     assert (line["baseline_count"], line["mip"]) == (10, "50% · 50% · 50%")
     [line] = packing_.by_nodes_and_limit([kubestow_only])

@@ -18,6 +18,17 @@ from support.paths import DATA
 from kubestow.cli import main
 
 SURFACE = json.loads((DATA / "compat" / "surface.json").read_text())
+"""What release 0.1.0 offered, in four sections:
+
+commands    command name -> {"flags": [{"names", "value": whether it takes one, "choices", "required"}]}
+python      "module:attribute" -> [[parameter name, parameter kind, is required]], or null if only the
+            attribute's existence is recorded
+metrics     metric name -> {"type", "labels"}
+uses        [{"run": a command line, "fields": the paths in its JSON output, "values": {path: value}}];
+            a use without "fields" only has to succeed
+"""
+
+VARIADIC = (inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.VAR_KEYWORD)
 
 
 def run(line, code=0):
@@ -28,6 +39,7 @@ def run(line, code=0):
 
 @pytest.fixture
 def stored(tmp_path, monkeypatch):
+    """Work in a copy of the files that release 0.1.0 stored."""
     monkeypatch.chdir(shutil.copytree(DATA / "compat" / "stored", tmp_path / "stored"))
     # A study resumes only with the versions that started it.
     manifest = Path("study-half/study.json")
@@ -46,38 +58,51 @@ def test_released_flags_are_accepted(name):
     options = {flag: option for option in command.params for flag in option.opts if flag.startswith("-")}
     recorded = {flag: old for old in SURFACE["commands"][name]["flags"] for flag in old["names"]}
     for flag, old in recorded.items():
-        assert options[flag].is_flag != old["value"], flag
+        took_value, takes_value = old["value"], not options[flag].is_flag
+        assert takes_value == took_value, flag
         for choice in old.get("choices", ()):  # Raises if the value is no longer accepted.
             options[flag].process_value(command.context_class(command), choice)
     assert all(recorded[flag].get("required") for flag, option in options.items() if option.required)
 
 
 def resolve(name):
+    """Return the object that a name such as "kubestow:Advice.to_dict" refers to; raise if it is gone.
+
+    A part that ends in "()" is a builder function, as in "kubestow:pod().anti". It is called with an
+    arbitrary name to get the builder.
+    """
     module, _, path = name.partition(":")
     target = import_module(module)
     for part in path.split("."):
         if part in getattr(target, "__dataclass_fields__", ()):
-            return None
-        target = getattr(target, part[:-2])("x") if part.endswith("()") else getattr(target, part)
+            return None  # the field exists, but only instances are sure to have it as an attribute
+        target = getattr(target, part.removesuffix("()"))
+        if part.endswith("()"):
+            target = target("x")
     return target
 
 
 @pytest.mark.filterwarnings("ignore::pydantic.PydanticDeprecationWarning")
 def test_released_names_and_parameters_exist():
-    for name, old in SURFACE["python"].items():
+    for name, old_parameters in SURFACE["python"].items():
         target = resolve(name)
-        if old is None:
+        if old_parameters is None:
             continue
-        new = inspect.signature(target).parameters
-        required = {p.name for p in new.values() if p.default is p.empty and "VAR" not in p.kind.name}
-        assert required <= {parameter for parameter, _, needed in old if needed}, name
-        for position, (parameter, kind, _) in enumerate(old):
-            assert parameter in new, name
-            if "POSITIONAL" in kind:
-                assert (list(new).index(parameter), new[parameter].kind.name) == (position, kind), name
+        parameters = inspect.signature(target).parameters
+        required_now = {
+            p.name for p in parameters.values() if p.default is p.empty and p.kind not in VARIADIC
+        }
+        required_before = {parameter for parameter, _kind, is_required in old_parameters if is_required}
+        assert required_now <= required_before, name
+        for position, (parameter, kind, _is_required) in enumerate(old_parameters):
+            assert parameter in parameters, name
+            if kind in ("POSITIONAL_ONLY", "POSITIONAL_OR_KEYWORD", "VAR_POSITIONAL"):
+                assert list(parameters).index(parameter) == position, name
+                assert parameters[parameter].kind.name == kind, name
 
 
 def fields(value, path=""):
+    """Yield the path of everything in a JSON value, such as ".tiers[].name"."""
     yield path
     if isinstance(value, dict):
         for key, item in value.items():
@@ -87,12 +112,17 @@ def fields(value, path=""):
             yield from fields(item, f"{path}[]")
 
 
-def value_at(value, path):
+def value_at(document, path):
+    """Return the value at a dotted path, in the form in which `SURFACE` records it.
+
+    A list of tiers is recorded as {name: value} without the zeros, so that a new tier breaks nothing.
+    """
+    value = document
     for key in path.split("."):
         value = value[key]
-    return (
-        {tier["name"]: tier["value"] for tier in value if tier["value"]} if path.endswith("tiers") else value
-    )
+    if path.endswith("tiers"):
+        return {tier["name"]: tier["value"] for tier in value if tier["value"]}
+    return value
 
 
 @pytest.mark.parametrize("use", SURFACE["uses"], ids=lambda use: use["run"])

@@ -1,4 +1,8 @@
-"""Follow "Add a constraint" in CONTRIBUTING.md with a family that is defined outside the package."""
+"""Follow "Add a constraint" in CONTRIBUTING.md with a family that is defined outside the package.
+
+The rule of tests/data/toy_family: a pod labelled `follows: x` is scheduled only while a pod labelled
+`leads: x` runs somewhere. A node labelled `followers: n` holds at most n followers.
+"""
 
 import importlib
 import shutil
@@ -36,7 +40,7 @@ RUNNING = pod("running").label(leads="x").on("a")
 
 @pytest.fixture
 def toy(tmp_path, monkeypatch):
-    """Register the family, and return the name of its plugin."""
+    """Register the family, with its filter plugin, and yield the `Family`."""
     shutil.copytree(DATA / "toy_family", tmp_path / "toy_family")
     monkeypatch.syspath_prepend(tmp_path)
     plugin = importlib.import_module("toy_family.plugin").Followers
@@ -101,15 +105,21 @@ def test_family_sets_per_node_class_limit(toy):
 
 
 def test_family_coupling_joins_components(toy):
-    """The relation also couples the classes, so both cases omit it."""
+    """The family's `ties` hook puts a leader and its follower in one component."""
     problem = problem_of(A, B, LEADER, FOLLOWER)
-    tied = replace(toy, order_sensitive=lambda problem: ())
-    parts = {}
-    for family in (tied, replace(tied, ties=lambda problem: ())):
-        ENCODERS[-1] = family
-        parts[family] = len(find_parts(problem))
-    ENCODERS[-1] = toy
-    assert list(parts.values()) == [1, 2]
+
+    def count_components(family):
+        ENCODERS[-1] = family  # in place of the toy family
+        try:
+            return len(find_parts(problem))
+        finally:
+            ENCODERS[-1] = toy
+
+    # The `order_sensitive` hook would join the two as well, so it is switched off.
+    with_ties = replace(toy, order_sensitive=lambda problem: ())
+    without_ties = replace(with_ties, ties=lambda problem: ())
+    assert count_components(with_ties) == 1
+    assert count_components(without_ties) == 2
 
 
 def test_family_relation_is_order_sensitive(toy):

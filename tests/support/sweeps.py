@@ -42,7 +42,10 @@ def parse_slice(text: str) -> tuple[int, int]:
 
 
 def is_in_slice(item, number: int, slices: int) -> bool:
-    """Whether a test is a seeded case in a module with sweeps, and its name hashes to this slice."""
+    """Whether a pytest item is a seeded case of a sweep, and belongs to slice `number` (from 1)."""
     has_seed = hasattr(item, "callspec") and "seed" in item.callspec.params
-    has_sweeps = not vars(item.module).keys().isdisjoint({"few_or_all", "seeds"})
-    return has_seed and has_sweeps and zlib.crc32(item.nodeid.encode()) % slices == number - 1
+    # A module has sweeps if it imports one of the two helpers above.
+    has_sweeps = any(hasattr(item.module, helper) for helper in ("few_or_all", "seeds"))
+    # Unlike `hash`, CRC-32 gives the same slices in every process.
+    slice_number = zlib.crc32(item.nodeid.encode()) % slices + 1
+    return has_seed and has_sweeps and slice_number == number

@@ -1,4 +1,9 @@
-"""The filter: decides whether a node accepts a follower."""
+"""The filter: decides whether a node accepts a follower.
+
+The framework calls `pre_filter` once per pod, and passes its result to the other hooks. `filter_all` then
+checks all nodes. A preemption dry run instead works on one node: it takes a `fork`, which is the plugin's
+private view of that node, calls `remove` and `add` for possible victims, and asks `check` for the verdict.
+"""
 
 import numpy as np
 
@@ -7,9 +12,9 @@ from kubestow.framework.plugins.base import FilterPlugin
 
 from . import FOLLOWERS, follows, leads, max_followers
 
-NO_LEADER = "node(s) are out of sight of the pod's leader"
-TOO_MANY = "node(s) had enough followers"
-REASONS = ("", NO_LEADER, TOO_MANY)
+# The verdicts. Each is an index into `REASONS` and `Followers.codes`.
+ACCEPTED, NO_LEADER, TOO_MANY_FOLLOWERS = range(3)
+REASONS = ("", "node(s) are out of sight of the pod's leader", "node(s) had enough followers")
 
 
 class Followers(FilterPlugin):
@@ -19,28 +24,28 @@ class Followers(FilterPlugin):
     codes = (Code.SUCCESS, Code.UNSCHEDULABLE, Code.UNSCHEDULABLE)
 
     def pre_filter(self, state, i):
-        """Return the pod's `follows` label; None skips the plugin."""
+        """Return pod i's `follows` label, which its leaders have as `leads`. None skips the plugin."""
         return follows(self.cluster.pods[i])
 
-    def filter_all(self, data, state, i):
+    def filter_all(self, leader_label, state, i):
         """Return every node's verdict."""
         nodes = range(self.cluster.n_nodes)
-        return np.array([self.check(self.fork(data, state, i, n)) for n in nodes], dtype=np.uint8)
+        return np.array([self.check(self.fork(leader_label, state, i, n)) for n in nodes], dtype=np.uint8)
 
-    def fork(self, data, state, i, n):
+    def fork(self, leader_label, state, i, n):
         """Return the state for checking node n: the leaders, the node's followers, and its limit."""
         pods = self.cluster.pods
         placed = np.flatnonzero(state.node_of >= 0).tolist()
         return {
-            "follows": data,
-            "leaders": {j for j in placed if leads(pods[j]) == data},
+            "follows": leader_label,
+            "leaders": {j for j in placed if leads(pods[j]) == leader_label},
             "followers": {j for j in state.pods_on(n) if follows(pods[j])},
             "limit": max_followers(self.cluster.nodes[n]),
         }
 
-    def concerned(self, data):
-        """Return the pods that can change a verdict: the pod's leaders, and all followers."""
-        return np.array([leads(p) == data or follows(p) is not None for p in self.cluster.pods])
+    def concerned(self, leader_label):
+        """Return a mask of the pods that can change a verdict: the pod's leaders, and all followers."""
+        return np.array([leads(p) == leader_label or follows(p) is not None for p in self.cluster.pods])
 
     def add(self, fork, j):
         """Add pod j to the node."""
@@ -55,10 +60,12 @@ class Followers(FilterPlugin):
         fork["followers"].discard(j)
 
     def check(self, fork):
-        """Return the node's verdict, an index into `REASONS`."""
+        """Return the node's verdict."""
         if not fork["leaders"]:
-            return 1
-        return 2 if fork["limit"] is not None and len(fork["followers"]) >= fork["limit"] else 0
+            return NO_LEADER
+        if fork["limit"] is not None and len(fork["followers"]) >= fork["limit"]:
+            return TOO_MANY_FOLLOWERS
+        return ACCEPTED
 
     def reasons(self, fork, verdict):
         """Return the message of a verdict."""

@@ -5,12 +5,12 @@ To update the diagram in docs/architecture.md:
     PYTHONPATH=tests python -m support.docs.import_graph --write
 """
 
-from __future__ import annotations
-
 import ast
 from collections import defaultdict
+from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
+from typing import NamedTuple
 
 from support.docs.marked_page import replace_between_marks, run_generator
 
@@ -56,21 +56,35 @@ def file_of(module: str, root: Path = ROOT) -> Path:
 
 @cache
 def imported(file: Path, root: Path = ROOT) -> set[str]:
-    """Return the absolute names of all of a file's imports, including those inside functions.
+    """Return the absolute names of everything that a file imports, including other libraries.
 
-    Imports that are only for type checking count too, since a reader has to follow them as well.
+    `from a import b` gives both "a" and "a.b".
     """
-    package = ("kubestow", *file.relative_to(root).parent.parts)
     names = set()
+    for statement in _import_statements(file, root):
+        names.add(statement.module)
+        names.update(f"{statement.module}.{name}" for name in statement.names)
+    return names
+
+
+class _Import(NamedTuple):
+    """`from module import names`, with an absolute module name. A plain `import module` has no names."""
+
+    module: str
+    names: list[str]
+
+
+def _import_statements(file: Path, root: Path) -> Iterator[_Import]:
+    """Yield all imports of a file, including those inside functions and those only for type checking."""
+    package = ("kubestow", *file.relative_to(root).parent.parts)
     for node in ast.walk(ast.parse(file.read_text(encoding="utf-8"))):
         if isinstance(node, ast.Import):
-            names.update(alias.name for alias in node.names)
+            yield from (_Import(alias.name, []) for alias in node.names)
         elif isinstance(node, ast.ImportFrom):
-            base = package[: len(package) - node.level + 1] if node.level else ()
-            module = ".".join((*base, *filter(None, [node.module])))
-            names.add(module)
-            names.update(f"{module}.{alias.name}" for alias in node.names)
-    return names
+            parts = [node.module] if node.module else []
+            if node.level:  # the number of leading dots: one is this package, two is its parent
+                parts = [*package[: len(package) - node.level + 1], *parts]
+            yield _Import(".".join(parts), [alias.name for alias in node.names])
 
 
 @cache
@@ -80,43 +94,26 @@ def graph(root: Path = ROOT) -> Graph:
     Importing a name that a package's `__init__` re-exports counts as an import of that package. Importing a
     submodule does not count as an import of its package.
     """
-    all_modules = modules(root)
+    module_by_absolute_name = {f"kubestow.{module}": module for module in modules(root)}
     imports: Graph = {}
-    for module in all_modules:
+    for module in module_by_absolute_name.values():
         targets = set()
-        for base, names in _internal_imports(file_of(module, root), root):
-            for name in names:
-                full = f"{base}.{name}" if base else name
-                targets.add(full if full in all_modules else base)
-        imports[module] = {name for name in targets if name in all_modules and name != module}
-    return imports
-
-
-def _internal_imports(file: Path, root: Path) -> list[tuple[str, list[str]]]:
-    """Return (module, names) for each import from kubestow in a file."""
-    package = file.relative_to(root).parent.parts
-    imports = []
-    for node in ast.walk(ast.parse(file.read_text(encoding="utf-8"))):
-        if isinstance(node, ast.ImportFrom):
-            if node.level:
-                base = package[: len(package) - node.level + 1]
-            elif (node.module or "").partition(".")[0] == "kubestow":
-                base = ()
-            else:
-                continue
-            rest = (node.module or "").split(".") if node.module else []
-            parts = (*base, *(rest if node.level else rest[1:]))
-            imports.append((".".join(parts), [alias.name for alias in node.names]))
-        elif isinstance(node, ast.Import):
-            internal = [
-                a.name.removeprefix("kubestow.") for a in node.names if a.name.startswith("kubestow.")
-            ]
-            imports += [(name.rpartition(".")[0], [name.rpartition(".")[2]]) for name in internal]
+        for statement in _import_statements(file_of(module, root), root):
+            if not statement.names:
+                targets.add(statement.module)
+            for name in statement.names:
+                submodule = f"{statement.module}.{name}"
+                targets.add(submodule if submodule in module_by_absolute_name else statement.module)
+        internal = {module_by_absolute_name[name] for name in targets if name in module_by_absolute_name}
+        imports[module] = internal - {module}
     return imports
 
 
 def package_of(module: str) -> str:
-    """Return the subpackage that contains a module, or the module itself if it is in none."""
+    """Cut a module's name after its second level.
+
+    `solver.plans.replay` gives the subpackage `solver.plans`; `solver.api` and `cli` stay as they are.
+    """
     return ".".join(module.split(".")[:2])
 
 

@@ -4,6 +4,7 @@ import ast
 import inspect
 import re
 from enum import Enum
+from functools import cached_property
 from textwrap import dedent
 
 import kubestow
@@ -62,6 +63,7 @@ def signature(function, name, *, method=False):
     node, parameters = definition(function), inspect.signature(function).parameters
     args = node.args
     positional = [*args.posonlyargs, *args.args]
+    # The defaults belong to the last positional parameters.
     defaults = dict(zip(reversed(positional), reversed(args.defaults), strict=False))
     defaults |= dict(zip(args.kwonlyargs, args.kw_defaults, strict=True))
 
@@ -87,10 +89,12 @@ def signature(function, name, *, method=False):
 
 def markdown(docstring):
     """Convert a docstring in NumPy's style: each section becomes a list."""
+    # Splitting at underlined headings gives [summary, title, body, title, body, ...].
     summary, *rest = re.split(r"\n\n(\w+)\n-{3,}\n", docstring)
     blocks = [summary]
     for title, body in zip(rest[::2], rest[1::2], strict=True):
         entries = []
+        # An entry is an unindented line, such as "name : type", and the indented lines below it.
         for term, description in re.findall(r"(?m)^(\S.*)\n?((?: +.*\n?)*)", body):
             if description.strip():
                 entries.append(f"- `{term.partition(' : ')[0]}`: {' '.join(description.split())}")
@@ -105,26 +109,29 @@ def code(text):
 
 def members(cls, documented):
     """Yield the code and description of each public member that no documented base class has."""
-    inherited = {base for parent in cls.__mro__[1:] if parent in documented for base in parent.__mro__}
-    owners = [
-        base for base in cls.__mro__ if base not in inherited and base.__module__.startswith("kubestow")
-    ]
-    seen = {name for base in inherited for name in vars(base) if name != "__init__"}
-    for owner in owners:
+    # What a documented base class has, itself or by inheritance, is shown in that class's section.
+    documented_bases = [base for base in cls.__mro__[1:] if base in documented]
+    shown_elsewhere = {ancestor for base in documented_bases for ancestor in base.__mro__}
+    shown_names = {name for ancestor in shown_elsewhere for name in vars(ancestor)}
+    # That leaves the class itself and its undocumented bases, such as mixins.
+    for owner in cls.__mro__:
+        if owner in shown_elsewhere or not owner.__module__.startswith("kubestow"):
+            continue
         for node in definition(owner).body:
-            if not isinstance(node, ast.FunctionDef) or node.name in seen or node.name.startswith("_"):
+            if not isinstance(node, ast.FunctionDef) or node.name in shown_names or node.name.startswith("_"):
                 continue
-            seen.add(node.name)
+            shown_names.add(node.name)
             member, name = vars(owner)[node.name], f"{cls.__name__}.{node.name}"
-            if inspect.isroutine(member) and not hasattr(member, "attrname"):
-                function = getattr(member, "__func__", member)
+            if inspect.isroutine(member) and not isinstance(member, cached_property):
+                function = getattr(member, "__func__", member)  # unwraps class and static methods
                 yield code(signature(function, name, method=not isinstance(member, staticmethod)))
-            else:
+            else:  # a property
                 yield code(f"{name}: {ast.unparse(node.returns)}")
             yield markdown(ast.get_docstring(node) or "")
 
 
 def class_blocks(cls, documented):
+    """Yield the Markdown blocks of a class: its header and fields, its docstring, and its members."""
     body = definition(cls).body
     fields = [
         f"    {ast.unparse(node)}"

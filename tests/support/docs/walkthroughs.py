@@ -17,6 +17,13 @@ from support.paths import ROOT
 WALKTHROUGHS = [*sorted((ROOT / "docs").glob("walkthrough-*.md")), ROOT / "docs/check.md"]
 BLOCK = re.compile(r'(?s)```(?:\w+ title="(?P<file>[^"]+)"|shell-session)\n(?P<text>.*?)```')
 FIGURES = {"gap.svg": "study-sweep.svg"}
+"""The figures that walk-throughs produce, and the names of their copies in docs/img."""
+
+SECONDS = re.compile(r"\d+\.\d+ s\b")
+"""A time with its unit, such as `0.25 s`."""
+
+TIME_COLUMNS = re.compile(r"(?m)(?: +\d+\.\d+){1,3}(?= +slower$| +proven$)")
+"""Up to three decimals before a table row's last word, such as the numbers in `0.12  0.48  4.0  slower`."""
 
 
 def shell_environment(folder):
@@ -42,11 +49,28 @@ def run_shell(script, folder, environment):
 
 def masked(text):
     """Hide times, their ratios, and the column widths that depend on them."""
-    text = re.sub(r"(?m)\d+\.\d+ s\b|(?: +\d+\.\d+){1,3}(?= +slower$| +proven$)", " *", text)
+    text = TIME_COLUMNS.sub(" *", SECONDS.sub(" *", text))
     return re.sub(r"[ ─]+", " ", text)
 
 
-def follow(text, scratch):
+def _run_session(text, folder, environment):
+    """Run the `$ ` lines of a shell-session block, and return them with their actual output.
+
+    A command may fail only if `echo $?` follows it. Each command has a shell of its own, so `$?` is replaced
+    by the previous exit code beforehand.
+    """
+    session, exit_code = "", 0
+    for command in re.findall(r"(?m)^\$ (.*)", text):
+        if exit_code != 0:
+            assert command == "echo $?", session
+        result = run_shell(command.replace("$?", str(exit_code)), folder, environment)
+        session += f"$ {command}\n{result.stdout}"
+        exit_code = result.returncode
+    assert exit_code == 0, session
+    return session
+
+
+def with_current_output(text, scratch):
     """Run a page's blocks in `scratch/work`, and return the page with outdated output replaced."""
     folder, environment = scratch / "work", shell_environment(scratch / "bin")
     folder.mkdir()
@@ -55,12 +79,7 @@ def follow(text, scratch):
         if block["file"]:
             (folder / block["file"]).write_text(block["text"])
             return block[0]
-        session, code = "", 0
-        for command in re.findall(r"(?m)^\$ (.*)", block["text"]):
-            assert code == 0 or command == "echo $?", session
-            result = run_shell(command.replace("$?", str(code)), folder, environment)
-            session, code = f"{session}$ {command}\n{result.stdout}", result.returncode
-        assert code == 0, session
+        session = _run_session(block["text"], folder, environment)
         return block[0] if masked(session) == masked(block["text"]) else f"```shell-session\n{session}```"
 
     return BLOCK.sub(run_block, text)
@@ -69,6 +88,8 @@ def follow(text, scratch):
 if __name__ == "__main__":
     for page in WALKTHROUGHS:
         with TemporaryDirectory() as name:
-            page.write_text(follow(page.read_text(encoding="utf-8"), Path(name)), encoding="utf-8")
+            page.write_text(
+                with_current_output(page.read_text(encoding="utf-8"), Path(name)), encoding="utf-8"
+            )
             for figure in FIGURES.keys() & set(os.listdir(Path(name, "work"))):
                 shutil.copy(Path(name, "work", figure), ROOT / "docs/img" / FIGURES[figure])

@@ -4,6 +4,7 @@ It speaks HTTP itself; the tests reach it directly, or through the real `kubectl
 """
 
 import json
+import socket
 import threading
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -20,7 +21,7 @@ from kubestow.models.kubernetes.kinds import KINDS
 
 PLURALS = {"CSIStorageCapacity": "csistoragecapacities"}
 UNREAD_KINDS = (("v1", "Secret", True), ("v1", "ConfigMap", True), ("batch/v1", "CronJob", True))
-"""Kinds that a cluster serves and kubestow does not read."""
+"""The (apiVersion, kind, namespaced) of kinds that a cluster serves and kubestow does not read."""
 
 Fault = Callable[["Handler"], bool]
 """Injects a fault: writes its own response and returns True, or returns False."""
@@ -30,16 +31,20 @@ def plural(kind: str) -> str:
     return PLURALS.get(kind, kind.lower() + ("es" if kind.endswith("s") else "s"))
 
 
+def _is_object_kind(kind: str) -> bool:
+    """Whether kubestow reads a kind as an object with metadata. A scheduler configuration is not one."""
+    return kind in KINDS and kind != "KubeSchedulerConfiguration"
+
+
 def raw_objects(path: Any) -> list[dict[str, Any]]:
     """Return a file's objects as an API server stores them, with managed fields and kubectl's annotation."""
     documents = [item for file in read_files([path]) for item in read_documents(*file) if item]
     objects = []
     for number, item in enumerate(documents):
-        model = KINDS.get(item["kind"])
-        if model is None or not hasattr(model, "namespaced"):
+        if not _is_object_kind(item["kind"]):
             continue
         meta = {**item["metadata"], "resourceVersion": str(number)}
-        if model.namespaced:
+        if KINDS[item["kind"]].namespaced:
             meta.setdefault("namespace", "default")
         meta["managedFields"] = [{"manager": "noise-of-managers", "fieldsV1": {"f:spec": {}}}]
         noise = {"kubectl.kubernetes.io/last-applied-configuration": '{"noise": "of-appliers"}'}
@@ -101,7 +106,8 @@ class FakeCluster:
         """Yield the apiVersion and kind of each served resource, and whether it is namespaced."""
         yield from UNREAD_KINDS
         for kind, model in KINDS.items():
-            if kind not in self.unserved and hasattr(model, "namespaced") and kind != "SnapshotInfo":
+            is_api_resource = _is_object_kind(kind) and kind != "SnapshotInfo"  # kubestow's own kind
+            if is_api_resource and kind not in self.unserved:
                 default = model.model_fields["api_version"].default
                 yield self.versions.get(kind, default), kind, model.namespaced
 
@@ -146,7 +152,7 @@ class Handler(BaseHTTPRequestHandler):
             self.answer({"major": "1", "minor": "32", "gitVersion": "v0.0.0-test"})
         elif url.path == "/apis":
             self.answer(self._groups())
-        elif (parts[0], len(parts)) in (("api", 2), ("apis", 3)):
+        elif (parts[0], len(parts)) in (("api", 2), ("apis", 3)):  # /api/v1 or /apis/GROUP/VERSION
             self.answer(self._resources("/".join(parts[1:])))
         else:
             self._list(parts, {name: value[0] for name, value in parse_qs(url.query).items()})
@@ -177,10 +183,12 @@ class Handler(BaseHTTPRequestHandler):
             for served, kind, namespaced in self.cluster.served()
             if served == version
         ]
-        parts = [{"name": "pods/status", "kind": "Pod", "namespaced": True, "verbs": ["get"]}]
-        return {"kind": "APIResourceList", "groupVersion": version, "resources": [*resources, *parts]}
+        # Real servers list subresources too. Every version gets one, so that a client must skip it.
+        subresources = [{"name": "pods/status", "kind": "Pod", "namespaced": True, "verbs": ["get"]}]
+        return {"kind": "APIResourceList", "groupVersion": version, "resources": [*resources, *subresources]}
 
     def _list(self, parts: list[str], query: dict[str, str]) -> None:
+        """Answer a request for a path that ends in VERSION/RESOURCE or VERSION/namespaces/NAME/RESOURCE."""
         cluster = self.cluster
         rest = parts[2:] if parts[0] == "api" else parts[3:]
         version = "/".join(parts[1 : len(parts) - len(rest)])
@@ -197,6 +205,7 @@ class Handler(BaseHTTPRequestHandler):
             return
         kind = next(k for v, k, _ in cluster.served() if v == version and plural(k) == resource)
         items = cluster.of(kind, namespace)
+        # A continue token is the offset of the next item, followed by a colon.
         start = int(query.get("continue", "0:").split(":")[0])
         limit = int(query.get("limit", len(items) or 1))
         meta = {"resourceVersion": "7"}
@@ -267,7 +276,7 @@ def cut_connection(handler: Handler) -> bool:
     handler.wfile.write(b'{"items": [')
     handler.wfile.flush()
     handler.close_connection = True
-    handler.connection.shutdown(2)
+    handler.connection.shutdown(socket.SHUT_RDWR)
     return True
 
 

@@ -1,9 +1,14 @@
-"""Run greedy on rounds with pod groups, and report the results by name."""
+"""Run greedy on rounds with pod groups, and report the results by name.
+
+The scheduling cycle of a pod group has three variants (docs/reference/groups.md): KEP-5732 as first proposed,
+and the implementations of Kubernetes 1.36 and 1.37. Rounds of release 1.34, the default here, use the first.
+"""
 
 import numpy as np
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.pdb_tracker import PdbTracker
+from kubestow.framework.definitions.status import Status
 from kubestow.framework.rules.groups import groups
 from kubestow.framework.runs.diagnosis import diagnose
 from kubestow.framework.runs.greedy import run_to_quiescence
@@ -22,7 +27,7 @@ def profile(**args):
 
 
 RULES_OF_1_37 = profile(workloadCycle="Current")
-"""Selects the rules of 1.37 in a round of 1.34."""
+"""A scheduler configuration that makes a round of 1.34 use the variant of 1.37."""
 
 
 def rack(name, *nodes, **offer):
@@ -31,7 +36,7 @@ def rack(name, *nodes, **offer):
 
 
 class GroupRound:
-    """A round with its groups and greedy's outcome; 1.34 uses the rules of the proposal."""
+    """A round with its groups and greedy's outcome."""
 
     def __init__(self, *objects, gates="", configuration=None, release="1.34"):
         self.cluster = build_cluster(
@@ -66,7 +71,7 @@ class GroupRound:
         candidates = [self.everywhere()]
         for generator in self.variant.generators:
             candidates = generator.generate_placements(self.state, self.info, candidates)
-            if hasattr(candidates, "message"):
+            if isinstance(candidates, Status):
                 return candidates.message
         names = self.cluster.node_names
         return {
@@ -74,6 +79,7 @@ class GroupRound:
         }
 
     def everywhere(self):
+        """Return the placement that allows all nodes."""
         return Placement("", np.ones(self.cluster.n_nodes, dtype=bool))
 
     # -- greedy --
@@ -111,15 +117,15 @@ class GroupRound:
 
     @property
     def trace(self):
-        """The cycles of one pass by pod, without the namespace."""
+        """The entry of `document` for each pod's scheduling cycle, by pod name."""
         return {c["pod"].partition("/")[2]: c for c in self.document["cycles"]}
 
     @property
     def document(self):
-        """The trace of one pass."""
+        """The JSON document that `trace_cluster` returns for one pass over the queue."""
         return trace_cluster(self.cluster)
 
     @property
     def group_cycles(self):
-        """The groups' entries of one pass by group, without the namespace."""
+        """The entry of `document` for each group's scheduling cycle, by group name."""
         return {g["podGroup"].partition("/")[2]: g for g in self.document["groups"]}
