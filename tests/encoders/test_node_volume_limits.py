@@ -11,6 +11,10 @@ TWO_PODS, THREE_PODS = ("p", "q"), ("p", "q", "r")
 A, B = node("a"), node("b")
 X, Y, Z = (bound(name) for name in "xyz")
 
+# Each case lists the feasible placements, with one letter for the node of each pod: "ab" is p on a and q on
+# b.
+# The pods are just p, unless the case names others. `csi_node("a", volumes=1)` limits the default driver on
+# a.
 CASES = [
     Case("no limit", cluster(A, X, pod("p").claim("x")), {"a"}),
     Case(
@@ -133,7 +137,7 @@ CASES = [
         {"b"},
     ),
     Case(
-        "each driver has its own limit",
+        "an inline CSI volume does not count toward its driver's limit",
         cluster(
             A,
             csi_node("a", volumes=1, other=0),
@@ -142,6 +146,22 @@ CASES = [
             pod("q").volume(csi={"driver": "other"}),
         ),
         {"aa"},
+        TWO_PODS,
+    ),
+    # p's driver may attach one volume on each node. q's may attach one on a, and none on b.
+    Case(
+        "each driver has its own limit",
+        cluster(
+            A,
+            B,
+            csi_node("a", volumes=1, other=1),
+            csi_node("b", volumes=1, other=0),
+            X,
+            bound("y", handle=None, csi={"driver": "other", "volumeHandle": "y"}),
+            pod("p").claim("x"),
+            pod("q").claim("y"),
+        ),
+        {"aa", "ba"},
         TWO_PODS,
     ),
     Case(
