@@ -379,13 +379,18 @@ def test_pod_cores_match_exhaustive_search_on_many_seeds(start):
 def unchecked_or_wrong(snapshot):
     """Return the failed or unchecked findings for all pods that the best plan leaves unscheduled."""
     problems = []
-    judged = ("without it", "while all of them apply")[: 1 + (len(snapshot.nodes) <= MAX_NODES)]
+    # Each rule of a core must be shown necessary. That the rules together block the pod can be checked
+    # without the solver only in a small cluster.
+    must_be_checked = ["placeable without this rule"]
+    if len(snapshot.nodes) <= MAX_NODES:
+        must_be_checked.append("no plan places it while all of them apply")
     for unscheduled in solve(snapshot, OPTIONS).unschedulable:
         document = why(snapshot, unscheduled.pod, OPTIONS)
         assert document["answer"] in ("impossible", "atACost")
         assert document["answer"] == "atACost" or document["core"]
         for item in check_answer(snapshot, document):
-            if item.holds is False or (item.holds is None and item.claim.startswith(judged)):
+            is_wrongly_unchecked = item.holds is None and item.claim.startswith(tuple(must_be_checked))
+            if item.holds is False or is_wrongly_unchecked:
                 problems.append((unscheduled.pod, item))
     return problems
 
@@ -448,7 +453,8 @@ def test_undecided_query_falls_back_to_running_pods(monkeypatch):
     never = P.named("q").label(app="q").select(disk="ssd")
     objects = [BIG, P.affinity("hostname", {"app": "q"}), never]
     document = why(cluster(*objects), "p", OPTIONS)
-    assert (document["answer"], document["beside"], kinds(document)) == ("open", "what runs", ["podAffinity"])
+    assert (document["answer"], kinds(document)) == ("open", ["podAffinity"])
+    assert document["beside"] == "what runs"  # p was tried beside the running pods only, without q
 
 
 def test_missing_child_group_gives_min_group_count_core():
