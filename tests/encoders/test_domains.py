@@ -29,12 +29,13 @@ def leaf(name, count, *keys, cpu="1", parent="root"):
 def masters(*objects):
     """Return the domain relaxation's models for a round."""
     problem = build_problem(build_cluster(cluster(NODES, *objects, release="1.37")))
-    return [make() for make in domain_masters(problem)]
+    return [build_master() for build_master in domain_masters(problem)]
 
 
 def optimum(master, model=None):
     """Return a model's maximum number of placed members, and the (group, domain) pairs that attain it."""
     model = master.model if model is None else model
+    # `placed_members` has a sum for each priority. Only the first is maximised; it is empty without members.
     terms = next(iter(master.placed_members.values()), Terms())
     model.maximize(terms.expression())
     solver = cp_model.CpSolver()
@@ -211,10 +212,11 @@ def test_merging_equivalent_groups_keeps_bound(seed):
     """The reference model has one type per group; the chosen domains must be valid in it."""
     snapshot = replace(snapshot_of(tree(seed, nodes=40)), kube_version=KubeVersion.V1_37)
     problem = build_problem(build_cluster(snapshot))
-    merged = [make() for make in domain_masters(problem)]
+    merged = [build_master() for build_master in domain_masters(problem)]
     with pytest.MonkeyPatch.context() as patch:
+        # Groups are merged if their pod classes have equal shapes, so a shape for each class prevents it.
         patch.setattr(_Shapes, "of", lambda self, cls: cls.index)
-        separate = [make() for make in domain_masters(problem)]
+        separate = [build_master() for build_master in domain_masters(problem)]
     require(merged or separate)
     assert all(kind.size == 1 for master in separate for kind in master.types)
     for merged_master, separate_master in zip(merged, separate, strict=True):

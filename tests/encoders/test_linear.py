@@ -116,6 +116,7 @@ def test_conditional_row_optimum_matches_brute_force(presolve, row):
     solver = cp_model.CpSolver()
     solver.parameters.num_workers = 1
     solver.parameters.cp_model_presolve = presolve
+    # As in `cpsat.new_solver`: this presolve step can lose constraints (docs/dependencies.md).
     solver.parameters.presolve_inclusion_work_limit = 0
     assert solver.solve(model) == cp_model.OPTIMAL
     enforced_values = [100 + sum((k + 1) * v for k, v in enumerate(x)) for x in satisfying(row)]

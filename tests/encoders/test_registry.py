@@ -105,23 +105,28 @@ def modules(package):
     }
 
 
-def test_every_family_is_listed_once():
+def test_every_encoder_is_listed_once():
     """A new module in encoders/ must be listed in ENCODERS or in SHARED_MODULES."""
-    listed = [family.encode.__module__.removeprefix("kubestow.encoders.") for family in ENCODERS]
-    assert len(listed) == len(set(listed))
-    assert set(listed) == modules(kubestow.encoders) - SHARED_MODULES
+    encoder_modules = [encoder.encode.__module__.removeprefix("kubestow.encoders.") for encoder in ENCODERS]
+    assert len(encoder_modules) == len(set(encoder_modules))
+    assert set(encoder_modules) == modules(kubestow.encoders) - SHARED_MODULES
 
 
-def test_every_family_is_named_after_a_plugin():
+def test_every_encoder_is_named_after_a_plugin():
     """Encoders carry kube-scheduler's names."""
     plugin_names = {value for name, value in vars(names).items() if name.isupper() and isinstance(value, str)}
     assert {encoder.name for encoder in ENCODERS} <= plugin_names
 
 
-def test_every_family_documents_its_source():
-    for family in ENCODERS:
-        module = sys.modules[family.encode.__module__]
-        assert "Source" in module.__doc__ or "Register" in family.encode.__doc__, module.__name__
+def test_every_encoder_of_a_kubernetes_rule_documents_its_source():
+    # These encoders only add tiers to the objective, so they have no counterpart in kube-scheduler to cite.
+    objective_only = {"scheduled", "desired_count", "preferred_topology"}
+    for encoder in ENCODERS:
+        module = sys.modules[encoder.encode.__module__]
+        if module.__name__.removeprefix("kubestow.encoders.") in objective_only:
+            assert "Register" in encoder.encode.__doc__, module.__name__  # as in "Register the tier ..."
+        else:
+            assert "Source" in module.__doc__, module.__name__
 
 
 def test_every_filter_has_an_encoder_or_is_static():

@@ -25,6 +25,8 @@ def round_(*objects):
     return cluster(A, B, WAIT, PROVISIONING_CLASS, objects)
 
 
+# WAIT is the storage class of existing volumes. Each case lists the feasible placements, with one letter for
+# the node of each pod: "ab" is p on a and q on b.
 CASES = [
     Case("bound volume restricts the nodes", round_(bound("x", on="a"), P), {"a"}),
     Case("a volume to bind", round_(claim("x"), volume("v", on="b"), P), {"b"}),
@@ -152,18 +154,25 @@ def test_filter_and_model_allow_same_nodes(engine, case):
     assert engine(case) == case.allowed
 
 
-def test_model_admits_matching_that_smallest_first_misses():
-    """Claim x fits both volumes but takes v, the only one that y fits, unless y is bound first."""
-    x = claim("x", 1, modes=("ReadWriteMany",))
-    y = claim("y", 1, select={"media": "ssd"})
-    v = volume("v", 1, labels={"media": "ssd"}, modes=("ReadWriteOnce", "ReadWriteMany"))
-    w = volume("w", 2, modes=("ReadWriteMany",))
-    case = Case("", cluster(node("a"), WAIT, x, y, v, w, P, Q), set(), TWO_PODS)
-    assert by_filter(case) == {"aa"}  # y first, then x takes w
-    z = claim("z", 1, modes=("ReadWriteMany",))
-    # With both claims in one pod, x is matched first and takes v. The model still finds the matching.
-    two_claim_pod = pod("p").claim("x", "y")
-    snapshot = cluster(node("a"), WAIT, x, y, z, v, w, two_claim_pod)
+# Claim x fits both volumes, and y fits only v. The filter gives each claim the smallest volume that fits, so
+# x takes v unless y is bound first.
+COMPETING_CLAIMS = [
+    claim("x", 1, modes=("ReadWriteMany",)),
+    claim("y", 1, select={"media": "ssd"}),
+    volume("v", 1, labels={"media": "ssd"}, modes=("ReadWriteOnce", "ReadWriteMany")),
+    volume("w", 2, modes=("ReadWriteMany",)),
+]
+
+
+def test_filter_binds_competing_claims_of_two_pods_in_the_right_order():
+    snapshot = cluster(node("a"), WAIT, COMPETING_CLAIMS, P, Q)
+    case = Case("q takes v, then p takes w", snapshot, allowed={"aa"}, pods=TWO_PODS)
+    assert by_filter(case) == case.allowed
+
+
+def test_model_admits_competing_claims_of_one_pod_that_the_filter_rejects():
+    snapshot = cluster(node("a"), WAIT, COMPETING_CLAIMS, pod("p").claim("x", "y"))
+    case = Case("x is matched first and takes v", snapshot, allowed=set())
+    assert by_filter(case) == case.allowed
     cluster_index = build_cluster(snapshot)
     assert admits(cluster_index, {cluster_index.pod_index["default/p"]: 0})
-    assert by_filter(Case("", snapshot, set())) == set()

@@ -1,4 +1,12 @@
-"""Rows for all-or-nothing gangs: hand-computed bounds, and no valid plan is excluded."""
+"""Rows for all-or-nothing gangs: hand-computed bounds, and no valid plan is excluded.
+
+If not all equivalent gangs fit, the model gets up to two rows (linear constraints), named after the first
+gang. `gangs[...]` says: started gangs <= the sum, over topology domains, of the whole gangs that fit there.
+
+`beside[...,cpu]` counts CPU in units of one member's request: members of started gangs + units of other new
+pods <= the units that the nodes hold. It is added only if the gangs are the only pending pods of their
+priority.
+"""
 
 from random import Random
 
@@ -11,6 +19,8 @@ from kubestow.encoders.build import build_problem
 from kubestow.encoders.context import Context
 from kubestow.framework.build import build_cluster
 
+# Members request 2 CPUs, so the nodes hold 2 + 1 + 3 = 6 of them. That makes 6 // 2 = 3 gangs of two, or 3 //
+# 2 + 3 // 2 = 2 if each gang must stay within a rack.
 RACKS = [
     node(name, cpu=cpu).label(rack=rack)
     for name, cpu, rack in (("a", "5", "r"), ("b", "3", "r"), ("c", "7", "s"))
@@ -58,11 +68,13 @@ def rows(*objects):
             id="with a pod of the same priority",
         ),
         pytest.param([*RACKS, *gangs(3, 2)], {}, id="all gangs fit"),
+        # In the last two cases g0 differs from the other gangs, so g1 is the first of the equivalent ones.
         pytest.param(
             [*RACKS, *gangs(5, 2), pod("g0-9").req(cpu="2").priority(10).member("g0")],
             {"gangs[default/g1]": 3},
             id="gang with more members than minCount",
         ),
+        # The running member leaves space for 1 + 1 + 3 = 5 members, or 2 gangs.
         pytest.param(
             [*RACKS, *gangs(4, 2), pod("g0-9").req(cpu="2").priority(10).member("g0").on("a")],
             {"gangs[default/g1]": 2},

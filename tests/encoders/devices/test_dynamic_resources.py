@@ -457,6 +457,8 @@ CASES = [
         ),
         {"b"},
     ),
+    # Unlike in the previous case, the device stays available. It no longer allows shares, and the allocator
+    # skips such a device only if another claim holds it exclusively.
     Case(
         "exclusive use of a device with earlier shares",
         cluster(A, GPU, slice_on("a", gpu("g0")), *SHARE_HOLDER, X, p),
@@ -844,9 +846,11 @@ RANKS = {
 def test_model_finds_minimum_first_available_rank(name):
     """The tier `firstAvailable`: the best sum of ranks that the model admits."""
     objects, min_rank = RANKS[name]
-    cluster_ = build_cluster(cluster(A, GPU, *objects))
-    placed = dict.fromkeys(cluster_.pending, 0)
-    feasible_ranks = [k for k in range(min_rank + 1) if admits(cluster_, placed, (), {"firstAvailable": k})]
+    cluster_index = build_cluster(cluster(A, GPU, *objects))
+    placed = dict.fromkeys(cluster_index.pending, 0)
+    feasible_ranks = [
+        k for k in range(min_rank + 1) if admits(cluster_index, placed, (), {"firstAvailable": k})
+    ]
     assert feasible_ranks == [min_rank]
 
 
@@ -854,6 +858,7 @@ def allocated_claim(*users):
     return claim("held", has=[("r", "a", "g0")], at="a", users=users)
 
 
+# A claim's "users" are the pods that it is reserved for.
 # name -> (objects, victims, whether p can then use the device)
 RELEASE_CASES = {
     "only user is evicted": (
@@ -873,6 +878,8 @@ RELEASE_CASES = {
         True,
     ),
     "claim has no user": ([allocated_claim()], [], True),
+    # The pending users fit no node. PostFilter then deallocates a claim that is reserved for that one pod
+    # alone, but not one that another pod has reserved too.
     "one pending user": (
         [allocated_claim("late"), pod_with_claims("late", "held").select(zone="no")],
         [],
@@ -890,8 +897,8 @@ RELEASE_CASES = {
 
 
 @pytest.mark.parametrize("name", RELEASE_CASES)
-def test_a_device_is_free_once_its_users_have_left(name):
+def test_device_is_free_if_its_claim_can_be_deallocated(name):
     objects, victims, is_free = RELEASE_CASES[name]
-    cluster_ = build_cluster(cluster(A, GPU, slice_on("a", gpu("g0")), X, p.priority(10), *objects))
-    evicted = [cluster_.pod_index[f"default/{v}"] for v in victims]
-    assert admits(cluster_, {cluster_.pod_index["default/p"]: 0}, evicted) == is_free
+    cluster_index = build_cluster(cluster(A, GPU, slice_on("a", gpu("g0")), X, p.priority(10), *objects))
+    evicted = [cluster_index.pod_index[f"default/{v}"] for v in victims]
+    assert admits(cluster_index, {cluster_index.pod_index["default/p"]: 0}, evicted) == is_free

@@ -1,4 +1,9 @@
-"""Cases in which device identity matters, so that counting devices by kind is not enough."""
+"""Cases in which device identity matters, so that counting devices by kind is not enough.
+
+The model merges interchangeable devices into one *kind*. If it matters which of them a claim gets, each
+device becomes its own kind (`distinct_devices`). Above `MAX_DISTINCT_DEVICES` they are merged all the same,
+which `ignores_identity` records.
+"""
 
 import pytest
 from support.builders.core import cluster, node, pod
@@ -74,10 +79,11 @@ def problem_of(name):
 @pytest.mark.parametrize("name", ROUNDS)
 def test_devices_are_not_merged_if_identity_matters(name):
     devices = problem_of(name).devices
-    matters = ROUNDS[name][2]
+    _, _, matters = ROUNDS[name]
     assert devices.distinct_devices == matters
-    assert not devices.ignores_identity
-    assert all(len(kind.devices) == 1 for kind in devices.kinds) or not matters
+    assert not devices.ignores_identity  # these rounds are below the limit
+    if matters:
+        assert all(len(kind.devices) == 1 for kind in devices.kinds)
 
 
 def test_equal_requests_share_class_unless_identity_matters():
@@ -91,13 +97,17 @@ def test_equal_requests_share_class_unless_identity_matters():
 @pytest.mark.parametrize("name", ["adminAccess", "a selector that fails"])
 @pytest.mark.parametrize("limit, has_conflict", [(1, False), (64, True)])
 def test_no_conflict_is_derived_above_distinct_device_limit(name, limit, has_conflict, monkeypatch):
-    """If one choice of devices has no valid order, another choice may still have one."""
+    """A conflict tells the model to exclude an assignment for which no binding order was found.
+
+    With merged devices that would be wrong: the order may have failed only for one choice of devices.
+    """
     monkeypatch.setattr(device_problem, "MAX_DISTINCT_DEVICES", limit)
     problem = problem_of(name)
     assert problem.devices.ignores_identity == (not has_conflict)
     sequencer = Sequencer(problem)
-    sequencer.context.fits = lambda *_: False
-    [i] = problem.cluster.pending
-    result = sequencer.order(Assignment({i: 0}, frozenset()), NEVER)
+    sequencer.context.fits = lambda *_: False  # every binding order fails
+    [pending_pod] = problem.cluster.pending
+    on_first_node_without_victims = Assignment({pending_pod: 0}, frozenset())
+    result = sequencer.order(on_first_node_without_victims, NEVER)
     assert result.moves is None
     assert (result.conflict is not None) == has_conflict
