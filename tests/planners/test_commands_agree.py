@@ -27,8 +27,9 @@ from support.runners.simulation import Run
 from support.sweeps import few_or_all
 
 import kubestow
-from kubestow.models.inputs.scenario import Drain, Scenario, TimedEvent
+from kubestow.models.inputs.scenario import SECOND, Drain, Scenario, TimedEvent
 
+# name -> (fields of the pod template, other objects of the cluster)
 FAMILIES = {
     "resources": ({}, []),
     "node selector": ({"nodeSelector": {ZONE: "x"}}, []),
@@ -53,6 +54,7 @@ pytestmark = pytest.mark.parametrize("seed", range(few_or_all(1, 20)))
 
 
 def random_cluster(family, seed):
+    """Return the family's pod template, and a list: nodes a and b, the tainted node c, other objects."""
     rng = Random(f"{family}/{seed}")
     template, objects = FAMILIES[family]
     nodes = [
@@ -67,6 +69,7 @@ def random_cluster(family, seed):
 
 
 def placed(snapshot, *scenarios):
+    """Return the number of pods that the best plan places in each scenario."""
     return [
         len(item.after.optimal.placed())
         for item in kubestow.what_if(snapshot, *scenarios, workers=1).answer.scenarios
@@ -77,7 +80,7 @@ def placed(snapshot, *scenarios):
 @pytest.mark.parametrize("family", [name for name in FAMILIES if "gang" not in name])
 def test_fit_agrees_with_scaling(family, seed):
     template, objects = random_cluster(family, seed)
-    snapshot = cluster(*objects, *replicas("", template=template))
+    snapshot = cluster(*objects, *replicas(nodes=[], template=template))
     copies = kubestow.fit(snapshot, "rs/web", workers=1).to_dict()["optimal"]["copies"]
     assert copies
     assert placed(
@@ -89,9 +92,10 @@ def test_fit_agrees_with_scaling(family, seed):
 @pytest.mark.parametrize("family", FAMILIES)
 def test_a_purchase_agrees_with_adding_nodes(family, seed):
     template, objects = random_cluster(family, seed)
+    _node_a, _node_b, *without_usable_nodes = objects  # so that nodes must be bought
     daemon = workload("DaemonSet", "d") | {"metadata": {"name": "d", "namespace": "system"}}
     snapshot = cluster(
-        *objects[2:],
+        *without_usable_nodes,
         daemon,
         workload("ReplicaSet", "web", template=template, replicas=3 + seed % 3),
         expand=True,
@@ -104,13 +108,16 @@ def test_a_purchase_agrees_with_adding_nodes(family, seed):
 def test_a_drain_agrees_with_the_simulator(family, seed):
     template, objects = random_cluster("resources" if family == "job" else family, seed)
     kind = {"kind": "Job", "backoffLimit": 1} if family == "job" else {}
-    snapshot = cluster(*objects, *replicas(("aa", "ab")[seed % 2], template=template, **kind))
+    replica_nodes = ["a", "a"] if seed % 2 == 0 else ["a", "b"]
+    snapshot = cluster(*objects, *replicas(replica_nodes, template=template, **kind))
     answer = kubestow.drain(snapshot, ["a"], workers=1).answer
     run = Run(
         Scenario(
-            name="drain", snapshot=snapshot, duration=400 * 10**9, events=(TimedEvent(10**9, Drain("a")),)
+            name="drain", snapshot=snapshot, duration=400 * SECOND, events=(TimedEvent(SECOND, Drain("a")),)
         )
     )
-    finished = sum(len(run.simulation.world.objects.pods_on(name)) for name in "bc") == 2
-    assert answer.in_name_order.finished == finished
-    assert answer.verdict == "possible" or not finished
+    pods_on_other_nodes = sum(len(run.simulation.world.objects.pods_on(name)) for name in "bc")
+    simulated_drain_finished = pods_on_other_nodes == len(replica_nodes)
+    assert answer.in_name_order.finished == simulated_drain_finished
+    if simulated_drain_finished:
+        assert answer.verdict == "possible"

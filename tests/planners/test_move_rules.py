@@ -1,4 +1,8 @@
-"""`drain` and `rebalance` follow the same rules for moves. Most cases empty zone x into zone y."""
+"""`drain` and `rebalance` follow the same rules for moves. Most cases empty zone x into zone y.
+
+Nodes have 4 CPUs. Pods request 1 by default, and have the label that `budget()` selects. `replicas("aab")` is
+a workload with two pods on node a and one on b.
+"""
 
 import pytest
 from support.builders.lifecycle import (
@@ -31,6 +35,7 @@ from kubestow.solver.failures import STRICT_ENV_VAR, collecting_errors
 from kubestow.solver.options import SolveOptions
 
 NODES = [node("a", "x"), node("b", "x"), node("c", "y"), node("d", "y")]
+# These pods have no controller and cannot move, so only a and b can be freed. They leave 3 CPUs on c and d.
 ANCHORS = [pod(f"anchor-{name}", name, labels={"app": "anchor"}) for name in "cd"]
 IGNORE = {"rules": [{"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget"}]}]}
 FAIL = {"rules": [{"action": "FailJob", "onExitCodes": {"operator": "NotIn", "values": [0]}}]}
@@ -64,11 +69,13 @@ def linked_gang(zones):
 
 GANG = replicas("ab", cpu="3", template=MEMBER)
 TIMED = {"scopes": ["Terminating"]}  # this quota scope excludes the anchor pods
+# The replacements request the template's 1 CPU each, which is more than the running pods do.
 GROWING = [
-    workload("Job", "web", "1", {"activeDeadlineSeconds": 9}),
-    pod("p", "a", "Job/web", "500m", activeDeadlineSeconds=9),
-    pod("q", "b", "Job/web", "750m", activeDeadlineSeconds=9),
+    workload("Job", "web", cpu="1", template={"activeDeadlineSeconds": 9}),
+    pod("p", "a", "Job/web", cpu="500m", activeDeadlineSeconds=9),
+    pod("q", "b", "Job/web", cpu="750m", activeDeadlineSeconds=9),
 ]
+# name -> (objects, whether a and b can both be emptied)
 CASES = {
     "Pending ignores budgets": ([STUCK, budget(minAvailable=1)], True),
     "unready pod respects budgets": ([UNREADY, budget(minAvailable=1)], False),
@@ -85,8 +92,8 @@ CASES = {
     "Job that ignores disruptions": (replicas("a", "Job", backoffLimit=0, podFailurePolicy=IGNORE), True),
     "Job that fails on a kill": (replicas("a", "Job", podFailurePolicy=FAIL), False),
     "template names the node": (replicas("a", template={"nodeName": "a"}), False),
-    "template is larger": ([workload("ReplicaSet", "web", "4"), pod("p", "a", "ReplicaSet/web")], False),
-    "template is smaller": ([workload("ReplicaSet", "web"), pod("p", "a", "ReplicaSet/web", "4")], True),
+    "template is larger": ([workload("ReplicaSet", "web", cpu="4"), pod("p", "a", "ReplicaSet/web")], False),
+    "template is smaller": ([workload("ReplicaSet", "web"), pod("p", "a", "ReplicaSet/web", cpu="4")], True),
     "quota is full": ([*replicas("ab"), quota({"pods": "4"})], True),
     "quota is exceeded": ([*replicas("ab"), quota({"pods": "3"})], False),
     "quota takes both larger replacements": ([*GROWING, quota({"cpu": "2"}, **TIMED)], True),
@@ -116,7 +123,9 @@ def test_drain_and_rebalance_agree_on_emptying_zone(objects, possible):
     )
     assert drained.assumptions
     moved = kubestow.rebalance(snapshot, "free-nodes", workers=1)
-    assert (moved.answer.optimal.tiers[0].value == 2, moved.answer.optimal.proven) == (possible, True)
+    free_nodes = moved.answer.optimal.tiers[0].value
+    assert (free_nodes == 2) == possible
+    assert moved.answer.optimal.proven
     assert kubestow.check(moved, snapshot).holds
 
 
@@ -173,25 +182,46 @@ def problem_of(*objects):
     return build_problem(round_.cluster, mobility=round_.mobility)
 
 
+def evict(problem, name):
+    """Return the steps that evict a pod."""
+    index = problem.cluster.pod_index[f"shop/{name}"]
+    return [Mark(index), Leave(index)]
+
+
+def bind_replacement(problem, name, node_name):
+    """Return the step that binds the replacement of a pod."""
+    replacement = problem.mobility.replacement_by_pod[problem.cluster.pod_index[f"shop/{name}"]]
+    return Bind(replacement, problem.cluster.node_index[node_name])
+
+
 def test_a_candidate_that_fails_the_replay_is_reported_and_not_kept(monkeypatch):
     monkeypatch.delenv(STRICT_ENV_VAR)
     problem = problem_of(*replicas("ab", cpu="3"))
     state = MoveSearch(problem, SolveOptions()).state
+    # Node b already runs a pod of 3 CPUs, so a second one does not fit.
+    overfilling = [*evict(problem, "web-0"), bind_replacement(problem, "web-0", "b")]
     with collecting_errors() as notes:
-        assert not state.offer(*outcome_of(problem, [Mark(0), Leave(0), Bind(2, 1)])).within_limits
+        assert not state.offer(*outcome_of(problem, overfilling)).within_limits
     assert "internal error: RuntimeError: a candidate plan failed its replay" in notes[0]
     assert not state.incumbent.best.moves
 
 
 def test_a_heuristic_never_returns_a_pod_to_its_node():
     problem = problem_of(*replicas("a"))
-    assert move_in_batches(
-        problem, problem.state.copy(), [0], ~problem.mobility.has_unmovable_pod, first_node
-    )[-1] == Bind(1, 1)
+    steps = move_in_batches(
+        problem,
+        problem.state.copy(),
+        pods=[problem.cluster.pod_index["shop/web-0"]],
+        within=~problem.mobility.has_unmovable_pod,  # all four nodes, including a
+        choose=first_node,
+    )
+    assert steps[-1] == bind_replacement(problem, "web-0", "b")
 
 
 def test_a_partly_bound_gang_does_not_reopen_its_budget():
     problem = problem_of(gang(3), *replicas("aaa", template=MEMBER), budget(maxUnavailable=2))
-    start = [Mark(0), Leave(0), Mark(1), Leave(1), Bind(3, 1)]
-    assert passes_replay(problem, [*start, Bind(4, 1), Mark(2), Leave(2), Bind(5, 1)])
-    assert not passes_replay(problem, [*start, Mark(2), Leave(2), Bind(4, 1), Bind(5, 1)])
+    bind_0, bind_1, bind_2 = (bind_replacement(problem, f"web-{k}", "b") for k in range(3))
+    start = [*evict(problem, "web-0"), *evict(problem, "web-1"), bind_0]
+    # The first replacement starts only together with the second, so until then two pods are unavailable.
+    assert passes_replay(problem, [*start, bind_1, *evict(problem, "web-2"), bind_2])
+    assert not passes_replay(problem, [*start, *evict(problem, "web-2"), bind_1, bind_2])

@@ -20,47 +20,65 @@ CA, KARPENTER = "cluster-autoscaler.kubernetes.io/", "karpenter.sh/do-not-disrup
 
 
 def member(name, **more):
+    """Return an existing node of the node group m."""
     return with_metadata(node(name, **more), "labels", {"pool": "m"})
+
+
+def assert_only_reason(items, reason):
+    """Assert that there is one item, whose reason contains `reason`, or none if no reason is expected."""
+    if reason:
+        [item] = items
+        assert reason in item.reason
+    else:
+        assert not items
 
 
 def tainted(key):
     return offer("m", template={"taints": [{"key": key, "effect": "NoSchedule"}]})
 
 
+# Group m has nodes of 4 CPUs, and group l of 8. Pods request 1 CPU by default.
 SIZES = [offer("m"), offer("l", "8", price=2)]
+
+# name -> (objects, node groups, the group of each node to buy, part of the reason if a pod gets no node)
 PURCHASES = {
     "kubelet labels": (
         [pod("p", nodeSelector={"kubernetes.io/os": "linux", "kubernetes.io/arch": "amd64"})],
         SIZES,
-        "m",
-        "",
+        ["m"],
+        None,
     ),
-    "pool label": ([pod("p", nodeSelector={"pool": "m"})], SIZES, "m", ""),
+    "pool label": ([pod("p", nodeSelector={"pool": "m"})], SIZES, ["m"], None),
     "CSI zone": (
         [
             with_metadata(node("a", cpu="0"), "labels", {"csi.io/zone": "a"}),
             pod("p", nodeSelector={"csi.io/zone": "a"}),
         ],
         [offer("m", zones=["a"])],
-        "m",
-        "",
+        ["m"],
+        None,
     ),
-    "startup taint": ([pod("p")], [tainted(f"startup-taint.{CA}cni")], "m", ""),
-    "disruption taint": ([pod("p")], [tainted("karpenter.sh/disrupted")], "m", ""),
-    "lasting taint": ([pod("p")], [tainted("dedicated")], "", "taint"),
-    "static pod": ([node("a"), pod("proxy-a", "a", "Node/a"), pod("p", cpu="4")], SIZES, "l", ""),
-    "daemon without its set": ([node("a"), pod("d", "a", "DaemonSet/d"), pod("p", cpu="4")], SIZES, "l", ""),
+    "startup taint": ([pod("p")], [tainted(f"startup-taint.{CA}cni")], ["m"], None),
+    "disruption taint": ([pod("p")], [tainted("karpenter.sh/disrupted")], ["m"], None),
+    "lasting taint": ([pod("p")], [tainted("dedicated")], [], "taint"),
+    "static pod": ([node("a"), pod("proxy-a", "a", "Node/a"), pod("p", cpu="4")], SIZES, ["l"], None),
+    "daemon without its set": (
+        [node("a"), pod("d", "a", "DaemonSet/d"), pod("p", cpu="4")],
+        SIZES,
+        ["l"],
+        None,
+    ),
     "daemon at its real size": (
         [node("a"), workload("DaemonSet", "d"), pod("d", "a", "DaemonSet/d", "2"), pod("p", cpu="3")],
         SIZES,
-        "l",
-        "",
+        ["l"],
+        None,
     ),
-    "next size for the daemon": ([workload("DaemonSet", "d", "5"), pod("p")], SIZES, "l", ""),
+    "next size for the daemon": ([workload("DaemonSet", "d", "5"), pod("p")], SIZES, ["l"], None),
     "too small for the daemon": (
         [workload("DaemonSet", "d", "9"), pod("p")],
         SIZES,
-        "",
+        [],
         "too small for DaemonSet shop/d",
     ),
     "node needed only for its daemon's affinity": (
@@ -70,25 +88,24 @@ PURCHASES = {
             pod("p", labels={"app": "p"}, **affinity("podAffinity", ZONE)),
         ],
         [offer("m", "1", zones=["a"])],
-        "m",
-        "",
+        ["m"],
+        None,
     ),
-    "max counts existing nodes": ([member("a", cpu="0"), pod("p")], [offer("m", max=1)], "", "at its max"),
-    "min counts existing nodes": ([member("a")], [offer("m", min=2)], "m", ""),
+    "max counts existing nodes": ([member("a", cpu="0"), pod("p")], [offer("m", max=1)], [], "at its max"),
+    "min counts existing nodes": ([member("a")], [offer("m", min=2)], ["m"], None),
 }
 
 
 @pytest.mark.parametrize("objects, groups, expected_groups, reason", PURCHASES.values(), ids=PURCHASES)
 def test_purchase_accounts_for_labels_taints_daemons_and_limits(objects, groups, expected_groups, reason):
     answer = kubestow.provision(cluster(*objects), offers(*groups), workers=1).answer
-    assert ("".join(item.group * item.count for item in answer.purchase.bought), answer.status) == (
-        expected_groups,
-        "OPTIMAL",
-    )
-    assert [reason in item.reason for item in answer.refusals] == [True] * bool(reason)
+    bought = [item.group for item in answer.purchase.bought for _ in range(item.count)]
+    assert (bought, answer.status) == (expected_groups, "OPTIMAL")
+    assert_only_reason(answer.refusals, reason)
 
 
 def running(annotations, owner="ReplicaSet/web", **spec):
+    """Return node a and a pod on it, which started an hour before the snapshot."""
     status = {"phase": "Running", "startTime": "2026-01-01T00:00:00Z"}
     return [
         member("a"),
@@ -97,6 +114,7 @@ def running(annotations, owner="ReplicaSet/web", **spec):
 
 
 SCRATCH = [{"name": "tmp", "emptyDir": {}}]
+# name -> (objects, part of the reason why node a stays, or None if it is removed)
 PROTECTIONS = {
     "control plane": (
         [with_metadata(member("a"), "labels", {"node-role.kubernetes.io/control-plane": ""})],
@@ -108,13 +126,13 @@ PROTECTIONS = {
         "scale-down",
     ),
     "duration": (running({KARPENTER: "4h"}), KARPENTER),
-    "duration over": (running({KARPENTER: "30m"}), ""),
-    "invalid duration": (running({KARPENTER: "soon"}), ""),
+    "duration over": (running({KARPENTER: "30m"}), None),
+    "invalid duration": (running({KARPENTER: "soon"}), None),
     "daemon": (running({KARPENTER: "true"}, "DaemonSet/d"), KARPENTER),
     "emptyDir": (running({}, volumes=SCRATCH), "emptyDir"),
-    "safe to evict": (running({f"{CA}safe-to-evict": "true"}, volumes=SCRATCH), ""),
-    "safe volume": (running({f"{CA}safe-to-evict-local-volumes": "x,tmp"}, volumes=SCRATCH), ""),
-    "in memory": (running({}, volumes=[{"name": "tmp", "emptyDir": {"medium": "Memory"}}]), ""),
+    "safe to evict": (running({f"{CA}safe-to-evict": "true"}, volumes=SCRATCH), None),
+    "safe volume": (running({f"{CA}safe-to-evict-local-volumes": "x,tmp"}, volumes=SCRATCH), None),
+    "in memory": (running({}, volumes=[{"name": "tmp", "emptyDir": {"medium": "Memory"}}]), None),
 }
 
 
@@ -123,7 +141,7 @@ def test_protected_node_is_not_removed(objects, reason):
     snapshot = cluster(node("b"), *objects, now=datetime(2026, 1, 1, 1, tzinfo=UTC))
     answer = kubestow.consolidate(snapshot, offers(offer("m")), workers=1).answer
     assert [item.node for item in answer.optimal.returned] == ([] if reason else ["a"])
-    assert [reason in item.reason for item in (*answer.protected, *answer.unmovable)] == [True] * bool(reason)
+    assert_only_reason([*answer.protected, *answer.unmovable], reason)
 
 
 @pytest.mark.parametrize("minimum, moves", [(1, 2), (2, 1), (3, 0), (4, 0), (5, 0)])

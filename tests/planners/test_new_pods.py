@@ -24,7 +24,7 @@ from support.builders.what_if import changed, node, pod, priority_class, workloa
 from support.runners.simulation import Run
 
 import kubestow
-from kubestow.models.inputs.scenario import Scenario
+from kubestow.models.inputs.scenario import SECOND, Scenario
 from kubestow.models.kubernetes.requests import pod_requests
 
 
@@ -33,6 +33,9 @@ def containers(**resources):
 
 
 HIGH = {"matchExpressions": [{"scopeName": "PriorityClass", "operator": "In", "values": ["high"]}]}
+
+# name -> (fields of the pod template, other objects, how many copies fit)
+# The one node has 4 CPUs. A pod requests 1 unless the template sets its containers, and KATA adds 1 more.
 COPIES = {
     "plain": ({}, [], 4),
     "default request": (containers(), [limit_range(defaultRequest={"cpu": "2"})], 2),
@@ -69,7 +72,7 @@ def test_fit_expand_and_simulate_agree_on_admitted_pods(template, objects, copie
     assert (answer["copies"], answer["proven"]) == (copies, True)
     assert len(kubestow.solve(cluster(*objects, expand=True), workers=1).to_dict()["bindings"]) == copies
     assert (
-        len(Run(Scenario(name="new", snapshot=cluster(*objects), duration=30 * 10**9)).of("PodBound"))
+        len(Run(Scenario(name="new", snapshot=cluster(*objects), duration=30 * SECOND)).of("PodBound"))
         == copies
     )
 
@@ -80,6 +83,9 @@ CRON = {
     "metadata": {"name": "c"},
     "spec": {"jobTemplate": {"spec": workload("Job", "j")["spec"]}},
 }
+
+# name -> (the file's objects, how many copies fit)
+# Two nodes hold 8 pods of 1 CPU. The quota allows 3 volume claims, and there are 2 GPUs, one for each gang.
 FILES = {
     **{kind: ([workload(kind, "web")], 8) for kind in ("Deployment", "ReplicaSet", "Job")},
     "CronJob": ([CRON], 8),
@@ -95,7 +101,9 @@ FILES = {
 def test_fit_reads_any_workload(items, copies, tmp_path):
     path = tmp_path / "template.json"
     path.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
-    snapshot = cluster(node("a"), node("b", "b"), FAST, quota({"persistentvolumeclaims": "3"}), *gpus("ab"))
+    snapshot = cluster(
+        node("a"), node("b", zone="b"), FAST, quota({"persistentvolumeclaims": "3"}), *gpus("ab")
+    )
     assert kubestow.fit(snapshot, path, workers=1).to_dict()["optimal"]["copies"] == copies
 
 
@@ -111,12 +119,14 @@ def test_fit_admits_a_built_pod():
 
 @pytest.mark.slow
 def test_fit_stops_doubling_without_time():
+    """`fit` doubles the copies while they all fit, and heeds the time limit only from 256 pods on."""
     huge = node("a") | {"status": {"allocatable": {"cpu": "1000000", "pods": "1000000"}}}
     answer = kubestow.fit(cluster(huge, pod("p")), "p", time_limit=1e-6, workers=1).to_dict()
     assert (answer["tried"], answer["optimal"]["proven"]) == (256, False)
 
 
 SIDECAR = {"name": "proxy", "restartPolicy": "Always", "resources": {"requests": {"cpu": "500m"}}}
+# name -> (the running pod's spec, its annotations, the requests of a new pod of its workload)
 SIBLINGS = {
     "sidecar": ({"initContainers": [SIDECAR]}, {}, {"cpu": 1500}),
     "added request": (containers(requests={"cpu": "1", "memory": "5"}), {}, {"cpu": 1000, "memory": 5}),
@@ -156,6 +166,8 @@ def test_scaling_down_frees_quota():
     assert "cannot create 1 of its pods: ResourceQuota shop/team" in answer.notes[0]
 
 
+# name -> (objects, the fate of the pod on node a if the node is deleted, and if it is only unreachable)
+# `replicas("ab")` is a workload with one pod on node a and one on b.
 FAILURES = {
     "plain": (replicas("ab"), "moves", "moves"),
     "spread": (replicas("ab", template=spread(ZONE)), "moves", "waits"),
@@ -183,7 +195,7 @@ FAILURES = {
 def test_an_outage_differs_from_deleting_nodes(objects, deleted, unreachable):
     scenarios = ({"changes": [{kind: "a"}]} for kind in ("zoneDown", "outage"))
     down, outage = kubestow.what_if(
-        cluster(node("a"), node("b", "b"), *objects), *scenarios, workers=1
+        cluster(node("a"), node("b", zone="b"), *objects), *scenarios, workers=1
     ).answer.scenarios
     assert [item.change for item in (*down.pods, *outage.pods)] == [deleted, unreachable]
     assert any("--outage" in note for note in down.notes) == (deleted != unreachable)

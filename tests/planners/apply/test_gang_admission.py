@@ -27,6 +27,10 @@ CLUSTER = [*nodes(a1x=1, a2x=1), *queue()]
 WORKLOAD = workload(pod_set(1, required=RACK))
 
 
+def actions(steps):
+    return [step.action for step in steps]
+
+
 def member(**spec):
     [pod] = pods("p", 1, {KUEUE + "podset": "main"}, {KUEUE + "workload": "acme"}, **spec)
     pod["metadata"]["uid"] = "1"
@@ -36,19 +40,22 @@ def member(**spec):
 @pytest.mark.parametrize(
     "gang",
     [
-        [WORKLOAD],
-        [WORKLOAD, member(schedulingGates=[{"name": KUEUE + "topology"}])],
-        [obj("batch.volcano.sh/v1alpha1", "Job", "j", tasks=[{"replicas": 1, "template": template()}])],
+        pytest.param([WORKLOAD], id="Kueue workload whose pod does not exist yet"),
+        pytest.param(
+            [WORKLOAD, member(schedulingGates=[{"name": KUEUE + "topology"}])],
+            id="pod that Kueue still gates",
+        ),
+        pytest.param(
+            [obj("batch.volcano.sh/v1alpha1", "Job", "j", tasks=[{"replicas": 1, "template": template()}])],
+            id="Volcano job whose pod does not exist yet",
+        ),
     ],
 )
-def test_created_and_ungated_pods_are_not_bound(gang):
+def test_pods_that_are_missing_or_gated_in_the_cluster_are_not_bound(gang):
+    """kubestow creates or ungates these pods while reading the input, so only the plan can place them."""
     assert actions(requests_of(plan_in("plan", solve(CLUSTER + gang).to_dict(), None))) == ["check"]
     answer = kubestow.rebalance(snapshot_of(CLUSTER + gang), "admit", workers=1)
     assert actions(operations_of(moves_in("plan", answer.to_dict(), "gates", {}))) == ["defer"]
-
-
-def actions(steps):
-    return [step.action for step in steps]
 
 
 @pytest.mark.parametrize("steering", ["gates", "cordons"])
@@ -62,15 +69,15 @@ def test_the_moves_that_free_a_rack_are_applied(steering):
     assert "until Kueue or Volcano admits the job" in operations[-1].about
 
 
-@pytest.mark.parametrize("relies", [False, True])
-def test_other_pods_are_bound_unless_they_rely_on_a_queued_job(relies):
+@pytest.mark.parametrize("relies, n_bindings", [(False, 1), (True, 0)])
+def test_other_pods_are_bound_unless_they_rely_on_a_queued_job(relies, n_bindings):
     term = {"topologyKey": RACK, "labelSelector": {"matchLabels": {KUEUE + "podset": "main"}}}
-    affinity = {"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term] * relies}}
+    affinity = {"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term] if relies else []}}
     [other] = pods("other", 1, {}, {}, affinity=affinity)
     other["metadata"]["uid"] = "1"
     plan = plan_in("plan", solve([*nodes(a1x=2), *queue(), WORKLOAD, other]).to_dict(), None)
     assert len(plan.placed()) == 2
-    assert actions(requests_of(plan)).count("bind") == (not relies)
+    assert actions(requests_of(plan)).count("bind") == n_bindings
 
 
 def test_a_pod_that_kueue_pinned_is_not_moved():

@@ -1,4 +1,10 @@
-"""Move answers as operations, without a cluster; tests/cluster runs their scripts."""
+"""Move answers as operations, without a cluster; tests/cluster runs their scripts.
+
+kube-scheduler chooses the node of an evicted pod's replacement, so a script must *steer* it to the planned
+one, unless any choice will do (docs/apply.md, "Moves"). The operation `gate` steers by giving a workload's
+new pods a scheduling gate, and `hold` by cordoning the other nodes. `evict` and `place` fill a batch,
+`settle` runs it, and `retire` verifies that a node ended empty.
+"""
 
 import json
 import subprocess
@@ -18,21 +24,18 @@ from kubestow.planners.apply.ordering import in_creation_order
 from kubestow.reports.changes.execution import execution_lines
 
 
-def pod(name, cpu, on=None, owner="ReplicaSet", **spec):
-    item = bare_pod(name, cpu, nodeName=on, **spec)
+def pod(name, millicores, on=None, owner="ReplicaSet", **spec):
+    item = bare_pod(name, millicores, nodeName=on, **spec)
     reference = {"apiVersion": "apps/v1", "kind": owner, "name": name, "uid": "owner", "controller": True}
     item["metadata"] |= {"uid": f"uid-{name}", "ownerReferences": [reference] if owner else []}
     return item | {"status": {"phase": "Running" if on else "Pending"}}
 
 
-TIGHT = [
-    node("n1", 8),
-    node("n2", 4),
-    node("n3", 3),
-    pod("a", 3000, "n1"),
-    pod("b", 2000, "n1"),
-    pod("c", 2000, "n1"),
-]
+# Nodes are sized in cores (4 by default), and pods in millicores.
+N1, N2, N3 = node("n1", cores=8), node("n2", cores=4), node("n3", cores=3)
+A, B, C = pod("a", 3000, "n1"), pod("b", 2000, "n1"), pod("c", 2000, "n1")
+# n1 can be drained in only one way: a fills n3, and b and c fill n2.
+TIGHT = [N1, N2, N3, A, B, C]
 
 
 @pytest.fixture
@@ -59,10 +62,24 @@ def test_steering_is_needed_only_if_the_scheduler_strands_a_pod(load):
     assert not ks.drain(load(*TIGHT, node("n4", 16)), ["n1"]).answer.execution.needs_steering
 
 
-def operations(answer, action):
+def arguments_of(answer, action):
+    """Return the arguments of each operation with this action."""
+    operations = json.loads(apply_plan(answer, "-o", "json").stdout)
+    return [operation["arguments"] for operation in operations if operation["action"] == action]
+
+
+def blockers_of(answer):
+    """For each placement, return the pods that must be gone first, as indices into `execution.pods`."""
     return [
-        o["arguments"] for o in json.loads(apply_plan(answer, "-o", "json").stdout) if o["action"] == action
+        [int(index) for index in blockers]
+        for _pod, _node, _is_held, *blockers in arguments_of(answer, "place")
     ]
+
+
+def delays_of(answer):
+    """For each eviction, return whether it waits until the pod's target is free."""
+    is_set = {"0": False, "1": True}
+    return [is_set[delayed] for _pod, _node, _steering, delayed in arguments_of(answer, "evict")]
 
 
 def test_move_operations_are_in_order(load):
@@ -90,7 +107,7 @@ def test_cordons_move_one_pod_at_a_time(load):
 
 
 def test_moves_that_fit_wherever_they_land_are_not_steered(load):
-    answer = ks.drain(load(node("n2", 16), TIGHT[0], *TIGHT[3:]), ["n1"]).to_dict()
+    answer = ks.drain(load(node("n2", 16), N1, A, B, C), ["n1"]).to_dict()
     assert answer["execution"]["unsteered"] == {f"default/ReplicaSet/{name}": ["n2"] for name in "abc"}
     assert not {"gate", "hold"} & set(actions(answer))
     assert "hold" in actions(answer, "--steering", "cordons")
@@ -98,8 +115,9 @@ def test_moves_that_fit_wherever_they_land_are_not_steered(load):
 
 @pytest.mark.parametrize("cores, unsteered", [(3, []), (8, ["default/ReplicaSet/b"])])
 def test_pod_is_steered_if_it_could_displace_steered_pod(load, cores, unsteered):
+    """a tolerates cordons, so it is always steered. It needs n2, which also holds b only with 8 cores."""
     steered = pod("a", 3000, "n1", tolerations=[{"operator": "Exists"}])
-    answer = ks.drain(load(TIGHT[0], node("n2", cores), node("n3", 2), steered, TIGHT[4]), ["n1"]).answer
+    answer = ks.drain(load(N1, node("n2", cores), node("n3", 2), steered, B), ["n1"]).answer
     assert list(answer.execution.unsteered) == unsteered
 
 
@@ -109,7 +127,7 @@ def test_a_workload_is_gated_only_during_its_own_batch(load):
         ["n1", "n2"],
         rolling=1,
     )
-    assert operations(answer.to_dict(), "gate") == [["default/ReplicaSet/a"], ["default/ReplicaSet/b"]]
+    assert arguments_of(answer.to_dict(), "gate") == [["default/ReplicaSet/a"], ["default/ReplicaSet/b"]]
 
 
 def with_steps(cluster, *moves):
@@ -124,35 +142,39 @@ def with_steps(cluster, *moves):
 
 @pytest.mark.parametrize(
     "cores, target, blockers, delayed",
-    [(8, "n3", [[], []], "00"), (4, "n3", [["1"], []], "10"), (4, "n4", [[], []], "00")],
+    [
+        pytest.param(8, "n3", [[], []], [False, False], id="a fits beside b"),
+        pytest.param(4, "n3", [[1], []], [True, False], id="a waits for b, which has index 1"),
+        pytest.param(4, "n4", [[], []], [False, False], id="a goes to an empty node"),
+    ],
 )
 def test_a_pod_waits_only_for_the_pods_that_fill_its_target(load, cores, target, blockers, delayed):
     nodes = node("n1"), node("n2", 4), node("n3", cores), node("n4")
     answer = with_steps(load(*nodes, pod("a", 3000, "n1"), pod("b", 3000, "n3")), ("a", target), ("b", "n2"))
-    assert [arguments[3:] for arguments in operations(answer, "place")] == blockers
-    assert "".join(arguments[3] for arguments in operations(answer, "evict")) == delayed
+    assert blockers_of(answer) == blockers
+    assert delays_of(answer) == delayed
 
 
 def test_pods_that_swap_nodes_are_evicted_together(load):
     cluster = load(node("n1"), node("n2"), node("n3"), pod("a", 3000, "n2"), pod("b", 3000, "n3"))
     answer = with_steps(cluster, ("a", "n3"), ("b", "n2"))
-    assert [arguments[3:] for arguments in operations(answer, "place")] == [["1"], ["0"]]
-    assert [arguments[3] for arguments in operations(answer, "evict")] == ["0", "0"]
+    assert blockers_of(answer) == [[1], [0]]
+    assert delays_of(answer) == [False, False]
 
 
-@pytest.mark.parametrize("key, blockers", [(HOST, []), (ZONE, ["0"])])
+@pytest.mark.parametrize("key, blockers", [(HOST, []), (ZONE, [0])])
 def test_anti_affinity_waits_for_the_old_pod_only_within_its_domain(load, key, blockers):
     answer = ks.drain(
         load(node("n1"), node("n2"), pod("a", 1, "n1", **anti_affinity("a", key))), ["n1"]
     ).to_dict()
-    assert [arguments[3:] for arguments in operations(answer, "place")] == [blockers]
+    assert blockers_of(answer) == [blockers]
 
 
 def test_pods_that_a_spread_constraint_links_are_bound_in_order(load):
     spread = {"maxSkew": 1, "topologyKey": ZONE, "whenUnsatisfiable": "DoNotSchedule"}
-    carrier = pod("a", 1, "n1", topologySpreadConstraints=[spread | {"labelSelector": selector("b")}])
+    spread_pod = pod("a", 1, "n1", topologySpreadConstraints=[spread | {"labelSelector": selector("b")}])
     execution = ks.drain(
-        load(*TIGHT[:2], carrier, pod("b", 1, "n1"), pod("c", 1, "n1")), ["n1"]
+        load(N1, N2, spread_pod, pod("b", 1, "n1"), pod("c", 1, "n1")), ["n1"]
     ).answer.execution
     a, b, c = (f"default/ReplicaSet/{name}" for name in "abc")
     assert (execution.related, list(execution.unsteered)) == ({a: (b,), b: (a,)}, [c])
@@ -162,11 +184,12 @@ def test_answer_of_earlier_release_waits_for_whole_batch(load):
     answer = ks.drain(load(*TIGHT), ["n1"]).to_dict()
     for field in ("blocked", "related", "unsteered", "outages", "refusal"):
         del answer["execution"][field]
-    assert [arguments[3:] for arguments in operations(answer, "place")] == [["0", "1", "2"]] * 3
+    assert blockers_of(answer) == [[0, 1, 2]] * 3
     assert "#   unknown; compute the answer again" in apply_plan(answer, "-o", "script").stdout
 
 
-def test_script_header_lists_its_effects(load):
+def test_script_header_lists_its_effects_in_comments_only(load):
+    # If the line break in this name reached the script, "touch hit" would be a command instead of a comment.
     answer = ks.drain(load(*TIGHT), ["n1"]).to_dict() | {"instance": "prod\ntouch hit"}
     header = apply_plan(answer, "-o", "script").stdout.partition("set -euf")[0]
     assert all(line.startswith("#") for line in header.splitlines() if line)
@@ -179,7 +202,7 @@ def test_script_header_lists_its_effects(load):
 def test_answer_that_apply_plan_refuses_offers_no_script(load):
     anonymous = pod("a", 1, "n1")
     del anonymous["metadata"]["uid"]
-    result = ks.drain(load(*TIGHT[:2], anonymous), ["n1"])
+    result = ks.drain(load(N1, N2, anonymous), ["n1"])
     execution = result.answer.execution
     assert not execution.command
     assert execution.refusal in " ".join(apply_plan(result.to_dict(), code=2).stderr.split())
@@ -194,6 +217,7 @@ def replicas(*node_names):
 
 
 def max_in_transit(steps):
+    """Return the most pods that are evicted but not yet replaced at any step."""
     return max(accumulate(bool(step.mark) - bool(step.bind) for step in steps))
 
 
@@ -216,20 +240,21 @@ def test_a_rebalance_keeps_a_ready_replica(load):
 
 
 def test_an_unavoidable_outage_is_reported_and_causes_no_other(load):
-    waiting = replicas("n1", "n1")
+    """Both replicas of web are pinned to n1. A rolling drain lets them stay pending until n1 is back."""
+    pinned = replicas("n1", "n1")
     others = [pod(f"api-{number}", 10, "n1") for number in range(2)]
-    for item in waiting:
+    for item in pinned:
         item["spec"]["nodeSelector"] = {HOST: "n1"}
     for item in others:
         item["metadata"]["ownerReferences"][0]["name"] = "api"
-    answer = ks.drain(load(node("n1"), node("n2"), *waiting, *others), ["n1"], rolling=1).answer
+    answer = ks.drain(load(node("n1"), node("n2"), *pinned, *others), ["n1"], rolling=1).answer
     assert (answer.verdict, answer.execution.outages) == ("possible", ("ReplicaSet default/web",))
     assert "No ready replica at some step: ReplicaSet default/web." in map(str, execution_lines(answer))
 
 
 def test_cordons_cannot_steer_a_pod_that_tolerates_them(load):
     answer = ks.drain(
-        load(*TIGHT[:3], pod("a", 1, "n1", tolerations=[{"operator": "Exists"}])), ["n1"]
+        load(N1, N2, N3, pod("a", 1, "n1", tolerations=[{"operator": "Exists"}])), ["n1"]
     ).to_dict()
     assert "--steering gates" in apply_plan(answer, "--steering", "cordons", code=2).stderr
 
@@ -264,7 +289,7 @@ def test_a_damaged_answer_is_refused_in_one_line(load):
 
 @pytest.mark.parametrize(
     "later, explanation",
-    [(TIGHT[1:3], "n1 does not exist"), ([*TIGHT, pod("d", 1, "n1", owner=None)], "default/d stays")],
+    [([N2, N3], "n1 does not exist"), ([*TIGHT, pod("d", 1, "n1", owner=None)], "default/d stays")],
 )
 def test_a_drain_fails_its_check_against_a_later_snapshot(load, later, explanation):
     checked = ks.check(ks.drain(load(*TIGHT), ["n1"]), load(*later))
@@ -275,9 +300,10 @@ def test_a_drain_fails_its_check_against_a_later_snapshot(load, later, explanati
 @pytest.mark.parametrize(
     "owner, cores, warned", [("ReplicaSet", 4, True), ("ReplicaSet", 8, False), (None, 4, False)]
 )
-def test_solve_warns_of_a_victim_that_preempts_in_turn(load, owner, cores, warned):
+def test_solve_warns_of_a_victim_that_preempts_in_turn_and_records_preconditions(load, owner, cores, warned):
     pods = pod("api", 3000, "n1", owner, priority=5), pod("cache", 3000, "n2")
     vip = pod("vip", 3000, priority=9, nodeSelector={"disk": "ssd"})
     result = ks.solve(load(node("n1", disk="ssd"), node("n2", cores), *pods, vip))
     assert any("preempt default/cache in turn" in note for note in result.notes) == warned
+    # With or without the warning, the plan records the pods that it expects on the node that it changes.
     assert [(item.node, item.pods) for item in result.plan.preconditions] == [("n1", ("uid-api",))]

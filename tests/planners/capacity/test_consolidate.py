@@ -1,6 +1,7 @@
 """Consolidation is optimal, compared with hand calculations and exhaustive search."""
 
 from dataclasses import replace
+from typing import NamedTuple
 
 import pytest
 from support.assertions.plans import OPTIONS
@@ -10,7 +11,6 @@ from support.sweeps import few_or_all
 
 from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import apply_changes
-from kubestow.models.inputs.purchases import PRICE_SCALE
 from kubestow.models.moves import MoveOptions
 from kubestow.planners.capacity import joint_search
 from kubestow.planners.capacity.consolidate import search as search_module
@@ -32,7 +32,7 @@ def node_group(name, cpu, price, labels=True, **more):
     return {"name": name, "price": price, "template": template, **more}
 
 
-SMALL, LARGE = node_group("small", "2", 1), node_group("large", "4", 3)
+SMALL, LARGE = node_group("small", cpu="2", price=1), node_group("large", cpu="4", price=3)
 
 
 def groups(*items):
@@ -40,6 +40,7 @@ def groups(*items):
 
 
 def existing_node(name, size, **capacity):
+    """Return a node of the node group `size`."""
     return node(name, **{"cpu": "4", "memory": "8Gi", **capacity}).label(size=size)
 
 
@@ -47,8 +48,17 @@ def run_consolidate(objects, node_groups, **more):
     return consolidate(cluster(*objects), groups(*node_groups), apply_changes, options=OPTIONS, **more)
 
 
+class Expected(NamedTuple):
+    """The total price of the nodes afterwards, the added and removed nodes, and the number of moved pods."""
+
+    price: int
+    n_added: int
+    removed: set[str]
+    moves: int
+
+
 @pytest.mark.parametrize(
-    "objects, node_groups, price, n_added, removed, moves",
+    "objects, node_groups, expected",
     [
         pytest.param(
             [
@@ -58,19 +68,13 @@ def run_consolidate(objects, node_groups, **more):
                 ONE.named("q").times(2).on("b"),
             ],
             [LARGE],
-            3,
-            0,
-            {"a"},
-            1,
-            id="a node is deleted whose pod has room elsewhere",
+            Expected(price=3, n_added=0, removed={"a"}, moves=1),
+            id="a node is deleted whose pod fits elsewhere",
         ),
         pytest.param(
             [existing_node("a", "large"), ONE.on("a")],
             [SMALL, LARGE],
-            1,
-            1,
-            {"a"},
-            1,
+            Expected(price=1, n_added=1, removed={"a"}, moves=1),
             id="a node is replaced by a cheaper one",
         ),
         pytest.param(
@@ -81,37 +85,25 @@ def run_consolidate(objects, node_groups, **more):
                 ONE.named("q").times(3).on("b"),
             ],
             [node_group("huge", "8", 4), LARGE],
-            4,
-            1,
-            {"a", "b"},
-            5,
+            Expected(price=4, n_added=1, removed={"a", "b"}, moves=5),
             id="two nodes are replaced by one that costs more than each",
         ),
         pytest.param(
             [existing_node("a", "large"), existing_node("b", "large"), ONE.on("a")],
             [LARGE],
-            3,
-            0,
-            {"b"},
-            0,
-            id="an empty node is returned",
+            Expected(price=3, n_added=0, removed={"b"}, moves=0),
+            id="an empty node is removed",
         ),
         pytest.param(
             [existing_node("a", "large"), ONE.on("a")],
             [{**SMALL, "stock": 0}, LARGE],
-            3,
-            0,
-            set(),
-            0,
+            Expected(price=3, n_added=0, removed=set(), moves=0),
             id="a group without stock replaces no node",
         ),
         pytest.param(
             [existing_node("a", "large"), existing_node("b", "large"), ONE.on("a"), ONE.named("q").on("b")],
             [{**LARGE, "min": 2}],
-            6,
-            0,
-            set(),
-            0,
+            Expected(price=6, n_added=0, removed=set(), moves=0),
             id="a group at its minimum keeps its nodes",
         ),
         pytest.param(
@@ -122,47 +114,32 @@ def run_consolidate(objects, node_groups, **more):
                 ONE.named("q").on("b"),
             ],
             [node_group("one", "1", 10), node_group("big", "4", 12), node_group("tiny", "100m", 1, min=3)],
-            15,
-            4,
-            {"a", "b"},
-            2,
+            Expected(price=15, n_added=4, removed={"a", "b"}, moves=2),
             id="a group's minimum exceeds the number of pods",
         ),
         pytest.param(
             [existing_node("a", "large"), existing_node("b", "other"), ONE.on("a")],
             [LARGE],
-            0,
-            0,
-            {"a"},
-            1,
+            Expected(price=0, n_added=0, removed={"a"}, moves=1),
             id="a node without a price costs nothing and stays",
         ),
         pytest.param(
             [existing_node("a", "large"), ONE.on("a"), ONE.named("w").req(cpu="4")],
             [SMALL, LARGE],
-            4,
-            1,
-            set(),
-            1,
+            Expected(price=4, n_added=1, removed=set(), moves=1),
             id="a pod moves to a new node to free the old one",
         ),
         pytest.param(
             [existing_node("a", "large"), pod("alone").req(cpu="1").on("a")],
             [SMALL, LARGE],
-            3,
-            0,
-            set(),
-            0,
+            Expected(price=3, n_added=0, removed=set(), moves=0),
             id="an unmovable pod keeps its node",
         ),
         pytest.param(
             [existing_node("a", "large"), ONE.on("a"), budget("b", allowed=0, app="x")],
             [SMALL, LARGE],
-            3,
-            0,
-            set(),
-            0,
-            id="a budget without a disruption keeps the node",
+            Expected(price=3, n_added=0, removed=set(), moves=0),
+            id="a PDB that allows no disruption keeps the node",
         ),
         pytest.param(
             [
@@ -171,11 +148,8 @@ def run_consolidate(objects, node_groups, **more):
                 ONE.named("w").anti("hostname", {"app": "x"}),
             ],
             [SMALL, LARGE],
-            2,
-            2,
-            {"a"},
-            1,
-            id="nodes that are not bought are no domains, and pods that keep apart have one each",
+            Expected(price=2, n_added=2, removed={"a"}, moves=1),
+            id="two pods with anti-affinity get a small node each",
         ),
         pytest.param(
             [
@@ -184,22 +158,19 @@ def run_consolidate(objects, node_groups, **more):
                 *(ONE.named(f"s{n}").spread("hostname", select={"app": "x"}).on(n) for n in "ab"),
             ],
             [SMALL, LARGE],
-            2,
-            2,
-            {"a", "b"},
-            2,
+            Expected(price=2, n_added=2, removed={"a", "b"}, moves=2),
             id="spread holds while pods move",
         ),
     ],
 )
-def test_cheapest_node_set_is_proven_optimal(objects, node_groups, price, n_added, removed, moves):
+def test_cheapest_node_set_is_proven_optimal(objects, node_groups, expected):
     consolidation = run_consolidate(objects, node_groups)
     plan = consolidation.optimal
     assert consolidation.status == "OPTIMAL"
-    assert plan.price == price
-    assert sum(item.count for item in plan.bought) == n_added
-    assert {item.node for item in plan.returned} == removed
-    assert len(plan.moves) == moves
+    assert plan.price == expected.price
+    assert sum(item.count for item in plan.bought) == expected.n_added
+    assert {item.node for item in plan.returned} == expected.removed
+    assert len(plan.moves) == expected.moves
     assert not consolidation.waiting
 
 
@@ -237,7 +208,7 @@ def test_heuristic_replaces_node_with_cheaper_node():
 
 
 @pytest.mark.parametrize(
-    "labels, node_groups, group_label, owned",
+    "labels, group, group_label, matches",
     [
         pytest.param({"size": "small"}, SMALL, "", True, id="a node has all labels of the template"),
         pytest.param({"size": "large"}, SMALL, "", False, id="another value is another group"),
@@ -246,22 +217,28 @@ def test_heuristic_replaces_node_with_cheaper_node():
             node_group("small", "2", 1, labels=False),
             "",
             False,
-            id="a template without labels is of no node",
+            id="a template without labels matches no node",
         ),
-        pytest.param({"pool": "small"}, SMALL, "pool", True, id="a label that is named has the group"),
-        pytest.param({"size": "small"}, SMALL, "pool", False, id="where one is named no other label counts"),
+        pytest.param({"pool": "small"}, SMALL, "pool", True, id="the group label's value names the group"),
+        pytest.param(
+            {"size": "small"},
+            SMALL,
+            "pool",
+            False,
+            id="with a group label, the template's labels are ignored",
+        ),
         pytest.param(
             {"size": "small"},
             {**SMALL, "zones": ["a"]},
             "",
             False,
-            id="a node of another zone is of no offer",
+            id="a node outside the group's zones does not match",
         ),
     ],
 )
-def test_node_is_matched_to_group_by_labels(labels, node_groups, group_label, owned):
+def test_node_is_matched_to_group_by_labels(labels, group, group_label, matches):
     snapshot = cluster(node("n", zone="z").label(**labels))
-    assert bool(owned_nodes(snapshot, groups(node_groups), group_label)) == owned
+    assert bool(owned_nodes(snapshot, groups(group), group_label)) == matches
 
 
 def test_karpenter_catalogue_matches_instance_and_capacity_type():
@@ -280,16 +257,14 @@ def test_karpenter_catalogue_matches_instance_and_capacity_type():
     labels = {"node.kubernetes.io/instance-type": "t"}
     spot = node("spot").label(**labels, **{"karpenter.sh/capacity-type": "spot"})
     demand = node("demand").label(**labels, **{"karpenter.sh/capacity-type": "on-demand"})
-    assert owned_nodes(cluster(spot, demand, node("plain").label(**labels)), catalogue) == {
-        "spot": 0,
-        "plain": 0,
-    }
+    offer_by_node = owned_nodes(cluster(spot, demand, node("plain").label(**labels)), catalogue)
+    assert offer_by_node == {"spot": 0, "plain": 0}
 
 
 def test_emptydir_pod_moves_only_with_option():
     local = ONE.changed(lambda doc: doc["spec"].update(volumes=[{"name": "v", "emptyDir": {}}])).on("a")
     objects = [existing_node("a", "large"), local]
-    assert run_consolidate(objects, [SMALL, LARGE]).optimal.price * PRICE_SCALE == 3 * PRICE_SCALE
+    assert run_consolidate(objects, [SMALL, LARGE]).optimal.price == 3
     assert (
         run_consolidate(objects, [SMALL, LARGE], moves=MoveOptions(delete_emptydir_data=True)).optimal.price
         == 1
@@ -298,7 +273,7 @@ def test_emptydir_pod_moves_only_with_option():
 
 @pytest.mark.parametrize("seed", [7, 12, 14, 15, 17, 29, 59, 64, *range(65, 65 + few_or_all(2, 150))])
 def test_aggregate_bounds_alone_respect_the_exhaustive_optimum(seed, monkeypatch):
-    monkeypatch.setattr(joint_search, "_MAX_PAIRS", -1)
+    monkeypatch.setattr(joint_search, "_MAX_PAIRS", -1)  # turns off the CP-SAT model of the whole problem
     snapshot, catalogue = tiny_consolidation(seed)
     answer = consolidate(snapshot, catalogue, apply_changes, options=OPTIONS)
     best = best_costs(snapshot, catalogue)
@@ -309,7 +284,14 @@ def test_aggregate_bounds_alone_respect_the_exhaustive_optimum(seed, monkeypatch
 
 
 @pytest.mark.parametrize("is_solved, status", [(True, "OPTIMAL"), (False, "FEASIBLE")])
-def test_an_infeasible_master_problem_proves_only_a_solved_purchase(is_solved, status, monkeypatch):
+def test_infeasible_master_problem_proves_optimality_only_if_best_purchase_is_solved(
+    is_solved, status, monkeypatch
+):
+    """The master problem proposes purchases, except the *solved* ones, whose best plan is already known.
+
+    If it is infeasible although the best purchase was not excluded, it is too tight and proves nothing. Here
+    it is always infeasible, and no other search method runs.
+    """
     monkeypatch.setattr(
         ConsolidationMaster, "search", lambda *_: (LexicographicResult(infeasible=True), None)
     )

@@ -42,60 +42,60 @@ GATED = template(pod("x").req(cpu="1").priority(50).gated("example.com/quota"))
 SCRATCH = template(pod("x").req(cpu="1").priority(50).volume(**scratch("wait")))
 BOUND_EARLY = template(pod("x").req(cpu="1").priority(50).volume(**scratch("now")))
 EMPTY = cluster(node("a", cpu="3"), node("b", cpu="2"))
-# `low` runs on a, b is full of pods with the copies' priority, and `high` is pending.
-BUSY = cluster(
-    node("a", cpu="3"),
-    node("b", cpu="1"),
-    low.named("v").on("a"),
-    low.named("w").priority(50).on("b"),
-    high.named("p"),
-)
 
 
-def fit_options(**options):
-    return FitOptions(**options)
+def busy_with(pending):
+    """Return a cluster with 2 free CPUs on node a, and a third that evicting v frees.
+
+    Node b is filled by a pod of the copies' priority. Both `low` (priority 0) and `high` (100) request 1 CPU.
+    """
+    running = low.named("v").on("a"), low.named("w").priority(50).on("b")
+    return cluster(node("a", cpu="3"), node("b", cpu="1"), *running, pending)
+
+
+BUSY = busy_with(high.named("p"))
 
 
 @pytest.mark.parametrize(
     "snapshot, copy_template, options, copies",
     [
-        pytest.param(EMPTY, ONE, fit_options(), 5, id="as many as there are cores"),
-        pytest.param(EMPTY, ONE, fit_options(most=4), 4, id="as many as are asked for"),
-        pytest.param(EMPTY, ONE, fit_options(most=6), 5, id="fewer than are asked for"),
-        pytest.param(EMPTY, PAIR, fit_options(), 2, id="whole gangs only"),
-        pytest.param(cluster(), ONE, fit_options(), 0, id="no nodes"),
-        pytest.param(EMPTY, GATED, fit_options(), 0, id="a gate keeps every copy out of the queue"),
+        pytest.param(EMPTY, ONE, FitOptions(), 5, id="as many as there are cores"),
+        pytest.param(EMPTY, ONE, FitOptions(most=4), 4, id="as many as are asked for"),
+        pytest.param(EMPTY, ONE, FitOptions(most=6), 5, id="fewer than are asked for"),
+        pytest.param(EMPTY, PAIR, FitOptions(), 2, id="whole gangs only"),
+        pytest.param(cluster(), ONE, FitOptions(), 0, id="no nodes"),
+        pytest.param(EMPTY, GATED, FitOptions(), 0, id="a gate keeps every copy out of the queue"),
         pytest.param(BUSY, GATED, EVICT, 0, id="a gate with another pending pod"),
-        pytest.param(BUSY, ONE, fit_options(), 1, id="with running and pending pods"),
-        pytest.param(BUSY, ONE, fit_options(ignore_pending=True), 2, id="pending pods are ignored"),
+        pytest.param(BUSY, ONE, FitOptions(), 1, id="with running and pending pods"),
+        pytest.param(BUSY, ONE, FitOptions(ignore_pending=True), 2, id="pending pods are ignored"),
         pytest.param(BUSY, ONE, EVICT, 2, id="lower-priority pods are evicted"),
         pytest.param(
             BUSY,
             ONE,
-            fit_options(evict=True, ignore_pending=True),
+            FitOptions(evict=True, ignore_pending=True),
             3,
             id="evictions with pending pods ignored",
         ),
         pytest.param(
-            replace(BUSY, pods=(*BUSY.pods[:2], cluster(high.priority(50).req(cpu="2")).pods[0])),
+            busy_with(high.priority(50).req(cpu="2")),
             ONE,
-            fit_options(),
+            FitOptions(),
             0,
             id="a pending pod of equal priority comes first",
         ),
         pytest.param(
-            replace(BUSY, pods=(*BUSY.pods[:2], cluster(low.priority(49).req(cpu="2")).pods[0])),
+            busy_with(low.priority(49).req(cpu="2")),
             ONE,
-            fit_options(),
+            FitOptions(),
             2,
             id="a pending pod of lower priority comes last",
         ),
         pytest.param(
             cluster(node("a", zone="r", cpu="4"), node("b", zone="s", cpu="1")),
             SPREAD,
-            fit_options(),
+            FitOptions(),
             3,
-            id="a rule",
+            id="spread allows two in one zone and one in the other",
         ),
         pytest.param(
             cluster(
@@ -112,18 +112,18 @@ def fit_options(**options):
         pytest.param(
             cluster(*EMPTY.nodes, WAIT, volume("u", on="a"), volume("v", on="a"), volume("w", on="b")),
             SCRATCH,
-            fit_options(),
+            FitOptions(),
             3,
             id="a volume for each copy",
         ),
         pytest.param(
             cluster(*EMPTY.nodes, NOW, volume("u", storage="now", on="a")),
             BOUND_EARLY,
-            fit_options(),
+            FitOptions(),
             0,
             id="volumes that are bound before their pods are looked at",
         ),
-        pytest.param(cluster(node("a", cpu="40")), ONE, fit_options(), 40, id="more than are tried at first"),
+        pytest.param(cluster(node("a", cpu="40")), ONE, FitOptions(), 40, id="more than are tried at first"),
     ],
 )
 def test_maximum_copies_are_proven(snapshot, copy_template, options, copies):
@@ -137,7 +137,7 @@ def test_maximum_copies_are_proven(snapshot, copy_template, options, copies):
 
 
 def test_next_copy_has_scheduler_message():
-    answer = fit(EMPTY, ONE, fit_options(), OPTIONS)
+    answer = fit(EMPTY, ONE, FitOptions(), OPTIONS)
     assert answer.optimal.next.message.startswith("0/2 nodes are available: 2 Insufficient cpu.")
     assert answer.optimal.next.blocked_by == ("NodeResourcesFit",)
     assert answer.tried == FIRST_COPIES
@@ -147,7 +147,7 @@ def test_greedy_fits_fewer_if_pending_pod_takes_large_node():
     """Greedy puts the pod on the emptier node, the only one that is large enough for a copy."""
     large = template(pod("x").req(cpu="3").priority(50))
     answer = fit(
-        cluster(node("a", cpu="3"), node("b", cpu="2"), high.req(cpu="2")), large, fit_options(), OPTIONS
+        cluster(node("a", cpu="3"), node("b", cpu="2"), high.req(cpu="2")), large, FitOptions(), OPTIONS
     )
     assert (answer.optimal.copies, answer.greedy.copies) == (1, 0)
     assert answer.optimal.waiting_scheduled == answer.greedy.waiting_scheduled == 1
@@ -165,13 +165,13 @@ def test_eviction_limits_apply_to_copies():
     limited = replace(OPTIONS, limits=EvictionLimits(evictions=1))
     assert fit(snapshot, ONE, EVICT, limited).optimal.copies == 1
     assert fit(snapshot, ONE, EVICT, OPTIONS).optimal.copies == 2
-    assert fit(snapshot, ONE, fit_options(), OPTIONS).optimal.copies == 0
+    assert fit(snapshot, ONE, FitOptions(), OPTIONS).optimal.copies == 0
 
 
 def test_no_bound_is_reported_if_all_tried_copies_fit(monkeypatch):
     """Without a user's limit, the number of copies tried is not an upper bound."""
     monkeypatch.setattr("kubestow.planners.capacity.fit.MAX_PODS", 4)
-    answer = fit(EMPTY, ONE, fit_options(), OPTIONS)
+    answer = fit(EMPTY, ONE, FitOptions(), OPTIONS)
     assert (answer.optimal.copies, answer.optimal.bound, answer.optimal.proven) == (4, None, False)
 
 
@@ -188,7 +188,7 @@ def test_copy_count_matches_exhaustive_search(seed, evict):
     with_copies = replace(base, pods=(*base.pods, *cluster(*copy_objects).pods))
     with_copies = with_copies if evict else replace(with_copies, limits=EvictionLimits(evictions=0))
     best = best_plan(build_cluster(with_copies))
-    answer = fit(base, template(item), fit_options(most=3, evict=evict), OPTIONS)
+    answer = fit(base, template(item), FitOptions(most=3, evict=evict), OPTIONS)
     if not answer.stats.admissible:
         pytest.skip("greedy's inadmissible outcome is better than every plan")
     _, expected = best.tiers[f"scheduled[priority={priority}]"]
@@ -223,7 +223,7 @@ def test_gang_count_matches_exhaustive_search(seed):
         limits=EvictionLimits(evictions=0),
     )
     best = best_plan(build_cluster(with_copies))
-    answer = fit(base, copy_template, fit_options(most=3), OPTIONS)
+    answer = fit(base, copy_template, FitOptions(most=3), OPTIONS)
     _, expected = best.tiers[f"scheduled[priority={priority}]"]
     assert size * answer.optimal.copies == expected, failure_report(
         with_copies, f"{answer.optimal.copies} copies", best
@@ -234,7 +234,7 @@ def test_gang_count_matches_exhaustive_search(seed):
 def test_bound_on_plain_pods_also_bounds_gangs(monkeypatch):
     """The bound on the members proves the gang count even without time for a gang search."""
     monkeypatch.setattr("kubestow.planners.capacity.fit._GANG_SHARE", 0)
-    answer = fit(cluster(*(node(f"n{k}", cpu="3") for k in range(3))), PAIR, fit_options(most=16), OPTIONS)
+    answer = fit(cluster(*(node(f"n{k}", cpu="3") for k in range(3))), PAIR, FitOptions(most=16), OPTIONS)
     assert (answer.optimal.copies, answer.optimal.bound, answer.optimal.proven) == (4, 4, True)
 
 
@@ -269,6 +269,7 @@ def test_ctrl_c_while_a_later_round_is_set_up_keeps_the_earlier_round(monkeypatc
         return rounds[0]
 
     monkeypatch.setattr("kubestow.planners.capacity.fit.solve_both", solve_once)
+    # The first round tries 2 copies. Both fit, so a second round with more copies follows.
     monkeypatch.setattr("kubestow.planners.capacity.fit._beyond_greedy", lambda *args: 2)
     try:
         answer = fit(EMPTY, ONE, FitOptions(), OPTIONS)

@@ -1,11 +1,18 @@
-"""Provisioning is optimal, compared with hand calculations and exhaustive search."""
+"""Provisioning is optimal, compared with hand calculations and exhaustive search.
+
+An *offer* is a node group in one zone, and `counts` holds the nodes that a purchase buys of each offer.
+`placed` holds the number of placed pods for each priority, highest first. An `objective` is (the negated
+`placed`, price, nodes), so the lower one is better. The search counts prices in units of 1 / `PRICE_SCALE`.
+"""
+
+from typing import NamedTuple
 
 import pytest
 from support.assertions.plans import OPTIONS
 from support.builders.core import cluster, group, key, node, pod
 from support.generators.purchases import best_objective, tiny_purchase
 from support.oracle.filter_estimator import Filters
-from support.sweeps import few_or_all
+from support.sweeps import seeds
 
 from kubestow.framework.build import build_cluster
 from kubestow.instances.node_groups.file import read_catalogue
@@ -15,7 +22,6 @@ from kubestow.models.errors import KubestowError
 from kubestow.models.inputs.purchases import PRICE_SCALE
 from kubestow.planners.capacity import joint_search
 from kubestow.planners.capacity.provision import estimate as estimate_module
-from kubestow.planners.capacity.provision import search as provision_search
 from kubestow.planners.capacity.provision import search as search_module
 from kubestow.planners.capacity.provision.answer import provision
 from kubestow.planners.capacity.provision.order import PurchaseLimits
@@ -32,6 +38,7 @@ from kubestow.solver.kernel.compiler import compile_all
 from kubestow.solver.plans.replay import replay
 from kubestow.solver.work import metering
 
+# Pods of one CPU and of half a CPU.
 ONE = pod("p").label(app="x").req(cpu="1")
 HALF = ONE.req(cpu="500m")
 
@@ -45,7 +52,7 @@ def node_group(name, cpu, price, **more):
     return {"name": name, "price": price, "template": {**zone, "allocatable": {"cpu": cpu}}, **more}
 
 
-SMALL, LARGE = node_group("small", "2", 1), node_group("large", "4", 1.7)
+SMALL, LARGE = node_group("small", cpu="2", price=1), node_group("large", cpu="4", price=1.7)
 ZONES = node_group("small", "2", 1, zones=["a", "b", "c"])
 
 
@@ -55,6 +62,25 @@ def spread(**more):
 
 def run_provision(snapshot, catalogue, price=None):
     return provision(snapshot, catalogue, apply_changes, price, OPTIONS)
+
+
+class Relaxed(NamedTuple):
+    """The aggregate relaxation's bound for each tier, given the bounds above it, and its purchase."""
+
+    bounds: dict[str, int]
+    counts: tuple[int, ...]
+
+
+def solve_relaxation(snapshot, catalogue):
+    """Solve the aggregate relaxation tier by tier, with at most 100 nodes of each offer."""
+    problem = ProvisioningProblem(snapshot, catalogue, OPTIONS, apply_changes)
+    supply = Supply(problem, sample_offers(problem), PurchaseLimits(catalogue, budget=None))
+    model = PurchaseRelaxation(supply, max_nodes=(100,) * len(catalogue.offers))
+    bounds = {}
+    for name in model.goals:
+        optimum = model.solve(name, bounds.items(), OPTIONS, NEVER)
+        bounds[name] = optimum.bound
+    return Relaxed(bounds, model.purchase(optimum.copies_in_use))
 
 
 def purchased_counts(answer):
@@ -96,13 +122,6 @@ def purchased_counts(answer):
             id="minDomains asks for a zone each",
         ),
         pytest.param(
-            [spread().times(2)],
-            [ZONES, {**LARGE, "max": 0}],
-            1,
-            1,
-            id="a zone that is not bought is no domain, and no minimum of zero",
-        ),
-        pytest.param(
             [node("n", zone="z", cpu="1"), spread().times(3)],
             [node_group("big", "8", 5, zones=["a"]), node_group("tiny", "1", 2, zones=["b"])],
             {"tiny/b": 2},
@@ -122,7 +141,14 @@ def test_cheapest_purchase_is_proven_optimal(objects, node_groups, expected, pri
     answer = run_provision(cluster(*objects), groups(*node_groups))
     assert answer.status == "OPTIMAL"
     assert answer.purchase.price == price
-    assert (purchased_counts(answer) if isinstance(expected, dict) else answer.purchase.nodes) == expected
+    assert purchased_counts(answer) == expected
+    assert not answer.waiting
+
+
+def test_zones_without_nodes_do_not_count_for_spread():
+    """Both pods share a node in any one zone, because the zones that get no node are not domains."""
+    answer = run_provision(cluster(spread().times(2)), groups(ZONES, {**LARGE, "max": 0}))
+    assert (answer.status, answer.purchase.price, answer.purchase.nodes) == ("OPTIMAL", 1, 1)
     assert not answer.waiting
 
 
@@ -145,7 +171,6 @@ def test_pod_that_fits_no_group_stays_pending_at_no_cost():
 
 
 def test_answer_reports_estimator_baselines_and_saving():
-
     snapshot = cluster(ONE.times(2), HALF.named("q").times(2))
     answer = run_provision(snapshot, groups(node_group("n", "1500m", 1), node_group("m", "3", 1.5)))
     assert {item.expander for item in answer.heuristics} == {"least-waste", "price"}
@@ -185,13 +210,13 @@ def assert_matches_exhaustive_search(seed):
 
 
 # Chosen from 600 seeds to cover gangs, devices, minDomains, counted daemons and price limits.
-SEEDS = (3, 22, 27, 76, 201, 354, 412, 439, 469)
+CHOSEN_SEEDS = (3, 22, 27, 76, 201, 354, 412, 439, 469)
 
 # Seeds whose pods use only resources, labels, taints and spread.
-PLAIN = (39, 45, 57, 71, 73, 131, 132)
+PLAIN_SEEDS = (39, 45, 57, 71, 73, 131, 132)
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("seed", CHOSEN_SEEDS)
 def test_purchase_matches_exhaustive_search(seed):
     assert_matches_exhaustive_search(seed)
 
@@ -227,7 +252,7 @@ METHODS = [
 
 
 @pytest.mark.parametrize("names", METHODS, ids=str)
-@pytest.mark.parametrize("seed", [74, *SEEDS, *range(75, 75 + few_or_all(4, 200))])
+@pytest.mark.parametrize("seed", [*CHOSEN_SEEDS, *seeds(few=5, full=201, first=74)])
 def test_each_method_alone_respects_the_exhaustive_optimum(seed, names, monkeypatch):
     if "dive" in names:
         compile_all()
@@ -246,9 +271,12 @@ def test_each_method_alone_respects_the_exhaustive_optimum(seed, names, monkeypa
 
 
 def bounds_admit(bounds, problem, best):
-    """Whether the bounds, each conditional on the tiers above, admit the optimum."""
-    placed, price, nodes = best
-    reached = {tiers.scheduled(level): -n for level, n in zip(problem.levels, placed, strict=True)}
+    """Whether the bounds allow the objective `best`.
+
+    A bound holds only if the tiers above meet theirs, so the first tier that differs from its bound decides.
+    """
+    negated_placed, price, nodes = best
+    reached = {tiers.scheduled(level): -n for level, n in zip(problem.levels, negated_placed, strict=True)}
     for name, value in reached.items():
         if name not in bounds or bounds[name] != value:
             return bounds.get(name, value) >= value
@@ -258,16 +286,17 @@ def bounds_admit(bounds, problem, best):
 
 
 def estimator_purchases(problem, budget, expander, monkeypatch):
-    """Return the estimator's purchase computed with counters and with the filters."""
+    """Return the purchase of the Cluster Autoscaler baseline twice: by its quick counters, and by filters."""
     samples, limits = sample_offers(problem), PurchaseLimits(problem.catalogue, budget)
     estimator = estimate_module.Estimator(problem, samples, limits)
-    counted = estimator.choose_purchase(expander)[0]
+    with_counters, _ = estimator.choose_purchase(expander)
     monkeypatch.setattr(estimate_module, "FirstFitPacker", lambda *_: Filters(problem, limits))
-    return counted, estimator.choose_purchase(expander)[0]
+    with_filters, _ = estimator.choose_purchase(expander)
+    return with_counters, with_filters
 
 
 @pytest.mark.parametrize("expander", estimate_module.EXPANDERS)
-@pytest.mark.parametrize("seed", PLAIN)
+@pytest.mark.parametrize("seed", PLAIN_SEEDS)
 def test_counter_estimate_matches_filter_estimate(seed, expander, monkeypatch):
     round_ = tiny_purchase(seed)
     problem = ProvisioningProblem(round_.snapshot, round_.catalogue, OPTIONS, apply_changes)
@@ -297,11 +326,17 @@ def test_a_pod_that_nothing_can_take_does_not_stop_the_purchase():
     snapshot = cluster(HALF.times(104), apart, pod("lost").select(zone="gone"))
     answer = provision(snapshot, groups(SMALL, node_group("large", "4", 1.7)), apply_changes, options=OPTIONS)
     assert (answer.status, answer.waiting) == ("OPTIMAL", ("default/lost",))
+    # 104 pods of half a CPU fill 13 large nodes.
     assert answer.purchase.price == pytest.approx(13 * 1.7)
 
 
 @pytest.mark.parametrize("min_domains, placed", [(3, 2), (1, 3)])
 def test_bound_accounts_for_zones_that_cannot_grow(min_domains, placed, monkeypatch):
+    """Zone z holds one pod, and nodes can be bought only in zone a.
+
+    With a skew of 1, zone a may get two pods. With too few zones for minDomains, it may get only one.
+    """
+    # Turn off the CP-SAT model of the whole problem, so that the relaxation must prove the bound.
     monkeypatch.setattr(joint_search, "_MAX_PAIRS", -1)
     answer = run_provision(
         cluster(node("n", zone="z", cpu="1"), spread(min_domains=min_domains).times(9)), groups(SMALL)
@@ -311,7 +346,7 @@ def test_bound_accounts_for_zones_that_cannot_grow(min_domains, placed, monkeypa
 
 def test_the_bound_counts_a_host_port_that_different_workloads_share():
     pods = [HALF.named(app).label(app=app).host_port(80) for app in "abc"]
-    assert relaxation(cluster(node("n", cpu="8"), *pods), groups(SMALL))[0]["nodes"] == 2
+    assert solve_relaxation(cluster(node("n", cpu="8"), *pods), groups(SMALL)).bounds["nodes"] == 2
 
 
 def test_counter_estimate_respects_anti_affinity(monkeypatch):
@@ -320,12 +355,18 @@ def test_counter_estimate_respects_anti_affinity(monkeypatch):
     assert estimator_purchases(problem, None, "price", monkeypatch) == ((3, 0), (3, 0))
 
 
-@pytest.mark.parametrize("quick, compared", [(600, 2), (-1, 1)])
-def test_without_time_only_a_quick_comparison_is_complete(quick, compared, monkeypatch):
-    monkeypatch.setattr(search_module, "_SLOW_EXPANDER_SECONDS", quick)
+@pytest.mark.parametrize(
+    "slow_after_seconds, n_baselines",
+    [pytest.param(600, 2, id="first expander is quick"), pytest.param(-1, 1, id="first expander is slow")],
+)
+def test_without_time_second_expander_runs_only_if_first_was_quick(
+    slow_after_seconds, n_baselines, monkeypatch
+):
+    """Each expander of the Cluster Autoscaler gives one baseline, which places all pods if it runs at all."""
+    monkeypatch.setattr(search_module, "_SLOW_EXPANDER_SECONDS", slow_after_seconds)
     problem = ProvisioningProblem(cluster(HALF.times(104)), groups(SMALL, LARGE), OPTIONS, apply_changes)
     answer = search(problem, None, Deadline.after(0), lambda message: None)
-    assert [trial.placed for trial in answer.heuristics.values()] == [(104,)] * compared
+    assert [trial.placed for trial in answer.heuristics.values()] == [(104,)] * n_baselines
 
 
 def test_counter_estimate_respects_pod_affinity(monkeypatch):
@@ -369,13 +410,18 @@ def test_nodes_are_bought_for_the_pods_that_an_affinity_needs(links, monkeypatch
     assert purchased_counts(answer) == {"small/c": 1}
 
 
+# Two small nodes hold these pods, but only if they are *steered* to the planned nodes. Greedy puts the two
+# pods `a` on different nodes, which leaves none for `b`. An *unsteered* purchase is one that suffices for
+# greedy.
 SPLIT_BY_GREEDY = [ONE.named("a").times(2), ONE.named("b").req(cpu="2")]
 
 
 def test_without_time_every_pod_still_gets_a_node():
     problem = ProvisioningProblem(cluster(*SPLIT_BY_GREEDY), groups(SMALL), OPTIONS, apply_changes)
     answer = search(problem, None, Deadline.after(0), lambda message: None)
-    assert (answer.heuristics["price"].placed, answer.best.placed, answer.best.counts) == ((2,), (3,), (2,))
+    assert answer.heuristics["price"].placed == (2,)
+    assert answer.best.placed == (3,)
+    assert answer.best.counts == (2,)
 
 
 def test_nodes_are_added_through_the_filters_if_no_method_places_a_pod(monkeypatch):
@@ -390,7 +436,8 @@ def test_steered_purchase_comes_with_unsteered_alternative():
     assert (answer.unsteered.purchase.nodes, answer.unsteered.purchase.scheduled) == (3, 3)
 
 
-def test_purchase_is_doubled_if_added_nodes_do_not_help_greedy(monkeypatch):
+def test_unsteered_purchase_is_found_by_doubling_if_adding_nodes_fails(monkeypatch):
+    """The two nodes are doubled to four, and the one that greedy does not need is removed again."""
     monkeypatch.setattr(UnsteeredSearch, "_add_nodes", lambda _: None)
     answer = run_provision(cluster(*SPLIT_BY_GREEDY), groups(SMALL))
     assert (answer.unsteered.purchase.nodes, answer.unsteered.purchase.scheduled) == (3, 3)
@@ -399,7 +446,7 @@ def test_purchase_is_doubled_if_added_nodes_do_not_help_greedy(monkeypatch):
 @pytest.mark.slow
 def test_pods_get_nodes_with_their_affinity_targets_although_no_method_ran(monkeypatch):
     compile_all()
-    monkeypatch.setattr(provision_search, "schedule", lambda *_: None)
+    monkeypatch.setattr(search_module, "schedule", lambda *_: None)
     targets = [pod(f"a{k}").label(app=f"a{k}").req(cpu="1").priority(0) for k in range(4)]
     followers = [
         pod(f"b{k}").req(cpu="1").priority(9).affinity("hostname", {"app": f"a{k}"}) for k in range(4)
@@ -425,31 +472,24 @@ def test_the_node_relaxation_counts_conflicts_between_workloads(monkeypatch):
     assert (answer.status, answer.purchase.nodes) == ("OPTIMAL", 3)
 
 
-def relaxation(snapshot, catalogue):
-    """Return the aggregate relaxation's bounds, each given those above, and its purchase."""
-    problem = ProvisioningProblem(snapshot, catalogue, OPTIONS, apply_changes)
-    supply = Supply(problem, sample_offers(problem), PurchaseLimits(catalogue, None))
-    model, bounds = PurchaseRelaxation(supply, (100,) * len(catalogue.offers)), {}
-    for name in model.goals:
-        optimum = model.solve(name, bounds.items(), OPTIONS, NEVER)
-        bounds[name] = optimum.bound
-    return bounds, model.purchase(optimum.copies_in_use)
-
-
 def test_the_linear_relaxation_starts_the_purchase_if_cp_sat_times_out(monkeypatch):
     def stalled(model, goals, *_):
-        upper = [variable.domain[1] for variable in model.proto.variables]
-        return LexicographicResult({goals[0].name: 9 * (goals[0].sense == "max")}, solution=upper)
+        """Imitate a timeout with a trivial bound (9 pods, or 0 if minimising) and a wasteful solution."""
+        trivial_bound = 9 if goals[0].sense == "max" else 0
+        all_at_maximum = [variable.domain[1] for variable in model.proto.variables]
+        return LexicographicResult({goals[0].name: trivial_bound}, solution=all_at_maximum)
 
     monkeypatch.setattr(relaxation_module, "solve_lexicographic", stalled)
-    bounds, purchase = relaxation(cluster(ONE.times(9)), groups(SMALL))
+    bounds, purchase = solve_relaxation(cluster(ONE.times(9)), groups(SMALL))
+    # The tiers are pods, price and nodes: 9 pods need 4.5 nodes of 2 CPUs, or 5 whole ones.
     assert (list(bounds.values()), purchase) == ([9, 4.5 * PRICE_SCALE, 5], (5,))
 
 
 def test_the_linear_relaxation_bounds_each_level_if_not_all_pods_fit(monkeypatch):
     monkeypatch.setattr(relaxation_module, "solve_lexicographic", lambda *_: LexicographicResult())
     pods = ONE.named("high").priority(5).times(150), ONE.times(150)
-    bounds, purchase = relaxation(cluster(*pods), groups(SMALL))
+    bounds, purchase = solve_relaxation(cluster(*pods), groups(SMALL))
+    # The 100 nodes hold 200 pods: all 150 of the high priority, and 50 others.
     assert (list(bounds.values()), purchase) == ([150, 50, 100 * PRICE_SCALE, 100], (100,))
 
 
@@ -458,16 +498,21 @@ def test_the_bound_counts_whole_pods_on_each_existing_node():
     nodes = [node(f"n{k}", cpu="3") for k in range(4)]
     pods = [ONE.named(name).label(app=name).req(cpu="2").times(3) for name in "ab"]
     other = ONE.named("small").req(cpu="100m")
-    assert relaxation(cluster(*nodes, *pods, other), groups(SMALL))[0]["price"] == 2 * PRICE_SCALE
+    # Four of the six large pods fit the existing nodes, and the other two need a new node each.
+    assert solve_relaxation(cluster(*nodes, *pods, other), groups(SMALL)).bounds["price"] == 2 * PRICE_SCALE
 
 
 def test_the_nodes_are_bounded_by_the_price(monkeypatch):
-    monkeypatch.setattr(
-        search_module, "_improve", lambda state, _: state.add_bound("price", 3 * PRICE_SCALE + 1, ())
-    )
+    """Each node costs 1, so a price of just over 3 takes at least 4 nodes."""
+
+    def bound_only_the_price(state, _):
+        no_conditions = ()  # the bound holds whatever the values of the tiers above
+        state.add_bound("price", 3 * PRICE_SCALE + 1, no_conditions)
+
+    monkeypatch.setattr(search_module, "_improve", bound_only_the_price)
     assert run_provision(cluster(ONE.times(9)), groups(SMALL)).tiers[-1].bound == 4
 
 
 def test_nodes_for_a_gang_start_in_one_zone():
     gang = group("g", key("zone"), gang=3), ONE.req(cpu="2").member("g").times(3)
-    assert relaxation(cluster(*gang), groups(ZONES))[1] == (3, 0, 0)
+    assert solve_relaxation(cluster(*gang), groups(ZONES)).counts == (3, 0, 0)

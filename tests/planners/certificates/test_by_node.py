@@ -1,4 +1,8 @@
-"""Node-by-node certificates (version 3) prove valid bounds, and cannot prove invalid ones."""
+"""Node-by-node certificates (version 3) prove valid bounds, and cannot prove invalid ones.
+
+A certificate gives multipliers to named *rows*, which are linear constraints that every plan satisfies.
+docs/certificates.md, "Format", lists the rows.
+"""
 
 import random
 from dataclasses import replace
@@ -34,10 +38,13 @@ from kubestow.solver.api import solve_greedy
 from kubestow.solver.deadline import Deadline
 from kubestow.solver.work import metering
 
+# Generators of tiny rounds.
 FAMILIES = (
     *(tiny, tiny_devices, tiny_mixed, tiny_groups, tiny_guards, tiny_limits),
     *(tiny_gated, tiny_profiled, tiny_shares, tiny_trees, tiny_volumes, tiny_wholes),
 )
+# Seeds take turns to weigh pods in these ways; "" counts each pod as 1.
+WEIGHTINGS = ("", "gangs", "", "cpu", "")
 # The nodes have CPU for three large pods in total, but each holds only one.
 FULL = ks.cluster(
     [(ks.node(name, cpu="4"), ks.pod(f"low-{name}").req(cpu="1").on(name).times(4)) for name in "ab"],
@@ -51,34 +58,52 @@ def solution():
 
 
 def row_names(verifier, above):
-    """Return the name of every row that a certificate may use."""
-    cluster, model = verifier.model.cluster, verifier.model
-    names = [*model.limits, *(tier.name for tier in above if certifiable(cluster, tier))]
-    names += [f"pod[{cluster.pods[pods[0]].key}]" for pods in model.classes]
-    names += [f"gang[{cluster.pods[gang.members[0]].key}]" for gang in weights_of(cluster).gangs]
-    names += [
-        f"unit[{cluster.pods[pod].key}]"
-        for group in eviction_units(cluster)
-        for pod in group.evicted_together
+    """Return the name of every row that a certificate may use, given the tiers above its own."""
+    model = verifier.model
+    cluster = model.cluster
+    first_of_each_class = [pods[0] for pods in model.classes]
+    return [
+        *model.limits,  # PDBs and limits on evictions
+        *(tier.name for tier in above if certifiable(cluster, tier)),
+        *(f"pod[{cluster.pods[pod].key}]" for pod in first_of_each_class),
+        *group_row_names(cluster, first_of_each_class),
+        *(name for ceiling in verifier.ceilings for name in ceiling_row_names(cluster, ceiling)),
     ]
-    members = [cluster.pods[pods[0]].key for pods in model.classes if group_of(cluster, pods[0])]
+
+
+def group_row_names(cluster, first_of_each_class):
+    """Return the rows for gangs, for groups that are evicted whole, and for a group's topology domain."""
+    names = [f"gang[{cluster.pods[gang.members[0]].key}]" for gang in weights_of(cluster).gangs]
+    for unit in eviction_units(cluster):
+        names += [f"unit[{cluster.pods[pod].key}]" for pod in unit.evicted_together]
+    members = [cluster.pods[pod].key for pod in first_of_each_class if group_of(cluster, pod)]
     for kind in ("quorum", "members", "membersOnNode"):
         names += [f"{kind}[{pod},node={node}]" for pod in members for node in cluster.node_names]
-    for ceiling in (ceiling for ceiling in verifier.ceilings if ceiling.name):
-        values = cluster.domains(ceiling.key).values
-        domains = [f",domain={values[number]}" for number in sorted(set(ceiling.domain.tolist()) - {-1})]
-        for kind in ("ceiling", "skew", "minimum") if domains else ():
-            names += [f"{kind}[{ceiling.name}{domain}]" for domain in ("", *domains)]
-        names += [f"lastStep[{ceiling.name}]"] if domains else []
     return names
 
 
+def ceiling_row_names(cluster, ceiling):
+    """Return the rows of a *ceiling*: a spread or anti-affinity constraint's limit on the pods per domain."""
+    domain_numbers = sorted(set(ceiling.domain.tolist()) - {-1})  # -1 marks a node that is not counted
+    if not ceiling.name or not domain_numbers:  # certificates cannot refer to a ceiling without a name
+        return []
+    values = cluster.domains(ceiling.key).values
+    suffixes = ["", *(f",domain={values[number]}" for number in domain_numbers)]  # "" sums over all domains
+    names = [
+        f"{kind}[{ceiling.name}{suffix}]" for kind in ("ceiling", "skew", "minimum") for suffix in suffixes
+    ]
+    return [*names, f"lastStep[{ceiling.name}]"]
+
+
 def random_multipliers(names, base, rng):
-    """Replace some multipliers with small values, which are often optimal in a tiny round."""
+    """Replace some multipliers of `base` with small values, which are often optimal in a tiny round.
+
+    Some of the `pod` and `unit` rows get negative values, which the format allows only for those.
+    """
     density = rng.choice((0.1, 0.3, 0.9))
     changes = {name: rng.choice(("0", "0.5", "1", "1", "2", "3")) for name in names if rng.random() < density}
-    signed = [name for name in changes if name.startswith(("pod", "unit")) and rng.random() < 0.2]
-    return base | changes | {name: f"-{changes[name]}" for name in signed}
+    negated = [name for name in changes if name.startswith(("pod", "unit")) and rng.random() < 0.2]
+    return base | changes | {name: f"-{changes[name]}" for name in negated}
 
 
 def proves(verifier, tier, multipliers, above):
@@ -98,7 +123,11 @@ def proves(verifier, tier, multipliers, above):
 @pytest.mark.parametrize("seed", range(few_or_all(4, 120)))
 @pytest.mark.parametrize("family", FAMILIES)
 def test_no_multipliers_prove_a_bound_that_exhaustive_search_beats(family, seed):
-    snapshot = replace(family(seed), weight_by=("", "gangs", "", "cpu", "")[seed % 5])
+    """Claim that each tier must cost 1 more than its optimum does, and try to prove that false bound.
+
+    The attempts are the prover's multipliers for the true bound, variations of them, and random ones.
+    """
+    snapshot = replace(family(seed), weight_by=WEIGHTINGS[seed % len(WEIGHTINGS)])
     rng = random.Random(seed)
     snapshot = with_terminating_pods(snapshot, rng) if seed % 4 == 3 else snapshot
     cluster = build_cluster(snapshot)
@@ -108,21 +137,26 @@ def test_no_multipliers_prove_a_bound_that_exhaustive_search_beats(family, seed)
         pytest.skip("the generated profile is not supported")
     optimum = {name: value for name, (_, value) in best_plan(cluster).tiers.items()}
     greedy = solve_greedy(snapshot)
-    tiers = [
-        tier.model_copy(update=dict.fromkeys(("value", "bound"), optimum.get(tier.name, 0)))
-        for tier in greedy.tiers
-    ]
+    tiers = []
+    for tier in greedy.tiers:
+        value = optimum.get(tier.name, 0)
+        tiers.append(tier.model_copy(update={"value": value, "bound": value}))
     verifier, prover = NodeVerifier(cluster), Prover(cluster, greedy.model_copy(update={"tiers": tiers}))
     for position, tier in enumerate(tiers):
         if not certifiable(cluster, tier):
             continue
-        with metering():
+        with metering():  # the deadline counts work instead of time, so results are reproducible
             certificate = prover.certify_with_fresh_duals(tier, Deadline.after(1))
-        best = {} if certificate is None else certificate.cases[0].multipliers
-        above, beaten = tiers[:position], tier.model_copy(update={"bound": tier.value + signed_cost(tier, 1)})
+        from_prover = {} if certificate is None else certificate.cases[0].multipliers
+        above = tiers[:position]
         names = row_names(verifier, above)
-        for multipliers in (best, *(random_multipliers(names, base, rng) for base in [best, {}] * 8)):
-            assert not proves(verifier, beaten, multipliers, above), (tier.name, multipliers)
+        attempts = [from_prover]
+        for _ in range(8):
+            attempts += [random_multipliers(names, from_prover, rng), random_multipliers(names, {}, rng)]
+        # `signed_cost` gives -1 for a maximised tier: "at most 2" for an optimum of 3.
+        with_false_bound = tier.model_copy(update={"bound": tier.value + signed_cost(tier, 1)})
+        for multipliers in attempts:
+            assert not proves(verifier, with_false_bound, multipliers, above), (tier.name, multipliers)
 
 
 def test_bounds_that_need_indivisible_pods_are_verified(solution):
@@ -187,7 +221,9 @@ def test_certificate_without_one_unconditional_case_is_refused(solution, edit):
 
 
 def test_documented_multipliers_prove_the_bound_and_no_tighter_one(solution):
+    """The example of docs/certificates.md proves 6 evictions: 3 for each of the 2 large pods that fit."""
     *above, tier = solution.plan.tiers[:3]
+    assert (tier.name, tier.bound) == ("evicted[priority=9,victim=0]", 6)
     verifier = NodeVerifier(build_cluster(FULL.snapshot))
     multipliers = {"scheduled[priority=9]": "3", "pod[default/high-0]": "3"}
     assert proves(verifier, tier, multipliers, above)

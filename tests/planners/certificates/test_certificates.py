@@ -1,4 +1,8 @@
-"""Version 2 certificates prove only valid bounds, and exported models have the plan's optimum."""
+"""Version 2 certificates prove only valid bounds, and exported models have the plan's optimum.
+
+Version 2 aggregates nodes into pools. `solve` falls back to it if it finds no certificate of version 3, which
+has a knapsack for each node (docs/certificates.md).
+"""
 
 import subprocess
 import sys
@@ -29,10 +33,13 @@ from kubestow.planners.certificates.verifier import certifiable, signed_cost
 from kubestow.solver.api import SolveOptions, solve_round
 from kubestow.solver.deadline import Deadline
 
+# Each node holds one large pod, after three evictions.
 FULL = ks.cluster(
     [(ks.node(n, cpu="4"), ks.pod(f"low-{n}").req(cpu="1").on(n).times(4)) for n in "ab"],
     ks.pod("high").req(cpu="2500m").priority(9).times(3),
 )
+# Seeds take turns to weigh pods in these ways; "" counts each pod as 1.
+WEIGHTINGS = ("", "gangs", "", "cpu", "")
 ROUNDS = (
     tiny,
     tiny_devices,
@@ -51,6 +58,7 @@ ROUNDS = (
 
 @pytest.fixture(scope="module")
 def solution():
+    """Solve FULL with every certificate of version 3 refused, so that the plan gets those of version 2."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Prover, "_verified", lambda *_: None)
         return ks.solve(FULL, workers=1, work_limit=60)
@@ -59,8 +67,10 @@ def solution():
 @pytest.mark.parametrize("seed", range(few_or_all(3, 80)))
 @pytest.mark.parametrize("make", ROUNDS)
 def test_no_certificate_excludes_a_replayed_plan(make, seed, monkeypatch):
-    monkeypatch.setattr(relaxation, "MAX_POOLS", (32, 2)[seed % 2])
-    snapshot = replace(make(seed), weight_by=("", "gangs", "", "cpu", "")[seed % 5])
+    """Claim that each tier must cost 1 more than it does in a valid plan. No certificate may prove that."""
+    if seed % 2 == 1:  # even a tiny round must then merge unlike nodes into one pool
+        monkeypatch.setattr(relaxation, "MAX_POOLS", 2)
+    snapshot = replace(make(seed), weight_by=WEIGHTINGS[seed % len(WEIGHTINGS)])
     try:
         require_supported(build_cluster(snapshot))
     except ks.KubestowError:
@@ -86,20 +96,32 @@ def test_placements_and_evictions_are_verified(solution):
     ]
 
 
-@pytest.mark.parametrize(
-    "tamper",
-    [
-        lambda case: case.update(multipliers={}),
-        *(
-            lambda case, y=y: case.update(multipliers=dict.fromkeys(case["multipliers"], y))
-            for y in ("-1", "1/0", "1e99999", "0")
-        ),
-        lambda case: case["multipliers"].update({"placed[default/high-0]>9": "1"}),
-        lambda case: case["multipliers"].update({"rounding[pool=0,priority=0,slope=0,size=0:0]": "1"}),
-        lambda case: case.update(given=["placed[default/high-0]>9"]),
-        lambda case: case.update(given=["placed[default/high-0]<=0"]),
-    ],
-)
+def all_multipliers(value):
+    return lambda case: case.update(multipliers=dict.fromkeys(case["multipliers"], value))
+
+
+def extra_multiplier(row):
+    return lambda case: case["multipliers"].update({row: "1"})
+
+
+def only_given(condition):
+    return lambda case: case.update(given=[condition])
+
+
+TAMPERINGS = {
+    "no multipliers": lambda case: case.update(multipliers={}),
+    "negative multipliers": all_multipliers("-1"),
+    "division by zero": all_multipliers("1/0"),
+    "huge exponent": all_multipliers("1e99999"),
+    "zero multipliers": all_multipliers("0"),
+    "row of a condition that is not given": extra_multiplier("placed[default/high-0]>9"),
+    "rounding row for size zero": extra_multiplier("rounding[pool=0,priority=0,slope=0,size=0:0]"),
+    "no case for plans that place up to 9 pods": only_given("placed[default/high-0]>9"),
+    "no case for plans that place a pod": only_given("placed[default/high-0]<=0"),
+}
+
+
+@pytest.mark.parametrize("tamper", TAMPERINGS.values(), ids=TAMPERINGS)
 def test_a_tampered_certificate_is_refused(solution, tamper):
     document = solution.to_dict()
     tamper(document["certificates"][-1]["cases"][0])

@@ -7,12 +7,12 @@ from dataclasses import replace
 
 import pytest
 from click.testing import CliRunner
-from support.assertions.plans import failure_report as words
+from support.assertions.plans import failure_report
 from support.builders.core import budget, cluster, group, node, pod
 from support.builders.devices import claim, device_class, gpu, pod_with_claims, request, slice_on
 from support.generators.devices import tiny_devices
 from support.generators.why import OPTIONS
-from support.oracle import placing as all_plans
+from support.oracle import placing
 
 from kubestow.cli import main
 from kubestow.framework.build import build_cluster
@@ -56,10 +56,12 @@ GANG = [
 ]
 
 
+# Placing p costs q, which has a higher priority, its place.
 COSTLY = [node("n", cpu="2"), P, P.named("q").priority(20)]
+# p fits only if v is evicted.
 EVICTING = [node("n", cpu="2"), pod("v").req(cpu="2").on("n"), P]
-MOVED = {"pod": "default/p", "greedy": None, "optimal": "n"}
-RELIANT = {"pod": "default/p", "optimal": "n", "withoutEvictions": "n"}
+
+# The smallest well-formed answer and core row, which the tests of malformed documents damage.
 IMPOSSIBLE = {
     "answer": "impossible",
     "subject": "Pod default/p",
@@ -67,7 +69,7 @@ IMPOSSIBLE = {
     "core": [],
     "proof": {"kind": "search"},
 }
-ROW = {
+CORE_ROW = {
     "kind": "request",
     "object": "Pod default/p",
     "field": "f",
@@ -110,6 +112,8 @@ def test_unmodified_why_answer_passes(objects, name):
 
 
 def _set(path, value):
+    """Return a function that sets the field at `path` in a document."""
+
     def change(answer):
         *parents, last = path
         for step in parents:
@@ -203,7 +207,7 @@ def test_added_preemptor_refutes_core():
         ({**IMPOSSIBLE, "proof": {"kind": "faith"}}, "proof.kind"),
         ({key: IMPOSSIBLE[key] for key in IMPOSSIBLE if key != "core"}, "core: Field required"),
         (
-            {**IMPOSSIBLE, "core": [{**ROW, "without": {**ROW["without"], "others": "asleep"}}]},
+            {**IMPOSSIBLE, "core": [{**CORE_ROW, "without": {**CORE_ROW["without"], "others": "asleep"}}]},
             "without.others",
         ),
         ({"steps": 3}, "not valid output of `kubestow solve`"),
@@ -228,10 +232,10 @@ def test_summary_of_the_plan_without_violations_is_reported_as_not_checked():
 
 def test_a_plan_is_replayed_and_its_bounds_are_counted():
     plan = solve(cluster(*GUARDED), OPTIONS)
-    *findings, unread = check_document(cluster(*GUARDED), plan.model_dump(by_alias=True))
+    *findings, unexamined = check_document(cluster(*GUARDED), plan.model_dump(by_alias=True))
     assert all(item.holds for item in findings)
-    assert (unread.holds, unread.explanation) == (None, "not examined")
-    assert unread.claim.startswith("stats: ")
+    assert (unexamined.holds, unexamined.explanation) == (None, "not examined")
+    assert unexamined.claim.startswith("stats: ")
     assert "scheduled[priority=10] is at most 0" in [item.claim for item in findings]
 
 
@@ -290,9 +294,15 @@ def test_missing_objects_are_reported_as_unchecked():
     [
         pytest.param(_set(["tiers", 0, "optimal"], 99), "the tier table", id="value in the tier table"),
         pytest.param(_set(["firstDifference"], "fallback"), "firstDifference", id="the first difference"),
-        pytest.param(_set(["pods"], [MOVED]), "the pod table", id="a pod"),
         pytest.param(
-            _set(["withoutEvictions", "pods"], [RELIANT]),
+            _set(["pods"], [{"pod": "default/p", "greedy": None, "optimal": "n"}]),
+            "the pod table",
+            id="a pod",
+        ),
+        pytest.param(
+            _set(
+                ["withoutEvictions", "pods"], [{"pod": "default/p", "optimal": "n", "withoutEvictions": "n"}]
+            ),
             "the pods that rely",
             id="pod that relies on evictions",
         ),
@@ -361,7 +371,9 @@ def test_device_search_matches_oracle(seed):
         queried = build_cluster(replace(snapshot, asked=(info.key,)))
         if info.index not in queried.pending or (verdict := places_any(queried)) is None:
             continue
-        assert verdict == all_plans.places_any(queried), words(snapshot, f"{info.key} has a place: {verdict}")
+        assert verdict == placing.places_any(queried), failure_report(
+            snapshot, f"{info.key} has a place: {verdict}"
+        )
         compared = True
     if not compared:
         pytest.skip("the search handles the claims of no pending pod")
@@ -389,7 +401,11 @@ def test_unsupported_claims_are_not_searched(objects):
 
 
 @pytest.mark.parametrize(
-    "change, code", [(lambda text: text, 0), (lambda text: text.replace('"2"', '"1"'), 1)]
+    "change, code",
+    [
+        pytest.param(lambda text: text, 0, id="unmodified"),
+        pytest.param(lambda text: text.replace('"2"', '"1"'), 1, id="amounts of 2 in the proof become 1"),
+    ],
 )
 def test_exit_code_reports_verdict(change, code):
     explained = CliRunner().invoke(main, ["explain", "guard-service", "promo-0", "--why", "-o", "json"])
@@ -476,14 +492,16 @@ def test_answer_about_a_cluster_with_many_possible_victims_is_checked():
 
 def test_exhaustive_search_distinguishes_which_pod_follows_an_eviction():
     # The only plans bind `low` beside v, evict v for `high`, and bind the target after `low`.
-    member = pod("low").label(team="x").req(cpu="1").affinity("zone", {"team": "x"})
+    # Both join team x in their zone. `other` is a pod of that team that never leaves zone b, so after v's
+    # eviction neither can start in zone a as the first pod of the team.
+    team_pod = pod("p").label(team="x").req(cpu="1").affinity("zone", {"team": "x"})
     snapshot = cluster(
         node("n", cpu="4", zone="a"),
         node("full", cpu="0", zone="b"),
         pod("v").label(team="x").req(cpu="3").on("n"),
         pod("other").label(team="x").priority(100).on("full"),
-        member.named("high").priority(10),
-        member.label(role="low"),
+        team_pod.named("high").priority(10),
+        team_pod.named("low").label(role="low"),
         pod("target").req(cpu="1").affinity("zone", {"role": "low"}),
     )
     assert places_any(build_cluster(replace(snapshot, asked=("default/target",))))

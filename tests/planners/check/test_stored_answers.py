@@ -1,4 +1,9 @@
-"""Answers that version 0.2 stored, for pods that differ in labels that no selector reads."""
+"""`check` judges answers that version 0.2 stored by the current rules.
+
+Each answer is a JSON file beside its cluster. In `statefulset-certificate`, `gang-rule-names` and
+`gang-domains`, pods differ in labels that no selector reads. Version 0.2 put such pods into separate classes,
+and its answers name those.
+"""
 
 import json
 
@@ -39,10 +44,12 @@ def test_core_with_wrong_domain_capacity_fails():
 
 
 def test_core_of_pod_that_never_preempts_holds_with_its_policy():
+    """Version 0.2 did not name `preemptionPolicy: Never` in a core, so `check` adds it to the claim."""
     checked = check("never-preempts")
     assert checked.holds
     assert any("with its preemptionPolicy" in claim["claim"] for claim in checked.to_dict()["claims"])
 
 
 def test_core_fails_if_the_pods_can_wait_for_a_terminating_pod():
+    """The stored "impossible" no longer holds: a plan may now wait until the terminating pods are gone."""
     assert not check("awaitable-pod").holds

@@ -40,10 +40,15 @@ def compare(tmp_path):
 @pytest.mark.parametrize("name", catalogue.names())
 def test_greedys_placements_get_greedys_tiers(name):
     snapshot = ks.load(name).snapshot
-    plan = ks.greedy(parse_snapshot([("written", snapshot_json(snapshot))], name=name)).plan
+    # Another scheduler would get the snapshot as JSON, which must not change the plan.
+    exported = parse_snapshot([("written", snapshot_json(snapshot))], name=name)
+    plan = ks.greedy(exported).plan
     assert plan.steps == ks.greedy(snapshot).plan.steps
-    placed, victims = sorted(plan.placed().items()), [(e.pod, None) for e in plan.evictions]
-    for given in (plan, *(named_placements(snapshot, "csv", rows) for rows in (placed + victims, placed))):
+    placed = sorted(plan.placed().items())
+    victims = [(eviction.pod, None) for eviction in plan.evictions]
+    with_victims = named_placements(snapshot, "csv", placed + victims)
+    without_victims = named_placements(snapshot, "csv", placed)  # scoring then chooses the victims itself
+    for given in (plan, with_victims, without_victims):
         assert score_given(snapshot, given, SolveOptions()).plan.tiers == plan.tiers
 
 
@@ -114,7 +119,11 @@ def test_reschedule_reports_pods_that_could_run(compare):
         "nodesSufficient": 1,
     }
     assert ks.check(document, cluster).holds
-    assert measured(AFTER.snapshot, SolveOptions(workers=1)).admitted_by_moves == 1
+
+
+def test_round_measures_count_the_pod_that_a_move_admits():
+    measures = measured(AFTER.snapshot, SolveOptions(workers=1))
+    assert measures.admitted_by_moves == 1
 
 
 def test_compare_notes_the_arguments_that_it_ignores():
@@ -129,13 +138,21 @@ def test_a_pod_on_a_cordoned_node_stays():
     assert ks.compare(cluster, reschedule=True, workers=1).given.placed == {"default/q": "b"}
 
 
-@pytest.mark.parametrize("cpu, worse", [("1", 0), ("2", 2), ("5", 2)])
-def test_a_regression_is_seen_when_the_priority_changes(cpu, worse):
+@pytest.mark.parametrize(
+    "cpu, n_regressions",
+    [
+        pytest.param("1", 0, id="all four pods still fit"),
+        pytest.param("2", 2, id="two pods fit"),
+        pytest.param("5", 2, id="no pod fits"),
+    ],
+)
+def test_a_regression_is_seen_when_the_priority_changes(cpu, n_regressions):
+    """If fewer pods fit, the optimal and the greedy plan each count as one regression."""
     before, after = (
         ks.compare(ks.cluster(NODES, pods.times(4)), workers=1).comparison
         for pods in (P, P.req(cpu=cpu).priority(9))
     )
-    assert len(regressions(before, after)) == worse
+    assert len(regressions(before, after)) == n_regressions
 
 
 def test_documented_score_plugin_runs():

@@ -1,4 +1,9 @@
-"""A changed template starts a rollout, which completes or hangs."""
+"""A changed template starts a rollout, which completes or hangs.
+
+Unless a test says otherwise, nodes have 4 CPUs and pods request 1.
+"""
+
+from typing import NamedTuple
 
 import pytest
 from support.builders.what_if import changed, cluster, meta, node, pod, workload
@@ -15,12 +20,13 @@ CPU = "spec.template.spec.containers[0].resources.requests.cpu"
 RESTART = "spec.template.metadata.annotations.restartedAt"
 
 
-def deployment(cores, *more, replicas=4, **spec):
+def deployment_cluster(node_cpus, *more, **spec):
+    """Return a cluster of one node that runs the four pods of the Deployment `web`."""
     pods = [
         pod(f"web-old-{n}", "n1", "ReplicaSet/web-old", labels={"pod-template-hash": "old"}) for n in range(4)
     ]
     return cluster(
-        node("n1", cpu=str(cores)), workload("Deployment", "web", replicas=replicas, **spec), *pods, *more
+        node("n1", cpu=str(node_cpus)), workload("Deployment", "web", replicas=4, **spec), *pods, *more
     )
 
 
@@ -29,13 +35,31 @@ def rolling(surge, unavailable):
 
 
 def edited(snapshot, field=RESTART, value="now", kind="deploy"):
+    """Return the scenario in which a field of the workload `web` is set. The default is a restart."""
     return changed(snapshot, {"set": f"{kind}/web", "field": field, "value": value})
 
 
-def outcome(*arguments, **options):
-    [rollout] = with_rollouts(edited(*arguments, **options))[1]
-    assert bool(rollout.reason) != rollout.completes
-    return rollout.completes, rollout.updated, rollout.ready
+class Outcome(NamedTuple):
+    """How a rollout ends, with the numbers of updated and of ready pods."""
+
+    completes: bool
+    updated: int
+    ready: int
+
+
+def completes(*, updated, ready):
+    return Outcome(True, updated, ready)
+
+
+def hangs(*, updated, ready):
+    return Outcome(False, updated, ready)
+
+
+def outcome(snapshot, field=RESTART, value="now", kind="deploy"):
+    """Edit the workload as `edited` does, and play the rollout that this starts."""
+    _, [rollout] = with_rollouts(edited(snapshot, field, value, kind))
+    assert bool(rollout.reason) != rollout.completes  # only a rollout that hangs has a reason
+    return Outcome(rollout.completes, rollout.updated, rollout.ready)
 
 
 def quota(**hard):
@@ -43,50 +67,93 @@ def quota(**hard):
 
 
 @pytest.mark.parametrize(
-    "cores, strategy, cpu, expected",
+    "node_cpus, strategy, change, expected",
     [
-        (5, rolling(1, 0), "1000m", (True, 4, 4)),
-        (4, rolling(1, 0), "500m", (False, 0, 4)),
-        (4, rolling(0, 1), "500m", (True, 4, 4)),
-        (4, {}, "500m", (True, 4, 4)),
-        (4, {}, "9", (False, 0, 3)),
-        (4, rolling("10%", "10%"), "500m", (False, 0, 4)),
-        (7, rolling(1, 0), "2", (False, 2, 4)),
-        (4, {"strategy": {"type": "Recreate"}}, "2", (False, 2, 2)),
+        pytest.param(
+            5,
+            rolling(surge=1, unavailable=0),
+            (RESTART, "now"),
+            completes(updated=4, ready=4),
+            id="the surge pod fits",
+        ),
+        pytest.param(
+            4,
+            rolling(surge=1, unavailable=0),
+            (CPU, "500m"),
+            hangs(updated=0, ready=4),
+            id="the surge pod does not fit",
+        ),
+        pytest.param(
+            4,
+            rolling(surge=0, unavailable=1),
+            (CPU, "500m"),
+            completes(updated=4, ready=4),
+            id="an old pod makes way first",
+        ),
+        pytest.param(
+            4, {}, (CPU, "500m"), completes(updated=4, ready=4), id="the default limits let one old pod go"
+        ),
+        pytest.param(4, {}, (CPU, "9"), hangs(updated=0, ready=3), id="no new pod fits"),
+        pytest.param(
+            4,
+            rolling(surge="10%", unavailable="10%"),
+            (CPU, "500m"),
+            hangs(updated=0, ready=4),
+            id="10% rounds to one surge pod and none unavailable",
+        ),
+        pytest.param(
+            7,
+            rolling(surge=1, unavailable=0),
+            (CPU, "2"),
+            hangs(updated=2, ready=4),
+            id="the third new pod does not fit",
+        ),
+        pytest.param(
+            4,
+            {"strategy": {"type": "Recreate"}},
+            (CPU, "2"),
+            hangs(updated=2, ready=2),
+            id="Recreate removes all old pods, and two new ones fit",
+        ),
     ],
 )
-def test_a_deployment_rolls_within_its_limits(cores, strategy, cpu, expected):
-    change = (RESTART, "now") if cpu == "1000m" else (CPU, cpu)
-    assert outcome(deployment(cores, **strategy), *change) == expected
+def test_a_deployment_rolls_within_its_limits(node_cpus, strategy, change, expected):
+    assert outcome(deployment_cluster(node_cpus, **strategy), *change) == expected
 
 
 def test_a_quota_stops_the_surge_pod():
-    [rollout] = with_rollouts(edited(deployment(8, quota(pods="4"), **rolling(1, 0))))[1]
+    _, [rollout] = with_rollouts(
+        edited(deployment_cluster(8, quota(pods="4"), **rolling(surge=1, unavailable=0)))
+    )
     assert "ResourceQuota shop/team: pods is limited to 4" in rollout.reason
-    assert outcome(deployment(8, quota(pods="5"), **rolling(1, 0))) == (True, 4, 4)
-
-
-def test_a_pending_pod_takes_the_freed_capacity():
-    assert outcome(deployment(4, pod("other", priority=5, preemptionPolicy="Never"), **rolling(0, 1))) == (
-        False,
-        0,
-        3,
+    assert outcome(deployment_cluster(8, quota(pods="5"), **rolling(surge=1, unavailable=0))) == completes(
+        updated=4, ready=4
     )
 
 
+def test_a_pending_pod_takes_the_freed_capacity():
+    other = pod("other", priority=5, preemptionPolicy="Never")
+    snapshot = deployment_cluster(4, other, **rolling(surge=0, unavailable=1))
+    assert outcome(snapshot) == hangs(updated=0, ready=3)
+
+
 def test_a_surge_pod_preempts():
-    snapshot = deployment(5, pod("low", "n1", priority=-5), **rolling(1, 0))
-    assert outcome(snapshot) == (True, 4, 4)
+    snapshot = deployment_cluster(5, pod("low", "n1", priority=-5), **rolling(surge=1, unavailable=0))
+    assert outcome(snapshot) == completes(updated=4, ready=4)
 
 
 def test_a_paused_deployment_keeps_its_pods():
-    scenario = edited(deployment(4, paused=True), CPU, "9")
+    scenario = edited(deployment_cluster(4, paused=True), CPU, "9")
     assert with_rollouts(scenario) == (scenario, ())
 
 
 @pytest.mark.parametrize(
     "partition, cpu, expected, recreated",
-    [(0, "2", (False, 1, 2), [1, 2]), (2, "2", (True, 1, 3), [2]), (0, "500m", (True, 3, 3), [0, 1, 2])],
+    [
+        pytest.param(0, "2", hangs(updated=1, ready=2), [1, 2], id="the second larger pod does not fit"),
+        pytest.param(2, "2", completes(updated=1, ready=3), [2], id="only the last pod is updated"),
+        pytest.param(0, "500m", completes(updated=3, ready=3), [0, 1, 2], id="smaller pods all fit"),
+    ],
 )
 def test_a_stateful_set_rolls_from_its_last_pod_to_its_partition(partition, cpu, expected, recreated):
     item = workload(
@@ -94,17 +161,21 @@ def test_a_stateful_set_rolls_from_its_last_pod_to_its_partition(partition, cpu,
     )
     snapshot = cluster(node("n1"), item, *(pod(f"web-{n}", "n1", "StatefulSet/web") for n in range(3)))
     assert outcome(snapshot, CPU, cpu, "sts") == expected
-    assert list(with_rollouts(edited(snapshot, CPU, cpu, "sts"))[0].recreated) == [
-        f"shop/web-{n}" for n in recreated
-    ]
+    after, _ = with_rollouts(edited(snapshot, CPU, cpu, "sts"))
+    assert list(after.recreated) == [f"shop/web-{n}" for n in recreated]
 
 
 @pytest.mark.parametrize(
     "limits, cpu, expected",
     [
-        ({}, "4", (True, 3, 3)),
-        ({}, "5", (False, 0, 2)),
-        ({"maxSurge": 1, "maxUnavailable": 0}, "4", (False, 0, 3)),
+        pytest.param({}, "4", completes(updated=3, ready=3), id="each new pod fills its node"),
+        pytest.param({}, "5", hangs(updated=0, ready=2), id="the first new pod does not fit"),
+        pytest.param(
+            {"maxSurge": 1, "maxUnavailable": 0},
+            "4",
+            hangs(updated=0, ready=3),
+            id="no surge pod fits beside an old one",
+        ),
     ],
 )
 def test_a_daemon_set_rolls_node_by_node(limits, cpu, expected):
@@ -115,7 +186,7 @@ def test_a_daemon_set_rolls_node_by_node(limits, cpu, expected):
 
 
 def revision(number, cpu, *node_names):
-    """Return a ReplicaSet of the Deployment `web`, and its pods."""
+    """Return a ReplicaSet of the Deployment `web`, and a pod for each node name; "" gives a pending pod."""
     item = workload("ReplicaSet", f"web-{number}", cpu, owner="Deployment/web", replicas=len(node_names))
     item["metadata"]["annotations"] = {"deployment.kubernetes.io/revision": str(number)}
     pods = (
@@ -125,15 +196,48 @@ def revision(number, cpu, *node_names):
     return item, *pods
 
 
+OLD_REPLICA_SET, *OLD_PODS = revision(1, "1", "n1", "n1")
+
+
 @pytest.mark.parametrize(
     "cpu, revisions, expected, removed",
     [
-        ("9", revision(1, "1", "n1", "n1"), (False, 0, 2), []),
-        ("500m", revision(1, "1", "n1", "n1"), (True, 2, 2), ["1-0", "1-1"]),
-        ("500m", revision(1, "1", "n1", "n1")[1:], (True, 2, 2), ["1-0", "1-1"]),
-        ("2", (*revision(1, "1", "n1"), *revision(2, "2", "n1")), (False, 1, 2), []),
-        ("1", (*revision(1, "1", "n1"), *revision(2, "1", "n1")), (True, 2, 2), ["1-0"]),
-        ("1", (*revision(1, "1", "n1"), *revision(2, "2", "n1")), (True, 2, 2), ["2-0"]),
+        pytest.param("9", [OLD_REPLICA_SET, *OLD_PODS], hangs(updated=0, ready=2), [], id="no new pod fits"),
+        pytest.param(
+            "500m",
+            [OLD_REPLICA_SET, *OLD_PODS],
+            completes(updated=2, ready=2),
+            ["1-0", "1-1"],
+            id="both old pods are replaced",
+        ),
+        pytest.param(
+            "500m",
+            OLD_PODS,
+            completes(updated=2, ready=2),
+            ["1-0", "1-1"],
+            id="the old ReplicaSet is not in the input",
+        ),
+        pytest.param(
+            "2",
+            (*revision(1, "1", "n1"), *revision(2, "2", "n1")),
+            hangs(updated=1, ready=2),
+            [],
+            id="the second pod of the current revision does not fit",
+        ),
+        pytest.param(
+            "1",
+            (*revision(1, "1", "n1"), *revision(2, "1", "n1")),
+            completes(updated=2, ready=2),
+            ["1-0"],
+            id="of two equal revisions the later is current",
+        ),
+        pytest.param(
+            "1",
+            (*revision(1, "1", "n1"), *revision(2, "2", "n1")),
+            completes(updated=2, ready=2),
+            ["2-0"],
+            id="the template matches the earlier revision",
+        ),
     ],
 )
 def test_unpausing_replaces_the_outdated_pods(cpu, revisions, expected, removed):
@@ -144,8 +248,9 @@ def test_unpausing_replaces_the_outdated_pods(cpu, revisions, expected, removed)
 
 
 def test_unpausing_current_deployment_notes_no_rollout():
-    scenario = edited(deployment(4, paused=True), "spec.paused", False)
-    assert with_rollouts(scenario)[1] == ()
+    scenario = edited(deployment_cluster(4, paused=True), "spec.paused", False)
+    _, rollouts = with_rollouts(scenario)
+    assert rollouts == ()
     assert "no rollout is played" in scenario.notes[0]
 
 
@@ -153,24 +258,30 @@ def test_a_template_that_is_edited_before_unpausing_rolls_out():
     edits = [
         {"set": "deploy/web", "field": f, "value": v} for f, v in ((RESTART, "now"), ("spec.paused", False))
     ]
-    scenario = changed(deployment(5, paused=True), *edits)
-    assert (scenario.notes, with_rollouts(scenario)[1][0].updated) == ((), 4)
+    scenario = changed(deployment_cluster(5, paused=True), *edits)
+    _, [rollout] = with_rollouts(scenario)
+    assert (scenario.notes, rollout.updated) == ((), 4)
 
 
-@pytest.mark.parametrize("unavailable, expected", [(1, (True, 2, 2)), (0, (False, 0, 2))])
+@pytest.mark.parametrize(
+    "unavailable, expected", [(1, completes(updated=2, ready=2)), (0, hangs(updated=0, ready=2))]
+)
 def test_new_limits_resume_a_rollout_that_hangs(unavailable, expected):
-    item = workload("Deployment", "web", "900m", replicas=2, **rolling(1, 0))
+    """Two old pods fill the node and the surge pod is pending. Only an unavailable pod frees capacity."""
+    item = workload("Deployment", "web", "900m", replicas=2, **rolling(surge=1, unavailable=0))
     snapshot = cluster(node("n1", cpu="2"), item, *revision(1, "1", "n1", "n1"), *revision(2, "900m", ""))
-    assert outcome(snapshot, "spec.strategy", rolling(2, unavailable)["strategy"]) == expected
+    assert (
+        outcome(snapshot, "spec.strategy", rolling(surge=2, unavailable=unavailable)["strategy"]) == expected
+    )
 
 
 def test_new_limits_start_no_rollout():
-    scenario = edited(deployment(4), "spec.strategy.rollingUpdate.maxSurge", 3)
+    scenario = edited(deployment_cluster(4), "spec.strategy.rollingUpdate.maxSurge", 3)
     assert (scenario.rollouts, scenario.notes) == ({}, ())
 
 
 def canary(cpu, ready=True, **spec):
-    """Return a StatefulSet of which only the last pod is up to date."""
+    """Return a cluster with a StatefulSet of three pods. Only the last, of size `cpu`, is up to date."""
     strategy = {"rollingUpdate": {"partition": 2}}
     pods = [
         pod(f"web-{n}", "n1", "StatefulSet/web", size, labels={"controller-revision-hash": name})
@@ -184,17 +295,32 @@ def canary(cpu, ready=True, **spec):
 @pytest.mark.parametrize(
     "snapshot, partition, expected, recreated",
     [
-        (canary("1"), 0, (True, 3, 3), [0, 1]),
-        (canary("1"), 1, (True, 2, 3), [1]),
-        (canary("2"), 0, (False, 1, 2), [1]),
-        (canary("1", ready=False), 0, (False, 0, 2), []),
-        (canary("1", ready=False, podManagementPolicy="Parallel"), 0, (False, 0, 2), []),
+        pytest.param(canary("1"), 0, completes(updated=3, ready=3), [0, 1], id="both old pods are replaced"),
+        pytest.param(
+            canary("1"), 1, completes(updated=2, ready=3), [1], id="the pod below the partition stays"
+        ),
+        pytest.param(canary("2"), 0, hangs(updated=1, ready=2), [1], id="a second larger pod does not fit"),
+        pytest.param(
+            canary("1", ready=False),
+            0,
+            hangs(updated=0, ready=2),
+            [],
+            id="an unready canary stops the rollout",
+        ),
+        pytest.param(
+            canary("1", ready=False, podManagementPolicy="Parallel"),
+            0,
+            hangs(updated=0, ready=2),
+            [],
+            id="an unready canary stops a parallel set too",
+        ),
     ],
 )
 def test_lowering_a_partition_replaces_the_outdated_pods(snapshot, partition, expected, recreated):
     change = "spec.updateStrategy.rollingUpdate.partition", partition, "sts"
     assert outcome(snapshot, *change) == expected
-    assert list(with_rollouts(edited(snapshot, *change))[0].recreated) == [f"shop/web-{n}" for n in recreated]
+    after, _ = with_rollouts(edited(snapshot, *change))
+    assert list(after.recreated) == [f"shop/web-{n}" for n in recreated]
 
 
 def test_raising_partition_starts_no_rollout():
@@ -227,7 +353,7 @@ def test_only_added_replicas_are_assumed_to_be_created_at_once():
 
 
 def test_the_answer_shows_where_a_rollout_hangs():
-    snapshot = deployment(4)
+    snapshot = deployment_cluster(4)
     answer = what_if(snapshot, [edited(snapshot, CPU, "9")], SolveOptions(workers=1))
     [scenario] = answer.scenarios
     assert (len(scenario.removed), len(scenario.after.optimal.unschedulable)) == (1, 2)
@@ -246,11 +372,10 @@ def test_pods_that_restart_on_their_nodes_are_affected():
     assert "Nothing changes" not in text
 
 
-@pytest.mark.parametrize("pods, created", [("2", 0), ("3", 1)])
-def test_expand_creates_the_surge_pod_of_a_rollout(pods, created):
-    sets = [workload("ReplicaSet", f"web-{n}", owner="Deployment/web", replicas=3 - n) for n in (1, 2)]
-    for revision, item in enumerate(sets, 1):
-        item["metadata"]["annotations"] = {"deployment.kubernetes.io/revision": str(revision)}
-    running = [pod(f"old-{n}", "n1", "ReplicaSet/web-1") for n in range(2)]
-    objects = [node("n1"), workload("Deployment", "web", replicas=2), *sets, *running, quota(pods=pods)]
-    assert len(snapshot_of(objects, expand=True).pods) == 2 + created
+@pytest.mark.parametrize("max_pods, created", [(2, 0), (3, 1)])
+def test_expand_creates_the_surge_pod_of_a_rollout_if_the_quota_allows_it(max_pods, created):
+    old_set, *running = revision(1, "1", "n1", "n1")
+    new_set, _missing_pod = revision(2, "1", "")
+    deployment = workload("Deployment", "web", replicas=2)
+    objects = [node("n1"), deployment, old_set, new_set, *running, quota(pods=str(max_pods))]
+    assert len(snapshot_of(objects, expand=True).pods) == len(running) + created

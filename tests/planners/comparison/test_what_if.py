@@ -12,12 +12,12 @@ from kubestow.planners.assumptions import of_changes
 from kubestow.planners.comparison.what_if import what_if, with_daemons_and_budgets
 from kubestow.solver.api import SolveOptions, solve, solve_both
 
-ONE = SolveOptions(workers=1, time_limit=30)
+OPTIONS = SolveOptions(workers=1, time_limit=30)
 WEB = "ReplicaSet/web"
 
 
 def solve_scenario(snapshot, *changes, groups=()):
-    [outcome] = what_if(snapshot, [changed(snapshot, *changes, groups=groups)], ONE).scenarios
+    [outcome] = what_if(snapshot, [changed(snapshot, *changes, groups=groups)], OPTIONS).scenarios
     return outcome
 
 
@@ -160,9 +160,10 @@ def test_daemons_fill_new_nodes_in_priority_order():
 
 
 def test_daemons_reduce_capacity_of_new_nodes():
-    objects = [node("n1"), FULL, agent("agent", "1"), pod("p", cpu="4")]
-    assert pod_changes(solve_scenario(cluster(*objects), {"addNodes": "like:n1"}).pods) == {}
-    assert solve_scenario(cluster(*objects[:2], objects[3]), {"addNodes": "like:n1"}).pods
+    objects = [node("n1"), FULL, pod("p", cpu="4")]
+    add_node = {"addNodes": "like:n1"}
+    assert solve_scenario(cluster(*objects), add_node).pods
+    assert pod_changes(solve_scenario(cluster(*objects, agent("agent", "1")), add_node).pods) == {}
 
 
 @pytest.mark.parametrize(
@@ -194,28 +195,32 @@ def test_unaffected_pdb_keeps_its_status():
 # -- Ctrl-C ------------------------------------------------------------
 
 
-def interrupted(monkeypatch, solve_number, *, within):
-    """Solve a round and two scenarios, with Ctrl-C during or before the given solve."""
+def interrupted(monkeypatch, solve_number, *, during_solve):
+    """Solve the unchanged round (solve 1) and two scenarios (2 and 3), with Ctrl-C at one of these solves.
+
+    Before a solve, Ctrl-C raises KeyboardInterrupt. During it, the solver returns a plan that is marked as
+    interrupted.
+    """
     solved = []
 
-    def both(*arguments, **more):
+    def interruptible_solve(*arguments, **more):
         solved.append(1)
-        if len(solved) == solve_number and not within:
+        if len(solved) == solve_number and not during_solve:
             raise KeyboardInterrupt
-        plans = solve_both(*arguments, **more)
+        optimal, greedy = solve_both(*arguments, **more)
         if len(solved) < solve_number:
-            return plans
-        stats = plans[0].stats.model_copy(update={"interrupted": True})
-        return plans[0].model_copy(update={"stats": stats}), plans[1]
+            return optimal, greedy
+        stats = optimal.stats.model_copy(update={"interrupted": True})
+        return optimal.model_copy(update={"stats": stats}), greedy
 
-    monkeypatch.setattr("kubestow.planners.comparison.what_if.solve_both", both)
+    monkeypatch.setattr("kubestow.planners.comparison.what_if.solve_both", interruptible_solve)
     before = cluster(node("n1"), node("n2"), TAKES_ALL)
-    return what_if(before, [changed(before, {"cordon": name}) for name in ("n1", "n2")], ONE)
+    return what_if(before, [changed(before, {"cordon": name}) for name in ("n1", "n2")], OPTIONS)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "solve_number, within, number",
+    "solve_number, during_solve, n_kept",
     [
         pytest.param(1, True, 0, id="first round: no scenario is solved"),
         pytest.param(2, True, 1, id="scenario: its best plan is kept"),
@@ -223,43 +228,52 @@ def interrupted(monkeypatch, solve_number, *, within):
         pytest.param(3, False, 1, id="last scenario: earlier ones are kept"),
     ],
 )
-def test_interrupt_keeps_solved_scenarios(monkeypatch, solve_number, within, number):
-    outcome = interrupted(monkeypatch, solve_number, within=within)
-    assert (len(outcome.scenarios), outcome.interrupted) == (number, True)
+def test_interrupt_keeps_solved_scenarios(monkeypatch, solve_number, during_solve, n_kept):
+    outcome = interrupted(monkeypatch, solve_number, during_solve=during_solve)
+    assert (len(outcome.scenarios), outcome.interrupted) == (n_kept, True)
 
 
-@pytest.mark.parametrize("function", ["begin", "with_daemons_and_budgets", "of_changes"])
-def test_interrupt_between_solves_keeps_finished_scenarios(monkeypatch, function):
+LAST_ROUND = 3  # after the unchanged round and the first scenario
+
+
+def assert_first_of_two_scenarios_is_kept(begin):
+    """Run two scenarios, of which the caller interrupts the second. Each round first calls `begin`."""
     before = cluster(node("n1"), node("n2"), TAKES_ALL)
     scenarios = [changed(before, {"cordon": name}) for name in ("n1", "n2")]
-    started_rounds = []
-
-    def interrupting(original):
-        def call(*arguments):
-            if len(started_rounds) == 3:  # the unchanged round and both scenarios
-                raise KeyboardInterrupt
-            return original(*arguments)
-
-        return call
-
-    def begin(name):
-        started_rounds.append(name)
-        if function == "begin" and len(started_rounds) == 3:
-            raise KeyboardInterrupt
-
-    if function != "begin":
-        original = {"with_daemons_and_budgets": with_daemons_and_budgets, "of_changes": of_changes}[function]
-        monkeypatch.setattr(f"kubestow.planners.comparison.what_if.{function}", interrupting(original))
     try:
-        outcome = what_if(before, scenarios, ONE, begin=begin)
+        outcome = what_if(before, scenarios, OPTIONS, begin=begin)
     except KeyboardInterrupt:
         pytest.fail("the interrupt discarded the finished scenario")
     assert (len(outcome.scenarios), outcome.interrupted) == (1, True)
 
 
+def test_interrupt_while_a_scenario_is_announced_keeps_finished_scenarios():
+    started_rounds = []
+
+    def begin(name):
+        started_rounds.append(name)
+        if len(started_rounds) == LAST_ROUND:
+            raise KeyboardInterrupt
+
+    assert_first_of_two_scenarios_is_kept(begin)
+
+
+@pytest.mark.parametrize("function", [with_daemons_and_budgets, of_changes])
+def test_interrupt_between_solves_keeps_finished_scenarios(monkeypatch, function):
+    started_rounds = []
+
+    def interrupt_in_last_round(*arguments):
+        if len(started_rounds) == LAST_ROUND:
+            raise KeyboardInterrupt
+        return function(*arguments)
+
+    monkeypatch.setattr(f"kubestow.planners.comparison.what_if.{function.__name__}", interrupt_in_last_round)
+    assert_first_of_two_scenarios_is_kept(started_rounds.append)
+
+
 def test_an_interrupt_before_any_plan_is_raised(monkeypatch):
     with pytest.raises(KeyboardInterrupt):
-        interrupted(monkeypatch, 1, within=False)
+        interrupted(monkeypatch, 1, during_solve=False)
 
 
 # -- properties -----------------------------------------------------------------
@@ -289,7 +303,7 @@ def build_round(pod_specs):
 def test_without_a_change_the_plans_are_the_same(pod_specs):
     before = build_round(pod_specs)
     nothing = {"uncordon": "n1"}
-    outcome = what_if(before, [changed(before, nothing)], ONE)
+    outcome = what_if(before, [changed(before, nothing)], OPTIONS)
     assert outcome.scenarios[0].after == outcome.before
     assert (outcome.scenarios[0].pods, outcome.scenarios[0].greedy_pods) == ((), ())
     assert outcome.scenarios[0].first_difference is None
@@ -313,21 +327,21 @@ def test_extra_node_never_worsens_resource_only_optimum(pod_specs, number):
 def test_scenario_optimum_matches_solve(pod_specs, change):
     before = build_round(pod_specs)
     scenario = changed(before, change)
-    outcome = what_if(before, [scenario], ONE)
-    assert outcome.before.optimal.vector() == solve(before, ONE).vector()
+    outcome = what_if(before, [scenario], OPTIONS)
+    assert outcome.before.optimal.vector() == solve(before, OPTIONS).vector()
     after, _ = with_daemons_and_budgets(before, scenario)
-    assert outcome.scenarios[0].after.optimal.vector() == solve(after, ONE).vector()
+    assert outcome.scenarios[0].after.optimal.vector() == solve(after, OPTIONS).vector()
 
 
 @pytest.mark.parametrize("limits_of", ["snapshot", "options"])
 def test_outage_is_compared_under_the_same_eviction_limits(limits_of):
     limits = EvictionLimits(evictions=0)
     snapshot = cluster(node("n1"), node("n2", zone="b"), LOW, TAKES_ALL)
-    options = ONE
+    options = OPTIONS
     if limits_of == "snapshot":
         snapshot = replace(snapshot, limits=limits)
     else:
-        options = replace(ONE, limits=limits)
+        options = replace(OPTIONS, limits=limits)
     [outcome] = what_if(snapshot, [changed(snapshot, {"zoneDown": "b"})], options).scenarios
     assert not outcome.after.greedy.evictions
     assert not [note for note in outcome.notes if "--outage" in note]

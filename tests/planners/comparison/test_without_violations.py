@@ -41,9 +41,9 @@ def test_solve_compare_and_the_page_name_the_option():
     compared = ks.compare(VIOLATING, work_limit=5)
     assert LINE in str(compared)
     assert LINE in str(compared.optimal).splitlines()[2]
-    assert LINE in Report(read_document("result", compared.to_dict()), None, None, (), ignore_progress).page(
-        None
-    )
+    document = read_document("result", compared.to_dict())
+    report = Report(document, snapshot=None, log=None, whys=(), watch=ignore_progress)
+    assert LINE in report.page(topology_key=None)
 
 
 def test_interrupted_second_search_keeps_the_plan(monkeypatch):
@@ -55,8 +55,8 @@ def test_interrupted_second_search_keeps_the_plan(monkeypatch):
     assert (len(plan.placed()), plan.without_violations, plan.stats.interrupted) == (1, None, True)
 
 
-def test_line_has_figure_without_second_search_after_timeout(monkeypatch):
-    monkeypatch.delattr(without_violations, "solve_round")
+def test_after_timeout_line_is_estimated_without_second_search(monkeypatch):
+    monkeypatch.delattr(without_violations, "solve_round")  # a second search would now raise NameError
     line = (
         "Without PDB violations (--max-violations 0), a plan places 0 pods, 1 fewer at priority 1000; "
         "a search with that option may do better."
@@ -80,13 +80,17 @@ def test_time_is_reserved_only_if_a_pdb_can_be_violated(monkeypatch, command):
         return search_limits[0]
 
     monkeypatch.setattr(search, "search_round", recording)
+    # The reserve is a multiple of the estimated time to finish a plan, up to a tenth of the time limit. This
+    # estimate is high enough to reach that cap.
     monkeypatch.setattr("kubestow.solver.api._Round._estimate_output_seconds", lambda _: 4.0)
+    reserved_seconds = 0.1 * 60
     without_pdbs = first_limit(replace(ks.load(VIOLATING).snapshot, pod_disruption_budgets=()))
     assert first_limit(VIOLATING, limits=EvictionLimits(violations=0)) == without_pdbs
-    assert first_limit(VIOLATING) == pytest.approx(without_pdbs - 6.0)
+    assert first_limit(VIOLATING) == pytest.approx(without_pdbs - reserved_seconds)
 
 
 def test_sparing_keeps_the_pods_that_need_no_violation():
+    """*Sparing* undoes the evictions that violate a PDB, and drops the pods that needed them."""
     snapshot = ks.load("zone-spread-dead-end").snapshot
     solved = solve_greedy_round(snapshot)
     outcome, _ = spare_violating_victims(solved)

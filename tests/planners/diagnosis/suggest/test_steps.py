@@ -282,38 +282,45 @@ def test_answer_is_open_without_time():
 
 
 @pytest.mark.parametrize("limit", [1, 3, 8, 20])
-def test_no_expensive_step_starts_after_the_time_limit(monkeypatch, limit):
+def test_no_expensive_call_starts_after_the_time_limit(monkeypatch, limit):
+    """The fake clock shows the number of expensive calls so far, so each of them takes one second."""
     started = []
 
-    def taking_a_second(function):
-        def step(*args, **kwargs):
+    def counted(function):
+        def call(*args, **kwargs):
             started.append(function.__name__)
             return function(*args, **kwargs)
 
-        return step
+        return call
 
     for name in ("question.menu_of", "trial.placeable", "trial.solve_round", "blocking.placeable"):
         path = f"kubestow.planners.diagnosis.suggest.{name}"
-        monkeypatch.setattr(path, taking_a_second(resolve_name(path)))
-    monkeypatch.setattr(core, "placeable", taking_a_second(core.placeable))
-    classes = [pod(f"p{k}").req(cpu=f"{1000 + k}m") for k in range(200)]
+        monkeypatch.setattr(path, counted(resolve_name(path)))
+    monkeypatch.setattr(core, "placeable", counted(core.placeable))
+    distinct_pods = [pod(f"p{k}").req(cpu=f"{1000 + k}m") for k in range(200)]
     replicas = [pod(f"replica-{k}").req(cpu="2") for k in range(2)]
-    snapshot = cluster(BIG.taint("dedicated"), *classes, *replicas)
+    snapshot = cluster(BIG.taint("dedicated"), *distinct_pods, *replicas)
     with use_clock(lambda: float(len(started))):
         document = suggest(
             snapshot, None, SuggestOptions(), replace(OPTIONS, time_limit=limit), apply_changes
         )
     assert len(started) == limit
-    examined = [answer for answer in document.answers if answer.menu]
-    assert any(answer.alike for answer in examined)
-    assert len(document.answers) == 201
-    assert {(answer.answer, answer.complete) for answer in document.answers if not answer.menu} == {
-        ("open", False)
-    }
-    assert any("raise --time-limit" in str(line) for line in suggest_report(document).renderables[1].summary)
+    assert len(document.answers) == len(distinct_pods) + 1  # the replicas share one answer
+    # `menu` is the number of steps that were offered for a pod, and 0 if the pod was not examined.
+    examined = [answer for answer in document.answers if answer.menu > 0]
+    skipped = [answer for answer in document.answers if answer.menu == 0]
+    assert any(answer.alike for answer in examined)  # the replicas, as the largest class, come first
+    assert {(answer.answer, answer.complete) for answer in skipped} == {("open", False)}
+    second_section = suggest_report(document).renderables[1]
+    assert any("raise --time-limit" in str(line) for line in second_section.summary)
 
 
-def test_counting_answers_small_classes_before_a_trial_uses_up_the_time():
+def test_hopeless_pod_is_answered_before_a_trial_uses_up_the_time():
+    """Above 30 nodes, all pods are first screened by quick proofs that need no trial (a solve with changes).
+
+    That shows that no toleration helps p, whose selector matches no node. The replicas come first otherwise,
+    and their one trial uses up the time.
+    """
     trials = []
 
     def slow_changes(snapshot, changes):
@@ -366,11 +373,17 @@ def test_pod_is_moved_only_if_it_fits_elsewhere(spare, steps):
     assert all(item.kubectl == ("kubectl delete pod web-0 -n default",) for item in answer.suggestions)
 
 
-def test_extension_keeps_the_best_plan_and_claims_no_proof():
+def test_quick_trial_keeps_the_best_plan_and_claims_no_proof():
+    """In large rounds, a quick trial only adds the pod to the best plan instead of solving the round again.
+
+    Its failures prove nothing, so a cheaper suggestion may exist.
+    """
     snapshot = cluster(node("n", cpu="2"), BIG.taint("dedicated"), P, pod("first").req(cpu="2").priority(20))
     before = solve_round(snapshot, OPTIONS)
-    [(subject, alike)] = subjects_of(before, ["p"])
-    question = question_of(snapshot, before, subject, alike, SuggestOptions(), OPTIONS, apply_changes, 60.0)
+    [(subject, equivalent_pods)] = subjects_of(before, ["p"])
+    question = question_of(
+        snapshot, before, subject, equivalent_pods, SuggestOptions(), OPTIONS, apply_changes, seconds=60.0
+    )
     question = replace(question, quick_trials=IncrementalTrials(question.trials, before, subject.keys))
     question.run(lambda *_: None)
     best = question.answer().suggestions[0]

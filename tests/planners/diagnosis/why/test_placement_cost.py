@@ -60,22 +60,47 @@ def tier(value, bound, sense="max"):
     return Tier(name="t", sense=sense, value=value, bound=bound, proven=bound == value)
 
 
+PROVEN_ABOVE, UNPROVEN_ABOVE = tier(5, bound=5), tier(5, bound=6)
+
+
 @pytest.mark.parametrize(
-    "above, pair, proven, certain",
+    "above, best, forced, proven, certain",
     [
-        pytest.param((5, 5), (tier(3, 3), tier(2, 2)), True, True, id="both are proven"),
-        pytest.param((5, 5), (tier(3, 4), tier(1, 2)), False, True, id="bound is worse than the best plan"),
-        pytest.param((5, 5), (tier(3, 3), tier(1, 3)), False, False, id="bound equals the best plan"),
-        pytest.param((5, 6), (tier(3, 3), tier(2, 2)), False, False, id="a tier above that is not proven"),
+        pytest.param(PROVEN_ABOVE, tier(3, bound=3), tier(2, bound=2), True, True, id="both are proven"),
         pytest.param(
-            (5, 5),
-            (tier(1, 1, sense="min"), tier(3, 2, sense="min")),
+            PROVEN_ABOVE,
+            tier(3, bound=4),
+            tier(1, bound=2),
+            False,
+            True,
+            id="bound is worse than the best plan",
+        ),
+        pytest.param(
+            PROVEN_ABOVE, tier(3, bound=3), tier(1, bound=3), False, False, id="bound equals the best plan"
+        ),
+        pytest.param(
+            UNPROVEN_ABOVE,
+            tier(3, bound=3),
+            tier(2, bound=2),
+            False,
+            False,
+            id="a tier above that is not proven",
+        ),
+        pytest.param(
+            PROVEN_ABOVE,
+            tier(1, bound=1, sense="min"),
+            tier(3, bound=2, sense="min"),
             False,
             True,
             id="evictions that are bounded from below",
         ),
     ],
 )
-def test_cost_is_proven_or_certain_according_to_bounds(above, pair, proven, certain):
-    cost = placement_cost_at_tier([(tier(*above), tier(*above)), pair], 1)
+def test_cost_is_proven_or_certain_according_to_bounds(above, best, forced, proven, certain):
+    """The best plan and the plan that is forced to place the pod share the tier `above`, and differ next.
+
+    The cost is *proven* if its amount is exact. It is *certain* if there is some cost: even the forced plan's
+    bound is worse than the best plan's value.
+    """
+    cost = placement_cost_at_tier([(above, above), (best, forced)], k=1)
     assert (cost["proven"], cost["certain"]) == (proven, certain)

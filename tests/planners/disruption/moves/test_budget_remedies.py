@@ -19,6 +19,13 @@ def pdb(**spec):
     )
 
 
+def web_pods(healthy, unready=0):
+    pods = [WEB.named(f"web-{k}") for k in range(healthy)]
+    return pods + [WEB.named(f"broken-{k}").condition("Ready", "False") for k in range(unready)]
+
+
+# name -> (the PDB's spec, healthy pods, unready pods, the value of each remedy by its field)
+# The remedy "healthy" is a number of unready pods to repair. The others are new values of their fields.
 CASES = {
     "only replica is required": ({"minAvailable": 1}, 1, 0, {"minAvailable": 0, "replicas": 2}),
     "all three replicas are required": ({"minAvailable": 3}, 3, 0, {"minAvailable": 2, "replicas": 4}),
@@ -34,36 +41,42 @@ CASES = {
 
 @pytest.mark.parametrize("spec, healthy, unready, fields", CASES.values(), ids=CASES)
 def test_remedy_gives_smallest_change_per_field(spec, healthy, unready, fields):
-    pods = [WEB.named(f"web-{k}") for k in range(healthy)]
-    pods += [WEB.named(f"broken-{k}").condition("Ready", "False") for k in range(unready)]
-    bare = cluster(node("a"), *pods, pdb(**spec))
-    by_field = {remedy.field: remedy for remedy in BudgetRemedies(bare).of(bare.pod_disruption_budgets[0])}
+    snapshot = cluster(node("a"), *web_pods(healthy, unready), pdb(**spec))
+    by_field = {
+        remedy.field: remedy for remedy in BudgetRemedies(snapshot).of(snapshot.pod_disruption_budgets[0])
+    }
     assert {name: remedy.value for name, remedy in by_field.items()} == fields
     for name, remedy in by_field.items():
         assert str(remedy.value) in remedy.words
-        assert name[:7] in remedy.words
+        expected_word = "replica" if name == "replicas" else name  # the text may have the singular
+        assert expected_word in remedy.words
 
 
 @pytest.mark.parametrize(
     "spec, healthy, unready, fields",
-    [pytest.param(*case, id=name) for name, case in CASES.items() if case[3]],
+    [
+        pytest.param(spec, healthy, unready, fields, id=name)
+        for name, (spec, healthy, unready, fields) in CASES.items()
+        if fields
+    ],
 )
 def test_remedy_allows_disruption_and_smaller_change_does_not(spec, healthy, unready, fields):
     def allowed(field, value):
-        pods = [WEB.named(f"web-{k}") for k in range(healthy + (value if field == "healthy" else 0))]
-        n_unready = unready - (value if field == "healthy" else 0)
-        pods += [WEB.named(f"broken-{k}").condition("Ready", "False") for k in range(n_unready)]
-        if field == "replicas":
-            pods = [WEB.named(f"web-{k}") for k in range(value)]
-        changed = {field: value} if field in ("minAvailable", "maxUnavailable") else spec
+        """Return the disruptions that the PDB allows after a remedy."""
+        if field == "healthy":
+            pods, new_spec = web_pods(healthy + value, unready - value), spec
+        elif field == "replicas":
+            pods, new_spec = web_pods(value), spec
+        else:
+            pods, new_spec = web_pods(healthy, unready), {field: value}
         before = cluster(node("a"), pdb(**spec))
-        after = cluster(node("a"), *pods, pdb(**changed))
+        after = cluster(node("a"), *pods, pdb(**new_spec))
         return with_recounted_budgets(before, after).pod_disruption_budgets[0].status.disruptions_allowed
 
     for field, value in fields.items():
         assert allowed(field, value) == 1
-        less = value + 1 if field == "minAvailable" else value - 1
-        assert allowed(field, less) == 0
+        smaller_change = value + 1 if field == "minAvailable" else value - 1
+        assert allowed(field, smaller_change) == 0
 
 
 def test_closed_budgets_read_each_pod_a_constant_number_of_times(monkeypatch):

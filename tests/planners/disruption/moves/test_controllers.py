@@ -1,4 +1,8 @@
-"""What controllers and operators do after an eviction."""
+"""What controllers and operators do after an eviction.
+
+By default, nodes have 4 CPUs, and pods request 1 and have the label `app: web`, which `budget()` selects. A
+PDB is *closed* if it allows no disruption. An answer is *conditional* if an operator may open such a PDB.
+"""
 
 import json
 
@@ -25,11 +29,11 @@ NODES = [node(f"n{number}") for number in range(1, 5)]
 LWS = "leaderworkerset.sigs.k8s.io/"
 
 
-def drain(*objects, nodes=("n1",), cores=(), **options):
-    """Return the answer, which `check` has to accept."""
-    machines = [node(f"n{n}", cpu=cpu) for n, cpu in enumerate(cores, 1)] or NODES
-    snapshot = cluster(*machines, *objects)
-    result = ks.drain(snapshot, list(nodes), workers=1, **options)
+def drain(*objects, drained=("n1",), node_cpus=(4, 4, 4, 4), **options):
+    """Drain a cluster whose nodes n1, n2, ... have these CPUs. A possible drain must pass `check`."""
+    nodes = [node(f"n{n}", cpu=str(cpus)) for n, cpus in enumerate(node_cpus, 1)]
+    snapshot = cluster(*nodes, *objects)
+    result = ks.drain(snapshot, list(drained), workers=1, **options)
     assert result.answer.verdict != "possible" or ks.check(result, snapshot).holds
     return result.answer
 
@@ -43,6 +47,7 @@ def reasons(answer):
 
 
 def owned(item, api_version, owner):
+    """Give an object a controller; `owner` is "Kind/name"."""
     kind, name = owner.split("/")
     item["metadata"]["uid"] = item["metadata"]["name"]
     item["metadata"]["ownerReferences"] = [
@@ -63,10 +68,12 @@ def unready(item):
 def test_an_ordered_stateful_set_waits_for_an_unready_pod(policy, drained, expected):
     item = workload("StatefulSet", "db", replicas=2, podManagementPolicy=policy)
     pods = unready(pod("db-0", "n1", "StatefulSet/db")), pod("db-1", "n2", "StatefulSet/db")
-    answer = drain(item, *pods, nodes=[drained])
+    answer = drain(item, *pods, drained=[drained])
     assert (reasons(answer), answer.verdict == "possible") == (expected, not expected)
     assert any("stay unready: shop/db-0" in text for text in answer.assumptions)
-    assert bool(changed(cluster(*NODES, item, *pods), {"remove": drained}).lost) == bool(expected)
+    # `what-if` agrees: removing the node loses a pod for good exactly if the drain cannot move it.
+    without_node = changed(cluster(*NODES, item, *pods), {"remove": drained})
+    assert bool(without_node.lost) == bool(expected)
 
 
 @pytest.mark.parametrize("partition, verdict", [(0, "impossible"), (1, "possible")])
@@ -74,8 +81,9 @@ def test_a_pod_below_the_partition_keeps_its_size(partition, verdict):
     item = workload("StatefulSet", "db", cpu="9", updateStrategy={"rollingUpdate": {"partition": partition}})
     answer = drain(item, pod("db-0", "n1", "StatefulSet/db"))
     assert answer.verdict == verdict
+    assumption = "new pods below the partition equal the old ones: StatefulSet shop/db"
     copied = [text for text in answer.assumptions if "equal the old ones" in text]
-    assert copied == ["new pods below the partition equal the old ones: StatefulSet shop/db"] * partition
+    assert copied == ([assumption] if partition > 0 else [])
 
 
 @pytest.mark.parametrize(
@@ -137,14 +145,14 @@ def test_groups_restart_whole_and_one_stays_ready(rolling, limits):
 
 
 def test_a_group_restarts_for_each_of_its_nodes_in_a_rolling_drain():
-    answer = drain(*leader_worker_set("n1 n2", cpu="4"), nodes=["n1", "n2"], cores="444", rolling=1)
+    answer = drain(*leader_worker_set("n1 n2", cpu="4"), drained=["n1", "n2"], node_cpus=(4, 4, 4), rolling=1)
     assert answer.verdict == "possible"
     assert [stage.nodes for stage in answer.stages] == [("n1",), ("n2",)]
     assert answer.execution.outages == ("LeaderWorkerSet shop/chat",)
 
 
 def test_a_restarted_pod_may_return_to_its_node():
-    answer = drain(*leader_worker_set("n1 n2", cpu="4"), cores="444")
+    answer = drain(*leader_worker_set("n1 n2", cpu="4"), node_cpus=(4, 4, 4))
     assert sorted(step.node for step in answer.steps if step.bind) == ["n2", "n3"]
 
 
@@ -182,7 +190,8 @@ def test_a_rebalance_restarts_no_group():
 def test_the_policy_of_a_volcano_job_decides_what_restarts(job_policy, task_policy, expected):
     template = workload("Job", "unused")["spec"]["template"]
     tasks = [
-        {"name": name, "template": template, "policies": [task_policy] * bool(task_policy)} for name in "ab"
+        {"name": name, "template": template, "policies": [task_policy] if task_policy else []}
+        for name in "ab"
     ]
     version = "batch.volcano.sh/v1alpha1"
     job = {
@@ -199,21 +208,23 @@ def test_the_policy_of_a_volcano_job_decides_what_restarts(job_policy, task_poli
 
 
 def postgres(*node_names):
+    """Return a CloudNativePG database with an instance on each node, and a PDB for the first, its primary."""
     owner = "postgresql.cnpg.io/v1", "Cluster/db"
     pods = [
-        owned(pod(f"db-{n}", node_name, labels={"primary": str(not n)}), *owner)
+        owned(pod(f"db-{n}", node_name, labels={"primary": str(n == 0)}), *owner)
         for n, node_name in enumerate(node_names)
     ]
     return [*pods, owned(budget(minAvailable=1, selector={"matchLabels": {"primary": "True"}}), *owner)]
 
 
 def test_a_database_switches_over_and_loses_one_instance_at_a_time():
-    answer = drain(*postgres("n1", "n2", "n3"), nodes=["n1", "n2"])
+    answer = drain(*postgres("n1", "n2", "n3"), drained=["n1", "n2"])
     assert [len(batch.moves) for batch in answer.stages[0].batches] == [1, 1]
 
 
 @pytest.mark.parametrize("node_names, verdict", [(["n1"], "impossible"), (["n1", "n1"], "undecided")])
 def test_a_database_needs_an_instance_to_switch_to(node_names, verdict):
+    """With one instance, the PDB never opens. With a second on the same node, the operator may open it."""
     answer = drain(*postgres(*node_names))
     [obstacle] = answer.obstacles
     assert (answer.verdict, [item.words for item in obstacle.remedies]) == (
@@ -223,8 +234,10 @@ def test_a_database_needs_an_instance_to_switch_to(node_names, verdict):
 
 
 def virtual_machine(*, live=True):
+    """Return the pod of a KubeVirt machine. One that migrates live also has a PDB."""
     owner = "kubevirt.io/v1", "VirtualMachineInstance/vm"
-    return [owned(pod("launcher", "n1", cpu="2"), *owner), *[owned(budget(minAvailable=1), *owner)] * live]
+    launcher = owned(pod("launcher", "n1", cpu="2"), *owner)
+    return [launcher, owned(budget(minAvailable=1), *owner)] if live else [launcher]
 
 
 @pytest.mark.parametrize("live, outages", [(True, ()), (False, ("VirtualMachineInstance shop/vm",))])
@@ -235,24 +248,25 @@ def test_a_virtual_machine_with_a_budget_migrates_without_an_outage(live, outage
 
 @pytest.mark.parametrize("live, verdict", [(True, "impossible"), (False, "possible")])
 def test_a_migration_cannot_wait_until_its_node_is_back(live, verdict):
-    assert drain(*virtual_machine(live=live), cores="21", rolling=1).verdict == verdict
+    assert drain(*virtual_machine(live=live), node_cpus=(2, 1), rolling=1).verdict == verdict
 
 
 def test_a_migration_gets_the_capacity_before_a_pod_that_can_wait():
+    """n1 is full, and n2 holds either the machine or one of the many larger pods, which can wait for n1."""
     web = [pod(f"web-{n}", "n1", "ReplicaSet/web", cpu="3", labels={"app": "other"}) for n in range(15)]
-    answer = drain(*web, *virtual_machine(), cores=("47", "3"), rolling=1)
+    answer = drain(*web, *virtual_machine(), node_cpus=(15 * 3 + 2, 3), rolling=1)
     moves = (move for batch in answer.stages[0].batches for move in batch.moves)
     assert [move.pod for move in moves if not move.waits] == ["shop/launcher"]
 
 
 def test_a_migration_starts_only_once_its_target_is_back():
     web = pod("web", "n2", "ReplicaSet/web", cpu="2", labels={"app": "other"})
-    steps = drain(web, *virtual_machine(), nodes=["n1", "n2"], cores="22", rolling=2).steps
+    steps = drain(web, *virtual_machine(), drained=["n1", "n2"], node_cpus=(2, 2), rolling=2).steps
     assert steps.index(MoveStep(uncordon="n2")) < steps.index(MoveStep(mark="shop/launcher"))
 
 
 def test_the_replay_refuses_a_migration_that_waits():
-    waiting = drain(*virtual_machine(live=False), cores="21", rolling=1).steps
+    waiting = drain(*virtual_machine(live=False), node_cpus=(2, 1), rolling=1).steps
     snapshot = cluster(node("n1", cpu="2"), node("n2", cpu="1"), *virtual_machine())
     with pytest.raises(ReplayFailure, match="during a migration"):
         replay(move_cluster_for_steps(snapshot, waiting, drain=True), waiting)
@@ -282,26 +296,31 @@ def free_nodes(snapshot, **options):
     return ks.rebalance(snapshot, "free-nodes", workers=1, **options)
 
 
-def brokers(owner="kafka.example.com/v1", cpu="1"):
+def consolidate(snapshot):
+    return ks.consolidate(snapshot, workers=1)
+
+
+def brokers(api_version="kafka.example.com/v1", cpu="1"):
+    """Return a pod on each of n1 and n2, and a closed PDB whose owner has this API version."""
     pods = [pod(f"broker-{n}", f"n{n}", "ReplicaSet/broker", cpu=cpu) for n in (1, 2)]
-    return [*pods, owned(budget(minAvailable=2), owner, "Kafka/events")]
+    return [*pods, owned(budget(minAvailable=2), api_version, "Kafka/events")]
 
 
-@pytest.mark.parametrize("plan", [free_nodes, lambda snapshot: ks.consolidate(snapshot, workers=1)])
+@pytest.mark.parametrize("plan", [free_nodes, consolidate])
 @pytest.mark.parametrize(
     "objects, conditional",
     [
-        (brokers(), True),
-        (brokers(owner="v1"), False),
-        (brokers(cpu="3"), False),
-        (
+        pytest.param(brokers(), True, id="an unknown operator owns the PDB"),
+        pytest.param(brokers(api_version="v1"), False, id="an owner in the core API group is no operator"),
+        pytest.param(brokers(cpu="3"), False, id="the pods could not share a node anyway"),
+        pytest.param(
             [*brokers(), pod("bare-1", "n1", labels={"app": "x"}), pod("bare-2", "n2", labels={"app": "x"})],
             False,
+            id="unmovable pods keep both nodes anyway",
         ),
-        ([*postgres("n1", "n2"), pod("bare", "n2")], True),
-        ([*postgres("n1"), pod("bare", "n2")], False),
+        pytest.param([*postgres("n1", "n2"), pod("bare", "n2")], True, id="a database can switch over"),
+        pytest.param([*postgres("n1"), pod("bare", "n2")], False, id="a single instance cannot switch over"),
     ],
-    ids=["unknown", "no-operator", "no-capacity", "kept-nodes", "switchover", "single-instance"],
 )
 def test_optimum_is_conditional_on_operator_managed_pdb(plan, objects, conditional):
     result = plan(cluster(node("n1", cpu="4"), node("n2", cpu="4"), *objects))
@@ -330,7 +349,12 @@ def test_a_storage_manager_is_evicted_last_and_not_replaced():
 def test_the_budget_of_an_unknown_operator_makes_the_verdict_conditional():
     closed = owned(budget(minAvailable=1), "kafka.example.com/v1", "Kafka/events")
     answer = drain(pod("broker-0", "n1", "StatefulSet/broker"), closed)
-    assert (answer.verdict, answer.once_open, answer.obstacles[0].remedies) == ("undecided", "possible", ())
+    verdict_if_pdb_opens = answer.once_open
+    assert (answer.verdict, verdict_if_pdb_opens, answer.obstacles[0].remedies) == (
+        "undecided",
+        "possible",
+        (),
+    )
     assert "conditional: blocked unless an operator opens PDB shop/keep" in rendered(drain_report(answer))
     assert (
         drain(pod("broker-0", "n1", "StatefulSet/broker"), closed, pod("bare", "n1")).verdict == "impossible"
@@ -348,14 +372,16 @@ def test_the_budget_of_an_unknown_operator_makes_the_verdict_conditional():
 )
 def test_unknown_workload_operator_makes_verdict_conditional(kind, api_version, owner, verdict):
     items = [owned(workload(kind, "db"), api_version, owner)]
+    pod_owner = f"{kind}/db"
     if kind == "Deployment":
-        items.append(workload(kind := "ReplicaSet", "db", owner="Deployment/db"))
-    answer = drain(*items, pod("db-0", "n1", f"{kind}/db"), budget(minAvailable=1))
+        items.append(workload("ReplicaSet", "db", owner="Deployment/db"))
+        pod_owner = "ReplicaSet/db"
+    answer = drain(*items, pod("db-0", "n1", pod_owner), budget(minAvailable=1))
     assert (answer.verdict, bool(answer.obstacles[0].remedies)) == (verdict, verdict == "impossible")
 
 
 @pytest.mark.parametrize(
-    "minimum, shared, outage, assumed",
+    "min_available, pdb_is_shared, outage, assumed",
     [
         (None, False, True, "stay unready"),
         (0, False, True, "stay unready"),
@@ -363,11 +389,12 @@ def test_unknown_workload_operator_makes_verdict_conditional(kind, api_version, 
         (1, True, True, "become ready"),
     ],
 )
-def test_unready_replica_prevents_outage_only_under_own_pdb(minimum, shared, outage, assumed):
+def test_unready_replica_prevents_outage_only_under_own_pdb(min_available, pdb_is_shared, outage, assumed):
     pods = [pod("web-0", "n1", "ReplicaSet/web"), unready(pod("web-1", "n1", "ReplicaSet/web"))]
-    others = [pod("api", "n2", "ReplicaSet/api")] * shared
-    answer = drain(*pods, *others, *([] if minimum is None else [budget(minAvailable=minimum)]))
-    assert answer.execution.outages == ("ReplicaSet shop/web",) * outage
+    others = [pod("api", "n2", "ReplicaSet/api")] if pdb_is_shared else []
+    budgets = [] if min_available is None else [budget(minAvailable=min_available)]
+    answer = drain(*pods, *others, *budgets)
+    assert answer.execution.outages == (("ReplicaSet shop/web",) if outage else ())
     [text] = (text for text in answer.assumptions if "shop/web-1" in text)
     assert assumed in text
 
@@ -396,8 +423,9 @@ def test_a_pod_that_its_scheduler_never_preempts_can_be_drained():
     assert evicted(drain(item)) == ["serve"]
 
 
-@pytest.mark.parametrize("plan", [free_nodes, lambda snapshot: ks.consolidate(snapshot, workers=1)])
+@pytest.mark.parametrize("plan", [free_nodes, consolidate])
 def test_interrupt_in_the_second_search_keeps_the_answer_and_its_condition(monkeypatch, plan):
+    """A second search, without the operator's PDB, drops the condition if opening that PDB gains nothing."""
     blocked_by_pdbs = move_rounds._blocked_by_pdbs  # noqa: SLF001
 
     def interrupt_without_pdbs(indexed, options):
@@ -408,4 +436,5 @@ def test_interrupt_in_the_second_search_keeps_the_answer_and_its_condition(monke
     monkeypatch.setattr(move_rounds, "_blocked_by_pdbs", interrupt_without_pdbs)
     answer = plan(cluster(node("n1", cpu="4"), node("n2", cpu="4"), *brokers(cpu="3"))).answer
     assert answer.conditions
-    assert getattr(answer, "stats", answer).interrupted
+    interrupted = answer.stats.interrupted if plan is free_nodes else answer.interrupted
+    assert interrupted

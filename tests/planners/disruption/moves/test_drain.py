@@ -10,7 +10,6 @@ from support.builders.movable_pods import move_cluster_of, parse_steps
 from support.builders.storage import claim as volume_claim
 from support.builders.storage import volume
 
-from kubestow.framework.state.moves import Bind, Cordon, Leave, Mark, Uncordon
 from kubestow.models.kubernetes.policy import PodDisruptionBudget
 from kubestow.models.lifecycle.budget_status import with_recounted_budgets
 from kubestow.models.moves import MoveOptions
@@ -289,43 +288,63 @@ def test_search_at_effort_limit_is_undecided():
 
 # -- validating a drain's steps ------------------------------------------------------------
 
-TWO = (node("a"), node("b"), node("c"), V)
-
 
 @pytest.mark.parametrize(
     "rolling, steps, error",
     [
         pytest.param(None, "", "a is not emptied", id="no steps"),
-        pytest.param(None, "c0 m l b1", None, id="a drain"),
+        pytest.param(None, "cordon a, mark v, leave v, bind v' b", None, id="a drain"),
         pytest.param(
-            None, "m l b1", "evicts default/v from a node that is not cordoned", id="node is not cordoned"
+            None,
+            "mark v, leave v, bind v' b",
+            "evicts default/v from a node that is not cordoned",
+            id="node is not cordoned",
         ),
-        pytest.param(1, "c0 m l b1 u0", "b is not emptied", id="incomplete rolling drain"),
-        pytest.param(1, "c0 m l b2 u0 c1 u1", None, id="a rolling drain"),
         pytest.param(
             1,
-            "c0 c1 m l b2 u0 u1",
+            "cordon a, mark v, leave v, bind v' b, uncordon a",
+            "b is not emptied",
+            id="incomplete rolling drain",
+        ),
+        pytest.param(
+            1,
+            "cordon a, mark v, leave v, bind v' c, uncordon a, cordon b, uncordon b",
+            None,
+            id="a rolling drain",
+        ),
+        pytest.param(
+            1,
+            "cordon a, cordon b, mark v, leave v, bind v' c, uncordon a, uncordon b",
             "has more than 1 nodes drained at a time",
             id="two nodes at a time with limit one",
         ),
-        pytest.param(2, "c0 c1 m l b2 u0 u1", None, id="two nodes at a time with limit two"),
-        pytest.param(1, "c0 u0 c1 u1", "uncordons a before it is empty", id="uncordoned before it is empty"),
-        pytest.param(1, "c0 m l u0 b0 c1 u1", None, id="a pod waits for its node"),
+        pytest.param(
+            2,
+            "cordon a, cordon b, mark v, leave v, bind v' c, uncordon a, uncordon b",
+            None,
+            id="two nodes at a time with limit two",
+        ),
+        pytest.param(
+            1,
+            "cordon a, uncordon a, cordon b, uncordon b",
+            "uncordons a before it is empty",
+            id="uncordoned before it is empty",
+        ),
+        pytest.param(
+            1,
+            "cordon a, mark v, leave v, uncordon a, bind v' a, cordon b, uncordon b",
+            None,
+            id="a pod waits for its node",
+        ),
     ],
 )
 def test_drain_check_reports_invalid_steps(rolling, steps, error):
+    """Pod v runs on a, and v' is its replacement. A plain drain empties a, and a rolling one a and b."""
     nodes = ["a", "b"] if rolling else ["a"]
-    task = task_of(cluster(*TWO), nodes, DrainOptions(rolling=rolling), ignore_progress)
-    index = task.moving.cluster.pod_index
-    v, new = index["default/v"], index["default/v-moved"]
-    constructors = {
-        "m": lambda n: Mark(v),
-        "l": lambda n: Leave(v),
-        "b": lambda n: Bind(new, n),
-        "c": Cordon,
-        "u": Uncordon,
-    }
-    changes = [constructors[word[0]](int(word[1:] or 0)) for word in steps.split()]
+    task = task_of(
+        cluster(node("a"), node("b"), node("c"), V), nodes, DrainOptions(rolling=rolling), ignore_progress
+    )
+    changes = changes_of(task.moving, parse_steps(steps)) if steps else []
     if error is None:
         check_drained(task, changes, ignore_progress)
         return
@@ -365,6 +384,10 @@ def test_solver_proves_no_obstacle_if_pods_are_repelled_by_a_pod_that_leaves_too
 
 
 def test_interrupt_while_computing_once_open_keeps_the_verdict():
+    """If a PDB blocks a drain, the drain is planned again for `once_open`, the verdict if the PDB allowed it.
+
+    Each attempt starts with the baseline that drains in name order, so the second baseline is interrupted.
+    """
     baselines = []
 
     def watch(step, *counts):

@@ -92,11 +92,11 @@ def test_step_needs_exactly_one_action(step):
 
 
 def test_replay_returns_final_placement():
-    moving = move_cluster_of(*ROUND)
-    end = replay(moving, parse_steps("mark v, leave v, bind v' b"))
-    index = moving.cluster.pod_index
+    move_cluster = move_cluster_of(*ROUND)
+    end = replay(move_cluster, parse_steps("mark v, leave v, bind v' b"))
+    index = move_cluster.cluster.pod_index
     assert end.node_of[index["default/v"]] == -1
-    assert end.node_of[index["default/v-moved"]] == moving.cluster.node_index["b"]
+    assert end.node_of[index["default/v-moved"]] == move_cluster.cluster.node_index["b"]
 
 
 def test_terminating_pod_leaves_unmarked_and_is_not_replaced():
@@ -130,20 +130,20 @@ def test_always_allow_evicts_unhealthy_pod_despite_pdb():
 def test_a_member_stays_in_the_rack_of_its_group():
     racks = (node("a").label(rack="1"), node("b").label(rack="1"), node("c").label(rack="2"))
     members = (V.member("g"), W.member("g"))
-    moving = move_cluster_of(*racks, group("g", "rack", gang=2), *members)
-    replay(moving, parse_steps("mark v, leave v, bind v' b"))
+    move_cluster = move_cluster_of(*racks, group("g", "rack", gang=2), *members)
+    replay(move_cluster, parse_steps("mark v, leave v, bind v' b"))
     with pytest.raises(ReplayFailure, match="to c, where its pod group's constraints reject it"):
-        replay(moving, parse_steps("mark v, leave v, bind v' c"))
+        replay(move_cluster, parse_steps("mark v, leave v, bind v' c"))
 
 
 def test_moved_pod_gets_devices_on_target():
     pod_claim = claim("p-gpu", owner="p", has=[("r", "a", "g")], at="a", users=["p"])
-    moving = move_cluster_of(
+    move_cluster = move_cluster_of(
         *(node("a"), node("b"), node("c"), device_class(), template("t"), pod_claim),
         *(slice_on("a", gpu("g")), slice_on("b", gpu("g"))),
         pod_with_claims("p", made=[("e", "p-gpu")]).owned().on("a"),
     )
-    end = replay(moving, parse_steps("mark p, leave p, bind p' b"))
+    end = replay(move_cluster, parse_steps("mark p, leave p, bind p' b"))
     assert set(end.claims.allocations) == {"default/p-moved-e"}
     with pytest.raises(ReplayFailure, match="to c: DynamicResources"):
-        replay(moving, parse_steps("mark p, leave p, bind p' c"))
+        replay(move_cluster, parse_steps("mark p, leave p, bind p' c"))

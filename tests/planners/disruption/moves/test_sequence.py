@@ -17,17 +17,24 @@ X = pod("x").label(app="db").owned().anti("zone").on("a")
 Y = X.named("y").on("b")
 
 
-def find_order(moving, effort=2_000, **target_nodes):
-    ordering = sequence(moving, State.initial(moving.cluster), targets(moving, **target_nodes), effort=effort)
+def find_order(move_cluster, effort=2_000, **target_nodes):
+    ordering = sequence(
+        move_cluster,
+        State.initial(move_cluster.cluster),
+        targets(move_cluster, **target_nodes),
+        effort=effort,
+    )
     if ordering.changes is not None:
-        run = replay_changes(moving, ordering.changes)
+        run = replay_changes(move_cluster, ordering.changes)
         assert not run.fault
         assert (run.end.node_of == ordering.state.node_of).all()
     return ordering
 
 
-def format_order(moving, ordering):
-    return None if ordering.changes is None else ", ".join(format_moves(moving.cluster, ordering.changes))
+def format_order(move_cluster, ordering):
+    return (
+        None if ordering.changes is None else ", ".join(format_moves(move_cluster.cluster, ordering.changes))
+    )
 
 
 @pytest.mark.parametrize(
@@ -47,37 +54,39 @@ def format_order(moving, ordering):
     ],
 )
 def test_batch_size_follows_pdb(allowed, order):
-    moving = move_cluster_of(node("a"), node("b"), V, W, budget("web", allowed=allowed, app="web"))
-    ordering = find_order(moving, v="b", w="b")
-    assert format_order(moving, ordering) == order
+    move_cluster = move_cluster_of(node("a"), node("b"), V, W, budget("web", allowed=allowed, app="web"))
+    ordering = find_order(move_cluster, v="b", w="b")
+    assert format_order(move_cluster, ordering) == order
     assert ordering.proven == (order is None)
 
 
 def test_pod_that_frees_target_moves_first():
-    moving = move_cluster_of(*ZONES, X, Y, budget("db", allowed=1, app="db"))
-    ordering = find_order(moving, x="b", y="c")
+    move_cluster = move_cluster_of(*ZONES, X, Y, budget("db", allowed=1, app="db"))
+    ordering = find_order(move_cluster, x="b", y="c")
     assert (
-        format_order(moving, ordering) == "mark y, leave y, bind y-moved c, mark x, leave x, bind x-moved b"
+        format_order(move_cluster, ordering)
+        == "mark y, leave y, bind y-moved c, mark x, leave x, bind x-moved b"
     )
 
 
 def test_swapping_pods_leave_together():
-    moving = move_cluster_of(*ZONES, X, Y, budget("db", allowed=2, app="db"))
-    ordering = find_order(moving, x="b", y="a")
+    move_cluster = move_cluster_of(*ZONES, X, Y, budget("db", allowed=2, app="db"))
+    ordering = find_order(move_cluster, x="b", y="a")
     assert (
-        format_order(moving, ordering) == "mark x, leave x, mark y, leave y, bind x-moved b, bind y-moved a"
+        format_order(move_cluster, ordering)
+        == "mark x, leave x, mark y, leave y, bind x-moved b, bind y-moved a"
     )
 
 
 def test_swap_is_impossible_one_pod_at_a_time():
-    moving = move_cluster_of(*ZONES, X, Y, budget("db", allowed=1, app="db"))
-    assert find_order(moving, x="b", y="a").changes is None
-    assert find_order(moving, x="b", y="a").proven
+    move_cluster = move_cluster_of(*ZONES, X, Y, budget("db", allowed=1, app="db"))
+    assert find_order(move_cluster, x="b", y="a").changes is None
+    assert find_order(move_cluster, x="b", y="a").proven
 
 
 def test_search_at_effort_limit_proves_nothing():
-    moving = move_cluster_of(*ZONES, X, Y, budget("db", allowed=1, app="db"))
-    ordering = find_order(moving, x="b", y="a", effort=1)
+    move_cluster = move_cluster_of(*ZONES, X, Y, budget("db", allowed=1, app="db"))
+    ordering = find_order(move_cluster, x="b", y="a", effort=1)
     assert ordering.changes is None
     assert not ordering.proven
 
@@ -86,10 +95,11 @@ def test_pod_moves_before_its_affinity_target_leaves():
     """A pod with affinity to another pod moves before that pod leaves the zone."""
     affinity_target = pod("f").label(app="friend").owned().on("a")
     dependent = pod("g").owned().affinity("zone", {"app": "friend"}).req(cpu="1").on("c")
-    moving = move_cluster_of(
+    move_cluster = move_cluster_of(
         node("a", zone="1"), node("b", zone="1"), node("c", zone="1"), node("d"), affinity_target, dependent
     )
-    ordering = find_order(moving, f="d", g="b")
+    ordering = find_order(move_cluster, f="d", g="b")
     assert (
-        format_order(moving, ordering) == "mark g, leave g, bind g-moved b, mark f, leave f, bind f-moved d"
+        format_order(move_cluster, ordering)
+        == "mark g, leave g, bind g-moved b, mark f, leave f, bind f-moved d"
     )

@@ -20,6 +20,8 @@ from kubestow.solver.kernel.compiler import compile_all
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.search.params import SearchParams
 
+# Values of `small_model`, the number of variables up to which CP-SAT searches the whole round first.
+DEFAULT_SMALL_MODEL, NEVER_SMALL = SearchParams().small_model, -1
 OPTIONS = SolveOptions(time_limit=60, workers=1)
 ROUNDS = [
     *((goal, seed) for goal in ("admit", "free-nodes") for seed in range(15)),
@@ -34,14 +36,18 @@ def random_case(seed, goal):
 
 
 def costs(tiers):
+    """Return the tiers' values with the maximised ones negated, so that the lower tuple is better."""
     return tuple(-tier.value if tier.sense == "max" else tier.value for tier in tiers)
 
 
 def optimal_costs(snapshot, request, max_moves=None):
+    """Return the costs of the best plan, by exhaustive search."""
     round_ = move_round(snapshot, request)
     max_moves = request.max_moves if max_moves is None else max_moves
-    successors = round_.mobility.replacement_by_pod
-    return best_moves(round_.cluster, successors, request.goal, most=max_moves, memory=request.memory).costs
+    replacement_by_pod = round_.mobility.replacement_by_pod
+    return best_moves(
+        round_.cluster, replacement_by_pod, request.goal, most=max_moves, memory=request.memory
+    ).costs
 
 
 @pytest.mark.parametrize("goal, seed", ROUNDS)
@@ -73,7 +79,7 @@ def test_front_matches_exhaustive_search(goal, seed):
         best = optimal_costs(snapshot, request, point.max_moves)
         assert point.proven
         assert costs(point.tiers) == best[: len(point.tiers)]
-        assert point.moves == best[len(point.tiers)]
+        assert point.moves == best[len(point.tiers)]  # the tier `moves` follows those of the goal
 
 
 @pytest.mark.parametrize("seed", range(40, 46))
@@ -85,6 +91,7 @@ def test_the_front_of_a_large_round_is_bounded(goal, seed):
     problem = build_problem(round_.cluster, mobility=round_.mobility)
     search = MoveSearch(problem, OPTIONS)
     search.run()
+    # Pretend that the round is large: `decisions` is its number of variables, and `small_model` the limit.
     search.state.decisions = search.state.params.small_model + 1
     points = search_frontier(problem, search, [search.state.incumbent.best], OPTIONS, Deadline.after(60))
     for point in points:
@@ -108,23 +115,23 @@ def test_the_aggregate_relaxation_bounds_every_plan(goal, seed):
     problem = build_problem(round_.cluster, mobility=round_.mobility)
     search = MoveSearch(problem, OPTIONS)
     search.run()
-    best = search.state.incumbent
-    assert best.valuation.costs == optimal_costs(snapshot, request)
+    incumbent = search.state.incumbent
+    assert incumbent.valuation.costs == optimal_costs(snapshot, request)
     relaxation = MoveRelaxation(problem, search.state.names)
     fixed_tiers, bounded_tiers = [], []
-    for tier in best.valuation.tiers:
+    for tier in incumbent.valuation.tiers:
         bound = relaxation.solve(tier.name, fixed_tiers, OPTIONS, NEVER).bound
         if bound is not None:
-            best.add_bound(
-                tier.name, bound, best.valuation.costs[: len(fixed_tiers)]
-            )  # raises if it is crossed
+            costs_above = incumbent.valuation.costs[: len(fixed_tiers)]
+            # This is the check: `add_bound` raises if the optimal plan beats the bound.
+            incumbent.add_bound(tier.name, bound, costs_above)
             bounded_tiers.append(tier.name)
         fixed_tiers.append((tier.name, tier.value))
     assert bounded_tiers
 
 
 @pytest.mark.parametrize("seed", range(few_or_all(8, 150)))
-def test_spread_floors_exclude_no_plan(seed):
+def test_aggregate_bound_on_free_nodes_holds_with_zone_spread(seed):
     random = Random(seed)
     nodes = [
         node(f"n{n}", zone=zone, cpu=random.choice("46"))
@@ -154,22 +161,31 @@ def test_the_node_relaxation_and_its_dives_respect_the_exhaustive_optimum(goal, 
     problem, best = build_problem(round_.cluster, mobility=round_.mobility), optimal_costs(snapshot, request)
     exact = MoveSearch(problem, OPTIONS)
     exact.run()
-    state = MoveSearch(problem, OPTIONS, params=SearchParams(small_model=-1)).state
-    priced = PricedMoves(state)
-    for _ in range(2):  # from no moves, and from the optimum; the incumbent raises if a bound is crossed
+    state = MoveSearch(problem, OPTIONS, params=SearchParams(small_model=NEVER_SMALL)).state
+    node_relaxation = PricedMoves(state)
+
+    def run_each_method_on_each_tier():
+        """The incumbent raises if a plan beats a bound that a method reports."""
         for tier in range(len(best)):
-            for method in priced.methods():
-                state.refresh_costs()
+            for method in node_relaxation.methods():
+                state.refresh_costs()  # the previous method may have changed the best plan
                 if method.applies(tier):
                     method.run(tier, Deadline.after(0.05))
-        state.offer(exact.state.incumbent.best)
+
+    optimal_plan = exact.state.incumbent.best
+    run_each_method_on_each_tier()  # starting from the plan without moves
+    state.offer(optimal_plan)  # checks the bounds so far against the optimum
+    run_each_method_on_each_tier()  # starting from the optimum
+    state.offer(optimal_plan)
     assert state.incumbent.valuation.costs == best
 
 
-@pytest.mark.parametrize("small_model", [1_200, pytest.param(-1, marks=pytest.mark.slow)])
+@pytest.mark.parametrize(
+    "small_model", [DEFAULT_SMALL_MODEL, pytest.param(NEVER_SMALL, marks=pytest.mark.slow)]
+)
 @pytest.mark.parametrize("seed", range(few_or_all(12, 200)))
 def test_no_bound_excludes_a_plan_with_devices_or_gangs(seed, small_model):
-    """Without small models, the aggregate and node relaxations take part."""
+    """If the round does not count as small, the aggregate and node relaxations take part."""
     snapshot, request = moves_round_with_devices(seed), MoveRequest(goal="admit")
     round_ = move_round(snapshot, request)
     problem, best = build_problem(round_.cluster, mobility=round_.mobility), optimal_costs(snapshot, request)
@@ -178,7 +194,6 @@ def test_no_bound_excludes_a_plan_with_devices_or_gangs(seed, small_model):
     search.run()
     state = search.state
     assert state.incumbent.valuation.costs >= best
-    assert all(
-        state.incumbent.cost(name, state.bound(name, best)) <= cost
-        for name, cost in zip(state.names, best, strict=True)
-    )
+    for name, optimal_cost in zip(state.names, best, strict=True):
+        bound = state.bound(name, given=best)  # for plans that are optimal in the tiers above
+        assert state.incumbent.cost(name, bound) <= optimal_cost

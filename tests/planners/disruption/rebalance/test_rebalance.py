@@ -22,10 +22,10 @@ NODES = (node("a", cpu="4"), node("b", cpu="4"), node("c", cpu="4"))
 
 
 def run_rebalance(
-    *objects, goal="admit", most=None, memory=False, price="", frontier=False, seconds=60, **options
+    *objects, goal="admit", max_moves=None, memory=False, price="", frontier=False, seconds=60, **options
 ):
     request = MoveRequest(
-        goal=goal, max_moves=most, memory=memory, price=price, options=MoveOptions(**options)
+        goal=goal, max_moves=max_moves, memory=memory, price=price, options=MoveOptions(**options)
     )
     search = SolveOptions(time_limit=seconds, workers=1)
     return rebalance(cluster(*objects), request, search, frontier=frontier)
@@ -150,7 +150,7 @@ def test_swap_needs_feasible_order(extra, moves):
             0,
             id="a never-move pod stays",
         ),
-        pytest.param([WEB.on("a"), WEB.named("api").on("b")], {"most": 0}, 0, id="no move, no gain"),
+        pytest.param([WEB.on("a"), WEB.named("api").on("b")], {"max_moves": 0}, 0, id="no move, no gain"),
         pytest.param(
             [WEB.on("a"), WEB.named("api").on("b"), pod("waits").req(cpu="4")],
             {},
@@ -233,13 +233,12 @@ def test_heuristic_deallocations_are_replayed(seed):
 
 
 def test_timeout_is_no_worse_than_heuristic_with_valid_bounds():
-    answer = run_rebalance(*NODES, WEB.on("a"), WEB.named("api").on("b"), goal="free-nodes", seconds=1e-9)
-    free, best = (
-        answer.optimal.tiers[0],
-        run_rebalance(*NODES, WEB.on("a"), WEB.named("api").on("b"), goal="free-nodes"),
-    )
-    assert free.value >= answer.heuristic.tiers[0].value
-    assert free.bound is None or free.bound >= best.optimal.tiers[0].value
+    objects = [*NODES, WEB.on("a"), WEB.named("api").on("b")]
+    timed_out = run_rebalance(*objects, goal="free-nodes", seconds=1e-9)
+    free_nodes = timed_out.optimal.tiers[0]
+    max_free_nodes = run_rebalance(*objects, goal="free-nodes").optimal.tiers[0].value
+    assert free_nodes.value >= timed_out.heuristic.tiers[0].value
+    assert free_nodes.bound is None or free_nodes.bound >= max_free_nodes
 
 
 def test_the_front_is_monotone_and_ends_in_the_optimum():
@@ -278,9 +277,11 @@ def test_interrupt_in_the_front_keeps_the_optimum_and_is_reported(monkeypatch, r
 
 
 def test_prefix_of_a_plan_leaves_no_pod_terminating():
+    """web is still terminating when api's replacement (api') is bound, so no prefix has just one move."""
     round_ = move_round(cluster(*HALF), MoveRequest(goal="pack"))
     problem = build_problem(round_.cluster, mobility=round_.mobility)
     order = parse_steps("mark web, mark api, leave api, bind api' c, leave web, bind web' c")
     plan, _ = outcome_of(problem, changes_of(round_.moving, order))
     assert passes_replay(problem, plan.moves)
-    assert [len(front.longest_prefix(problem, plan, moves)) for moves in (1, 2)] == [0, 6]
+    steps_by_max_moves = {n: len(front.longest_prefix(problem, plan, n)) for n in (1, 2)}
+    assert steps_by_max_moves == {1: 0, 2: len(order)}

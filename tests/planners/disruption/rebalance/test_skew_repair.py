@@ -1,6 +1,7 @@
-"""The goal `skew`."""
+"""The goal `skew`, which moves pods to minimise the total excess over their spread constraints' maxSkew."""
 
 from random import Random
+from typing import NamedTuple
 
 import pytest
 from support.builders.core import cluster, node, pod
@@ -20,48 +21,66 @@ OPTIONS = SolveOptions(time_limit=60, workers=1)
 
 
 def replicas(app, node_names, *keys, **rule):
+    """Return a replica on each named node ("aab": two on a, one on b), spread over the topology `keys`."""
     template = pod(app).label(app=app).owned().req(cpu="1")
     for key in keys:
         template = template.spread(key, select={"app": app}, **rule)
     return [template.named(f"{app}-{k}").on(node_name) for k, node_name in enumerate(node_names)]
 
 
+class Repair(NamedTuple):
+    """The excess skew that the baseline heuristic leaves, and the excess and moves of the optimal plan."""
+
+    heuristic_skew: int
+    skew: int
+    moves: int
+
+
 def repaired(*objects, **request_options):
     answer = rebalance(cluster(*objects), MoveRequest(goal="skew", **request_options), OPTIONS)
     assert answer.optimal.proven
-    return answer.heuristic.tiers[0].value, *(tier.value for tier in answer.optimal.tiers)
+    skew, moves = answer.optimal.tiers
+    return Repair(answer.heuristic.tiers[0].value, skew.value, moves.value)
 
 
 ZONES = [node(zone, zone=zone, cpu="8") for zone in "abc"]
 
 
-@pytest.mark.parametrize("max_moves, expected", [(None, (4, 0, 2)), (1, (4, 1, 1))])
+@pytest.mark.parametrize(
+    "max_moves, expected",
+    [(None, Repair(heuristic_skew=4, skew=0, moves=2)), (1, Repair(heuristic_skew=4, skew=1, moves=1))],
+)
 def test_replicas_return_to_a_zone_after_its_outage(max_moves, expected):
     assert repaired(*ZONES, *replicas("web", "aaabbb", "zone"), max_moves=max_moves) == expected
 
 
 def test_another_pod_makes_way_in_a_full_zone():
     nodes = [*ZONES[:1], node("b", zone="b", cpu="1")]
-    assert repaired(*nodes, *replicas("web", "aa", "zone"), *replicas("other", "b")) == (1, 0, 2)
+    assert repaired(*nodes, *replicas("web", "aa", "zone"), *replicas("other", "b")) == Repair(
+        heuristic_skew=1, skew=0, moves=2
+    )
 
 
 def test_one_move_serves_zone_and_node_constraints():
     nodes = [node(name, zone=name[0], cpu="8") for name in ("a1", "a2", "b1", "b2")]
-    assert repaired(*nodes, *replicas("web", ["a1", "a1", "a2", "b1"], "zone", "hostname")) == (2, 0, 1)
+    assert repaired(*nodes, *replicas("web", ["a1", "a1", "a2", "b1"], "zone", "hostname")) == Repair(
+        heuristic_skew=2, skew=0, moves=1
+    )
 
 
 @pytest.mark.parametrize("key", ["zone", "hostname"])
 @pytest.mark.parametrize(
-    "blocker, max_moves, expected",
+    "repelled_app, max_moves, expected",
     [
-        pytest.param("other", None, ["cache", "web"], id="the supporter moves first"),
-        pytest.param("other", 1, [], id="the limit allows no pair"),
-        pytest.param("web", None, [], id="the supporter's move is undone if the pod cannot follow"),
+        pytest.param("nobody", None, ["cache", "web"], id="cache moves first"),
+        pytest.param("nobody", 1, [], id="the limit allows no pair"),
+        pytest.param("web", None, [], id="cache's move is undone if web cannot follow"),
     ],
 )
-def test_descent_moves_a_pod_after_the_pod_that_its_affinity_needs(key, blocker, max_moves, expected):
+def test_descent_moves_a_pod_after_the_pod_that_its_affinity_needs(key, repelled_app, max_moves, expected):
+    """A web pod should move to b, but needs a cache pod there. A pod on b may repel it."""
     web = [each.affinity(key, {"app": "cache"}) for each in replicas("web", "aa", "zone")]
-    guard = pod("guard").anti("hostname", {"app": blocker}).on("b")
+    guard = pod("guard").anti("hostname", {"app": repelled_app}).on("b")
     snapshot = cluster(*ZONES[:2], *web, *replicas("cache", "aa"), guard)
     round_ = move_round(snapshot, MoveRequest(goal="skew", max_moves=max_moves))
     problem = build_problem(round_.cluster, mobility=round_.mobility)
@@ -77,6 +96,7 @@ def test_a_large_cluster_is_repaired_and_proven_without_a_model():
     node_names = [[f"{zone}{(app + k) % 20}" for zone in "ab" for k in range(3)] for app in range(60)]
     pods = [each for app in range(60) for each in replicas(f"app{app}", node_names[app], "zone", "hostname")]
     answer = rebalance(cluster(*nodes, *pods), MoveRequest(goal="skew"), OPTIONS)
+    # Each of the 60 apps has 3 + 3 + 0 replicas in the zones, and needs 2 moves to reach 2 + 2 + 2.
     assert [(tier.value, tier.proven) for tier in answer.optimal.tiers] == [(0, True), (120, True)]
     assert answer.stats.variables == 0
 
@@ -101,7 +121,8 @@ def test_plan_and_bounds_agree_with_the_exhaustive_search(seed):
     skew, moves = best_moves(
         round_.cluster, round_.mobility.replacement_by_pod, "skew", most=request.max_moves
     ).costs
-    assert repaired(*nodes, *pods, max_moves=request.max_moves)[1:] == (skew, moves)
+    repair = repaired(*nodes, *pods, max_moves=request.max_moves)
+    assert (repair.skew, repair.moves) == (skew, moves)
     bounds = SkewBounds(build_problem(round_.cluster, mobility=round_.mobility))
     assert bounds.min_total_excess <= skew
     assert bounds.min_moves(skew) <= moves
