@@ -19,7 +19,8 @@ from support.builders.devices import (
 
 GPU = device_class("gpu")
 HIGH = 10
-p, q = pod_with_claims("p", "x").created(9), pod_with_claims("q", "y").created(1)
+# p is older, so it is first in the queue, and greedy gives it the first choice of devices.
+p, q = pod_with_claims("p", "x").created(minutes=9), pod_with_claims("q", "y").created(minutes=1)
 CARD = {"card": {"memory": "4"}}
 FULL = gpu("full", takes={"card": {"memory": "4"}}, size="full")
 HALVES = [gpu(f"half-{k}", takes={"card": {"memory": "2"}}, size="half") for k in range(2)]
@@ -29,7 +30,7 @@ def has_size(size):
     return f'device.attributes["gpu.example.com"].size == "{size}"'
 
 
-# name -> (objects, pods placed, evictions, other tiers that are not 0)
+# name -> (objects, (pods placed, evictions, other tiers that are not 0))
 ROUNDS = {
     "the more selective claim gets the first device": (
         [
@@ -129,6 +130,7 @@ ROUNDS = {
         ],
         (2, 0, {}),
     ),
+    # `of` is the number of slices that the pool announces.
     "counters in a separate slice are shared in the same way": (
         [
             node("a"),
@@ -273,5 +275,6 @@ def test_device_round_has_expected_optimum(name):
     plan, _ = check_optimal(cluster(objects, name=name))
     assert len(plan.placed()) == placed
     assert len(plan.evictions) == evicted
+    # The tiers of one priority, such as `scheduled[priority=0]`, have brackets; the counts above cover them.
     other_tiers = {t.name: t.value for t in plan.tiers if t.value and "[" not in t.name}
     assert other_tiers == others

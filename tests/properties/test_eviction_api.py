@@ -1,4 +1,7 @@
-"""The Eviction API, called step by step, refuses exactly the victims that the plan reports as violations."""
+"""The Eviction API, called step by step, refuses the victims that the plan reports as violations.
+
+The last test shows the exception: if the filters force another order of evictions, another pod is refused.
+"""
 
 import pytest
 from support.applicable import require, retry_until_applicable
@@ -14,8 +17,8 @@ from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.budgets import budgets
 
 
-def refused_evictions(snapshot, plan, action):
-    """Call the Eviction API in the order of the `action` steps; return each refused pod with its PDBs.
+def refused_evictions(snapshot, plan):
+    """Call the Eviction API for each `mark` step; return each refused pod with its PDBs.
 
     A granted eviction uses one disruption of each of the pod's PDBs. A refused pod is deleted instead, and
     uses none. Pods that are already terminating are skipped.
@@ -24,7 +27,7 @@ def refused_evictions(snapshot, plan, action):
     allowed = {b.key: b.allowed for b in budgets(cluster)}
     refusals = {}
     for step in plan.steps:
-        key = getattr(step, action)
+        key = step.mark
         if key is None or cluster.pods[cluster.pod_index[key]].terminating:
             continue
         pdb_keys = [b.key for b in budgets(cluster) if b.charges(cluster, cluster.pod_index[key])]
@@ -92,7 +95,7 @@ def test_refused_victims_are_reported_as_violations(snapshot):
     optimal, _ = solve_and_replay(snapshot)
     assert optimal.stats.admissible
     assert reported_violations(optimal)
-    assert refused_evictions(snapshot, optimal, "mark") == reported_violations(optimal)
+    assert refused_evictions(snapshot, optimal) == reported_violations(optimal)
 
 
 @pytest.mark.parametrize("make", [tiny_guards, small, small_groups])
@@ -103,11 +106,16 @@ def test_only_reported_victims_are_refused(make, seed):
     snapshot = make(seed)
     plan, _ = solve_and_replay(snapshot, SHORT_SOLVE_OPTIONS)
     require(plan.stats.admissible and plan.evictions)
-    assert refused_evictions(snapshot, plan, "mark") == reported_violations(plan)
+    assert refused_evictions(snapshot, plan) == reported_violations(plan)
 
 
-def test_filter_order_overrides_eviction_order():
-    """p passes its spread constraint only while h runs, and needs v's capacity, so h cannot leave first."""
+def test_api_refuses_another_victim_if_filters_force_the_eviction_order():
+    """The PDB allows one of two evictions: v for p (priority 50), and h for q (priority 100).
+
+    The plan reports v, because a violation costs less in the tier of the lower priority. For the API to
+    agree, h would have to leave first. But p needs v's capacity, and passes its spread constraint only while
+    h runs. So v leaves first, and the API refuses h.
+    """
     snapshot = cluster(
         node("a", zone="z1", cpu="1"),
         node("b", zone="z2", cpu="1"),
@@ -120,9 +128,8 @@ def test_filter_order_overrides_eviction_order():
         PDB_OF_ONE,
     )
     optimal, _ = solve_and_replay(snapshot)
-    # v counts at priority 50, h would at 100
     assert {e.pod: e.violates for e in optimal.evictions} == {
         "default/v": ("default/app",),
         "default/h": (),
     }
-    assert refused_evictions(snapshot, optimal, "mark") == {"default/h": ("default/app",)}
+    assert refused_evictions(snapshot, optimal) == {"default/h": ("default/app",)}

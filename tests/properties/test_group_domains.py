@@ -1,4 +1,4 @@
-"""No admissible plan beats a bound of the relaxation to domains, whatever it has solved before."""
+"""No admissible plan beats a bound of `DomainRelaxation`, which assigns pod groups to topology domains."""
 
 from dataclasses import replace
 
@@ -27,7 +27,10 @@ SEEDS = range(few_or_all(8, 200))
 
 
 def bounds_after_planning(problem, values_of_plans):
-    """Return the bounds for each plan's values. The search for a plan comes first, and leaves its results."""
+    """Return the relaxation's bounds for each plan, which is given as its values by tier name.
+
+    `plan()` runs first, because `bounds()` reuses its results, and must stay valid with them.
+    """
     relaxation = DomainRelaxation(problem, replace(OPTIONS, workers=1))
     require(relaxation.applies)
     with metering():
@@ -41,9 +44,12 @@ def bounds_after_planning(problem, values_of_plans):
 def test_no_admissible_plan_beats_a_bound(make, seed):
     problem = build_problem(build_cluster(make(seed)))
     names = [tiers.scheduled(level) for level in problem.levels]
-    placements = {tuple(plan[name][1] for name in names) for plan in exhaustive.all_tiers(problem.cluster)}
-    plans = [dict(zip(names, values, strict=True)) for values in sorted(placements)]
-    for values, bounds in zip(plans, bounds_after_planning(problem, plans), strict=True):
+    distinct_values = set()
+    for plan_tiers in exhaustive.all_tiers(problem.cluster):
+        value_by_tier = {name: value for name, (_sense, value) in plan_tiers.items()}
+        distinct_values.add(tuple(value_by_tier[name] for name in names))
+    values_of_plans = [dict(zip(names, values, strict=True)) for values in sorted(distinct_values)]
+    for values, bounds in zip(values_of_plans, bounds_after_planning(problem, values_of_plans), strict=True):
         assert bounds
         assert all(values[name] <= bound for name, bound in bounds.items()), values
 

@@ -1,4 +1,4 @@
-"""Local search, the pool relaxation and the final passes, on rounds of every constraint family."""
+"""Wherever the time limit stops the search, the plan evicts no pod that it could spare."""
 
 from dataclasses import replace
 from itertools import count
@@ -28,7 +28,9 @@ from kubestow.solver.polish import reprieve
 @retry_until_applicable
 def test_every_victim_is_needed_wherever_search_stops(make, seed, monkeypatch):
     """Each reading of the clock takes a millisecond, so the time limit selects a point in the search."""
-    if seed % 2:
+    # Odd seeds imitate a large round: CP-SAT does not go first, and victims are spared without a search for
+    # another order of the steps.
+    if seed % 2 == 1:
         set_search_parameters(monkeypatch, small_model=0)
         monkeypatch.setattr(reprieve, "_FEW_STEPS", 0)
     ticks = count()

@@ -64,7 +64,7 @@ BOUNDS_FIRST = [
 PREFERENCES = [Configuration(name, replace(OPTIONS, prefer=name)) for name in ("pack", "spread", "scores")]
 
 # In three of these rounds, pod affinity leaves too many solutions without a valid order for a test's limit.
-TREE_SEEDS = sorted({*seeds(30, 60), *seeds(30, 60, first=100)} - {15, 29, 125})
+TREE_SEEDS = sorted({*seeds(few=30, full=60), *seeds(few=30, full=60, first=100)} - {15, 29, 125})
 WEIGHTED = [
     weighted(tiny, "cpu"),
     weighted(tiny_groups, "gangs"),
@@ -76,40 +76,43 @@ TERMINATING = [
 ]
 MAY_BE_UNSUPPORTED = (tiny_profiled, tiny_gated)
 
+# (generator, configuration, seeds). A normal run takes `few` seeds, and `pytest --sweep` takes `full`.
 SWEEPS = [
-    (tiny, DEFAULT, seeds(120, 600)),
-    (tiny_guards, DEFAULT, seeds(40, 200)),
-    (tiny_limits, DEFAULT, seeds(75, 150)),
-    (tiny_quotas, DEFAULT, seeds(40, 600)),
-    (tiny_volumes, DEFAULT, seeds(90, 250)),
-    (tiny_profiled, DEFAULT, seeds(40, 80)),
-    (tiny_gated, DEFAULT, seeds(25, 40)),
-    (tiny_devices, DEFAULT, seeds(80, 220)),
-    (tiny_mixed, DEFAULT, seeds(40, 80)),
-    (tiny_partitions, DEFAULT, seeds(60, 120)),
+    (tiny, DEFAULT, seeds(few=120, full=600)),
+    (tiny_guards, DEFAULT, seeds(few=40, full=200)),
+    (tiny_limits, DEFAULT, seeds(few=75, full=150)),
+    (tiny_quotas, DEFAULT, seeds(few=40, full=600)),
+    (tiny_volumes, DEFAULT, seeds(few=90, full=250)),
+    (tiny_profiled, DEFAULT, seeds(few=40, full=80)),
+    (tiny_gated, DEFAULT, seeds(few=25, full=40)),
+    (tiny_devices, DEFAULT, seeds(few=80, full=220)),
+    (tiny_mixed, DEFAULT, seeds(few=40, full=80)),
+    (tiny_partitions, DEFAULT, seeds(few=60, full=120)),
     (tiny_list_attributes, DEFAULT, list_attribute_seeds(few_or_all(25, 50))),
-    (on_1_34(tiny_devices), DEFAULT, seeds(25, 60, first=3000)),
-    (tiny_groups, DEFAULT, seeds(50, 220)),
-    (group_preemption(tiny_groups), DEFAULT, seeds(15, 40, first=2000)),
-    (evicted_whole(tiny_groups), DEFAULT, seeds(15, 40)),
+    (on_1_34(tiny_devices), DEFAULT, seeds(few=25, full=60, first=3000)),
+    (tiny_groups, DEFAULT, seeds(few=50, full=220)),
+    (group_preemption(tiny_groups), DEFAULT, seeds(few=15, full=40, first=2000)),
+    (evicted_whole(tiny_groups), DEFAULT, seeds(few=15, full=40)),
     (tiny_trees, DEFAULT, TREE_SEEDS),
-    (tiny_wholes, DEFAULT, seeds(100, 300)),
-    (tiny_wholes_in_trees, DEFAULT, seeds(30, 80)),
-    (tiny_whole_trees, DEFAULT, seeds(30, 80)),
+    (tiny_wholes, DEFAULT, seeds(few=100, full=300)),
+    (tiny_wholes_in_trees, DEFAULT, seeds(few=30, full=80)),
+    (tiny_whole_trees, DEFAULT, seeds(few=30, full=80)),
     (preempting(tiny), DEFAULT, range(80)),
-    *((generator, DEFAULT, seeds(2, 60)) for generator in TERMINATING),
-    *((generator, DEFAULT, seeds(3, 58, first=2)[::2]) for generator in WEIGHTED),
-    *((generator, AS_LARGE, seeds(4, 59, first=1)[::2]) for generator in WEIGHTED),
-    *((generator, AS_LARGE_METERED, seeds(3, 200, first=50000)) for generator in TINY),
-    (tiny, THREE_WORKERS, seeds(15, 40)),
-    *((tiny, configuration, seeds(25, 120)) for configuration in PREFERENCES),
+    *((generator, DEFAULT, seeds(few=2, full=60)) for generator in TERMINATING),
+    # Weighted rounds take even seeds in one configuration and odd seeds in the other.
+    *((generator, DEFAULT, seeds(few=3, full=58, first=2)[::2]) for generator in WEIGHTED),
+    *((generator, AS_LARGE, seeds(few=4, full=59, first=1)[::2]) for generator in WEIGHTED),
+    *((generator, AS_LARGE_METERED, seeds(few=3, full=200, first=50000)) for generator in TINY),
+    (tiny, THREE_WORKERS, seeds(few=15, full=40)),
+    *((tiny, configuration, seeds(few=25, full=120)) for configuration in PREFERENCES),
     *((tiny_wholes, configuration, range(30, 38)) for configuration in PREFERENCES),
-    *((tiny, configuration, seeds(20, 60, first=7000)) for configuration in BOUNDS_FIRST),
-    *((tiny_groups, configuration, seeds(10, 25, first=7000)) for configuration in BOUNDS_FIRST),
-    *((tiny_devices, configuration, seeds(10, 25, first=7000)) for configuration in BOUNDS_FIRST),
-    *((tiny_mixed, configuration, seeds(8, 15, first=7000)) for configuration in BOUNDS_FIRST),
+    *((tiny, configuration, seeds(few=20, full=60, first=7000)) for configuration in BOUNDS_FIRST),
+    *((tiny_groups, configuration, seeds(few=10, full=25, first=7000)) for configuration in BOUNDS_FIRST),
+    *((tiny_devices, configuration, seeds(few=10, full=25, first=7000)) for configuration in BOUNDS_FIRST),
+    *((tiny_mixed, configuration, seeds(few=8, full=15, first=7000)) for configuration in BOUNDS_FIRST),
 ]
 
+# name -> (a Hypothesis strategy for rounds, its number of examples)
 STRATEGIES = {
     "basic": (tiny_rounds, few_or_all(40, 100)),
     "guards": (tiny_guard_rounds, few_or_all(20, 60)),

@@ -121,13 +121,19 @@ def test_why_names_preemption_policy_that_prevents_waiting():
 
 
 @pytest.mark.parametrize("minutes_ago, conditional", [(60, False), (0, True)])
-def test_version_1_certificate_verifies_under_its_own_rule(minutes_ago, conditional):
+def test_version_1_certificate_is_conditional_if_a_pod_may_be_awaited(minutes_ago, conditional):
+    """Certificates of version 1 assume that no pod waits for a terminating pod of equal or higher priority.
+
+    If the round has a pod to wait for, `check` adds that condition to the bound. A pod that has been
+    terminating for an hour is stuck, so nothing waits for it.
+    """
     # With a stuck pod both versions have the same rows, so these are the multipliers of version 1.
     solved = solve_round(STUCK["overdue"], SolveOptions(workers=1, work_limit=60))
     plan = solved.plan
     certifiable_tiers = [tier for tier in plan.tiers if certifiable(solved.cluster, tier)]
     current_certificates = certificates_of(solved.cluster, plan, certifiable_tiers, Deadline.after(600))
-    certificates = tuple(item.model_copy(update={"relaxation": 1}) for item in current_certificates)
+    as_version_1 = {"relaxation": 1}
+    certificates = tuple(item.model_copy(update=as_version_1) for item in current_certificates)
     snapshot = cluster(NODE, OLD.terminating(minutes_ago=minutes_ago), NEW, DATABASE)
     findings = check_plan(snapshot, plan.model_copy(update={"certificates": certificates}))
     verified = [

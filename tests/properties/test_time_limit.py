@@ -35,17 +35,18 @@ def best_known_plan(make, seed):
 def test_bounds_are_valid_at_any_work_limit(make, seed, limit):
     """The bound of a tier admits the best known value, as long as the tiers above are equal."""
     snapshot = make(seed)
-    best = best_known_plan(make, seed)
-    optimal, greedy = solve_and_replay(snapshot, replace(SHORT_SOLVE_OPTIONS, work_limit=limit))
-    assert optimal.vector() <= greedy.vector(), failure_report(snapshot, "worse than greedy", plan=optimal)
-    assert (optimal.status == "OPTIMAL") == all(t.proven for t in optimal.tiers)
-    require(best.stats.admissible and optimal.stats.admissible)
-    for limited_tier, best_tier in zip(optimal.tiers, best.tiers, strict=True):
+    best_known = best_known_plan(make, seed)
+    limited, greedy = solve_and_replay(snapshot, replace(SHORT_SOLVE_OPTIONS, work_limit=limit))
+    # `vector()` lists the costs of the tiers, so the lower one is better.
+    assert limited.vector() <= greedy.vector(), failure_report(snapshot, "worse than greedy", plan=limited)
+    assert (limited.status == "OPTIMAL") == all(t.proven for t in limited.tiers)
+    require(best_known.stats.admissible and limited.stats.admissible)
+    for limited_tier, best_tier in zip(limited.tiers, best_known.tiers, strict=True):
         sign = -1 if limited_tier.sense == "max" else 1
         assert sign * limited_tier.bound <= sign * best_tier.value, failure_report(
             snapshot,
             f"{limited_tier.name}: bound {limited_tier.bound}, known {best_tier.value}",
-            plan=optimal,
+            plan=limited,
         )
         assert limited_tier.proven == (limited_tier.bound == limited_tier.value)
         if limited_tier.value != best_tier.value:

@@ -41,19 +41,27 @@ def test_greedy_of_1_37_evicts_no_part_of_a_group(generator, seed):
 @pytest.mark.slow
 def test_generated_rounds_often_evict_composite_groups():
     """Optimal plans evict composite groups across child groups and nodes, and greedy evicts members too."""
-    counts = {"whole": 0, "several groups": 0, "of several nodes": 0, "for a pod elsewhere": 0, "greedy": 0}
+    counts = {
+        "whole": 0,
+        "several groups": 0,
+        "of several nodes": 0,
+        "for a pod elsewhere": 0,
+        "greedy evicts a member": 0,
+    }
     for seed in range(60):
         optimal, greedy = solve_and_replay(tiny_whole_trees(seed))
         index = build_cluster(tiny_whole_trees(seed))
-        names = {info.key: info.pod.spec.scheduling_group for info in index.pods}
-        whole_groups = {item for root in composites(index) for item in root.composites_in_subtree()}
-        member_keys = {index.pods[i].key for unit in whole_groups for i in unit.evicted_together}
+        scheduling_groups = {info.key: info.pod.spec.scheduling_group for info in index.pods}
+        all_composites = {item for root in composites(index) for item in root.composites_in_subtree()}
+        member_keys = {index.pods[i].key for item in all_composites for i in item.evicted_together}
         group_evictions = [e for e in optimal.evictions if e.pod in member_keys]
         counts["whole"] += bool(group_evictions)
-        counts["several groups"] += len({names[e.pod].pod_group_name for e in group_evictions}) > 1
+        counts["several groups"] += (
+            len({scheduling_groups[e.pod].pod_group_name for e in group_evictions}) > 1
+        )
         counts["of several nodes"] += len({e.node for e in group_evictions}) > 1
         counts["for a pod elsewhere"] += any(optimal.placed()[e.preemptor] != e.node for e in group_evictions)
-        counts["greedy"] += any(e.pod in member_keys for e in greedy.evictions)
+        counts["greedy evicts a member"] += any(e.pod in member_keys for e in greedy.evictions)
     assert min(counts.values()) >= 2, counts
 
 
@@ -80,7 +88,13 @@ def test_generated_rounds_often_evict_groups_with_siblings():
 @pytest.mark.slow
 def test_generated_rounds_often_evict_whole_groups():
     """Optimal plans evict whole groups: across nodes, for a pod on another node, and violating a PDB."""
-    counts = {"whole": 0, "of several nodes": 0, "for a pod elsewhere": 0, "against a budget": 0, "greedy": 0}
+    counts = {
+        "whole": 0,
+        "of several nodes": 0,
+        "for a pod elsewhere": 0,
+        "against a budget": 0,
+        "greedy is inadmissible": 0,
+    }
     for seed in range(60):
         optimal, greedy = solve_and_replay(tiny_wholes(seed), OPTIONS)
         if not optimal.stats.admissible:
@@ -92,7 +106,7 @@ def test_generated_rounds_often_evict_whole_groups():
         counts["of several nodes"] += len({e.node for e in group_evictions}) > 1
         counts["for a pod elsewhere"] += any(optimal.placed()[e.preemptor] != e.node for e in group_evictions)
         counts["against a budget"] += any(e.violates for e in group_evictions)
-        counts["greedy"] += not greedy.stats.admissible
+        counts["greedy is inadmissible"] += not greedy.stats.admissible
     assert min(counts.values()) >= 2, counts
 
 
@@ -271,10 +285,11 @@ def test_partial_eviction_is_returned_only_if_it_beats_every_plan():
             "the plan is not admissible: default/ma is evicted but no preemptor is placed on its node",
             id="a group is evicted without a preemptor",
         ),
+        # These steps are valid, but `with_steps` leaves the plan's `bindings` and `evictions` as they were.
         pytest.param(
             [*EVICTION_STEPS["ma"], *EVICTION_STEPS["mb"], Step(bind="default/u", node="a")],
             "the plan contradicts itself: ",
-            id="valid steps for a whole group are rejected only for the stale lists",
+            id="valid steps contradict the rest of the plan",
         ),
     ],
 )
