@@ -1,4 +1,9 @@
-"""Bounds when greedy's inadmissible outcome beats every plan found."""
+"""Bounds when greedy's inadmissible outcome beats every plan found.
+
+An outcome is inadmissible if it breaks a rule that plans must keep. The search's bounds cover only plans, so
+they are loosened to cover greedy's values too. A tier counts as proven if its bound then equals greedy's
+value: nothing that is at least as good in the tiers above does better there.
+"""
 
 import pytest
 
@@ -10,43 +15,54 @@ NAMES = (("placed", "max"), ("violations", "min"), ("evicted", "min"))
 
 def valuation(*values):
     tiers = tuple(TierValue(name, sense, v) for (name, sense), v in zip(NAMES, values, strict=True))
-    return ObjectiveVector(tiers, {}, True)
+    return ObjectiveVector(tiers, {}, within_limits=True)
 
 
+# Each triple is (placed, violations, evicted).
 @pytest.mark.parametrize(
-    "ours, theirs, bounds, expected",
+    "plan_values, greedy_values, plan_bounds, expected_bounds, expected_proven",
     [
         pytest.param(
             (5, 3, 9),
             (5, 2, 9),
             (5, 3, 0),
-            [(5, True), (2, True), (9, True)],
-            id="a proven value that greedy beats leaves greedy alone",
+            (5, 2, 9),
+            (True, True, True),
+            id="greedy beats the proven 3 violations, so no plan reaches it and all its tiers are proven",
         ),
         pytest.param(
             (5, 3, 9),
             (5, 2, 7),
             (5, 1, 4),
-            [(5, True), (1, False), (4, False)],
-            id="bounds that admit greedy's values stay",
+            (5, 1, 4),
+            (True, False, False),
+            id="bounds that already cover greedy's values are unchanged",
         ),
         pytest.param(
             (5, 3, 9),
             (5, 2, 7),
             (5, 2, 8),
-            [(5, True), (2, True), (7, True)],
-            id="a bound that greedy attains, or goes beyond, is proven for it",
+            (5, 2, 7),
+            (True, True, True),
+            id="no plan has under 2 violations or 8 evictions, so greedy's 2 and 7 are proven",
         ),
         pytest.param(
             (4, 3, 9),
             (5, 0, 0),
             (7, 3, 9),
-            [(7, False), (0, True), (0, True)],
-            id="bounds of tiers that greedy is better in give way",
+            (7, 0, 0),
+            (False, True, True),
+            id="a plan might place 7, but none that places 4 or more matches greedy in the lower tiers",
         ),
     ],
 )
-def test_bounds_are_relaxed_to_admit_greedy_outcome(ours, theirs, bounds, expected):
-    plan_bounds = {name: (b, b == v) for (name, _), b, v in zip(NAMES, bounds, ours, strict=True)}
-    merged = _bounds_of_greedy(plan_bounds, valuation(*ours), valuation(*theirs))
-    assert [merged[name] for name, _ in NAMES] == expected
+def test_bounds_are_relaxed_to_admit_greedy_outcome(
+    plan_values, greedy_values, plan_bounds, expected_bounds, expected_proven
+):
+    names = [name for name, _ in NAMES]
+    bounds_with_proof = {
+        name: (bound, bound == value)
+        for name, bound, value in zip(names, plan_bounds, plan_values, strict=True)
+    }
+    merged = _bounds_of_greedy(bounds_with_proof, valuation(*plan_values), valuation(*greedy_values))
+    assert [merged[name] for name in names] == list(zip(expected_bounds, expected_proven, strict=True))

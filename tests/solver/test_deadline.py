@@ -18,7 +18,7 @@ from kubestow.solver.plans.greedy_baseline import greedy_outcome
 from kubestow.solver.search.exact import LinearRelaxation
 
 OPTIONS = SolveOptions(workers=1, time_limit=20)
-TIGHT = snapshot_of(packing(4, 4, 2, 1.0, 1))
+TIGHT = snapshot_of(packing(nodes=4, pods_per_node=4, priorities=2, utilisation=1.0, seed=1))
 
 
 def out_of_time_in(phase):
@@ -37,14 +37,16 @@ def test_deadlines_follow_the_injected_clock():
         deadline = Deadline.after(10)
         now[0] = 102.0
         assert (deadline.remaining, deadline.expired) == (8, False)
-        assert min(deadline, NEVER, deadline.fraction(0.25)) == deadline.reserving(6) == Deadline(104)
-        assert NEVER.fraction(0).expired
+        assert deadline.fraction(0.25) == Deadline(102 + 8 * 0.25)
+        assert deadline.reserving(6) == Deadline(110 - 6)
+        assert min(deadline, NEVER, Deadline(104)) == Deadline(104)
+        assert NEVER.fraction(0).expired  # no share of infinite time is no time, not NaN
         now[0] = 110.0
         assert deadline.expired
     assert monotonic() != now[0]
 
 
-def test_listener_raises_after_deadline():
+def test_enforcing_listener_passes_progress_on_and_raises_after_deadline():
     calls = []
     NEVER.enforcing(lambda *arguments: calls.append(arguments))("classes", 1, 2)
     with pytest.raises(OutOfTime):
@@ -54,14 +56,14 @@ def test_listener_raises_after_deadline():
 
 @pytest.mark.parametrize("prefer", ["none", "scores", "pack", "spread"])
 @pytest.mark.parametrize(
-    "phase, variables",
+    "phase, has_model",
     [
         pytest.param("finding classes", False, id="while classes are found"),
         pytest.param("building the model", False, id="while the model is built"),
         pytest.param("reading the model", True, id="while the model is read"),
     ],
 )
-def test_timeout_keeps_greedy_plan_and_valid_bounds(phase, variables, prefer, monkeypatch):
+def test_timeout_keeps_greedy_plan_and_valid_bounds(phase, has_model, prefer, monkeypatch):
     best = solve(TIGHT, replace(OPTIONS, prefer=prefer))
     only_methods(monkeypatch, LinearRelaxation)  # a method without the model would close the round
     options = replace(OPTIONS, prefer=prefer)
@@ -69,8 +71,9 @@ def test_timeout_keeps_greedy_plan_and_valid_bounds(phase, variables, prefer, mo
     assert best.status == "OPTIMAL"
     assert optimal.status == "FEASIBLE"
     assert optimal.vector() <= greedy.vector()
-    assert bool(optimal.stats.variables) == variables
+    assert bool(optimal.stats.variables) == has_model
     assert not optimal.stats.interrupted
+    # A bound holds only for plans with the same values in the tiers above.
     for tier, optimum in zip(optimal.tiers, best.tiers, strict=True):
         assert tier.bound >= optimum.value if tier.sense == "max" else tier.bound <= optimum.value
         if tier.value != optimum.value:
@@ -78,41 +81,50 @@ def test_timeout_keeps_greedy_plan_and_valid_bounds(phase, variables, prefer, mo
 
 
 POOLS = ("x", "y")
-"""Each pool is a component: two nodes of 4 CPUs and six pending pods of 2 or 3 CPUs."""
+
+# The pods of one pool that are placed, or might be.
+GREEDY_PLACES = 3  # the small pods, after which no node has 3 CPUs free
+CLASS_BOUND = 3 + 2  # taking each class of equal pods alone: all three small pods fit, and two large ones
+TRIVIAL_BOUND = 6  # without classes: every pending pod
 
 
-def pools(number):
+def pools(n_pools):
+    """Return independent pools, each with two nodes of 4 CPUs, three pods of 2 CPUs and three of 3 CPUs."""
     return cluster(
-        *(node(name + pool, cpu="4").label(pool=pool) for pool in POOLS[:number] for name in "ab"),
+        *(node(name + pool, cpu="4").label(pool=pool) for pool in POOLS[:n_pools] for name in "ab"),
         *(
             pod(pool + cpu).req(cpu=cpu).select(pool=pool).times(3)
-            for pool in POOLS[:number]
+            for pool in POOLS[:n_pools]
             for cpu in ("2", "3")
         ),
     )
 
 
 @pytest.mark.parametrize("admissible", [True, False], ids=["greedy's plan", "greedy's repaired plan"])
-@pytest.mark.parametrize("number", [1, 2], ids=["one part", "two parts"])
-@pytest.mark.parametrize("late", [False, True], ids=["when it begins", "once its classes are found"])
-def test_round_without_time_has_plan_and_class_bound(monkeypatch, admissible, number, late):
-    index = build_cluster(pools(number))
+@pytest.mark.parametrize("n_pools", [1, 2], ids=["one part", "two parts"])
+@pytest.mark.parametrize("time_ends", ["before the search", "once the classes are found"])
+def test_round_without_time_has_plan_and_class_bound(monkeypatch, admissible, n_pools, time_ends):
+    index = build_cluster(pools(n_pools))
     greedy = replace(greedy_outcome(index)[0], admissible=admissible)
-    now = [0.0 if late else 1001.0]
     options = replace(OPTIONS, time_limit=1000.0)
+    now, after_limit = [0.0], 1001.0
+    build_problem = unsearched.build_problem
 
-    def slowly(*arguments):
-        result = build_problem(*arguments)
-        now[0] = 1001.0
-        return result
+    def build_problem_and_use_up_time(*arguments):
+        problem = build_problem(*arguments)
+        now[0] = after_limit
+        return problem
 
-    if late:
-        build_problem = unsearched.build_problem
-        monkeypatch.setattr(unsearched, "build_problem", slowly)
+    if time_ends == "before the search":
+        now[0] = after_limit
+    else:
+        monkeypatch.setattr(unsearched, "build_problem", build_problem_and_use_up_time)
     with use_clock(lambda: now[0]):
-        result = search.search_round(index, greedy, options, None, 0.0, min_weight=0)
-    assert len(result.best.placed) == len(greedy.placed) == 3 * number
-    assert result.bounds[tiers.scheduled(0)] == (5 * number, False)
+        result = search.search_round(index, greedy, options, progress=None, start=0.0, min_weight=0)
+    assert len(result.best.placed) == len(greedy.placed) == GREEDY_PLACES * n_pools
+    bound, proven = result.bounds[tiers.scheduled(0)]
+    assert bound == CLASS_BOUND * n_pools
+    assert not proven
     assert not result.interrupted
 
 
@@ -122,8 +134,9 @@ def test_component_without_time_has_plan_and_class_bound(monkeypatch):
     monkeypatch.setattr(part_search, "MIN_SECONDS", 1e-9)
     shared = part_search.SharedRound(index.snapshot, OPTIONS, [index])
     result = part_search.search_part(shared, task, lambda _: None)
-    assert result.values[tiers.scheduled(0)] == 3
-    assert result.bounds[tiers.scheduled(0)] == result.trivial_bounds[tiers.scheduled(0)] == 5
+    assert result.values[tiers.scheduled(0)] == GREEDY_PLACES
+    # A part's `trivial_bounds` are those known before its search, which include the classes' bounds.
+    assert result.bounds[tiers.scheduled(0)] == result.trivial_bounds[tiers.scheduled(0)] == CLASS_BOUND
 
 
 def test_timeout_while_finding_classes_gives_trivial_bounds():
@@ -131,26 +144,35 @@ def test_timeout_while_finding_classes_gives_trivial_bounds():
     index = build_cluster(pools(1))
     greedy = greedy_outcome(index)[0]
     result = search.search_round(
-        index, greedy, OPTIONS, None, monotonic(), listener=out_of_time_in("finding classes: classes")
+        index,
+        greedy,
+        OPTIONS,
+        progress=None,
+        start=monotonic(),
+        listener=out_of_time_in("finding classes: classes"),
     )
-    assert len(result.best.placed) == 3
-    assert result.bounds[tiers.scheduled(0)] == (6, False)
+    assert len(result.best.placed) == GREEDY_PLACES
+    bound, proven = result.bounds[tiers.scheduled(0)]
+    assert bound == TRIVIAL_BOUND
+    assert not proven
 
 
 @pytest.mark.parametrize("spent, grace", [(0.1, 0.25), (80.0, 8.0)])
 def test_finding_classes_has_proportional_grace_period(spent, grace):
+    """Past the deadline, finding classes may take a tenth of the time spent so far, and at least 0.25 s."""
     index, now = build_cluster(pools(1)), [spent]
 
-    def classes_after(seconds):
+    def find_classes_in(seconds):
+        def advance_clock(*progress):
+            now[0] = spent + seconds
+
         now[0] = spent
-        return unsearched.build_with_grace(
-            index, 0.0, Deadline(0.0), lambda *_: now.__setitem__(0, spent + seconds)
-        )
+        return unsearched.build_with_grace(index, start=0.0, deadline=Deadline(0.0), listener=advance_clock)
 
     with use_clock(lambda: now[0]):
-        assert len(classes_after(0.9 * grace).classes) == 2
+        assert len(find_classes_in(0.9 * grace).classes) == 2
         with pytest.raises(OutOfTime):
-            classes_after(1.1 * grace)
+            find_classes_in(1.1 * grace)
 
 
 @pytest.mark.parametrize("seed", range(6))
@@ -172,7 +194,7 @@ def test_reading_time_does_not_count_against_limit():
     assert solve_round(TIGHT, OPTIONS, waited=1000).plan.status == "OPTIMAL"
 
 
-NODES = """
+NODE_AND_POD = """
 apiVersion: v1
 kind: Node
 metadata: {name: a}
@@ -194,7 +216,7 @@ def test_listener_receives_all_phases_in_order(tmp_path):
             phases.append(phase)
 
     file = tmp_path / "round.yaml"
-    file.write_text(NODES)
+    file.write_text(NODE_AND_POD)
     solve(load_snapshot(file, listener=watch), OPTIONS, watch=watch)
     assert phases == [
         f"reading {file}: bytes",

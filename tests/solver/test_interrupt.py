@@ -12,39 +12,43 @@ from kubestow.solver.api import SolveOptions, solve_both
 from kubestow.solver.search import tier_search as search
 
 # Use a separate process, so that the signal reaches no other test.
-SCRIPT = """
+CTRL_C_DURING_SEARCH = """
 import json, os, signal, threading
 from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of
 from kubestow.solver.api import solve
 from kubestow.solver.options import SolveOptions
 
-heard = []
+signals_sent = []
 
 def interrupt(progress):
-    if threading.current_thread() is not threading.main_thread() and not heard:
-        heard.append(progress)
+    # Progress from another thread shows that the search is under way, with threads that must be stopped.
+    if threading.current_thread() is not threading.main_thread() and not signals_sent:
+        signals_sent.append(progress)
         os.kill(os.getpid(), signal.SIGINT)
 
-# budgets are broken on nodes that are all different: that stays open
+# This round cannot be proven within the limit, so the search is still running when the signal comes.
 pods = deployments(20, seed=1, apps=12, demand=1.2)
 plan = solve(snapshot_of(pods), SolveOptions(time_limit=30, workers=2), interrupt)
-print(json.dumps({"heard": len(heard), "status": plan.status, **plan.stats.model_dump()}))
+print(json.dumps({"signals": len(signals_sent), "status": plan.status, **plan.stats.model_dump()}))
 """
 
 
 @pytest.mark.slow
 def test_ctrl_c_returns_best_plan_so_far():
-    run = subprocess.run([sys.executable, "-c", SCRIPT], capture_output=True, text=True, check=True)
+    run = subprocess.run(
+        [sys.executable, "-c", CTRL_C_DURING_SEARCH], capture_output=True, text=True, check=True
+    )
     report = json.loads(run.stdout)
-    assert report["heard"] == 1
+    assert report["signals"] == 1
     assert report["interrupted"]
     assert report["verified"]
     assert report["status"] == "FEASIBLE"
 
 
-# Pod groups are first placed by a separate model, whose CP-SAT run could keep the handler.
-AFTERWARDS = """
+# CP-SAT can install its own SIGINT handler, which must not outlive a search. This round has pod groups, so
+# that CP-SAT also runs on the separate model that places them.
+CTRL_C_AFTER_SEARCH = """
 import os, signal, time
 from kubestow.instances.manifests import snapshot_of
 from kubestow.instances.generators.racks import racks
@@ -56,44 +60,46 @@ try:
     os.kill(os.getpid(), signal.SIGINT)
     time.sleep(10)
 except KeyboardInterrupt:
-    print("heard")
+    print("raised")
 """
 
 
 def test_ctrl_c_handler_is_restored_after_search():
-    run = subprocess.run([sys.executable, "-c", AFTERWARDS], capture_output=True, text=True, check=True)
-    assert run.stdout == "heard\n"
+    run = subprocess.run(
+        [sys.executable, "-c", CTRL_C_AFTER_SEARCH], capture_output=True, text=True, check=True
+    )
+    assert run.stdout == "raised\n"
 
 
-TERMINATED = """
+SIGTERM_DURING_SEARCH = """
 import os, signal, sys
 from kubestow.cli import main
 from kubestow.reports.terminal.progress import ProgressReport
 
-heard = []
+signals_sent = []
 
-def end(self, progress):
-    if not heard:
-        heard.append(progress)
+def terminate_once(self, progress):
+    if not signals_sent:
+        signals_sent.append(progress)
         os.kill(os.getpid(), signal.SIGTERM)
 
-ProgressReport.__call__ = end
-signal.signal(signal.SIGINT, {interrupts})
+ProgressReport.__call__ = terminate_once
+signal.signal(signal.SIGINT, {sigint_handler})
 main(["solve", sys.argv[1], "-o", "json", "--workers", "2", "--time-limit", "120", "--kube-version=1.36"])
 """
 
 
 @pytest.mark.parametrize(
-    "interrupts",
+    "sigint_handler",
     ["signal.default_int_handler", "signal.SIG_IGN"],
     ids=["in a terminal", "in the background of a shell, which ignores Ctrl-C"],
 )
 @pytest.mark.slow
-def test_sigterm_ends_a_search_with_its_best_plan(interrupts, tmp_path):
+def test_sigterm_ends_a_search_with_its_best_plan(sigint_handler, tmp_path):
     file = tmp_path / "round.json"
     items = packing(nodes=24, pods_per_node=8, priorities=4, utilisation=1.0, seed=1)
     file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
-    script = TERMINATED.replace("{interrupts}", interrupts)
+    script = SIGTERM_DURING_SEARCH.replace("{sigint_handler}", sigint_handler)
     run = subprocess.run(
         [sys.executable, "-c", script, str(file)], capture_output=True, text=True, check=False, timeout=100
     )
@@ -112,7 +118,10 @@ def test_ctrl_c_before_search_returns_greedy_plan(monkeypatch):
         return repair(*args)
 
     monkeypatch.setattr(search, "repair", interrupted_once)
-    optimal, greedy = solve_both(snapshot_of(packing(2, 3, 1, 0.9, 0)), SolveOptions(workers=1))
+    optimal, greedy = solve_both(
+        snapshot_of(packing(nodes=2, pods_per_node=3, priorities=1, utilisation=0.9, seed=0)),
+        SolveOptions(workers=1),
+    )
     assert optimal.stats.interrupted
     assert optimal.vector() == greedy.vector()
     assert optimal.bindings

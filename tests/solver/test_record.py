@@ -66,12 +66,15 @@ def test_thinning_keeps_first_and_last_point():
     "points, plan, expected",
     [
         pytest.param([point(1, 9)], tier(9, 9), [], id="a tier proven from the start"),
-        pytest.param([], tier(9, 9), [], id="nothing of a tier that was not followed"),
+        pytest.param([], tier(9, 9), [], id="a tier without recorded points"),
         pytest.param(
             [point(1, 8)], tier(8, 9), [point(1, 8), point(5, 8)], id="a search without improvement"
         ),
         pytest.param(
-            [point(1, 8), point(2, 9)], tier(9, 9), [point(1, 8), point(2, 9), point(5, 9)], id="all"
+            [point(1, 8), point(2, 9)],
+            tier(9, 9),
+            [point(1, 8), point(2, 9), point(5, 9)],
+            id="an improvement keeps its points and gets a final one",
         ),
         pytest.param(
             [point(1, 8)], tier(9, 9), [point(1, 8), point(5, 9)], id="a value that only the plan has"
@@ -79,6 +82,7 @@ def test_thinning_keeps_first_and_last_point():
     ],
 )
 def test_progress_omits_tiers_proven_from_start(points, plan, expected):
+    """The search ends at 5 s, where each remaining tier gets a point with the plan's value and bound."""
     assert list(progress_of(points, [plan], 5.0004)) == expected
 
 
@@ -93,8 +97,8 @@ def test_component_histories_add_up_with_conditional_bounds():
     first = [point(1, 3, 5), point(1, 7, 2, "cost"), point(2, 5, 5)]
     second = [point(3, 4, 4), point(3, 6, 1, "cost")]
     parts = [
-        PartRecord(first, {"t": 1, "cost": 0}, {"t": 6, "cost": 0}),
-        PartRecord(second, {"t": 2, "cost": 0}, {"t": 9, "cost": 0}),
+        PartRecord(first, initial_values={"t": 1, "cost": 0}, trivial_bounds={"t": 6, "cost": 0}),
+        PartRecord(second, initial_values={"t": 2, "cost": 0}, trivial_bounds={"t": 9, "cost": 0}),
     ]
     assert added_up(base, parts) == [
         # Each component includes the base value 1: the value is 3 + 2 - 1, the bound 5 + 9 - 1.
@@ -115,32 +119,42 @@ def packed(rack):
 ROUND = cluster(*packed("r"), *packed("s"))
 
 
+def cost(tier_value, value):
+    """Return a value of that tier as a cost, for which lower is better."""
+    return TierValue(tier_value.name, tier_value.sense, value).cost
+
+
+def states_over_time(points):
+    """Yield, for each moment of a history, the latest point of each tier, by name."""
+    latest = {}
+    for moment in sorted({p.seconds for p in points}):
+        latest = latest | {p.tier: p for p in points if p.seconds == moment}
+        yield latest
+
+
+def assert_bounds_admit(final_tiers, latest):
+    """Check each bound against the final plan, as long as the tiers above already have their final values."""
+    for final in final_tiers:
+        assert cost(final, latest[final.name].bound) <= final.cost
+        if latest[final.name].value != final.value:
+            break
+
+
 @pytest.mark.parametrize("min_weight", [NEVER_SPLIT, ALWAYS_SPLIT], ids=["as a whole", "by its parts"])
 def test_every_point_has_valid_value_and_bound(min_weight):
     index = build_cluster(ROUND)
     greedy, _ = greedy_outcome(index, "none")
-    result = search_round(index, greedy, OPTIONS, None, monotonic(), min_weight=min_weight)
-    tiers = result.valuation.tiers
-    best = {t.name: t.value for t in tiers}
-    latest, vectors = {}, []
-    for moment in sorted({p.seconds for p in result.points}):
-        latest |= {p.tier: (p.value, p.bound) for p in result.points if p.seconds == moment}
-        vectors.append([replaced(t, latest[t.name][0]).cost for t in tiers])
-        for t in tiers:
-            value, bound = latest[t.name]
-            # the bound of a tier holds of the best plan, which has these values in the tiers above
-            assert replaced(t, bound).cost <= replaced(t, best[t.name]).cost
-            if value != best[t.name]:
-                break
-    assert vectors == sorted(vectors, reverse=True)
-    assert {name: latest[name] for name in best} == {
-        name: (best[name], result.bounds[name][0]) for name in best
-    }
-    assert best["scheduled[priority=5]"] == 6
-
-
-def replaced(tier_value, value):
-    return TierValue(tier_value.name, tier_value.sense, value)
+    result = search_round(index, greedy, OPTIONS, progress=None, start=monotonic(), min_weight=min_weight)
+    final_tiers, states = result.valuation.tiers, list(states_over_time(result.points))
+    for latest in states:
+        assert_bounds_admit(final_tiers, latest)
+    costs_over_time = [[cost(final, latest[final.name].value) for final in final_tiers] for latest in states]
+    assert costs_over_time == sorted(costs_over_time, reverse=True)
+    for final in final_tiers:
+        last_point = states[-1][final.name]
+        final_bound, _ = result.bounds[final.name]
+        assert (last_point.value, last_point.bound) == (final.value, final_bound)
+    assert result.valuation.by_name()["scheduled[priority=5]"] == 2 * 3  # all pods of both racks
 
 
 def test_plan_progress_ends_at_final_tiers():

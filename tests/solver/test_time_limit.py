@@ -42,6 +42,10 @@ def overfull(seed):
     return snapshot_of(deployments(12, seed, apps=8, demand=1.3))
 
 
+def do_nothing():
+    pass
+
+
 class JumpingClock:
     """Takes a millisecond for each reading, and jumps far beyond the limit at one of them.
 
@@ -65,14 +69,16 @@ class JumpingClock:
 @pytest.mark.parametrize("seed", range(few_or_all(2, 60)))
 def test_run_stops_promptly_at_any_clock_reading(make, first, seed, monkeypatch):
     """Every checkpoint reads the clock here, so a step that ignored the deadline would read it often."""
-    ensure_compiled(search), ensure_compiled(relaxation)
+    ensure_compiled(search)
+    ensure_compiled(relaxation)
     monkeypatch.setattr(checkpoints, "_INTERVAL", 1)
     if first == "local search":
-        set_search_parameters(monkeypatch, small_model=0)
+        set_search_parameters(monkeypatch, small_model=0)  # the size up to which CP-SAT goes first
         cp_sat_not_first(monkeypatch)
-    # Time is reserved for decoding the last solution, so its steps are not counted.
+    # Decoding the last solution may run after the limit, in reserved time. Its checkpoints get a check that
+    # does not read the clock, so they do not count as late readings.
     monkeypatch.setattr(
-        "kubestow.solver.search.array_search.uninterrupted", lambda: checkpoints.checking(int)
+        "kubestow.solver.search.array_search.uninterrupted", lambda: checkpoints.checking(do_nothing)
     )
     snapshot, random = make(seed), Random(f"{make.__name__} {seed}")
     clock = JumpingClock(int(10 ** random.uniform(0.5, 3.5)))
@@ -113,7 +119,7 @@ STEPS = ["classes", "components", "variables", "CP-SAT model", "array model", "r
 def test_a_long_step_counts_as_work_and_is_aborted_halfway(name, steps):
     with metering(), uninterrupted():
         steps[name]()
-        work = peek_clock()
+        work = peek_clock()  # under `metering`, the clock shows the work done so far
     assert work > 0
     with metering():
         with pytest.raises(OutOfTime), Deadline(work / 2).enforced():
@@ -121,7 +127,8 @@ def test_a_long_step_counts_as_work_and_is_aborted_halfway(name, steps):
         assert peek_clock() < work / 2 + 0.001
 
 
-def test_the_listener_of_model_building_can_abort_within_a_family():
+def test_the_listener_of_model_building_can_abort_before_the_first_family_ends():
+    """`done` counts the finished constraint families, so a second call with 0 comes before any has ended."""
     problem, calls = build_problem(build_cluster(overfull(0))), count()
 
     def watch(phase, done=0, total=0):

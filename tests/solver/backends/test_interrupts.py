@@ -20,76 +20,84 @@ def test_error_is_raised_in_calling_thread():
         run_interruptibly(fail, lambda: None)
 
 
-# Use a separate process, so that the signals reach no other test.
-SCRIPT = """
-import signal, threading
-from kubestow.solver.backends.interrupts import run_interruptibly
+def output_of(script):
+    """Run a script in a separate process, so that its signals reach no other test; return its lines."""
+    run = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True)
+    return run.stdout.splitlines()
 
-asked = threading.Event()
+
+# Defines `work`, which sends Ctrl-C to its own thread, and returns True once it is asked to stop.
+DEFINE_WORK = """
+import signal, threading
+
+stop_requested = threading.Event()
 
 def work():
     signal.pthread_kill(threading.get_ident(), signal.SIGINT)
-    return asked.wait(60)
+    return stop_requested.wait(60)
+"""
 
-print(run_interruptibly(work, asked.set))
+RUN_WORK = """
+from kubestow.solver.backends.interrupts import run_interruptibly
+
+result, interrupted = run_interruptibly(work, stop_requested.set)
+print(f"{result=} {interrupted=}")
 """
 
 
 def test_interrupt_in_other_thread_stops_work_and_keeps_result():
-    run = subprocess.run([sys.executable, "-c", SCRIPT], capture_output=True, text=True, check=True)
-    assert run.stdout.strip() == "(True, True)"
+    assert output_of(DEFINE_WORK + RUN_WORK) == ["result=True interrupted=True"]
 
 
-@pytest.mark.slow
-def test_an_interrupted_solver_returns_or_raises_as_requested():
-    script = SCRIPT.replace("print(run_interruptibly(work, asked.set))", LEAVING)
-    run = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True)
-    assert run.stdout.splitlines() == ["True", "left"]
-
-
-LEAVING = """
+RUN_WORK_AS_SOLVER = """
 from types import SimpleNamespace
 from ortools.sat.python import cp_model
 from kubestow.solver.backends import cpsat
 
-solver = SimpleNamespace(solve=lambda *_: work() and cp_model.UNKNOWN, stop_search=asked.set)
-print(cpsat.solve(solver, cp_model.CpModel(), if_infeasible="proof", if_interrupted="return").interrupted)
-asked.clear()
+solver = SimpleNamespace(solve=lambda *_: work() and cp_model.UNKNOWN, stop_search=stop_requested.set)
+result = cpsat.solve(solver, cp_model.CpModel(), if_infeasible="proof", if_interrupted="return")
+print(f"{result.interrupted=}")
+stop_requested.clear()
 try:
     cpsat.solve(solver, cp_model.CpModel(), if_infeasible="proof")
 except KeyboardInterrupt:
-    print("left")
+    print("raised")
 """
 
 
-TWICE = """
+@pytest.mark.slow
+def test_an_interrupted_solver_returns_or_raises_as_requested():
+    assert output_of(DEFINE_WORK + RUN_WORK_AS_SOLVER) == ["result.interrupted=True", "raised"]
+
+
+INTERRUPT_ONCE_THEN_TWICE = """
 import os, signal, time
 from kubestow.solver.backends.interrupts import run_to_the_end
 
-heard = []
+signals_received = []
 
-def note(number, frame):
-    heard.append(number)
+def on_sigint(number, frame):
+    signals_received.append(number)
     raise KeyboardInterrupt
 
-signal.signal(signal.SIGINT, note)
+signal.signal(signal.SIGINT, on_sigint)
 
-def work(times):
-    for time_ in range(1, times + 1):
+def work(n_interrupts):
+    for n_sent in range(1, n_interrupts + 1):
         os.kill(os.getpid(), signal.SIGINT)
-        while len(heard) < time_:
+        while len(signals_received) < n_sent:
             time.sleep(0.001)
     return "done"
 
-print(run_to_the_end(lambda: work(1)))
-heard.clear()
+result, interrupted = run_to_the_end(lambda: work(n_interrupts=1))
+print(f"{result=} {interrupted=}")
+signals_received.clear()
 try:
-    run_to_the_end(lambda: work(2))
+    run_to_the_end(lambda: work(n_interrupts=2))
 except KeyboardInterrupt:
-    print("left")
+    print("raised")
 """
 
 
-def test_short_work_survives_first_interrupt_but_not_second():
-    run = subprocess.run([sys.executable, "-c", TWICE], capture_output=True, text=True, check=True)
-    assert run.stdout == "('done', True)\nleft\n"
+def test_run_to_the_end_survives_first_interrupt_but_not_second():
+    assert output_of(INTERRUPT_ONCE_THEN_TWICE) == ["result='done' interrupted=True", "raised"]

@@ -110,7 +110,8 @@ def pool(name, *, pods, size="2"):
     return nodes, pending
 
 
-def groups_of(*objects, prefer="none"):
+def apps_by_component(*objects, prefer="none"):
+    """Return the apps of each component's pods. An app is the start of a pod's name: "a" for "a-p-0"."""
     snapshot = cluster(*objects)
     index = build_cluster(snapshot)
     return sorted(
@@ -196,7 +197,7 @@ OLD_WEB = [v.label(app="old") for v in OLD]
     ],
 )
 def test_coupling_constraints_merge_components(objects, expected):
-    assert groups_of(*objects) == expected
+    assert apps_by_component(*objects) == expected
 
 
 def test_soft_constraints_couple_pods_if_scores_are_preferred():
@@ -205,7 +206,7 @@ def test_soft_constraints_couple_pods_if_scores_are_preferred():
         A.spread("zone", when="ScheduleAnyway", select={"app": "b"}, node_affinity="Ignore"),
         B,
     ]
-    assert groups_of(*objects, prefer="scores") == COUPLED
+    assert apps_by_component(*objects, prefer="scores") == COUPLED
 
 
 @pytest.mark.parametrize("pods, split", [(4, False), (5, True)])
@@ -223,18 +224,34 @@ def test_small_rounds_are_searched_as_a_whole():
 
 
 @pytest.mark.parametrize(
-    "second, expected",
+    "closed_costs, expected",
     [
-        pytest.param((1, 1, 1), [[1, 1], [5, 0], [0, 0]], id="the open part keeps its bound"),
-        pytest.param((0, 0, 0), [[1, 0], [5, 0], [7, 0]], id="for as long as the other has no cost"),
+        pytest.param(
+            (1, 1, 1),
+            {"a": [1, 1], "b": [5, 0], "c": [0, 0]},
+            id="the closed part misses its trivial bound in b, so the open part has 0 in c",
+        ),
+        pytest.param(
+            (0, 0, 0),
+            {"a": [1, 0], "b": [5, 0], "c": [7, 0]},
+            id="the closed part attains its trivial bounds, so the open part keeps all its bounds",
+        ),
     ],
 )
-def test_bound_of_lower_tier_accounts_for_open_components(second, expected):
+def test_bound_of_lower_tier_accounts_for_open_components(closed_costs, expected):
+    """`expected` has, for the minimised tiers a, b and c, the bounds of the open and of the closed part.
+
+    A part's own bound holds only while every other part attains its bound in the tiers above. After that,
+    the trivial bound 0 takes its place. The open part misses its bound in a, so the closed part has 0 from b.
+    """
+
     def part(values, bounds):
         values, bounds, zeros = (dict(zip("abc", each, strict=True)) for each in (values, bounds, (0, 0, 0)))
         return SimpleNamespace(values=values, bounds=bounds, trivial_bounds=zeros)
 
-    assert list(bounds_of_parts("abc", [part((2, 6, 8), (1, 5, 7)), part(second, second)])) == expected
+    open_part = part(values=(2, 6, 8), bounds=(1, 5, 7))
+    closed_part = part(values=closed_costs, bounds=closed_costs)
+    assert dict(zip("abc", bounds_of_parts("abc", [open_part, closed_part]), strict=True)) == expected
 
 
 def test_queried_pods_with_separate_nodes_stay_in_one_component():

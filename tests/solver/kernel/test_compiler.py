@@ -41,6 +41,7 @@ tempfile.TemporaryFile = refuse
 
 
 def loads(variables, *, compiling=False, script=LOAD):
+    """Whether a new process with these environment variables gets the kernel."""
     command, environment = [sys.executable, "-c", script, str(compiling)], {**os.environ, **variables}
     return subprocess.run(command, env=environment, capture_output=True, check=True).stdout == b"True\n"
 
@@ -51,44 +52,63 @@ def _array_methods_only(monkeypatch):
     only_methods(monkeypatch, LocalSearchMethod, RelaxedMethod)
 
 
+def source_modules(kernel):
+    """Return the kernel package's modules that a kernel imports, directly or not, itself included."""
+    imports = graph()
+    found = {"solver.kernel.numba_support"}  # its imports are not followed, as it imports both kernels
+    to_visit = [kernel.__name__.removeprefix("kubestow.")]
+    while to_visit:
+        module = to_visit.pop()
+        if module.startswith("solver.kernel.") and module not in found:
+            found.add(module)
+            to_visit += imports[module]
+    return found
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("kernel", [search, relaxation], ids=["search", "relaxation"])
 def test_the_cache_key_changes_with_every_source_that_a_kernel_imports(kernel, monkeypatch):
-    imports, read, key = graph(), Path.read_bytes, compiler.source_digest(kernel)
-    modules = [kernel.__name__.removeprefix("kubestow."), "solver.kernel.numba_support"]
-    for module in modules:
-        if not module.endswith("numba_support"):  # it imports both kernels
-            modules += [m for m in imports[module] if m.startswith("solver.kernel.") and m not in modules]
-    assert len(modules) > 4
-    for name in (module.rpartition(".")[2] for module in modules):
+    read_bytes, key, modules = Path.read_bytes, compiler.source_digest(kernel), source_modules(kernel)
+
+    def pretend_edit_of(stem):
         monkeypatch.setattr(
-            Path, "read_bytes", lambda path, name=name: read(path) + b"#" * (path.stem == name)
+            Path,
+            "read_bytes",
+            lambda path: read_bytes(path) + b"#" if path.stem == stem else read_bytes(path),
         )
-        assert compiler.source_digest(kernel) != key, name
+
+    assert len(modules) > 4
+    for module in sorted(modules):
+        pretend_edit_of(module.rpartition(".")[2])
+        assert compiler.source_digest(kernel) != key, module
 
 
 @pytest.mark.slow
-def test_a_damaged_cache_is_rebuilt(tmp_path):
+def test_a_damaged_cache_does_not_load_until_it_is_recompiled(tmp_path):
     variables = {"NUMBA_CACHE_DIR": str(tmp_path)}
     assert loads(variables, compiling=True)
     [index], [data] = tmp_path.rglob("*.nbi"), tmp_path.rglob("*.nbc")
     assert compiler.source_digest(relaxation) in index.name
     intact = {file: file.read_bytes() for file in (index, data)}
-    zeroed = intact[data][:20_000] + bytes(4096) + intact[data][24_096:]
-    for damaged, content, compiling in (
-        (index, intact[index][:100], False),
-        (data, zeroed, False),
-        (data, intact[data][:20_000], True),
-    ):
-        for file, original in {**intact, damaged: content}.items():
-            file.write_bytes(original)
-        assert loads(variables, compiling=compiling) == compiling
+
+    def damage_only(damaged_file, content):
+        for file, original in intact.items():
+            file.write_bytes(content if file == damaged_file else original)
+
+    inside, page = 20_000, 4096  # an arbitrary offset within the data file, and the bytes to lose there
+    damage_only(index, intact[index][:100])
+    assert not loads(variables)
+    damage_only(data, intact[data][:inside] + bytes(page) + intact[data][inside + page :])
+    assert not loads(variables)
+    damage_only(data, intact[data][:inside])
+    assert loads(variables, compiling=True)
     assert loads(variables)
 
 
 @pytest.mark.slow
 @pytest.mark.skipif("NUMBA_CACHE_DIR" in os.environ, reason="the cache is not in the package")
-def test_the_locator_of_the_image_reads_a_cache_that_is_not_writable():
+def test_container_image_settings_load_a_read_only_cache():
+    """A locator tells Numba where the cache is. Numba's own skip a read-only folder; the image sets one."""
     ensure_compiled(relaxation)
     name = "NUMBA_CACHE_LOCATOR_CLASSES"
     assert loads({name: stages(FILE.read_text())[-1].environment[name]}, script=READ_ONLY + LOAD)
@@ -104,7 +124,7 @@ def test_only_a_kernel_that_is_needed_starts_the_compiler(optional, monkeypatch)
     monkeypatch.setattr(compiler, "is_compiling", lambda: False)
     monkeypatch.setattr(compiler, "start_compiler", lambda: started.append(True))
     assert compiler.load_kernel(relaxation, NEVER, optional=optional) is None
-    assert len(started) == (not optional)
+    assert started == ([] if optional else [True])
 
 
 def test_a_compiler_holds_the_lock_of_its_cache(monkeypatch):

@@ -1,4 +1,7 @@
-"""The local search's incremental state. The kernel runs as plain Python, so NumPy checks every index."""
+"""The local search's incremental state. The kernel runs as plain Python, so NumPy checks every index.
+
+`kubestow.solver.kernel.search_state` describes the arrays, and defines *item*, *counter*, *peer* and *task*.
+"""
 
 from random import Random
 
@@ -11,13 +14,29 @@ from support.sweeps import few_or_all
 
 from kubestow.solver.deadline import Deadline
 from kubestow.solver.kernel import search
-from kubestow.solver.kernel import search_state as columns
 from kubestow.solver.kernel.counters import add_to_counter, find_cell
-from kubestow.solver.kernel.search_state import NONE
+from kubestow.solver.kernel.search_state import (
+    CELL_MASK,
+    DOMAIN,
+    DOMAINS,
+    FIRST_CELL,
+    HARD,
+    KEY,
+    MATCHING,
+    N_OVERLOADED,
+    NONE,
+    TARGET_CARDS,
+    TARGET_NODE,
+)
 from kubestow.solver.local.search import LocalSearch
 from kubestow.solver.local.state import Items, build_state, copy_state, usable_nodes
 from kubestow.solver.work import metering
 
+# Limits on the effort of one task, which keep plain Python fast.
+MAX_PATIENCE, MAX_STEPS = 16, 60
+N_APART = 3
+
+# The arrays that follow from the assignment alone, whatever moves led to it.
 DERIVED = (
     "cost",
     "free",
@@ -32,10 +51,10 @@ DERIVED = (
 
 
 def few_pods_on_many_nodes(seed):
-    """Return a round whose counters have fewer cells than domains, so that domains collide."""
+    """Return a round whose hostname counter has fewer hash cells than domains, so that domains collide."""
     random = Random(seed)
     nodes = [node(f"n{k:02}", cpu=random.choice("112"), zone=f"z{k % 3}") for k in range(40)]
-    apart = pod("apart").label(app="a").anti("hostname").req(cpu="2").times(3)
+    apart = pod("apart").label(app="a").anti("hostname").req(cpu="2").times(N_APART)
     spread = pod("spread").label(app="s").spread("zone").req(cpu="1").times(4)
     return cluster(*nodes, apart, spread)
 
@@ -45,37 +64,87 @@ def empty_state(model):
     return build_state(model, Items.of(model), usable_nodes(model), counters, search.run_task)
 
 
-def linked_items(s, head):
-    items, item = [], s.next[head]
+def linked_items(state, head):
+    """Return the items of a circular list, and check its backward links."""
+    items, item = [], state.next[head]
     while item != head:
-        assert s.previous[s.next[item]] == item
+        assert state.previous[state.next[item]] == item
         items.append(item)
-        item = s.next[item]
+        item = state.next[item]
     return sorted(items)
 
 
-def contents(s):
+def used_cells(state, counter):
+    """Return the entries of a counter's hash table, which is a slice of `state.cells`."""
+    first, n_cells = state.counters[counter, FIRST_CELL], state.counters[counter, CELL_MASK] + 1
+    return sorted(cell for cell in state.cells[first : first + n_cells].tolist() if cell[DOMAIN] != NONE)
+
+
+def contents(state):
     """Return what a state derives from its assignment, without any order that depends on its history."""
-    cells = [
-        sorted(cell for cell in s.cells[first : first + mask + 1].tolist() if cell[columns.DOMAIN] != NONE)
-        for first, mask in s.counters[:, [columns.FIRST_CELL, columns.CELL_MASK]]
+    # `next` has an entry for each item, followed by the heads of the nodes' lists of items.
+    list_heads = range(len(state.node), len(state.next))
+    # Each peer group is a slice of `peers` that starts with its absent items.
+    absent_peers = [
+        sorted(state.peers[start : start + n_absent])
+        for start, n_absent in zip(state.peer_start[:-1], state.n_absent, strict=True)
     ]
     return {
-        **{name: getattr(s, name).tolist() for name in DERIVED},
-        "cells": cells,
-        "lists": [linked_items(s, head) for head in range(len(s.node), len(s.next))],
-        "absent peers": [sorted(s.peers[k : k + n]) for k, n in zip(s.peer_start, s.n_absent, strict=False)],
-        "overloaded": sorted(s.overloaded[: s.scalars[columns.N_OVERLOADED]]),
-        "weights": s.overload_penalty.tolist(),
-        "uncommitted": s.logged.any(),
+        **{name: getattr(state, name).tolist() for name in DERIVED},
+        "cells": [used_cells(state, counter) for counter in range(len(state.counters))],
+        "lists": [linked_items(state, head) for head in list_heads],
+        "absent peers": absent_peers,
+        "overloaded": sorted(state.overloaded[: state.scalars[N_OVERLOADED]]),
+        "overload penalties": state.overload_penalty.tolist(),
+        "uncommitted": state.logged.any(),
     }
 
 
-def rebuilt(empty, s):
-    fresh = copy_state(empty, 0)
-    fresh.target[:, 0], fresh.target[:, 1] = s.node, s.cards
-    search.run_task(fresh, search.ASSIGN, np.arange(len(s.node)), 0, 0, 0)
-    return fresh
+def assign(kernel, state, nodes, cards):
+    """Give every item its node and cards."""
+    state.target[:, TARGET_NODE] = nodes
+    state.target[:, TARGET_CARDS] = cards
+    kernel(state, search.ASSIGN, np.arange(len(nodes)), tier=0, patience=0, steps=0)
+
+
+def checking_kernel(empty):
+    """Return a kernel that compares its state, after each task, with one rebuilt from the state `empty`."""
+
+    def kernel(state, task, items, tier, patience, steps):
+        result = search.run_task(state, task, items, tier, min(patience, MAX_PATIENCE), min(steps, MAX_STEPS))
+        if task != search.COUNT_FIXED:  # a step of building a state, which is still incomplete then
+            rebuilt = copy_state(empty, seed=0)
+            assign(search.run_task, rebuilt, state.node, state.cards)
+            assert contents(state) == contents(rebuilt), f"after task {task}"
+        return result
+
+    return kernel
+
+
+def search_every_tier(model, kernel, seed):
+    """Run a short local search, and return it."""
+    local = LocalSearch(model, kernel, seed)
+    local.lower_bound = lambda given: -1  # no cost reaches it, so no tier ends early
+    with metering():
+        local.construct(None, Deadline.after(0.01))
+        for tier in range(1, len(model.costs.names) + 1):
+            local.improve(tier, Deadline.after(0.004))
+    return local
+
+
+def run_random_tasks(kernel, state, random):
+    """Run tasks in orders, and on sets of items, that a search would not choose."""
+    movable = np.flatnonzero(state.movable).tolist()
+    if not movable:
+        return
+    tasks = [search.PARK, search.FILL, search.INSERT, search.CHAINS, search.ENFORCE_PREEMPTORS]
+    for _ in range(20):
+        task = random.choice(tasks)
+        items = np.array(random.sample(movable, random.randint(1, len(movable))))
+        # For PARK, the tier is the last cost that must not rise, which may be that of the hard limits.
+        # The other tasks get a tier to improve, and those count from 1.
+        first_tier = HARD if task == search.PARK else 1
+        kernel(state, task, items, random.randrange(first_tier, len(state.cost)), MAX_PATIENCE, MAX_STEPS)
 
 
 @pytest.mark.parametrize("make", [*TINY, few_pods_on_many_nodes])
@@ -83,50 +152,41 @@ def rebuilt(empty, s):
 def test_the_state_after_each_task_equals_a_rebuilt_one(make, seed):
     model = model_of(make(seed))
     empty = empty_state(model)
+    kernel = checking_kernel(empty)
+    local = search_every_tier(model, kernel, seed)
 
-    def checked_kernel(s, task, items, tier, patience, steps):
-        result = search.run_task(s, task, items, tier, min(patience, 16), min(steps, 60))
-        if task != search.COUNT_FIXED:
-            assert contents(s) == contents(rebuilt(empty, s)), f"after task {task}"
-        return result
-
-    local = LocalSearch(model, checked_kernel, seed)
-    local.lower_bound = lambda given: -1  # no tier is ever closed
-    with metering():
-        local.construct(None, Deadline.after(0.01))
-        for tier in range(1, len(model.costs.names) + 1):
-            local.improve(tier, Deadline.after(0.004))
-    s, random = copy_state(empty, seed), Random(seed)
-    s.target[:, 0], s.target[:, 1], s.lower_bound[:] = *local.best.assignment, -1
-    s.movable[:] = ~local.pinned[model.item_class]
-    checked_kernel(s, search.ASSIGN, np.arange(len(s.node)), 0, 0, 0)
-    movable = np.flatnonzero(s.movable).tolist()
-    for _ in range(20 if movable else 0):
-        task = random.choice(
-            [search.PARK, search.FILL, search.INSERT, search.CHAINS, search.ENFORCE_PREEMPTORS]
-        )
-        items = np.array(random.sample(movable, random.randint(1, len(movable))))
-        checked_kernel(s, task, items, random.randrange(task != search.PARK, len(s.cost)), 16, 60)
+    state = copy_state(empty, seed)
+    state.lower_bound[:] = -1
+    state.movable[:] = ~local.pinned[model.item_class]
+    assign(kernel, state, local.best.assignment.nodes, local.best.assignment.cards)
+    run_random_tasks(kernel, state, Random(seed))
 
 
 @pytest.mark.parametrize("seed", range(few_or_all(3, 100)))
-def test_a_counter_with_colliding_domains_counts_as_a_dictionary_does(seed):
-    random, s = Random(seed), empty_state(model_of(few_pods_on_many_nodes(seed)))
-    [counter] = np.flatnonzero(s.counters[:, columns.CELL_MASK] + 1 < s.counters[:, columns.DOMAINS])
-    domain, mask = s.domain[s.counters[counter, columns.KEY]], s.counters[counter, columns.CELL_MASK]
-    candidates = np.flatnonzero(np.isin(domain & mask, (0, mask))).tolist()  # probing wraps around
-    nodes, collisions = [], 0
+def test_a_counter_with_colliding_domains_counts_as_a_list_does(seed):
+    """Put the pods `apart` on random nodes and take them off again, in the counter of their anti-affinity."""
+    random, state = Random(seed), empty_state(model_of(few_pods_on_many_nodes(seed)))
+    n_cells = state.counters[:, CELL_MASK] + 1
+    [counter] = np.flatnonzero(n_cells < state.counters[:, DOMAINS])
+    domain_of_node, mask = state.domain[state.counters[counter, KEY]], state.counters[counter, CELL_MASK]
+    home_cell = domain_of_node & mask
+    # These nodes hash to the first or the last cell, so that probing wraps around.
+    candidates = np.flatnonzero(np.isin(home_cell, (0, mask))).tolist()
+    pod_nodes, saw_collision = [], False
     for _ in range(200):
-        if len(nodes) == 3 or (nodes and random.random() < 0.3):
-            add_to_counter(s, counter, nodes.pop(random.randrange(len(nodes))), -1, -1)
+        if len(pod_nodes) == N_APART or (pod_nodes and random.random() < 0.3):
+            vacated = pod_nodes.pop(random.randrange(len(pod_nodes)))
+            add_to_counter(state, counter, vacated, matching=-1, carriers=-1)
         else:
-            nodes.append(random.choice(candidates))
-            add_to_counter(s, counter, nodes[-1], 1, 1)
-        for each in candidates:
-            assert s.cells[find_cell(s, counter, domain[each]), columns.MATCHING] == nodes.count(each)
-        assert s.cost[0] == len(nodes) - len(set(nodes))
-        collisions += len(set(domain[nodes] & mask)) < len(set(nodes))
-    assert collisions
+            pod_nodes.append(random.choice(candidates))
+            add_to_counter(state, counter, pod_nodes[-1], matching=1, carriers=1)
+        for candidate in candidates:
+            cell = find_cell(state, counter, domain_of_node[candidate])
+            assert state.cells[cell, MATCHING] == pod_nodes.count(candidate)
+        n_used_nodes = len(set(pod_nodes))
+        assert state.cost[HARD] == len(pod_nodes) - n_used_nodes  # a breach for each further pod on a node
+        saw_collision |= len(set(home_cell[pod_nodes])) < n_used_nodes
+    assert saw_collision
 
 
 @pytest.mark.parametrize("make", TINY)

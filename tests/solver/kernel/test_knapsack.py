@@ -1,4 +1,9 @@
-"""The pricing problem of one node, against the enumeration of its patterns."""
+"""The pricing problem of one node, against the enumeration of its patterns.
+
+A *pattern* gives each variable a count: the pods of a pending class that the node gets, or the victims that
+it loses. Pricing searches for the pattern with the lowest cost under given dual values (*prices*), and
+bounds that cost from below. `kubestow.solver.kernel.master_state` describes the arrays.
+"""
 
 from itertools import product
 from random import Random
@@ -16,47 +21,70 @@ from kubestow.solver.node_relaxation.master import Master
 from kubestow.solver.node_relaxation.program import build_program
 
 CPU, MEMORY = 12, 12
+# The variables of a random knapsack are in the order of its pods: the pending ones, then the victims.
+N_PENDING, N_VICTIMS = 4, 2
+N_VARIABLES = N_PENDING + N_VICTIMS
+AMPLE_WORK = 10**6
 
 
 @pytest.fixture(autouse=True)
 def _every_dimension(monkeypatch):
-    """Keep redundant resources, so that no two pods share a variable."""
+    """Switch off the removal of redundant resources, after which two pods could share a variable."""
     monkeypatch.setattr("kubestow.solver.node_relaxation.dimensions._MAX_WORK", 0)
 
 
+def master_for_evictions(model, seed):
+    """Return the master problem of the tier of evictions, which is the last but one."""
+    # The master minimises the first tier whose cost is not given. These costs are too high to limit anything.
+    costs_above = [100] * (len(model.costs.names) - 2)
+    return Master(build_program(model), costs_above, relaxation.run_task, seed, patterns=True)
+
+
+def set_class_prices(master, prices):
+    """Set the profit of placing one pod, for each pending variable."""
+    master.prices[master.program.first_class_row : master.program.first_capacity_row] = prices
+
+
+def is_feasible(pattern, sizes):
+    """Whether the node of a random knapsack can take a pattern; `sizes` has each pod's CPU and memory."""
+    placed, evicted = pattern[:N_PENDING], pattern[N_PENDING:]
+    present = np.array([*placed, *(1 - count for count in evicted)])
+    fits = (present @ sizes <= (CPU, MEMORY)).all()
+    port_is_used_once = placed[0] + placed[1] <= 1
+    victims_have_preemptor = any(placed) or not any(evicted)
+    return fits and port_is_used_once and victims_have_preemptor
+
+
 def random_knapsack(seed):
-    """Return the arrays of one node with random dual values, and the costs of all its patterns."""
+    """Return the arrays of one node with random prices, and the cost of each feasible pattern."""
     random = Random(seed)
-    sizes = random.sample(list(product(range(1, 7), repeat=2)), 6)
+    sizes = random.sample(list(product(range(1, 7), repeat=2)), N_VARIABLES)
     pods = [pod(f"p{k}").req(cpu=str(cpu), memory=f"{memory}Gi") for k, (cpu, memory) in enumerate(sizes)]
-    pending = [each.priority(10).times(random.randint(1, 3)) for each in pods[:4]]
+    pending = [each.priority(10).times(random.randint(1, 3)) for each in pods[:N_PENDING]]
     pending[:2] = [each.host_port(80) for each in pending[:2]]
-    running = [each.on("a") for each in pods[4:]]
+    running = [each.on("a") for each in pods[N_PENDING:]]
     model = model_of(cluster(node("a", cpu=str(CPU), memory=f"{MEMORY}Gi"), *pending, *running))
-    program = build_program(model)
-    given = [100] * (len(model.costs.names) - 2)  # the tier of evictions, with slack above
-    master = Master(program, given, relaxation.run_task, seed, patterns=True)
-    master.prices[program.first_class_row : program.first_capacity_row] = [
-        random.uniform(0, 3) for _ in pending
-    ]
-    m, sizes = master._arrays, np.array(sizes)  # noqa: SLF001
-    prices = np.array([variable_price(m, variable, 0) for variable in range(6)])
-    costs = {}
-    for pattern in product(*(range(size + 1) for size in model.class_size)):
-        present = np.array([*pattern[:4], *(1 - evicted for evicted in pattern[4:])])
-        has_preemptor = any(pattern[:4]) or not any(pattern[4:])
-        if (present @ sizes <= (CPU, MEMORY)).all() and pattern[0] + pattern[1] <= 1 and has_preemptor:
-            costs[pattern] = prices @ pattern
-    return m, costs
+    master = master_for_evictions(model, seed)
+    set_class_prices(master, [random.uniform(0, 3) for _ in pending])
+    arrays = master._arrays  # noqa: SLF001
+    unit_costs = np.array([variable_price(arrays, variable, node_type=0) for variable in range(N_VARIABLES)])
+    patterns = product(*(range(size + 1) for size in model.class_size))
+    return arrays, {pattern: unit_costs @ pattern for pattern in patterns if is_feasible(pattern, sizes)}
 
 
-def price(m, kernel, work):
-    """Return the lower bound on all patterns, and the best one found."""
-    m.block_cost[0] = 1e3
-    kernel(m, relaxation.PRICE_NODES, np.zeros(1, dtype=np.int64), work, 4, 0)
-    assert m.scalars[NEW_COLUMNS] == 1
-    counts = dict(m.new_pattern[: m.new_start[1]].tolist())
-    return m.block_cost[0], tuple(counts.get(variable, 0) for variable in range(6))
+def price_only_node(arrays, kernel, work):
+    """Return the lower bound on the cost of all patterns, and the best one found as {variable: count}."""
+    # Going in, this is the cost to beat, so any pattern is reported. Coming out, it is the lower bound.
+    arrays.block_cost[0] = 1e3
+    node_types, unused = np.zeros(1, dtype=np.int64), 0
+    kernel(arrays, relaxation.PRICE_NODES, node_types, work, unused, unused)
+    assert arrays.scalars[NEW_COLUMNS] == 1
+    entries = arrays.new_pattern[arrays.new_start[0] : arrays.new_start[1]]  # rows of (variable, count)
+    return arrays.block_cost[0], dict(entries.tolist())
+
+
+def pattern_of(counts):
+    return tuple(counts.get(variable, 0) for variable in range(N_VARIABLES))
 
 
 @pytest.fixture(params=["plain", "compiled"])
@@ -66,46 +94,52 @@ def kernel(request):
 
 @pytest.mark.parametrize("seed", range(few_or_all(20, 300)))
 def test_complete_search_finds_cheapest_pattern_within_tolerance(seed, kernel):
-    m, costs = random_knapsack(seed)
-    bound, pattern = price(m, kernel, 10**6)
-    assert bound <= min(costs.values()) <= costs[pattern] <= bound + m.tolerance + 1e-5
+    arrays, costs = random_knapsack(seed)
+    bound, counts = price_only_node(arrays, kernel, AMPLE_WORK)
+    assert bound <= min(costs.values()) <= costs[pattern_of(counts)] <= bound + arrays.tolerance + 1e-5
 
 
 @pytest.mark.parametrize("seed", range(few_or_all(20, 300)))
 @pytest.mark.parametrize("work", [1, 12], ids=["linear bound", "table bound"])
 def test_early_stop_gives_feasible_pattern_and_valid_bound(seed, kernel, work):
-    m, costs = random_knapsack(seed)
-    bound, pattern = price(m, kernel, work)
-    assert bound <= min(costs.values()) <= costs[pattern]
+    """A search that runs out of work reports the LP's bound, or that of a table if the work pays for one."""
+    arrays, costs = random_knapsack(seed)
+    bound, counts = price_only_node(arrays, kernel, work)
+    assert bound <= min(costs.values()) <= costs[pattern_of(counts)]
 
 
-def cheapest_pattern(objects, class_prices, kernel):
-    """Price the only node, with evictions at cost 1; return its new pods, its evictions and the bound."""
+def cheapest_pattern(objects, price_by_pod, kernel):
+    """Price a node of 4 CPUs, with evictions at cost 1; return its new pods, its evictions and the bound."""
     model = model_of(cluster(node("a", cpu="4"), *objects))
-    program = build_program(model)
-    master = Master(program, [100] * (len(model.costs.names) - 2), relaxation.run_task, 0, patterns=True)
-    pods = model.problem.cluster.pods
-    names = [pods[model.problem.classes[classes[0]].pod].key.split("/")[1] for classes in program.classes]
-    master.prices[program.first_class_row : program.first_capacity_row] = [class_prices[n] for n in names]
-    master.prices[1 : master.tier] = 1
-    m = master._arrays  # noqa: SLF001
-    m.block_cost[0] = 1e3
-    kernel(m, relaxation.PRICE_NODES, np.zeros(1, dtype=np.int64), 10**6, 0, 0)
-    counts = dict(m.new_pattern[: m.new_start[1]].tolist())
-    placed = {name for variable, name in enumerate(names) if counts.pop(variable, 0)}
-    return placed, sum(counts.values()), m.block_cost[0]
+    master = master_for_evictions(model, seed=0)
+    problem = model.problem
+    # Each pending variable stands for one class here, and each class for one pod.
+    keys = [problem.cluster.pods[problem.classes[classes[0]].pod].key for classes in master.program.classes]
+    names = [key.removeprefix("default/") for key in keys]
+    set_class_prices(master, [price_by_pod[name] for name in names])
+    master.prices[1 : master.tier] = 1  # row t is the cost of tier t, so these are the tiers above
+    bound, counts = price_only_node(master._arrays, kernel, AMPLE_WORK)  # noqa: SLF001
+    placed = {name for variable, name in enumerate(names) if counts.get(variable)}
+    n_evicted = sum(count for variable, count in counts.items() if variable >= len(names))
+    return placed, n_evicted, bound
 
 
 @pytest.mark.parametrize(
-    "preemptor_cpu, expected",
-    [("1", ({"high", "low"}, 1, -4.0)), ("2", (set(), 0, 0.0))],
-    ids=["preemptor without profit is added", "no preemptor fits"],
+    "preemptor_cpu, expected_pods, expected_evictions, expected_cost",
+    [
+        pytest.param("1", {"high", "low"}, 1, 1 - 5, id="preemptor without profit is added"),
+        pytest.param("2", set(), 0, 0, id="no preemptor fits beside the profitable pod"),
+    ],
 )
-def test_pattern_evicts_only_with_a_preemptor(preemptor_cpu, expected, kernel):
+def test_pattern_evicts_only_with_a_preemptor(
+    preemptor_cpu, expected_pods, expected_evictions, expected_cost, kernel
+):
+    """`low` earns 5 but needs the victim's CPU, which costs 1. Only `high`, which earns 0, may preempt."""
     objects = [
         pod("victim").req(cpu="2").priority(5).on("a"),
         pod("high").req(cpu=preemptor_cpu).priority(10),
         pod("low").req(cpu="3").priority(0),
     ]
-    *pattern, bound = cheapest_pattern(objects, {"high": 0.0, "low": 5.0}, kernel)
-    assert (*pattern, bound) == (*expected[:2], pytest.approx(expected[2], abs=0.01))
+    placed, n_evicted, bound = cheapest_pattern(objects, {"high": 0.0, "low": 5.0}, kernel)
+    assert (placed, n_evicted) == (expected_pods, expected_evictions)
+    assert bound == pytest.approx(expected_cost, abs=0.01)

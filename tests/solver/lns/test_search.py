@@ -43,15 +43,23 @@ def search_of(documents, workers=1, params=DEFAULT):
     )
 
 
-def begin(problem, lns, names):
-    outcome = apply_and_fill(problem, ()).outcome
-    assert lns.start(names, *count_by_class(problem, outcome), AMPLE_SECONDS)
+def start_from_greedy(problem, lns, tier_names):
+    """Start the search of some tiers from the greedy completion of the empty plan; return that outcome."""
+    no_moves = ()
+    outcome = apply_and_fill(problem, no_moves).outcome
+    assert lns.start(tier_names, *count_by_class(problem, outcome), AMPLE_SECONDS)
     return outcome
 
 
 def steps(lns, number):
+    """Yield, for at most `number` steps, whether the step improved the solution."""
     with closing(lns.run(Deadline.after(3600))) as run:
         yield from islice(run, number)
+
+
+def violated_rows(model, lns):
+    """Return the rows of the whole model that the search's variable values, `lns.point`, violate."""
+    return Submodels(model.rows, lns.point).violated_rows().tolist()
 
 
 def cost(model, names, solution):
@@ -64,21 +72,20 @@ def cost(model, names, solution):
 def test_steps_keep_all_rows_and_never_worsen_cost(make, workers):
     problem, model, lns = search_of(make(), workers)
     names = [tiers.scheduled(level) for level in problem.levels]
-    begin(problem, lns, names)
+    start_from_greedy(problem, lns, names)
     last = cost(model, names, lns.solution)
-    for gain in steps(lns, 30):
-        whole = Submodels(model.rows, lns.point)
-        assert whole.violated_rows().tolist() == []
+    for improved in steps(lns, 30):
+        assert violated_rows(model, lns) == []
         current = cost(model, names, lns.solution)
         assert current <= last
-        assert gain == (current < last)
+        assert improved == (current < last)
         last = current
 
 
 @pytest.mark.parametrize("make", ROUNDS.values(), ids=ROUNDS)
 def test_start_solution_matches_outcome(make):
     problem, _, lns = search_of(make())
-    outcome = begin(problem, lns, [tiers.scheduled(problem.levels[0])])
+    outcome = start_from_greedy(problem, lns, [tiers.scheduled(problem.levels[0])])
     counts, evictions = count_by_class(problem, outcome)
     assert dict(lns.solution.counts) == counts
     assert dict(lns.solution.evictions) == evictions
@@ -87,11 +94,12 @@ def test_start_solution_matches_outcome(make):
 
 
 def test_search_improves_on_start():
-    by_proof = LnsParams(step_seconds=10.0, max_step_seconds=10.0, max_size=4)
-    problem, _, lns = search_of(ROUNDS["resource requests only"](), params=by_proof)
+    no_step_times_out = LnsParams(step_seconds=10.0, max_step_seconds=10.0, max_size=4)
+    problem, _, lns = search_of(ROUNDS["resource requests only"](), params=no_step_times_out)
     name = tiers.scheduled(problem.levels[-1])
-    outcome = begin(problem, lns, [name])
-    assert sum(steps(lns, 60)) > 0
+    outcome = start_from_greedy(problem, lns, [name])
+    improved = list(steps(lns, 60))
+    assert any(improved)
     assert lns.solution.goals[name] > sum(
         1 for i in outcome.placed if problem.cluster.pods[i].priority == problem.levels[-1]
     )
@@ -102,21 +110,22 @@ def test_steps_keep_rows_of_every_constraint_family(seed):
     problem = build_problem(build_cluster(generate(Random(seed), SMALL, "mixed")))
     model = RoundModel(problem, SolveOptions(workers=1))
     lns = LargeNeighbourhoodSearch(model, model.options)
-    begin(problem, lns, [tiers.scheduled(level) for level in problem.levels[:1]])
+    start_from_greedy(problem, lns, [tiers.scheduled(level) for level in problem.levels[:1]])
     for _ in steps(lns, 6):
-        assert Submodels(model.rows, lns.point).violated_rows().tolist() == []
+        assert violated_rows(model, lns) == []
 
 
 def test_freeing_node_frees_its_dependent_variables():
     """These are the node's preemptor and violation literals and the spread minima."""
     problem, model, lns = search_of(ROUNDS["spreading, evictions and budgets"]())
-    begin(problem, lns, [tiers.scheduled(problem.levels[-1])])
+    start_from_greedy(problem, lns, [tiers.scheduled(problem.levels[-1])])
     nodes = np.array([problem.victims[0].node])
     free = set(lns.variables_to_free(nodes).tolist())
     names = {v.name.split("[")[0] for k, v in enumerate(model.context.model.proto.variables) if k in free}
+    # `y` counts the pods of a class on a node, and `lowest` is the minimum of a spread constraint.
     assert {"y", "evicted", "preemptor", "violating", "lowest"} <= names
-    decisive = set(lns.variable_index.decision_variables.tolist())
-    assert free & decisive == set(lns.variable_index.variables_on(nodes).tolist())
+    decision_variables = set(lns.variable_index.decision_variables.tolist())
+    assert free & decision_variables == set(lns.variable_index.variables_on(nodes).tolist())
 
 
 def test_freeing_node_frees_victims_of_same_group():
@@ -133,7 +142,7 @@ def test_freeing_node_frees_victims_of_same_group():
     )
     model = RoundModel(problem, SolveOptions(workers=1))
     lns = LargeNeighbourhoodSearch(model, model.options)
-    begin(problem, lns, [tiers.scheduled(5)])
+    start_from_greedy(problem, lns, [tiers.scheduled(5)])
     free = set(lns.variables_to_free(np.array([0])).tolist())
     names = {v.name for k, v in enumerate(model.context.model.proto.variables) if k in free}
     assert {"evicted[default/ma]", "evicted[default/mb]", "whole[default/g]"} <= names
@@ -143,7 +152,7 @@ def test_freeing_node_frees_victims_of_same_group():
 
 def test_oversized_closure_frees_only_node_variables():
     problem, _, lns = search_of(ROUNDS["gangs in racks with devices"](), params=LnsParams(max_free=0))
-    begin(problem, lns, [tiers.scheduled(problem.levels[-1])])
+    start_from_greedy(problem, lns, [tiers.scheduled(problem.levels[-1])])
     nodes = lns.variable_index.nodes[:1]
     assert lns.variables_to_free(nodes).tolist() == lns.variable_index.variables_on(nodes).tolist()
 
@@ -153,7 +162,7 @@ def test_search_ends_if_nothing_can_change():
     problem = build_problem(build_cluster(too_large))
     model = RoundModel(problem, SolveOptions(workers=1))
     lns = LargeNeighbourhoodSearch(model, model.options)
-    begin(problem, lns, [tiers.scheduled(0)])
+    start_from_greedy(problem, lns, [tiers.scheduled(0)])
     assert list(steps(lns, 5)) == []
 
 
@@ -168,7 +177,7 @@ def test_free_capacity_below_int64_minimum_is_handled():
     assert problem.initial_free.min() < -(2**63)
     model = RoundModel(problem, SolveOptions(workers=1))
     lns = LargeNeighbourhoodSearch(model, model.options)
-    begin(problem, lns, [tiers.scheduled(5)])
+    start_from_greedy(problem, lns, [tiers.scheduled(5)])
     list(steps(lns, 5))
     assert sum(lns.solution.counts.values()) == 9
     assert sum(lns.solution.evictions.values()) == 2

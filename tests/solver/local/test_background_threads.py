@@ -26,7 +26,8 @@ THREE_WORKERS = replace(OPTIONS, workers=3)
 @pytest.fixture(autouse=True)
 def threads(monkeypatch):
     """Start local search before greedy; return the threads that the run starts."""
-    ensure_compiled(search)
+    ensure_compiled(search)  # local search runs only with its compiled kernel
+    # No model counts as small and every model as huge, so CP-SAT does not go first.
     set_search_parameters(monkeypatch, small_model=0, huge_model=0)
     only_methods(monkeypatch, LocalSearchMethod, ColumnGeneration)
     monkeypatch.setattr(api, "_HEAD_START_PODS", 0)
@@ -47,6 +48,11 @@ def raising(error):
     return fail
 
 
+def end_search_early(monkeypatch):
+    """Press Ctrl-C in the first turn of column generation, so that the test need not wait for the limit."""
+    monkeypatch.setattr(ColumnGeneration, "run", raising(KeyboardInterrupt))
+
+
 def have_ended(threads):
     return len(threads) >= 2 and not any(thread.is_alive() for thread in threads)
 
@@ -55,7 +61,7 @@ def test_a_background_thread_builds_a_solution_by_itself(monkeypatch):
     local, built = LocalSearch(model_of(SNAPSHOT), ensure_compiled(search), 0), threading.Event()
     construct = local.construct
     monkeypatch.setattr(local, "construct", lambda *a, **k: (construct(*a, **k), built.set()))
-    head_start = BackgroundSearch(local, 1)
+    head_start = BackgroundSearch(local, 1)  # one thread
     built.wait(AMPLE_SECONDS)
     head_start.stop()
     assert local.best is not None
@@ -73,8 +79,9 @@ def test_ctrl_c_during_the_search_ends_the_threads_and_keeps_the_plan(threads, m
 @pytest.mark.parametrize("error", [KeyboardInterrupt, ValueError])
 @pytest.mark.parametrize("step", ["api.greedy_outcome", "api.build_plan"])
 def test_an_error_outside_the_search_ends_the_threads(step, error, threads, monkeypatch):
-    monkeypatch.setattr(ColumnGeneration, "run", raising(KeyboardInterrupt))
+    end_search_early(monkeypatch)
     monkeypatch.setattr(f"kubestow.solver.{step}", raising(error))
+    # A Ctrl-C while the plan is built is raised as `Unreplayed`.
     with pytest.raises((error, api.Unreplayed)):
         api.solve(SNAPSHOT, THREE_WORKERS)
     assert have_ended(threads)
@@ -88,9 +95,10 @@ def test_a_fatal_error_of_a_method_ends_the_threads(threads, monkeypatch):
 
 
 def test_errors_of_all_background_threads_become_a_note(threads, monkeypatch):
-    monkeypatch.delenv(STRICT_ENV_VAR)
+    monkeypatch.delenv(STRICT_ENV_VAR)  # under it, as in all other tests, internal errors are fatal
+    # Each background thread calls this first.
     monkeypatch.setattr(background, "expiring_when", raising(ValueError("no domain")))
-    monkeypatch.setattr(ColumnGeneration, "run", raising(KeyboardInterrupt))
+    end_search_early(monkeypatch)
     plan = api.solve(SNAPSHOT, THREE_WORKERS)
     assert plan.stats.verified
     assert [note for note in plan.notes if note.startswith("internal error: ValueError: no domain")]

@@ -12,13 +12,18 @@ from kubestow.encoders.linear import LOWEST, add_row
 from kubestow.solver.backends.sparse_rows import rows_of
 from kubestow.solver.model.submodel import Submodels
 
-VARIABLES = 5
+UPPER = (1, 1, 3, 3, 3)
+"""The upper bound of each variable. All start at 0, so the first two are Boolean."""
+VARIABLES = len(UPPER)
 
 
 def model_of(rows):
-    """A model of variables in [0, 3], the first two literals; rows are (terms, bound, literal)."""
+    """Build a model from rows (coefficients, bound, literal), each meaning `coefficients @ x <= bound`.
+
+    `literal` is the index of the Boolean variable that switches the row on, or None if it always applies.
+    """
     model = cp_model.CpModel()
-    x = [model.new_int_var(0, 1 if k < 2 else 3, f"x{k}") for k in range(VARIABLES)]
+    x = [model.new_int_var(0, UPPER[k], f"x{k}") for k in range(VARIABLES)]
     for coefficients, bound, literal in rows:
         picked = [k for k, c in enumerate(coefficients) if c]
         when = None if literal is None else x[literal]
@@ -32,7 +37,7 @@ def value(coefficients, x):
 
 def points(rows, free, start):
     """All points that differ from `start` in the free variables only and satisfy every row."""
-    domains = [range(2 if k < 2 else 4) if k in free else [start[k]] for k in range(VARIABLES)]
+    domains = [range(UPPER[k] + 1) if k in free else [start[k]] for k in range(VARIABLES)]
     for x in itertools.product(*domains):
         if all(
             (literal is not None and not x[literal]) or value(coefficients, x) <= bound
@@ -59,6 +64,7 @@ def solutions(submodel, start):
     return admitted
 
 
+a_point = st.tuples(*(st.integers(0, upper) for upper in UPPER))
 a_row = st.tuples(
     st.lists(st.integers(-3, 3), min_size=VARIABLES, max_size=VARIABLES),
     st.integers(-2, 6),
@@ -71,19 +77,18 @@ a_row = st.tuples(
 @given(
     st.lists(a_row, min_size=1, max_size=4),
     st.sets(st.integers(0, VARIABLES - 1), min_size=1),
-    st.tuples(*(st.integers(0, 1 if k < 2 else 3) for k in range(VARIABLES))),
+    a_point,
 )
 def test_submodel_has_same_solutions_as_rows(rows, free, start):
     submodels = Submodels(rows_of(model_of(rows)), np.array(start))
     submodel = submodels.extract(np.array(sorted(free)))
-    expected = set(points(rows, free, start))
-    touched = {
-        k
-        for k, (coefficients, _, literal) in enumerate(rows)
+    # Rows without a free variable are no part of the submodel.
+    touched_rows = [
+        (coefficients, bound, literal)
+        for coefficients, bound, literal in rows
         if literal in free or any(coefficients[v] for v in free)
-    }
-    # rows without a free variable are no part of the submodel
-    expected |= set(points([rows[k] for k in sorted(touched)], free, start))
+    ]
+    expected = set(points(touched_rows, free, start))
     assert (set() if submodel is None else solutions(submodel, start)) == expected
 
 
@@ -91,8 +96,8 @@ def test_submodel_has_same_solutions_as_rows(rows, free, start):
 @settings(deadline=None, max_examples=100)
 @given(
     st.lists(a_row, min_size=1, max_size=4),
-    st.tuples(*(st.integers(0, 1 if k < 2 else 3) for k in range(VARIABLES))),
-    st.tuples(*(st.integers(0, 1 if k < 2 else 3) for k in range(VARIABLES))),
+    a_point,
+    a_point,
 )
 def test_violated_rows_are_tracked_after_move(rows, start, end):
     submodels = Submodels(rows_of(model_of(rows)), np.array(start))
@@ -115,6 +120,7 @@ def test_violated_rows_are_tracked_after_move(rows, start, end):
     ],
 )
 def test_variable_bounds_are_propagated_before_search(rows, limits):
+    """Only x2 is free, and `limits` is its range. x4 is fixed at 1, and the others at 0."""
     submodels = Submodels(rows_of(model_of(rows)), np.array([0, 0, 0, 0, 1]))
     submodel = submodels.extract(np.array([2]))
     assert list(zip(submodel.low.tolist(), submodel.high.tolist(), strict=True)) == limits
@@ -122,6 +128,7 @@ def test_variable_bounds_are_propagated_before_search(rows, limits):
 
 
 def test_violated_row_forces_its_literal_false():
+    """The row is `x2 <= 1 if x0`. Only x0 is free, and x2 is fixed at 2."""
     submodels = Submodels(rows_of(model_of([([0, 0, 1, 0, 0], 1, 0)])), np.array([0, 0, 2, 0, 0]))
     submodel = submodels.extract(np.array([0]))
     assert solutions(submodel, (0, 0, 2, 0, 0)) == {(0, 0, 2, 0, 0)}

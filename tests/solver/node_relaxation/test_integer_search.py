@@ -17,60 +17,69 @@ from kubestow.solver.options import SolveOptions
 from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.work import metering
 
+NODES_PER_RACK = 3
 RACKS = cluster(
-    [node(f"n{k}", cpu="1").label(rack=f"r{k // 3}") for k in range(6)],
+    [node(f"n{k}", cpu="1").label(rack=f"r{k // NODES_PER_RACK}") for k in range(6)],
     [group(name, "rack", gang=2) for name in "abc"],
     [pod(f"{name}{k}").req(cpu="1").member(name) for name in "abc" for k in range(2)],
 )
 """Two of the three gangs can start, so two pods stay pending."""
 
-SOLVER = partial(new_solver, SolveOptions(workers=1))
+EMPTY_PLAN_COST = 6  # the first tier's cost is the number of pods that stay pending
+FIRST_TIER = ()  # a tier is identified by the costs of the tiers above it
+
+solver_for = partial(new_solver, SolveOptions(workers=1))
 
 
 @pytest.fixture
 def started():
     """The model, the empty plan, and a relaxation whose master has converged."""
     model = model_of(RACKS)
-    relaxation, empty = (
-        NodeRelaxation(model, ensure_compiled(relaxation_kernel), 0),
-        assignment_of(model, Outcome()),
-    )
+    relaxation = NodeRelaxation(model, ensure_compiled(relaxation_kernel), seed=0)
+    empty = assignment_of(model, Outcome())
     with metering():
-        relaxation.improve((), 6, empty, Deadline.after(1))
+        relaxation.improve(FIRST_TIER, EMPTY_PLAN_COST, empty, Deadline.after(1))
         yield model, empty, relaxation
 
 
 def racks_of_gangs(model, assignment):
-    nodes = (assignment.nodes[model.items_of(gang.leaves[0].classes)] for gang in model.gangs.gangs)
-    return sorted(tuple(np.where(each == OUT, OUT, each // 3)) for each in nodes)
+    """Return, for each gang, the rack of each member, or OUT for a member that stays pending."""
+    racks = []
+    for gang in model.gangs.gangs:
+        [pod_group] = gang.leaves
+        nodes = assignment.nodes[model.items_of(pod_group.classes)]
+        racks.append(tuple(np.where(nodes == OUT, OUT, nodes // NODES_PER_RACK)))
+    return sorted(racks)
 
 
 def test_branching_proves_what_the_master_cannot(started):
     model, empty, relaxation = started
-    bound, hint, complete = relaxation.integer.solve_whole((), 6, empty, SOLVER(5))
-    assert (relaxation.bound(()), bound, complete) == (0, 2, True)
+    bound, hint, complete = relaxation.integer.solve_whole(
+        FIRST_TIER, EMPTY_PLAN_COST, empty, solver_for(seconds=5)
+    )
+    assert relaxation.bound(FIRST_TIER) == 0  # the master may put half a gang in each rack
+    assert (bound, complete) == (2, True)
     assert racks_of_gangs(model, hint) == [(OUT, OUT), (0, 0), (1, 1)]
 
 
 def test_rack_neighbourhoods_place_whole_gangs(started):
     model, empty, relaxation = started
-    hint = relaxation.integer.search_racks((), 6, empty, SOLVER, Deadline.after(5))
+    hint = relaxation.integer.search_racks(FIRST_TIER, EMPTY_PLAN_COST, empty, solver_for, Deadline.after(5))
     assert racks_of_gangs(model, hint) == [(OUT, OUT), (0, 0), (1, 1)]
 
 
-@pytest.mark.parametrize("slots", [(2, 9), (3, 9), (2, 4, 9), (5, 3, 4), (1, 1), (9, 9)])
+@pytest.mark.parametrize("zone_cpus", [(2, 9), (3, 9), (2, 4, 9), (5, 3, 4), (1, 1), (9, 9)])
 @pytest.mark.parametrize("max_skew", [1, 2])
-def test_bound_is_exact_if_capacity_limits_the_rise_of_a_spread_minimum(slots, max_skew):
+def test_bound_is_exact_if_capacity_limits_the_rise_of_a_spread_minimum(zone_cpus, max_skew):
     n_pods = 14
     snapshot = cluster(
-        [node(f"n{k}", cpu=str(cpu), zone=f"z{k}") for k, cpu in enumerate(slots)],
+        [node(f"n{k}", cpu=str(cpu), zone=f"z{k}") for k, cpu in enumerate(zone_cpus)],
         [pod(f"p{k}").req(cpu="1").label(app="web").spread("zone", max_skew=max_skew) for k in range(n_pods)],
     )
     model = model_of(snapshot)
-    relaxation, empty = (
-        NodeRelaxation(model, ensure_compiled(relaxation_kernel), 0),
-        assignment_of(model, Outcome()),
-    )
-    bound, _, complete = relaxation.integer.solve_whole((), n_pods, empty, SOLVER(5))
-    placeable = sum(min(cpu, min(slots) + max_skew) for cpu in slots)
+    relaxation = NodeRelaxation(model, ensure_compiled(relaxation_kernel), seed=0)
+    empty = assignment_of(model, Outcome())
+    bound, _, complete = relaxation.integer.solve_whole(FIRST_TIER, n_pods, empty, solver_for(seconds=5))
+    # No zone can exceed the smallest by more than the skew.
+    placeable = sum(min(cpu, min(zone_cpus) + max_skew) for cpu in zone_cpus)
     assert (bound, complete) == (max(n_pods - placeable, 0), True)

@@ -18,10 +18,18 @@ SPREAD = [
 ]
 
 
-def ordered(sequencer, *nodes):
-    return sequencer.order(
-        Assignment(dict(zip(sequencer.context.cluster.pending, nodes, strict=True)), frozenset()), NEVER
-    )
+def ordered(sequencer, *, nodes):
+    """Order the steps that bind the k-th pending pod to the node with index `nodes[k]`."""
+    placed = dict(zip(sequencer.context.cluster.pending, nodes, strict=True))
+    return sequencer.order(Assignment(placed, frozenset()), NEVER)
+
+
+def forget_relations(sequencer):
+    """Erase the record of which pods depend on which, by which the sequencer orders sets of pods apart."""
+    relations = sequencer.context.relations
+    relations.components = ()
+    relations.component_of_class = {}
+    relations.component_of_victim = {}
 
 
 def sequencer_of(*objects):
@@ -29,11 +37,11 @@ def sequencer_of(*objects):
 
 
 def test_spread_pods_get_feasible_order():
-    assert len(ordered(sequencer_of(*SPREAD), 0, 1, 0).moves) == 3
+    assert len(ordered(sequencer_of(*SPREAD), nodes=[0, 1, 0]).moves) == 3
 
 
 def test_infeasible_order_reports_conflicting_classes():
-    result = ordered(sequencer_of(*SPREAD), 0, 0, 0)
+    result = ordered(sequencer_of(*SPREAD), nodes=[0, 0, 0])
     assert result.moves is None
     assert result.conflict.classes == frozenset({0})
 
@@ -41,15 +49,15 @@ def test_infeasible_order_reports_conflicting_classes():
 def test_missing_relation_falls_back_to_joint_search():
     """A missing relation only costs time, because all steps are then searched together."""
     sequencer = sequencer_of(*SPREAD, pod("q"))
-    sequencer.context.relations.components = ()
-    sequencer.context.relations.component_of_class = {}
-    assert len(ordered(sequencer, 0, 1, 0, 0).moves) == 4
-    result = ordered(sequencer, 0, 0, 0, 0)
+    forget_relations(sequencer)
+    assert len(ordered(sequencer, nodes=[0, 1, 0, 0]).moves) == 4
+    result = ordered(sequencer, nodes=[0, 0, 0, 0])
     assert result.moves is None
     assert result.conflict.classes == frozenset(c.index for c in sequencer.context.problem.classes)
 
 
-def test_joint_search_finds_order_that_greedy_order_misses():
+def test_pod_with_affinity_to_a_victim_is_ordered_with_or_without_relations():
+    """p needs v's label and w's CPU, so it must bind after w has left and before v does."""
     sequencer = sequencer_of(
         node("a", cpu="2"),
         pod("v").label(app="x").req(cpu="1").priority(-10).on("a"),
@@ -59,15 +67,13 @@ def test_joint_search_finds_order_that_greedy_order_misses():
     )
     index = sequencer.context.cluster.pod_index
     placed = {index["default/p"]: 0, index["default/q"]: 0}
-    both = Assignment(placed, frozenset({index["default/v"], index["default/w"]}))
-    assert sequencer.order(both, NEVER).moves is not None
-    sequencer.context.relations.components = ()
-    sequencer.context.relations.component_of_class = {}
-    sequencer.context.relations.component_of_victim = {}
-    assert sequencer.order(both, NEVER).moves is not None
+    evicting_both = Assignment(placed, frozenset({index["default/v"], index["default/w"]}))
+    assert sequencer.order(evicting_both, NEVER).moves is not None
+    forget_relations(sequencer)
+    assert sequencer.order(evicting_both, NEVER).moves is not None
 
 
-WHOLE = [
+GROUP_EVICTED_TOGETHER = [
     [node(n, cpu="2") for n in "ab"],
     group("g", disruptionMode="PodGroup"),
     [pod(f"m{n}").label(app="x").req(cpu="2").member("g").on(n) for n in "ab"],
@@ -75,25 +81,26 @@ WHOLE = [
 
 
 def all_leave(sequencer, **placed):
+    """Order the eviction of both members and the bindings `placed`, given as pod name = node index."""
     index = sequencer.context.cluster.pod_index
     victims = frozenset(index[f"default/m{n}"] for n in "ab")
     nodes = {index[f"default/{name}"]: n for name, n in placed.items()}
     return sequencer.order(Assignment(nodes, victims), NEVER)
 
 
-@pytest.mark.parametrize("stuck", [False, True], ids=["by the greedy order", "by the search"])
-def test_whole_group_leaves_for_preemptor_on_one_node(monkeypatch, stuck):
+@pytest.mark.parametrize("greedy_order_fails", [False, True], ids=["by the greedy order", "by the search"])
+def test_whole_group_leaves_for_preemptor_on_one_node(monkeypatch, greedy_order_fails):
     """Both members leave before the pod binds, although the other node gets no pod."""
-    if stuck:
+    if greedy_order_fails:
         monkeypatch.setattr(GreedyOrder, "run", lambda _: False)
     urgent = pod("u").req(cpu="2").priority(5).anti("hostname", {"app": "x"})
-    kinds = [type(move) for move in all_leave(sequencer_of(*WHOLE, urgent), u=0).moves]
+    kinds = [type(move) for move in all_leave(sequencer_of(*GROUP_EVICTED_TOGETHER, urgent), u=0).moves]
     assert kinds.count(Leave) == 2
     assert kinds.index(Bind) == len(kinds) - 1
 
 
 def test_last_preemptor_binds_after_whole_group_leaves():
     """The pod could bind beside the members, but then it would not be their preemptor."""
-    sequencer = sequencer_of(*WHOLE, pod("p").req(cpu="0").priority(5))
+    sequencer = sequencer_of(*GROUP_EVICTED_TOGETHER, pod("p").req(cpu="0").priority(5))
     moves = all_leave(sequencer, p=0).moves
     assert isinstance(moves[-1], Bind)

@@ -1,7 +1,6 @@
 """The objects that a plan touches, and their validation in the replay."""
 
 import json
-from dataclasses import replace
 
 import pytest
 from support.assertions.expected_optima import high
@@ -64,6 +63,7 @@ def refusals(*parts):
             {"v": (["all"], True)},
             id="an empty selector, which takes all pods for the eviction API and none for preemption",
         ),
+        # The eviction API does not evaluate the PDBs of a pod that has several, so none of them refuses.
         pytest.param(
             [
                 web.label(tier="x").on("a"),
@@ -71,7 +71,7 @@ def refusals(*parts):
                 budget("x", tier="x", allowed=9),
             ],
             {"v": (["app", "x"], False)},
-            id="several budgets: the eviction API is not asked",
+            id="several budgets, of which one allows nothing",
         ),
         pytest.param(
             [web.on("a"), budget("app", app="web", allowed=0, namespace="other")],
@@ -105,11 +105,13 @@ def test_adjacent_marks_put_non_violating_victims_first(given, expected_order):
     assert in_request_order(steps, {"v"}) == expected
 
 
-def opaque(driver, **more):
-    return {**more, "opaque": {"driver": driver, "parameters": {"of": driver}}}
+def opaque(label, **fields):
+    """Return a device configuration. Its driver's name serves only as a label to recognise it by."""
+    return {**fields, "opaque": {"driver": label, "parameters": {"of": label}}}
 
 
 def configured(item, kind, *config):
+    """Return a DeviceClass or ResourceClaim with these device configurations."""
     document = json.loads(item.model_dump_json(by_alias=True, exclude_defaults=True))
     parent = document["spec"] if kind is DeviceClass else document["spec"]["devices"]
     parent["config"] = list(config)
@@ -125,24 +127,27 @@ def test_allocation_has_api_shape():
     )
     [touched] = objects(
         node("a"),
-        configured(device_class(), DeviceClass, opaque("class")),
-        configured(device_class("other"), DeviceClass, opaque("alternative's")),
+        configured(device_class(), DeviceClass, opaque("unused-class")),
+        configured(device_class("other"), DeviceClass, opaque("chosen-class")),
         slice_on("a", gpu("g0", model="a", taints=[("x", "NoSchedule")])),
         configured(
-            *(claim("c", device_request), ResourceClaim, opaque("all")),
-            *(opaque("r", requests=["r"]), opaque("no", requests=["r/big"])),
+            claim("c", device_request),
+            ResourceClaim,
+            opaque("whole-claim"),
+            opaque("request", requests=["r"]),
+            opaque("unused-alternative", requests=["r/big"]),
         ),
         pod_with_claims("p", "c"),
-    ).claims  # fmt: skip
+    ).claims
     result = {"request": "r/any", "driver": "gpu.example.com", "pool": "a", "device": "g0"}
     by_name = {"key": "metadata.name", "operator": "In", "values": ["a"]}
     assert json.loads(json.dumps(touched.allocation)) == {
         "devices": {
             "results": [{**result, "tolerations": [{"key": "x", "operator": "Exists"}]}],
             "config": [
-                opaque("alternative's", source="FromClass", requests=["r/any"]),
-                opaque("all", source="FromClaim"),
-                opaque("r", source="FromClaim", requests=["r"]),
+                opaque("chosen-class", source="FromClass", requests=["r/any"]),
+                opaque("whole-claim", source="FromClaim"),
+                opaque("request", source="FromClaim", requests=["r"]),
             ],
         },
         "nodeSelector": {"nodeSelectorTerms": [{"matchFields": [by_name]}]},
@@ -173,4 +178,5 @@ def test_plan_with_wrong_objects_fails_replay():
     )
     with pytest.raises(ReplayFailure, match="objects do not match the steps"):
         replay(build_cluster(snapshot), plan.model_copy(update={"objects": tampered}))
-    replay(build_cluster(replace(snapshot)), plan.model_copy(update={"objects": None}))
+    # A plan may omit its objects; the replay then does not raise.
+    replay(build_cluster(snapshot), plan.model_copy(update={"objects": None}))

@@ -18,10 +18,11 @@ WEB = pod("web").label(app="web").req(cpu="1")
 
 
 def plan_of(*objects, nodes):
-    """Return the plan that evicts every running pod and binds the queue to these nodes."""
+    """Return the plan that evicts every running pod and binds the queue to the nodes with these indices."""
     index = build_cluster(cluster(*objects))
-    moves = [step(i) for i in index.bound for step in (Mark, Leave)]
-    outcome = apply_with_retries(index, [*moves, *map(Bind, index.pending, nodes)]).outcome()
+    evictions = [step(i) for i in index.bound for step in (Mark, Leave)]
+    bindings = [Bind(i, n) for i, n in zip(index.pending, nodes, strict=True)]
+    outcome = apply_with_retries(index, [*evictions, *bindings]).outcome()
     return Candidate(index, outcome, evaluate_outcome(index, outcome), "none")
 
 
@@ -30,7 +31,9 @@ def unmet(plan):
     return {kind: count for kind, count in counts if count}
 
 
-@pytest.mark.parametrize("few_steps", [0, 40])
+@pytest.mark.parametrize(
+    "few_steps", [0, 40], ids=["long plan: its order is kept", "short plan: other orders are tried"]
+)
 @pytest.mark.parametrize(
     "new",
     [
@@ -52,7 +55,7 @@ def test_only_needed_victims_stay_evicted(new, few_steps, monkeypatch):
 
 
 @pytest.mark.parametrize(
-    "replica, before",
+    "replica, unmet_before",
     [
         (WEB.prefer_anti(100, "hostname", {"app": "web"}), {"pod_anti_affinity": 2}),
         (WEB.spread("zone", when="ScheduleAnyway"), {"topology_spread": 1}),
@@ -60,29 +63,30 @@ def test_only_needed_victims_stay_evicted(new, few_steps, monkeypatch):
     ],
 )
 @pytest.mark.parametrize("fillers", [0, 2], ids=["by relocation", "by a swap"])
-def test_soft_constraints_are_met(replica, before, fillers):
+def test_soft_constraints_are_met(replica, unmet_before, fillers):
     nodes = node("a", zone="1", cpu="2"), node("b", zone="2", cpu="2")
     others = [pod(f"other-{k}").req(cpu="1") for k in range(fillers)]
-    plan = plan_of(*nodes, replica.times(2), *others, nodes=[0, 0, 1, 1])
+    plan = plan_of(*nodes, replica.times(2), *others, nodes=[0, 0] + [1] * fillers)
     costs = plan.value.costs
-    assert unmet(plan) == before
-    relocate(plan, {}, NEVER)
+    assert unmet(plan) == unmet_before
+    relocate(plan, baseline={}, deadline=NEVER)
     assert (unmet(plan), plan.value.costs) == ({}, costs)
 
 
 def test_pods_leave_a_node_with_a_soft_taint():
     plan = plan_of(node("a").taint("old", effect="PreferNoSchedule"), node("b"), WEB, nodes=[0])
     assert unmet(plan) == {"taints": 1}
-    relocate(plan, {}, NEVER)
+    relocate(plan, baseline={}, deadline=NEVER)
     assert plan.outcome.placed == {0: 1}
 
 
-@pytest.mark.parametrize("replica, placed", [(WEB, 0), (WEB.spread("zone", when="ScheduleAnyway"), 1)])
-def test_a_huge_plan_is_relocated_only_for_soft_constraints(replica, placed, monkeypatch):
+@pytest.mark.parametrize("replica, expected_node", [(WEB, 0), (WEB.spread("zone", when="ScheduleAnyway"), 1)])
+def test_a_huge_plan_is_relocated_only_for_soft_constraints(replica, expected_node, monkeypatch):
     monkeypatch.setattr(relocation, "_MAX_PODS_WITHOUT_SOFT", 0)
     plan = plan_of(node("a", zone="1"), node("b", zone="2"), replica, nodes=[0])
-    relocate(plan, {0: 1}, NEVER)
-    assert plan.outcome.placed == {0: placed}
+    greedy_node_by_pod = {0: 1}
+    relocate(plan, baseline=greedy_node_by_pod, deadline=NEVER)
+    assert plan.outcome.placed == {0: expected_node}
 
 
 def test_pods_keep_greedys_node_if_that_costs_nothing():
@@ -90,9 +94,11 @@ def test_pods_keep_greedys_node_if_that_costs_nothing():
     packed = [pod(f"p{k}").req(cpu=cpu).select(pool="tight") for k, cpu in enumerate("112")]
     spare = [node(f"spare-{k}").label(pool="spare") for k in range(3)]
     plans = solve_and_replay(cluster(*tight, *spare, *packed, WEB.select(pool="spare").times(5)))
-    ours, theirs = ({p: n for p, n in plan.placed().items() if "web" in p} for plan in plans)
-    assert [len(plan.placed()) for plan in plans] == [8, 7]
-    assert ours == theirs
+    optimal_web_nodes, greedy_web_nodes = (
+        {p: n for p, n in plan.placed().items() if "web" in p} for plan in plans
+    )
+    assert [len(plan.placed()) for plan in plans] == [3 + 5, 2 + 5]  # greedy strands p2
+    assert optimal_web_nodes == greedy_web_nodes
 
 
 def test_bisection_isolates_the_edits_that_fail():

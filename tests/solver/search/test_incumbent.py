@@ -1,4 +1,8 @@
-"""A bound that a known plan contradicts is an error, whichever of the two arrives first."""
+"""A bound that a known plan contradicts is an error, whichever of the two arrives first.
+
+A bound's `given` holds the costs of the tiers above, which a plan must not exceed for the bound to apply.
+The cost of a maximised tier is its negated value: `given=(-3, 1)` means 3 placed and 1 evicted.
+"""
 
 from dataclasses import replace
 
@@ -32,9 +36,9 @@ NAMES = (("placed", "max"), ("evicted", "min"), ("used", "min"))
 EMPTY = build_cluster(cluster())
 
 
-def valuation(*values, guarded=True):
+def valuation(*values, within_limits=True):
     tiers = tuple(TierValue(name, sense, v) for (name, sense), v in zip(NAMES, values, strict=True))
-    return ObjectiveVector(tiers, {}, guarded)
+    return ObjectiveVector(tiers, {}, within_limits)
 
 
 def incumbent(*values):
@@ -52,7 +56,7 @@ class TestIncumbent:
     def test_plan_outside_limits_is_rejected(self):
         best = incumbent(3, 1, 0)
         best.add_bound("placed", 3)
-        best.offer(Outcome(), valuation(4, 0, 0, guarded=False))
+        best.offer(Outcome(), valuation(4, 0, 0, within_limits=False))
         assert best.valuation == valuation(3, 1, 0)
 
     def test_the_tightest_bound_counts(self):
@@ -61,13 +65,13 @@ class TestIncumbent:
         for bound in (7, 5, 6):
             best.add_bound("placed", bound)
         for bound in (-2, 0, -1):
-            best.add_bound("evicted", bound, (-3,))
+            best.add_bound("evicted", bound, given=(-3,))
         assert best.bounds() == {"placed": 5, "evicted": 0}
 
     def test_conditional_bound_lapses_if_higher_tiers_change(self):
         best = incumbent(3, 1, 2)
         best.add_bound("used", 0)
-        best.add_bound("used", 2, (-3, 1))
+        best.add_bound("used", 2, given=(-3, 1))
         assert best.bound("used") == 2
         best.offer(Outcome(), valuation(4, 5, 1))
         assert best.bound("used") == 0
@@ -88,7 +92,7 @@ class TestIncumbent:
     def test_unconditional_bound_beaten_by_worse_plan_raises(self):
         best = incumbent(3, 1, 5)
         best.offer(Outcome(), valuation(2, 0, 1))
-        best.add_bound("used", 3, (-3, 1))
+        best.add_bound("used", 3, given=(-3, 1))
         with pytest.raises(BoundContradiction, match="used: the plan attains 1, the bound is 2"):
             best.add_bound("used", 2)
 
@@ -102,7 +106,7 @@ class TestIncumbent:
     def test_plan_that_beats_bound_raises(self, values):
         best = incumbent(3, 3, 3)
         best.add_bound("placed", 4)
-        best.add_bound("used", 2, (-3, 3))
+        best.add_bound("used", 2, given=(-3, 3))
         with pytest.raises(BoundContradiction) as caught:
             best.offer(Outcome(), valuation(*values))
         assert caught.value.dump["tiers"] == {"placed": 3, "evicted": 3, "used": 3}
@@ -110,7 +114,7 @@ class TestIncumbent:
 
     def test_conditional_bound_ignores_plan_outside_its_condition(self):
         best = incumbent(3, 3, 3)
-        best.add_bound("used", 2, (-3, 3))
+        best.add_bound("used", 2, given=(-3, 3))
         best.offer(Outcome(), valuation(2, 0, 0))
         assert best.bound("used") == 2
 
@@ -155,13 +159,19 @@ def wrong_domains(monkeypatch):
 def wrong_node_relaxation(monkeypatch):
     only_methods(monkeypatch, LocalSearchMethod, ColumnGeneration)
     original = NodeRelaxation.bound
-    monkeypatch.setattr(NodeRelaxation, "bound", lambda self, given: original(self, given) + 3 * (not given))
+
+    def bound(self, given):
+        is_first_tier = not given
+        return original(self, given) + (3 if is_first_tier else 0)  # it bounds a cost, so higher is tighter
+
+    monkeypatch.setattr(NodeRelaxation, "bound", bound)
 
 
 def wrong_relaxation(monkeypatch):
     only_methods(monkeypatch, exact.LinearRelaxation)
     original = exact.lp_bound
-    monkeypatch.setattr(exact, "lp_bound", lambda *given: original(*given) + 2)
+    # It bounds a cost, so higher is tighter.
+    monkeypatch.setattr(exact, "lp_bound", lambda *arguments: original(*arguments) + 2)
 
 
 def wrong_search(monkeypatch):
@@ -191,11 +201,11 @@ def wrong_optimum(monkeypatch):
 def wrong_goal(monkeypatch):
     original = RoundModel.__post_init__
 
-    def made(self):
+    def post_init(self):
         original(self)
         self.goals["pack"] = replace(self.goals["pack"], low=5)
 
-    monkeypatch.setattr(RoundModel, "__post_init__", made)
+    monkeypatch.setattr(RoundModel, "__post_init__", post_init)
 
 
 @pytest.mark.parametrize(
@@ -225,12 +235,12 @@ TWO_COMPONENTS = side_by_side(CROWDED, ROOMY, name="beside")
 
 
 @pytest.mark.parametrize(
-    "above", [True, False], ids=["bound given the tiers above", "trivial bound of a tier"]
+    "conditional", [True, False], ids=["bound given the tiers above", "trivial bound of a tier"]
 )
-def test_wrong_component_bound_raises(above, monkeypatch):
+def test_wrong_component_bound_raises(conditional, monkeypatch):
     def wrong(*arguments):
         answer = search_part(*arguments)
-        if above:
+        if conditional:
             return replace(answer, bounds={**answer.bounds, SCHEDULED: answer.values[SCHEDULED] - 1})
         # The first tier is open, so only trivial bounds of the second tier add up.
         bounds = {**answer.bounds, SCHEDULED: answer.values[SCHEDULED] + 1}

@@ -28,6 +28,7 @@ class FakeSearch(SearchState):
         self.open_gaps, self.now, self.turns = list(gaps), 0.0, []
 
     def refresh_costs(self):
+        # Every tier has the bound 1000, so its cost falls as its gap closes.
         self.costs = tuple(1000 + gap for gap in self.open_gaps)
         return self.costs
 
@@ -58,16 +59,17 @@ class Idle(Method):
     def run(self, tier, deadline):
         self.state.turns.append((self.state.now, self.name, tier, deadline.remaining))
         self.state.now = deadline.at
-        return self.result(tier)
+        return self.finish_turn(tier)
 
-    def result(self, tier):
+    def finish_turn(self, tier):
+        """Apply the turn's effect; return whether another turn could gain anything."""
         return True
 
 
 class Gaining(Idle):
     name = "gaining"
 
-    def result(self, tier):
+    def finish_turn(self, tier):
         self.state.record_improvement(improved=True)
         return True
 
@@ -75,14 +77,14 @@ class Gaining(Idle):
 class Exhausted(Idle):
     name = "exhausted"
 
-    def result(self, tier):
+    def finish_turn(self, tier):
         return False
 
 
 class Closing(Idle):
     name = "closing"
 
-    def result(self, tier):
+    def finish_turn(self, tier):
         self.state.open_gaps[tier] = 0
         return True
 
@@ -97,7 +99,7 @@ class Urgent(Exhausted):
 class Late(Idle):
     name = "late"
 
-    def result(self, tier):
+    def finish_turn(self, tier):
         raise OutOfTime
 
 
@@ -139,7 +141,7 @@ def test_the_search_ends_once_no_turn_can_gain(kind):
 
 def test_an_exhausted_method_runs_again_after_the_tier_above_has_changed():
     class ClosingFirstTierLate(Idle):
-        def result(self, tier):
+        def finish_turn(self, tier):
             if self.state.now > LIMIT / 4:
                 self.state.open_gaps[0] = 0
             return True
@@ -148,7 +150,7 @@ def test_an_exhausted_method_runs_again_after_the_tier_above_has_changed():
     assert [tier for _, name, tier, _ in search.turns if name == "exhausted"] == [0, 1, 1]
 
 
-@pytest.mark.parametrize("step", ["applies", "first_budget", "result"])
+@pytest.mark.parametrize("step", ["applies", "first_budget", "finish_turn"])
 def test_an_internal_error_ends_only_its_method(step, monkeypatch):
     calls = []
 
@@ -175,25 +177,30 @@ def test_the_statistics_count_each_methods_turns_seconds_and_plans():
 
 
 def test_only_open_tiers_have_a_weight():
-    weights = tier_weights([1000, 1000, 1000, 1000], [0, 5, 500, 500], {})
+    weights = tier_weights(values=[1000] * 4, gaps=[0, 5, 500, 500], stalls={})
     assert weights.keys() == {1, 2, 3}
     assert weights[1] > weights[2] > weights[3]
 
 
 def test_stalled_tier_yields_time_to_the_tier_below():
-    def weight_below(gap, stalls):
-        return tier_weights([1000, 1000], [gap, 500], {0: stalls})[1]
+    """A stall is a turn without a gain. Only a nearly closed tier ends up with less time than the next."""
 
-    assert weight_below(500, 0) < weight_below(500, 10**6) < 1
-    assert weight_below(5, 0) < 1 < weight_below(5, 10**6)
+    def weight_ratio(gap, stalls):
+        """Return the second tier's weight relative to the first, which has this gap and these stalls."""
+        weights = tier_weights(values=[1000, 1000], gaps=[gap, 500], stalls={0: stalls})
+        return weights[1] / weights[0]
+
+    assert weight_ratio(gap=500, stalls=0) < weight_ratio(gap=500, stalls=10**6) < 1
+    assert weight_ratio(gap=5, stalls=0) < 1 < weight_ratio(gap=5, stalls=10**6)
 
 
 def test_a_change_above_a_tier_forgives_its_idle_turns():
+    """Turns without a gain raise a method's debt, and the lowest debt gets the next turn."""
     account = Account()
     for _ in range(3):
-        account.record(1.0, gained=False)
-    debt = account.debt(1.0, 1.0)
-    account.reset_if_costs_changed(())
-    assert account.debt(1.0, 1.0) == debt
-    account.reset_if_costs_changed((7,))
-    assert account.debt(1.0, 1.0) < debt / 2
+        account.record(seconds=1.0, gained=False)
+    debt = account.debt(first_budget=1.0, weight=1.0)
+    account.reset_if_costs_changed(costs_above=())  # as in a new account
+    assert account.debt(first_budget=1.0, weight=1.0) == debt
+    account.reset_if_costs_changed(costs_above=(7,))
+    assert account.debt(first_budget=1.0, weight=1.0) < debt / 2

@@ -26,6 +26,7 @@ class FakeSearch(SearchState):
         self.open_gaps = list(gaps)
 
     def refresh_costs(self):
+        # Every tier has the bound 1000, so its cost falls as its gap closes.
         self.costs = tuple(1000 + gap for gap in self.open_gaps)
         return self.costs
 
@@ -51,6 +52,10 @@ class Scripted(Method):
 
 
 def wait_until_cancelled():
+    """Wait until this thread's turn is cancelled; return whether it was.
+
+    Cancelling a turn makes every deadline in its thread expire, even `NEVER`.
+    """
     deadline = monotonic() + AMPLE_SECONDS / 2
     while not NEVER.expired and monotonic() < deadline:
         threading.Event().wait(0.001)
@@ -71,7 +76,7 @@ def test_unlocked_blocks_of_different_tiers_overlap():
     assert [(each.turns, each.plans) for each in search.statistics()] == [(3, 3)]
 
 
-def test_turns_with_the_same_resource_never_overlap():
+def test_turns_with_the_same_exclusion_key_never_overlap():
     search, running, peaks = FakeSearch(5, 5, 5), Counter(), []
 
     def turn(tier):
@@ -100,20 +105,22 @@ def test_method_that_is_not_concurrent_runs_in_the_calling_thread():
 
 
 def test_closing_a_tier_cancels_the_turn_below_and_runs_it_again():
-    search, barrier, cancellations = FakeSearch(5, 5), threading.Barrier(2), []
+    """Both tiers start together. Tier 0 closes while tier 1 waits, which makes the latter's turn obsolete."""
+    search, barrier, events = FakeSearch(5, 5), threading.Barrier(2), []
 
     def turn(tier):
-        if not search.open_gaps[0]:
-            cancellations.append("repeated")
+        if search.open_gaps[0] == 0:
+            events.append(f"tier {tier} runs again")
             return
         with search_lock_released():
             barrier.wait(AMPLE_SECONDS)
-            if tier:
-                cancellations.append(wait_until_cancelled())
-        search.open_gaps[0] = 0
+            if tier == 1 and wait_until_cancelled():
+                events.append("tier 1 is cancelled")
+        if tier == 0:
+            search.open_gaps[0] = 0
 
     schedule(search, [Scripted(search, turn)], threads=2)
-    assert cancellations == [True, "repeated"]
+    assert events == ["tier 1 is cancelled", "tier 1 runs again"]
 
 
 @pytest.mark.parametrize("failing_tier", [0, 1], ids=["calling thread", "helper thread"])
