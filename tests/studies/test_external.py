@@ -55,16 +55,25 @@ def test_scheduler_failure_gives_error_row(command, timeout, error):
     assert error in row.error
 
 
+AWKWARD_NAME = "=a_$1_b_$2"
+"""A spreadsheet would read this as a formula, and Matplotlib as invalid math text."""
+
+
 @pytest.mark.slow
 def test_study_file_scores_each_scheduler():
-    schedulers = "{name: '=a_$1_b_$2', command: cat one.csv}, {name: idle, command: [cat, '{instance}']}"
-    assert study(f"{{instances: [c.yaml], schedulers: [optimal, greedy, {schedulers}]}}").exit_code == 0
-    gaps = [(g.scheduler, g.mean, g.low) for g in ks.Study.load("out").statistics.gaps if g.largest]
-    assert gaps == [("=a_$1_b_$2", 1, None), ("idle", 2, None)]
-    assert run("study-report", "out").stdout.startswith(
-        "out: =a_$1_b_$2 against greedy wins 0, ties 0 and loses 1"
-    )
-    assert ",'=a_" in run("study-report", "out", "-ocsv", "--plot=g.svg", "--figure=gaps").stdout
+    """Both pods fit, so a scheduler's gap is the number that it does not place."""
+    places_one = {"name": AWKWARD_NAME, "command": "cat one.csv"}
+    places_none = {"name": "idle", "command": ["cat", "{instance}"]}  # returns the cluster unchanged
+    schedulers = ["optimal", "greedy", places_one, places_none]
+    assert study(json.dumps({"instances": ["c.yaml"], "schedulers": schedulers})).exit_code == 0
+
+    nonzero_gaps = [gap for gap in ks.Study.load("out").statistics.gaps if gap.largest]
+    assert [(gap.scheduler, gap.mean) for gap in nonzero_gaps] == [(AWKWARD_NAME, 1), ("idle", 2)]
+    assert all(gap.low is None for gap in nonzero_gaps)  # one instance gives no confidence interval
+    headline = f"out: {AWKWARD_NAME} against greedy wins 0, ties 0 and loses 1"
+    assert run("study-report", "out").stdout.startswith(headline)
+    csv_text = run("study-report", "out", "-ocsv", "--plot=g.svg", "--figure=gaps").stdout
+    assert f",'{AWKWARD_NAME}" in csv_text  # escaped with a quote
 
 
 @pytest.mark.parametrize(
@@ -87,19 +96,24 @@ def test_invalid_or_oversized_study_is_rejected(text):
 
 @pytest.mark.slow
 def test_study_of_other_version_continues_with_resume():
-    text = "{instances: [{generate: packing, seeds: %d, with: {utilisation: 0.9}}], schedulers: [greedy]}"
-    study(text % 1)
+    def study_with_seeds(n_seeds, *arguments):
+        instance = {"generate": "packing", "seeds": n_seeds, "with": {"utilisation": 0.9}}
+        return study(json.dumps({"instances": [instance], "schedulers": ["greedy"]}), *arguments)
+
+    study_with_seeds(1)
     for file in (Path("out/study.json"), *Path("out/runs").iterdir()):
         file.write_text(file.read_text().replace(f'"{ks.__version__}"', '"0.1.0"'))
-    assert "--resume" in study(text % 2).stderr
-    assert json.loads(study(text % 2, "--resume", "-ojson").stdout)["now"] == 1
+    assert "--resume" in study_with_seeds(2).stderr
+    n_newly_solved = json.loads(study_with_seeds(2, "--resume", "-ojson").stdout)["now"]
+    assert n_newly_solved == 1  # only the second seed
     assert ks.Study.load("out").statistics.versions["kubestow"] == f"0.1.0, {ks.__version__}"
 
 
 @pytest.mark.parametrize("text", ["=1", "'=1", "'a", " @a", "-", "\tx", "a"])
 def test_csv_cells_escape_formulas_and_round_trip(text):
     assert text_of(cell(text)) == text
-    assert cell(text)[0] in "'a"
+    is_harmless = text == "a"
+    assert cell(text).startswith("a" if is_harmless else "'")
 
 
 @pytest.mark.slow

@@ -37,16 +37,18 @@ def rows_of(run, **options):
     return (StudyRow(**run_fields(run, "") | {"status": "OPTIMAL", **options}),)
 
 
-def open_folder(directory, form="csv", versions=VERSIONS, runs=RUNS, **options):
-    return writing(directory / "out", STUDY, runs, form, versions, **options)
+def open_folder(directory, row_format="csv", versions=VERSIONS, runs=RUNS, **options):
+    return writing(directory / "out", STUDY, runs, row_format, versions, **options)
 
 
-def work(shared, run, report):
+def solve_at_once(shared, run, report):
+    """Stand in for the function with which a worker solves a run."""
     return Solved(rows_of(run))
 
 
-def execute_runs(folder, do=work, runs=RUNS, **options):
-    return execute(folder, runs, SolveOptions(workers=1), RunCounter(), do, **options)
+def execute_runs(folder, runner=solve_at_once, runs=RUNS, **options):
+    """Run one session. Its result counts the runs that were done `before` it, and those done `now`."""
+    return execute(folder, runs, SolveOptions(workers=1), RunCounter(), runner, **options)
 
 
 optional = {
@@ -67,14 +69,14 @@ texts = {name: st.text(min_size=1) for name in ("instance", "family", "variant",
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("form", ["csv", "parquet"])
+@pytest.mark.parametrize("row_format", ["csv", "parquet"])
 @settings(max_examples=30)
 @given(changes=st.lists(st.fixed_dictionaries({**optional, **texts}), min_size=1, max_size=3))
-def test_rows_round_trip(form, changes):
-    if form == "parquet":
+def test_rows_round_trip(row_format, changes):
+    if row_format == "parquet":
         pytest.importorskip("pyarrow")
     rows = [StudyRow(**run_fields(RUNS[0], "") | {"status": ""} | change) for change in changes]
-    assert decode(encode(rows, form), form) == rows
+    assert decode(encode(rows, row_format), row_format) == rows
 
 
 def test_parquet_columns_match_json_field_names():
@@ -114,14 +116,16 @@ def test_folder_is_readable_during_compaction(tmp_path, monkeypatch):
     with open_folder(tmp_path) as writer:
         writer.add(rows_of(RUNS[0]))
         writer.add(rows_of(RUNS[1]))
-        compactions = iter([writer.compact])
+        has_compacted = False
 
-        def decoded(content, form):
-            for compact in compactions:
-                compact()
-            return decode(content, form)
+        def compact_once_and_decode(content, row_format):
+            nonlocal has_compacted
+            if not has_compacted:
+                has_compacted = True
+                writer.compact()
+            return decode(content, row_format)
 
-        monkeypatch.setattr("kubestow.studies.folder.decode", decoded)
+        monkeypatch.setattr("kubestow.studies.folder.decode", compact_once_and_decode)
         assert len(StudyFolder(tmp_path / "out").rows_in_plan_order()) == 2
 
 
@@ -158,20 +162,24 @@ def test_runs_that_are_no_longer_part_of_study_are_not_counted(tmp_path):
     with open_folder(tmp_path, runs=RUNS[:1]) as folder:
         assert len(folder.rows_in_plan_order()) == 1
     report = report_of(tmp_path / "out")
-    assert (report.planned, report.done, report.beside) == (1, 1, 2)
+    n_unplanned = report.beside
+    assert (report.planned, report.done, n_unplanned) == (1, 1, 2)
     assert "2 more in the folder are no longer part of the study" in conclusion(report)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("retry, now", [(False, 0), (True, 1)], ids=["without retry", "with retry"])
-def test_failed_runs_are_retried_only_on_request(tmp_path, retry, now):
+@pytest.mark.parametrize(
+    "retry, n_solved, n_failed", [(False, 0, 1), (True, 1, 0)], ids=["without retry", "with retry"]
+)
+def test_failed_runs_are_retried_only_on_request(tmp_path, retry, n_solved, n_failed):
+    def fail_first_run(shared, run, report):
+        return failed(run, "no") if run == RUNS[0] else solve_at_once(shared, run, report)
+
     with open_folder(tmp_path) as folder:
-        execute_runs(
-            folder, lambda shared, run, report: failed(run, "no") if run == RUNS[0] else work(0, run, 0)
-        )
+        execute_runs(folder, fail_first_run)
     with open_folder(tmp_path) as folder:
         result = execute_runs(folder, retry_errors=retry)
-    assert (result.now, result.failed) == (now, 1 - now)
+    assert (result.now, result.failed) == (n_solved, n_failed)
     assert len(StudyFolder(tmp_path / "out").rows_in_plan_order()) == 3
 
 
@@ -201,7 +209,7 @@ def test_killed_worker_gives_error_row_and_others_continue(tmp_path):
     assert "exited with code -9" in row.error
 
 
-def _locks(directory, answer):
+def try_lock(directory, answer):
     try:
         with locked(directory):
             answer.put("held")
@@ -215,15 +223,15 @@ def test_lock_excludes_second_process(tmp_path):
     context = multiprocessing.get_context("fork")
     answer = context.SimpleQueue()
 
-    def asked():
-        process = context.Process(target=_locks, args=(tmp_path, answer))
+    def try_lock_in_other_process():
+        process = context.Process(target=try_lock, args=(tmp_path, answer))
         process.start()
         process.join()
         return answer.get()
 
     with locked(tmp_path):
-        assert asked() == f"{tmp_path}: another process is writing this study"
-    assert asked() == "held"
+        assert try_lock_in_other_process() == f"{tmp_path}: another process is writing this study"
+    assert try_lock_in_other_process() == "held"
 
 
 def test_folder_with_unrelated_files_is_rejected(tmp_path):
@@ -236,7 +244,7 @@ def test_folder_with_unrelated_files_is_rejected(tmp_path):
 @pytest.mark.parametrize(
     "options, message",
     [
-        pytest.param({"form": "parquet"}, "was started with --rows csv", id="another format"),
+        pytest.param({"row_format": "parquet"}, "was started with --rows csv", id="another format"),
         pytest.param(
             {"versions": {**VERSIONS, "ortools": "3"}},
             "was started with ortools 2, this is 3",

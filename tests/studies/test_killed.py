@@ -5,6 +5,7 @@ import os
 import random
 import sys
 import time
+from itertools import islice
 
 import pytest
 from support.builders.traces import event, openb_tables, pod, write_simkube_trace
@@ -26,6 +27,7 @@ instances:
 schedulers: [optimal]
 seeds: 2
 """
+N_RUNS = (10 + 20 + 10) * 2  # instances times seeds; the trace is sampled at 0 to 19 s
 
 
 class PipeReporter(RunCounter):
@@ -40,11 +42,11 @@ class PipeReporter(RunCounter):
         os.write(self._pipe, f"{run.id}\n".encode())
 
 
-def session(directory, form, pipe):
+def run_study(directory, row_format, pipe):
     file, study = read_study(directory / "study.yaml")
     runs = plan_of(study, file)
 
-    with writing(directory / "results", study, runs, form, {"kubestow": "of a test"}) as folder:
+    with writing(directory / "results", study, runs, row_format, {"kubestow": "of a test"}) as folder:
         execute(
             folder,
             runs,
@@ -54,21 +56,22 @@ def session(directory, form, pipe):
         )
 
 
-class Session:
-    """A session in a forked process, which avoids repeating imports."""
+class StudyProcess:
+    """Runs the study in a forked process, which avoids repeating imports."""
 
-    def __init__(self, place, form):
+    def __init__(self, directory, row_format):
         reading, writing_end = os.pipe()
         self.process = multiprocessing.get_context("fork").Process(
-            target=session, args=(place, form, writing_end)
+            target=run_study, args=(directory, row_format, writing_end)
         )
         self.process.start()
         os.close(writing_end)
-        self.reports = os.fdopen(reading)
+        self.finished_ids = os.fdopen(reading)
 
-    def ended(self):
-        rest = self.reports.read().split()
-        self.reports.close()
+    def wait_for_remaining_ids(self):
+        """Wait for the process to end; return the IDs of finished runs that have not been read yet."""
+        rest = self.finished_ids.read().split()
+        self.finished_ids.close()
         self.process.join()
         return rest
 
@@ -81,41 +84,41 @@ def started_runs(directory):
 @pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="sessions start as copies of this process")
 @pytest.mark.parametrize(
-    "form, kills",
+    "row_format, kills",
     [
         pytest.param("csv", 5, id="five times"),
         pytest.param("parquet", few_or_all(2, 20), id="in Parquet", marks=pytest.mark.slow),
     ],
 )
-def test_killed_study_loses_and_repeats_no_run(tmp_path, form, kills):
-    if form == "parquet":
+def test_killed_study_loses_and_repeats_no_run(tmp_path, row_format, kills):
+    if row_format == "parquet":
         pytest.importorskip("pyarrow")
     (tmp_path / "study.yaml").write_text(STUDY)
     write_simkube_trace(tmp_path / "shop.sktrace", event(0, pod("a")), event(19, pod("b")))
     openb_tables(tmp_path)
     results = tmp_path / "results"
     rng = random.Random(kills)
+    # All killed sessions together await fewer than 60 runs, so that the kills hit an unfinished study.
+    max_runs_between_kills = min(12, 60 // kills)
     stored = set()
     for _ in range(kills):
-        before = len(started_runs(tmp_path))
-        killed = Session(tmp_path, form)
-        reported = [
-            line.strip()
-            for _, line in zip(range(rng.randrange(min(12, 60 // kills))), killed.reports, strict=False)
-        ]
+        n_started_before = len(started_runs(tmp_path))
+        killed = StudyProcess(tmp_path, row_format)
+        n_awaited = rng.randrange(max_runs_between_kills)
+        reported = [line.strip() for line in islice(killed.finished_ids, n_awaited)]
         time.sleep(rng.uniform(0, 0.02))
         killed.process.kill()
-        reported += killed.ended()
-        assert not set(started_runs(tmp_path)[before:]) & stored
+        reported += killed.wait_for_remaining_ids()
+        assert not set(started_runs(tmp_path)[n_started_before:]) & stored
         stored_now = set(StudyFolder(results).rows()) if (results / "study.json").exists() else set()
         assert stored_now >= stored | set(reported)
         stored = stored_now
-    before = len(started_runs(tmp_path))
-    last = Session(tmp_path, form)
-    last.ended()
+    n_started_before = len(started_runs(tmp_path))
+    last = StudyProcess(tmp_path, row_format)
+    last.wait_for_remaining_ids()
     assert last.process.exitcode == 0
-    assert not set(started_runs(tmp_path)[before:]) & stored
+    assert not set(started_runs(tmp_path)[n_started_before:]) & stored
     folder = StudyFolder(results)
-    assert len(folder.planned) == 80
+    assert len(folder.planned) == N_RUNS
     assert [row.run for row in folder.rows_in_plan_order()] == folder.planned
     assert len(list((results / "runs").iterdir())) == 1

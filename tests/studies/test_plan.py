@@ -180,20 +180,35 @@ def test_trace_is_solved_and_has_hash_that_was_planned(study_dir, source, pods, 
 
 
 TRACED = f"{{instances: [{{{TRACE}, at: 0s}}, {{{OPENB}}}], schedulers: [greedy]}}"
+SIMKUBE_RUN, OPENB_RUN = 0, 1  # the positions of its two runs
+
+
+def with_extra_map_entry(packed):
+    """Add the entry `nil: nil` to a small MessagePack map, whose first byte holds its length."""
+    nil = b"\xc0"
+    return bytes([packed[0] + 1]) + packed[1:] + nil + nil
 
 
 @pytest.mark.parametrize(
-    "file, other", [("shop.sktrace", 1), ("node.yaml", 1), ("nodes.csv", 0), ("pods.csv", 0)]
+    "file, changed_run",
+    [
+        ("shop.sktrace", SIMKUBE_RUN),
+        ("node.yaml", SIMKUBE_RUN),
+        ("nodes.csv", OPENB_RUN),
+        ("pods.csv", OPENB_RUN),
+    ],
 )
-def test_changed_trace_file_changes_run_id(study_dir, file, other):
+def test_changed_trace_file_changes_only_the_id_of_its_run(study_dir, file, changed_run):
     before = ids(study_dir, TRACED)
     runs = plan_runs(study_dir, TRACED)
     content = (study_dir / file).read_bytes()
-    one_more_field = bytes([content[0] + 1]) + content[1:] + b"\xc0\xc0"
-    (study_dir / file).write_bytes(one_more_field if file.endswith("sktrace") else content + b"\n")
+    (study_dir / file).write_bytes(
+        with_extra_map_entry(content) if file.endswith("sktrace") else content + b"\n"
+    )
     after = ids(study_dir, TRACED)
-    assert [old == new for old, new in zip(before, after, strict=True)] == [other == 0, other == 1]
-    assert "has changed since the study started" in solve_rows(runs[1 - other])[0].error
+    assert len(before) == len(after) == 2
+    assert [k for k in (SIMKUBE_RUN, OPENB_RUN) if before[k] != after[k]] == [changed_run]
+    assert "has changed since the study started" in solve_rows(runs[changed_run])[0].error
 
 
 def ids(study_dir, text="{instances: [rounds/a.yaml], variants: [{name: v, changes: [cordon.yaml]}]}"):

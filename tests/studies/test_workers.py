@@ -22,6 +22,8 @@ CLUSTER = ks.cluster([ks.node(name, cpu="1") for name in "abc"], ks.pod("p").req
 
 @pytest.fixture
 def first_node_rejected():
+    """Register a custom filter that rejects node a. Workers know of it only if it is sent to them."""
+
     class Closed(StaticFilter):
         name = "Closed"
 
@@ -31,7 +33,7 @@ def first_node_rejected():
         def reasons(self, fork, verdict):
             return ("node(s) were closed",)
 
-    with ks.constraint(Closed, Family("Closed", lambda problem: False, lambda ctx: None)):
+    with ks.constraint(Closed, Family("Closed", applies=lambda problem: False, encode=lambda ctx: None)):
         yield
 
 
@@ -41,13 +43,14 @@ def dask(tmp_path):
     (tmp_path / "elsewhere").mkdir()
     started = []
 
-    def start(ready, *arguments):
+    def start(*arguments, wait_for):
+        """Return the process, and the address that ends its first log line with the text `wait_for`."""
         local = ["--host=127.0.0.1", "--no-dashboard", "--dashboard-address=127.0.0.1:0"]
         command = [sys.executable, "-m", "dask", *arguments, *local]
-        started.append(
-            subprocess.Popen(command, cwd=tmp_path / "elsewhere", stderr=subprocess.PIPE, text=True)
-        )
-        return started[-1], next(line for line in started[-1].stderr if ready in line).split()[-1]
+        process = subprocess.Popen(command, cwd=tmp_path / "elsewhere", stderr=subprocess.PIPE, text=True)
+        started.append(process)
+        ready_line = next(line for line in process.stderr if wait_for in line)
+        return process, ready_line.split()[-1]
 
     yield start
     for process in started:
@@ -69,19 +72,27 @@ def test_dask_study_survives_worker_loss_and_file_edits(first_node_rejected, das
     Path("c.yaml").write_text(CLUSTER.to_manifest())
     Path("v.yaml").write_text("changes: [{cordon: b}]")
     Path("s.yaml").write_text("{instances: [c.yaml], variants: [{name: v, changes: [v.yaml]}]}")
-    _, address = dask("Scheduler at", "scheduler", "--port=0")
-    worker = ("Registered to", "worker", address, "--nthreads=1", "--no-nanny", "--local-directory=.")
-    first, _ = dask(*worker)
+    _, address = dask("scheduler", "--port=0", wait_for="Scheduler at")
+
+    def start_worker():
+        options = ("--nthreads=1", "--no-nanny", "--local-directory=.")
+        process, _ = dask("worker", address, *options, wait_for="Registered to")
+        return process
+
+    first_worker = start_worker()
 
     class Disturbing(RunCounter):
         def finished(self, run, solved):
             if run.scheduler == "optimal":
                 Path("v.yaml").write_text("changes: [{cordon: a}]")
-                first.kill()
-                dask(*worker)
+                first_worker.kill()
+                start_worker()
 
     run_study("s.yaml", "out", SolveOptions(engine="dask", dask=address), Disturbing(), form="csv")
-    assert [row.value for row in ks.Study.load("out").folder.rows_in_plan_order() if not row.number] == [1, 1]
+    rows = ks.Study.load("out").folder.rows_in_plan_order()
+    placed_by_scheduler = {row.scheduler: row.value for row in rows if row.number == 0}  # the first tier
+    # With a rejected and b cordoned, one pod fits. With the edited file, which cordons a, two would.
+    assert placed_by_scheduler == {"optimal": 1, "greedy": 1}
 
 
 def test_unpicklable_object_is_rejected():

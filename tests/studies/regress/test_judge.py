@@ -1,5 +1,7 @@
 """Comparing objective vectors with the best known ones, and updating those."""
 
+from typing import NamedTuple
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -22,6 +24,7 @@ def vector(*cells):
 
 
 def best_known(*cells):
+    """Return the tiers that version 1.0 stored; the cells are as in `vector`."""
     return first_known(vector(*cells), "1.0")
 
 
@@ -29,6 +32,12 @@ def verdict(before, now):
     return judge_vector("optimal", before, now, "2.0").verdict
 
 
+def without_middle_tier(stored):
+    first, _, last = stored
+    return first, last
+
+
+# (id, stored tiers, tiers of the new run, verdict)
 VERDICTS = [
     ("the same values are equal", best_known(3, 1), vector(3, 1), "equal"),
     ("the first tier that differs decides", best_known(3, 1), vector(4, 9), "better"),
@@ -49,7 +58,7 @@ VERDICTS = [
     ("new tier below a worse tier", best_known(3), vector(2, 2), "worse"),
     (
         "bounds below a new tier do not apply",
-        (best_known(3)[0], best_known(3, 1, (2, 2))[2]),
+        without_middle_tier(best_known(3, 1, (2, 2))),
         vector(3, 1, 1),
         "incomplete",
     ),
@@ -70,6 +79,7 @@ def test_contradiction_names_both_versions():
     assert message == "scheduled was 4 by 1.0, beyond the bound 3 that 2.0 proves"
 
 
+# (id, greedy's stored tiers, its new tiers, the optimal scheduler's stored tiers, its new tiers, messages)
 GREEDY = [
     ("greedy attains a bound", best_known(3), vector(3), best_known((3, 3)), vector((3, 3)), []),
     (
@@ -129,54 +139,60 @@ GREEDY = [
     ids=[row[0] for row in GREEDY],
 )
 def test_greedy_is_validated_against_optimal_bounds(before, now, optimal_before, optimal_now, messages):
-    limits = recorded_and_new_bounds(optimal_before, optimal_now, "2.0")
-    judgement = judge_vector("greedy", before, now, "2.0", limits)
+    bounds_on_any_plan = recorded_and_new_bounds(optimal_before, optimal_now, "2.0")
+    judgement = judge_vector("greedy", before, now, "2.0", bounds_on_any_plan)
     assert list(judgement.contradictions) == messages
     assert (judgement.verdict == "contradiction") == bool(messages)
+
+
+class Update(NamedTuple):
+    stored: tuple[KnownTier, ...]
+    new: tuple[Tier, ...]
+    accept_worse: bool = False
 
 
 def tiers(tier_values):
     return [(tier.value, tier.by, tier.bound, tier.bound_by) for tier in tier_values]
 
 
+# (id, update, each stored tier afterwards as (value, its version, bound, its version))
 UPDATES = [
     (
         "equal values keep their version",
-        (best_known((3, 5), (1, 0)), vector((3, 6), (1, 0)), False),
+        Update(best_known((3, 5), (1, 0)), vector((3, 6), (1, 0))),
         [(3, "1.0", 5, "1.0"), (1, "1.0", 0, "1.0")],
     ),
     (
         "a tighter bound has its own version",
-        (best_known((3, 5)), vector((3, 4)), False),
+        Update(best_known((3, 5)), vector((3, 4))),
         [(3, "1.0", 4, "2.0")],
     ),
     (
         "better vector replaces values from the first difference on, and keeps that tier's tighter bound",
-        (best_known((3, 3), (5, 2), (0, 0)), vector((3, 3), (4, 1), (7, 3)), False),
+        Update(best_known((3, 3), (5, 2), (0, 0)), vector((3, 3), (4, 1), (7, 3))),
         [(3, "1.0", 3, "1.0"), (4, "2.0", 2, "1.0"), (7, "2.0", 3, "2.0")],
     ),
     (
         "worse vector contributes only bounds, down to the first difference",
-        (best_known((3, 9), (5, 2)), vector((2, 4), (0, 0)), False),
+        Update(best_known((3, 9), (5, 2)), vector((2, 4), (0, 0))),
         [(3, "1.0", 4, "2.0"), (5, "1.0", 2, "1.0")],
     ),
     (
         "worse vector is stored with accept_worse",
-        (best_known((3, 9), (5, 2)), vector((2, 9), (0, 0)), True),
+        Update(best_known((3, 9), (5, 2)), vector((2, 9), (0, 0)), accept_worse=True),
         [(2, "2.0", 9, "1.0"), (0, "2.0", 0, "2.0")],
     ),
     (
         "a tier that is new has the new version",
-        (best_known((3, 3)), vector((3, 3), (0, 0)), False),
+        Update(best_known((3, 3)), vector((3, 3), (0, 0))),
         [(3, "1.0", 3, "1.0"), (0, "2.0", 0, "2.0")],
     ),
 ]
 
 
-@pytest.mark.parametrize("arguments, expected", [row[1:] for row in UPDATES], ids=[row[0] for row in UPDATES])
-def test_update_keeps_best_values_and_bounds(arguments, expected):
-    before, now, accept = arguments
-    assert tiers(best_of(before, now, "2.0", accept_worse=accept)) == expected
+@pytest.mark.parametrize("update, expected", [row[1:] for row in UPDATES], ids=[row[0] for row in UPDATES])
+def test_update_keeps_best_values_and_bounds(update, expected):
+    assert tiers(best_of(update.stored, update.new, "2.0", accept_worse=update.accept_worse)) == expected
 
 
 @st.composite
@@ -196,7 +212,7 @@ def valid_run_pairs(draw):
     return run(), run()
 
 
-def order(tier_values):
+def costs(tier_values):
     return [-tier.value if tier.sense == "max" else tier.value for tier in tier_values]
 
 
@@ -207,7 +223,7 @@ def test_valid_runs_never_contradict_and_better_one_is_kept(runs):
     before = first_known(first, "1.0")
     assert verdict(before, second) != "contradiction"
     after = best_of(before, second, "2.0", accept_worse=False)
-    assert order(after) == min(order(first), order(second))
+    assert costs(after) == min(costs(first), costs(second))
     assert verdict(after, first) != "contradiction"
     assert verdict(after, second) != "contradiction"
     assert verdict(after, first) in ("equal", "worse")
