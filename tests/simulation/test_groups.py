@@ -1,5 +1,6 @@
 """Pod groups in simulation: members wait, are scheduled and preempt together."""
 
+import json
 import random
 from collections import Counter, defaultdict
 from dataclasses import replace
@@ -23,41 +24,51 @@ from kubestow.simulation import groups as simulated_groups
 from kubestow.simulation.greedy import GreedyScheduler
 
 BOTH = pytest.mark.parametrize("scheduler", [GreedyScheduler, OptimalScheduler])
-KIND = "apiVersion: scheduling.k8s.io/v1alpha2, kind: PodGroup, metadata: {name: g}"
 
 
-def group(policy="{gang: {minCount: 3}}", extra=""):
-    return f"  - {{{KIND}, spec: {{{extra}schedulingPolicy: {policy}}}}}\n"
+def manifest(api_version, kind, name, labels=None, **fields):
+    """Return a list of one object. Every builder below returns a list, so that `+` joins them."""
+    metadata = {"name": name, "labels": labels or {}}
+    return [{"apiVersion": api_version, "kind": kind, "metadata": metadata, **fields}]
 
 
-def node(name, cpu=4, rack=""):
-    labels = f", labels: {{rack: {rack}}}" if rack else ""
-    offer = f'{{allocatable: {{cpu: "{cpu}", pods: "9"}}}}'
-    return f"  - {{apiVersion: v1, kind: Node, metadata: {{name: {name}{labels}}}, status: {offer}}}\n"
+def group(min_count=3, **spec):
+    """Return the PodGroup g: a gang, or a basic group if `min_count` is None."""
+    policy = {"basic": {}} if min_count is None else {"gang": {"minCount": min_count}}
+    return manifest("scheduling.k8s.io/v1alpha2", "PodGroup", "g", spec={**spec, "schedulingPolicy": policy})
 
 
-def pods(names, cpu=2, spec="schedulingGroup: {podGroupName: g}, "):
-    return "".join(
-        f"  - {{apiVersion: v1, kind: Pod, metadata: {{name: {name}}}, spec: {{{spec}containers: "
-        f'[{{name: m, resources: {{requests: {{cpu: "{cpu}"}}}}}}]}}}}\n'
-        for name in names
-    )
+def node(name, **labels):
+    """Return a node with 4 CPUs, which holds two members of the default size."""
+    return manifest("v1", "Node", name, labels, status={"allocatable": {"cpu": "4", "pods": "9"}})
 
 
-def running(name, where, cpu=4):
-    return pods([name], cpu, f"priority: 0, nodeName: {where}, ").replace(
-        "]}}\n", "]}, status: {phase: Running}}\n"
-    )
+def containers(cpu):
+    return [{"name": "m", "resources": {"requests": {"cpu": str(cpu)}}}]
+
+
+def members(names, cpu=2, of="g", **spec):
+    """Return a pending member of a group for each letter of `names`."""
+    spec = {**spec, "schedulingGroup": {"podGroupName": of}, "containers": containers(cpu)}
+    return [item for name in names for item in manifest("v1", "Pod", name, spec=spec)]
+
+
+def running(name, node_name):
+    """Return a pod of priority 0 that fills a node."""
+    spec = {"priority": 0, "nodeName": node_name, "containers": containers(cpu=4)}
+    return manifest("v1", "Pod", name, spec=spec, status={"phase": "Running"})
 
 
 def at(seconds, objects):
-    return f"- at: {seconds}s\n  add:\n{objects}"
+    """Return the event that adds objects, or replaces those of the same name."""
+    return {"at": f"{seconds}s", "add": objects}
 
 
-def run(tmp_path, objects, *events, scheduler=GreedyScheduler, head="", gates="", version=KubeVersion.V1_36):
-    gates = f"scheduler: {{featureGates: {gates}}}\n" if gates else ""
-    text = f"kind: Scenario\nduration: 2m\n{head}{gates}cluster:\n  objects:\n{objects}"
-    built = scenario(tmp_path, text + "events:\n" + "".join(events))
+def run(tmp_path, objects, *events, scheduler=GreedyScheduler, gates="", version=KubeVersion.V1_36):
+    document = {"kind": "Scenario", "duration": "2m", "cluster": {"objects": objects}, "events": events}
+    if gates:
+        document["scheduler"] = {"featureGates": gates}
+    built = scenario(tmp_path, json.dumps(document))
     return Run(replace(built, snapshot=replace(built.snapshot, kube_version=version)), scheduler)
 
 
@@ -77,7 +88,7 @@ def condition(result):
 @BOTH
 def test_a_gang_waits_for_its_members_and_binds_at_once(tmp_path, scheduler):
     objects = node("n-0") + node("n-1") + group()
-    result = run(tmp_path, objects, at(5, pods("ab")), at(20, pods("c")), scheduler=scheduler)
+    result = run(tmp_path, objects, at(5, members("ab")), at(20, members("c")), scheduler=scheduler)
     assert bind_times(result, "a", "b", "c") == [20, 20, 20]
     assert len({e["t"] for e in result.of("PodBound")}) == 1
     assert len(result.of("Attempt")) == 3  # no attempt before the last member arrived
@@ -85,16 +96,16 @@ def test_a_gang_waits_for_its_members_and_binds_at_once(tmp_path, scheduler):
 
 
 @BOTH
-@pytest.mark.parametrize("policy", ["{gang: {minCount: 2}}", "{basic: {}}"])
-def test_members_wait_for_their_group(tmp_path, scheduler, policy):
-    result = run(tmp_path, node("n-0"), at(5, pods("ab")), at(30, group(policy)), scheduler=scheduler)
+@pytest.mark.parametrize("min_count", [2, None], ids=["gang", "basic"])
+def test_members_wait_for_their_group(tmp_path, scheduler, min_count):
+    result = run(tmp_path, node("n-0"), at(5, members("ab")), at(30, group(min_count)), scheduler=scheduler)
     assert bind_times(result, "a", "b") == [30, 30]
 
 
 @BOTH
 def test_gang_binds_no_member_until_all_fit(tmp_path, scheduler):
     result = run(
-        tmp_path, node("n-0") + group(), at(5, pods("abc")), at(60, node("n-1")), scheduler=scheduler
+        tmp_path, node("n-0") + group(), at(5, members("abc")), at(60, node("n-1")), scheduler=scheduler
     )
     assert result.of("PodGroupCondition")[0] | {"t": 0} == {
         "t": 0,
@@ -109,7 +120,7 @@ def test_gang_binds_no_member_until_all_fit(tmp_path, scheduler):
 
 
 def test_members_rejected_by_group_back_off_as_after_error(tmp_path):
-    result = run(tmp_path, node("n-0") + group(), at(5, pods("abc")))
+    result = run(tmp_path, node("n-0") + group(), at(5, members("abc")))
     first = {e["pod"]: e for e in result.of("Attempt") if e["attempt"] == 1}
     assert [first[f"default/{name}"]["plugins"] for name in "abc"] == [[], [], ["NodeResourcesFit"]]
     assert "pod group is unschedulable" in first["default/a"]["message"]
@@ -120,22 +131,20 @@ def test_members_rejected_by_group_back_off_as_after_error(tmp_path):
 
 @BOTH
 def test_a_gated_member_counts_and_is_not_tried(tmp_path, scheduler):
-    gated = pods("c", spec="schedulingGates: [{name: later}], schedulingGroup: {podGroupName: g}, ")
-    objects = node("n-0") + node("n-1") + group("{gang: {minCount: 2}}")
-    result = run(tmp_path, objects, at(5, pods("a") + gated), at(30, pods("c")), scheduler=scheduler)
-    assert bind_times(result, "a", "c") == ([30, 30])
+    gated = members("c", schedulingGates=[{"name": "later"}])
+    objects = node("n-0") + node("n-1") + group(min_count=2)
+    result = run(tmp_path, objects, at(5, members("a") + gated), at(30, members("c")), scheduler=scheduler)
+    assert bind_times(result, "a", "c") == [30, 30]
 
 
 @BOTH
 def test_group_preempts_as_a_unit(tmp_path, scheduler):
-    objects = node("n-0") + node("n-1") + group("{gang: {minCount: 2}}", "priority: 100, ")
+    objects = node("n-0") + node("n-1") + group(min_count=2, priority=100)
     objects += running("low-0", "n-0") + running("low-1", "n-1")
-    result = run(tmp_path, objects, at(5, pods("ab", cpu=3)), scheduler=scheduler)
+    result = run(tmp_path, objects, at(5, members("ab", cpu=3)), scheduler=scheduler)
     assert result.record.evictions == 2
-    assert (
-        len({e["t"] for e in result.of("PodBound", pod="default/a") + result.of("PodBound", pod="default/b")})
-        == 1
-    )
+    (a_bound_at, _), (b_bound_at, _) = result.bound("a"), result.bound("b")
+    assert a_bound_at == b_bound_at
     deleted_at = max(result.times("PodGone"))
     assert all(t >= deleted_at for t in result.times("PodBound"))
     assert condition(result) == ("True", "Scheduled")
@@ -143,52 +152,53 @@ def test_group_preempts_as_a_unit(tmp_path, scheduler):
 
 @BOTH
 def test_group_without_priority_does_not_preempt(tmp_path, scheduler):
-    objects = node("n-0") + group("{gang: {minCount: 2}}") + running("low-0", "n-0")
-    result = run(tmp_path, objects, at(5, pods("ab")), scheduler=scheduler)
+    objects = node("n-0") + group(min_count=2) + running("low-0", "n-0")
+    result = run(tmp_path, objects, at(5, members("ab")), scheduler=scheduler)
     assert (result.record.evictions, bind_times(result, "a", "b")) == (0, [None, None])
 
 
 @BOTH
 def test_scheduled_condition_survives_unschedulable_new_member(tmp_path, scheduler):
-    objects = node("n-0") + group("{gang: {minCount: 2}}")
-    result = run(tmp_path, objects, at(5, pods("ab")), at(20, pods("c")), scheduler=scheduler)
+    objects = node("n-0") + group(min_count=2)
+    result = run(tmp_path, objects, at(5, members("ab")), at(20, members("c")), scheduler=scheduler)
     assert bind_times(result, "a", "b", "c") == [5, 5, None]
     assert condition(result) == ("True", "Scheduled")
 
 
 @BOTH
 def test_a_topology_constraint_keeps_a_group_in_one_rack(tmp_path, scheduler):
-    constraint = "schedulingConstraints: {topology: [{key: rack}]}, "
-    objects = node("n-0", 4, "r1") + node("n-1", 4, "r2") + node("n-2", 4, "r2") + group(extra=constraint)
-    result = run(tmp_path, objects, at(5, pods("abc")), scheduler=scheduler)
+    objects = node("n-0", rack="r1") + node("n-1", rack="r2") + node("n-2", rack="r2")
+    objects += group(schedulingConstraints={"topology": [{"key": "rack"}]})
+    result = run(tmp_path, objects, at(5, members("abc")), scheduler=scheduler)
     assert {e["node"] for e in result.of("PodBound")} == {"n-1", "n-2"}
 
 
 def test_members_are_plain_pods_without_feature_gate(tmp_path):
-    result = run(tmp_path, node("n-0") + group(), at(5, pods("ab")), gates="GenericWorkload=false")
+    result = run(tmp_path, node("n-0") + group(), at(5, members("ab")), gates="GenericWorkload=false")
     assert bind_times(result, "a", "b") == [5, 5]
 
 
 def test_groups_of_v1alpha1_are_refused_by_name(tmp_path):
-    old = pods("a", spec="workloadRef: {name: w, podGroup: g}, ")
+    spec = {"workloadRef": {"name": "w", "podGroup": "g"}, "containers": containers(cpu=2)}
+    old = manifest("v1", "Pod", "a", spec=spec)
     with pytest.raises(InputError, match=r"Pod default/a: spec\.workloadRef: groups of v1alpha1"):
         run(tmp_path, node("n-0"), at(5, old))
 
 
-JOB = """  - apiVersion: batch/v1
-    kind: Job
-    metadata: {name: train}
-    spec:
-      parallelism: 3
-      completions: 3
-      %stemplate: {spec: {restartPolicy: Never, containers: [{name: m, resources: {requests: {cpu: "2"}}}]}}
-"""
-INDEXED = "completionMode: Indexed\n      "
+def job(**spec):
+    """Return the Job `train`, which runs three pods of 2 CPUs at once."""
+    template = {"spec": {"restartPolicy": "Never", "containers": containers(cpu=2)}}
+    return manifest(
+        "batch/v1", "Job", "train", spec={"parallelism": 3, "completions": 3, "template": template, **spec}
+    )
+
+
+INDEXED_JOB = job(completionMode="Indexed")
 
 
 @BOTH
 def test_an_indexed_job_is_a_gang(tmp_path, scheduler):
-    result = run(tmp_path, node("n-0"), at(5, JOB % INDEXED), at(30, node("n-1")), scheduler=scheduler)
+    result = run(tmp_path, node("n-0"), at(5, INDEXED_JOB), at(30, node("n-1")), scheduler=scheduler)
     [job_group] = result.simulation.world.objects.all(PodGroup)
     assert (job_group.name, job_group.spec.scheduling_policy.gang.min_count) == ("train", 3)
     assert len({e["t"] for e in result.of("PodBound")}) == 1
@@ -196,50 +206,50 @@ def test_an_indexed_job_is_a_gang(tmp_path, scheduler):
 
 
 @pytest.mark.parametrize(
-    "mode, gates",
+    "the_job, gates",
     [
-        pytest.param("", "", id="a Job without indexes"),
-        pytest.param(INDEXED, "EnableWorkloadWithJob=false", id="the gate is off"),
+        pytest.param(job(), "", id="a Job without indexes"),
+        pytest.param(INDEXED_JOB, "EnableWorkloadWithJob=false", id="the gate is off"),
     ],
 )
-def test_job_is_no_gang_without_indexes_or_feature_gate(tmp_path, mode, gates):
-    result = run(tmp_path, node("n-0"), at(5, JOB % mode), gates=gates)
+def test_job_is_no_gang_without_indexes_or_feature_gate(tmp_path, the_job, gates):
+    result = run(tmp_path, node("n-0"), at(5, the_job), gates=gates)
     assert result.simulation.world.objects.all(PodGroup) == []
     assert bind_times(result, "train-0", "train-1", "train-2") == [5, 5, None]
 
 
 @pytest.mark.parametrize("version", [KubeVersion.V1_34, KubeVersion.V1_37])
 def test_indexed_job_is_implicit_gang_only_in_1_36(tmp_path, version):
-    result = run(tmp_path, node("n-0"), at(5, JOB % INDEXED), version=version)
+    result = run(tmp_path, node("n-0"), at(5, INDEXED_JOB), version=version)
     assert result.simulation.world.objects.all(PodGroup) == []
     assert bind_times(result, "train-0", "train-1", "train-2") == [5, 5, None]
 
 
-WORKLOAD = """  - apiVersion: scheduling.k8s.io/v1alpha2
-    kind: Workload
-    metadata: {name: w}
-    spec:
-      %spodGroupTemplates: [{name: workers, schedulingPolicy: {gang: {minCount: 2}}}]
-"""
+def workload(**spec):
+    """Return the Workload w, from which the gang `w-workers` is created."""
+    templates = [{"name": "workers", "schedulingPolicy": {"gang": {"minCount": 2}}}]
+    return manifest(
+        "scheduling.k8s.io/v1alpha2", "Workload", "w", spec={**spec, "podGroupTemplates": templates}
+    )
 
 
 def test_workload_creates_and_deletes_its_groups(tmp_path):
-    events = at(5, WORKLOAD % "") + at(6, pods("ab", spec="schedulingGroup: {podGroupName: w-workers}, "))
-    assert bind_times(run(tmp_path, node("n-0"), events), "a", "b") == [6, 6]
-    result = run(tmp_path, node("n-0"), at(5, WORKLOAD % ""), "- {at: 9s, delete: Workload default/w}\n")
+    result = run(tmp_path, node("n-0"), at(5, workload()), at(6, members("ab", of="w-workers")))
+    assert bind_times(result, "a", "b") == [6, 6]
+    result = run(tmp_path, node("n-0"), at(5, workload()), {"at": "9s", "delete": "Workload default/w"})
     assert result.simulation.world.objects.all(PodGroup) == []
 
 
 def test_a_job_joins_the_workload_that_refers_to_it(tmp_path):
-    refers = "controllerRef: {apiGroup: batch, kind: Job, name: train}\n      "
-    result = run(tmp_path, node("n-0") + WORKLOAD % refers, at(5, JOB % INDEXED))
+    job_reference = {"apiGroup": "batch", "kind": "Job", "name": "train"}
+    result = run(tmp_path, node("n-0") + workload(controllerRef=job_reference), at(5, INDEXED_JOB))
     assert [pod_group.name for pod_group in result.simulation.world.objects.all(PodGroup)] == ["w-workers"]
     assert bind_times(result, "train-0", "train-1", "train-2") == [5, 5, None]
 
 
 def test_endless_group_retry_adds_note(tmp_path, monkeypatch):
     monkeypatch.setattr(simulated_groups, "_RETRY_NOTE_THRESHOLD", 1)
-    result = run(tmp_path, node("n-0") + group(), at(5, pods("abc")))
+    result = run(tmp_path, node("n-0") + group(), at(5, members("abc")))
     [note] = result.record.notes
     assert note.startswith("PodGroup default/g is retried immediately without backoff")
 
@@ -249,22 +259,23 @@ def max_simultaneous_rounds(result):
     return max(Counter(result.times("Round")).values())
 
 
-def test_chained_preemption_in_one_round_evicts_once(tmp_path):
-    def member(name, cpu, priority):
-        return pods(name, cpu, f"priority: {priority}, schedulingGroup: {{podGroupName: g}}, ")
+def test_members_that_preempt_each_other_cause_at_most_two_rounds_at_once(tmp_path):
+    """A preemptor has its group's priority and a victim its own, so z may evict the members x and y.
 
-    # A preemptor has its group's priority and a victim its own, so z evicts y.
-    objects = node("n-0") + group("{gang: {minCount: 1}}", "priority: 100, ")
-    events = at(5, member("x", 2, 10)), at(10, member("y", 3, 10) + member("z", 3, 0))
+    At 10 s, z evicts x. At 40 s, after its grace period of 30 s, x is gone, and y binds before z evicts it.
+    """
+    objects = node("n-0") + group(min_count=1, priority=100)
+    y_and_z = members("y", cpu=3, priority=10) + members("z", cpu=3, priority=0)
+    events = at(5, members("x", cpu=2, priority=10)), at(10, y_and_z)
     result = run(tmp_path, objects, *events, scheduler=OptimalScheduler)
     assert result.times("PodEvicted", pod="default/x") == [10]
-    assert bind_times(result, "y", "z")[0] == 40
+    assert bind_times(result, "y") == [10 + 30]
     assert max_simultaneous_rounds(result) <= 2
 
 
 def test_members_bind_together_after_terminating_pod_leaves(tmp_path):
-    objects = node("n-0") + running("low", "n-0") + group("{gang: {minCount: 2}}", "priority: 100, ")
-    events = "- {at: 5s, delete: Pod default/low}\n", at(6, pods("ab"))
+    objects = node("n-0") + running("low", "n-0") + group(min_count=2, priority=100)
+    events = {"at": "5s", "delete": "Pod default/low"}, at(6, members("ab"))
     result = run(tmp_path, objects, *events, scheduler=OptimalScheduler)
     [deleted_at] = result.times("PodGone", pod="default/low")
     assert set(result.times("PodBound")) == {deleted_at}
@@ -337,9 +348,13 @@ def test_no_gang_is_ever_bound_in_part(scheduler, seed):
 
 
 def test_member_with_fallback_binds_in_first_group_cycle(tmp_path):
-    spread = "topologySpreadConstraints: [{maxSkew: 1, topologyKey: zone, whenUnsatisfiable: DoNotSchedule, "
-    spread += "labelSelector: {matchLabels: {app: x}}, fallbackCriteria: [PreemptionFailed]}], "
-    member = pods("a", spec=f"schedulingGroup: {{podGroupName: g}}, {spread}")
-    labelled = node("n").replace("name: n", "name: n, labels: {zone: z}")
-    result = run(tmp_path, labelled, at(1, group("{gang: {minCount: 1}}") + member))
+    spread = {
+        "maxSkew": 1,
+        "topologyKey": "zone",
+        "whenUnsatisfiable": "DoNotSchedule",
+        "labelSelector": {"matchLabels": {"app": "x"}},
+        "fallbackCriteria": ["PreemptionFailed"],
+    }
+    member = members("a", topologySpreadConstraints=[spread])
+    result = run(tmp_path, node("n", zone="z"), at(1, group(min_count=1) + member))
     assert bind_times(result, "a") == [1]

@@ -1,7 +1,6 @@
 """Every run is repeatable, keeps its index current and leaves no feasible pod pending."""
 
 import random
-from datetime import timedelta
 
 import pytest
 from hypothesis import given, settings
@@ -54,7 +53,7 @@ def random_scenario(seed):
 def final_index(run):
     """Index the final cluster of a run from scratch; return it and its state."""
     world = run.simulation.world
-    snapshot = snapshot_of_store(world.objects, world.scenario.snapshot, world.now + timedelta(seconds=0))
+    snapshot = snapshot_of_store(world.objects, world.scenario.snapshot, world.now)
     cluster = build_cluster(snapshot)
     return cluster, State.initial(cluster, nominations=True)
 

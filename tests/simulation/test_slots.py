@@ -1,4 +1,9 @@
-"""Equal pods reuse index slots, and forks of the index are unaffected by later changes."""
+"""Equal pods reuse index slots, and forks of the index are unaffected by later changes.
+
+A *slot* is a pod's position in the index. Pods have the same *shape* if the index cannot tell them apart.
+"""
+
+from typing import NamedTuple
 
 import pytest
 from support.builders.core import NOW, node, pod
@@ -18,23 +23,29 @@ from kubestow.models.snapshot import Snapshot
 from kubestow.simulation.slots import Slots
 
 
+class Occupant(NamedTuple):
+    key: str
+    uid: str
+    shape: str
+
+
 def test_released_slot_is_reused_by_same_shape():
-    slots = Slots([("a", "1", "x"), ("b", "2", "y")], spare=["x"])
+    slots = Slots([Occupant("a", uid="1", shape="x"), Occupant("b", uid="2", shape="y")], spare=["x"])
     x, y = slots.of_shape("x"), slots.of_shape("y")
     assert (x.slots, x.free, y.slots, y.free) == ([0, 2], [2], [1], [])
-    assert slots.acquire("c", "3", x).index == 2
+    assert slots.acquire("c", uid="3", shape_slots=x).index == 2
     slots.release("a")
     assert (len(slots), x.free) == (2, [0])
-    assert slots.acquire("d", "4", x).index == 0
+    assert slots.acquire("d", uid="4", shape_slots=x).index == 0
     assert [slot.index for slot in slots.by_pod.values()] == [1, 2, 0]
 
 
 def test_full_shape_gets_more_slots():
-    slots = Slots([(f"p{k}", str(k), "x") for k in range(20)])
+    slots = Slots([Occupant(f"p{k}", uid=str(k), shape="x") for k in range(20)])
     x = slots.of_shape("x")
     assert (Slots.growth(x), slots.of_shape("y")) == (20, None)
     Slots.add(x, range(20, 40))
-    assert slots.acquire("new", "20", x).index == 39
+    assert slots.acquire("new", uid="20", shape_slots=x).index == 39
     assert len(x.slots) == 40
 
 
@@ -63,8 +74,16 @@ def running(cpu, **labels):
     return built.model_copy(update={"metadata": built.metadata.model_copy(update={"uid": "u"})})
 
 
-@pytest.mark.parametrize("late", [running("1", app="y"), running("4", app="x")], ids=["labels", "requests"])
-def test_index_follows_changed_labels_and_requests(late):
+@pytest.mark.parametrize(
+    "changed_pod",
+    [
+        pytest.param(running("1", app="y"), id="its new label repels p3"),
+        pytest.param(running("4", app="x"), id="its new request fills the node"),
+    ],
+)
+def test_index_follows_changed_labels_and_requests(changed_pod):
+    """New pods prefer the larger node n1, until the pod that runs there changes."""
+
     def with_anti_affinity(name):
         return pod(name).req(cpu="1").anti("hostname", {"app": "y"}).build()
 
@@ -76,8 +95,9 @@ def test_index_follows_changed_labels_and_requests(late):
         Delete("Pod", "default/p1"),
         Delete("Pod", "default/p2"),
     ]
-    actions += [Put((late,)), Put((with_anti_affinity("p3"),))]
+    actions += [Put((changed_pod,)), Put((with_anti_affinity("p3"),))]
     events = tuple(TimedEvent(40 * k * SECOND, action) for k, action in enumerate(actions))
     run = Run(Scenario("s", snapshot, 200 * SECOND, events=events))
-    assert run.bound("p1")[1] == "n1"
-    assert run.bound("p3")[1] == "n2"
+    _, node_before_change = run.bound("p1")
+    _, node_after_change = run.bound("p3")
+    assert (node_before_change, node_after_change) == ("n1", "n2")

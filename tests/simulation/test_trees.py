@@ -154,7 +154,8 @@ WORKLOAD = Workload.model_validate(TEMPLATES)
 def test_workload_creates_and_deletes_its_tree(scheduler):
     events = (at(5, WORKLOAD), at(9, pods("w-lead", 1), pods("w-workers", 2)))
     result = run((node("n-0"), node("n-1")), *events, scheduler=scheduler)
-    assert set(bind_times(result).values()) == {10 if scheduler is OptimalScheduler else 9}
+    expected_second = 10 if scheduler is OptimalScheduler else 9  # optimal rounds run every 5 s
+    assert set(bind_times(result).values()) == {expected_second}
     parents = {
         item.name: item.spec.parent_composite_pod_group_name
         for kind in (CompositePodGroup, PodGroup)
@@ -210,14 +211,23 @@ def random_trees(seed):
     return Scenario("trees", snapshot, 240 * SECOND, events=tuple(events)), minimums, parents
 
 
+def is_satisfied(name, minimums, parents, bound_members):
+    """Whether a group has enough bound members, or a composite group enough satisfied children."""
+    children = [child for child, parent in parents.items() if parent == name]
+    n_satisfied_children = sum(is_satisfied(child, minimums, parents, bound_members) for child in children)
+    # A group has either members or children, so one of the two counts is 0.
+    return len(bound_members[name]) + n_satisfied_children >= minimums[name]
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "scheduler",
-    [GreedyScheduler, pytest.param(OptimalScheduler, marks=pytest.mark.slow)],
+    [GreedyScheduler, OptimalScheduler],
 )
 @settings(max_examples=few_or_all(6, 15), deadline=None)
 @given(st.integers(0, 10**6))
 def test_no_tree_is_ever_bound_in_part(scheduler, seed):
+    """Whenever a group gains a bound member, it and all its ancestors are satisfied at that moment."""
     built, minimums, parents = random_trees(seed)
     result = Run(built, scheduler)
     moments = defaultdict(list)
@@ -234,15 +244,9 @@ def test_no_tree_is_ever_bound_in_part(scheduler, seed):
                 elif name in parents:
                     bound_members[name].add(entry["pod"])
                     gained.add(name)
-        satisfied = {
-            name: len(bound_members[name]) >= minimums[name] for name in parents if name.startswith("g")
-        }
-        for inner in ("m0", "m1", "r0", "r1"):
-            below = [child for child, above in parents.items() if above == inner]
-            satisfied[inner] = sum(satisfied[child] for child in below) >= minimums.get(inner, 1)
         for name in gained:
             while name is not None:
-                assert satisfied[name], (name, entries)
+                assert is_satisfied(name, minimums, parents, bound_members), (name, entries)
                 name = parents.get(name)
     assert not overfull(result, capacity=4)
     assert repr(Run(built, scheduler).log) == repr(result.log)
