@@ -238,7 +238,8 @@ def test_every_option_of_search_has_its_type():
     from kubestow.api.search import TYPES
     from kubestow.solver.options import SolveOptions
 
-    assert {*TYPES, "certifier"} == {field.name for field in fields(SolveOptions)}  # operations set it
+    internal_options = {"certifier"}  # no user can pass these, so their types are not checked
+    assert {*TYPES, *internal_options} == {field.name for field in fields(SolveOptions)}
 
 
 def test_same_name_is_allowed_across_namespaces_and_kinds():
