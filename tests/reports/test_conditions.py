@@ -8,12 +8,16 @@ import kubestow
 from kubestow.instances.manifests import snapshot_of
 from kubestow.reports.html.page import changes_page
 
-CHECKED = [
-    *nodes(a1x=4),
+# kubestow does not model Kueue's admission checks, and one could reject a job that fits the quota.
+QUOTA_CPUS = 2
+QUEUE_WITH_ADMISSION_CHECK = [
+    *nodes(a1x=4),  # one node, a1x, with 4 CPUs
     ANY_FLAVOR,
-    *cluster_queue("p", 2, admissionChecks=["budget"]),
-    *kueue_job("new", "p"),
+    *cluster_queue("p", QUOTA_CPUS, admissionChecks=["budget"]),
 ]
+JOB_WITHIN_QUOTA = [*QUEUE_WITH_ADMISSION_CHECK, *kueue_job("new", queue="p", cpu=1)]
+JOB_OVER_QUOTA = [*QUEUE_WITH_ADMISSION_CHECK, *kueue_job("new", queue="p", cpu=QUOTA_CPUS + 1)]
+
 OPERATIONS = {
     "solve": lambda snapshot: kubestow.solve(snapshot, workers=1),
     "greedy": kubestow.greedy,
@@ -29,7 +33,7 @@ OPERATIONS = {
 
 @pytest.mark.parametrize("operation", OPERATIONS)
 def test_headline_and_document_name_cause(operation):
-    result = OPERATIONS[operation](snapshot_of(CHECKED))
+    result = OPERATIONS[operation](snapshot_of(JOB_WITHIN_QUOTA))
     cause = "not modelled: the admission checks of ClusterQueue p"
     assert result.to_dict()["conditions"] == [{"cause": cause, "pods": ["default/new-0"]}]
     assert f"; conditional: {cause} (default/new-0)" in result.report().renderables[0].plain
@@ -37,12 +41,13 @@ def test_headline_and_document_name_cause(operation):
 
 @pytest.mark.parametrize("operation", ["rebalance", "provision"])
 def test_page_of_planner_names_cause(operation):
-    page = changes_page(OPERATIONS[operation](snapshot_of(CHECKED)).answer)
+    page = changes_page(OPERATIONS[operation](snapshot_of(JOB_WITHIN_QUOTA)).answer)
     assert "<p>conditional: not modelled: the admission checks of ClusterQueue p (default/new-0)</p>" in page
 
 
 def test_unmodelled_restriction_adds_no_condition_to_pending_verdict():
-    solution = solve([*CHECKED[:-1], *kueue_job("new", "p", cpu=3)])
+    """A check can only reject, so it cannot overturn the verdict that the job stays pending."""
+    solution = solve(JOB_OVER_QUOTA)
     assert not solution.placed
     assert "conditions" not in solution.to_dict()
 
@@ -56,6 +61,10 @@ def test_drain_names_scheduler_of_replacement():
 
 
 def test_inadmissible_optimum_is_explained():
+    """A result that is no valid plan also needs a caveat in its text.
+
+    Greedy evicts one member of a group that must be evicted whole. No plan may do that, and none does better.
+    """
     group = obj("scheduling.k8s.io/v1beta1", "PodGroup", "g", schedulingPolicy={"gang": {"minCount": 2}})
     group["spec"]["disruptionMode"] = {"all": {}}
     members = [cpu_pod(f"g-{n}", node=n, schedulingGroup={"podGroupName": "g"}) for n in ("a1x", "a1y")]

@@ -161,8 +161,11 @@ def test_groups_report_counts_and_domains():
         pod("late").member("h").gated(),
     )
     g, h = view.groups
-    assert (g.placed, g.waiting, g.standing, g.min_count, g.domains) == (3, 3, 4, 2, ("r1",))
-    assert (h.placed, h.waiting, h.standing, h.min_count, h.domains) == (0, 4, 0, 3, ())
+    # `waiting` counts the members that were pending before the round, and `standing` those on nodes after it.
+    assert (g.waiting, g.placed, g.standing) == (3, 3, 3 + 1)  # with the member `old`
+    assert (g.min_count, g.domains) == (2, ("r1",))
+    assert (h.waiting, h.placed, h.standing) == (3 + 1, 0, 0)  # with the member `late`
+    assert (h.min_count, h.domains) == (3, ())
 
 
 def test_amounts_cover_cpu_and_requested_extended_resources():

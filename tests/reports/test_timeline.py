@@ -15,7 +15,7 @@ from kubestow.reports.html.reading import read_document
 from kubestow.reports.html.timeline import BOUND, EVICTED, NODES, PENDING, SERIES, WASTED, timelines
 
 
-def run(**pods):
+def run_totals(**pods):
     return {
         "seconds": 60.0,
         "pods": {"created": 0, "scheduled": 0, "waiting": 0, "deleted": 0, **pods},
@@ -30,7 +30,7 @@ def run(**pods):
     }
 
 
-def simulated(**runs):
+def simulation_document(**runs):
     document = {"scenario": "s", "title": "t", "seconds": 60.0, "seed": 0, "runs": runs}
     return read_document("simulation.json", document)
 
@@ -58,7 +58,9 @@ SAMPLE_EVENTS = [
 
 
 def test_every_number_is_counted_from_its_events():
-    timeline = timelines(simulated(greedy=run(created=2)), "log", log(*SAMPLE_EVENTS))["greedy"]
+    timeline = timelines(simulation_document(greedy=run_totals(created=2)), "log", log(*SAMPLE_EVENTS))[
+        "greedy"
+    ]
     assert timeline.seconds == [0.0, 1.0, 2.0, 3.0, 4.0, 5.0, 60.0]
     assert timeline.series == {
         PENDING: [1, 2, 1, 1, 0, 0, 0],
@@ -72,7 +74,9 @@ def test_every_number_is_counted_from_its_events():
 def test_log_entries_are_split_by_scheduler():
     entries = [{"scheduler": name, **entry} for name in ("greedy", "optimal") for entry in SAMPLE_EVENTS[:2]]
     pods = {"created": 1, "waiting": 1}
-    by_scheduler = timelines(simulated(greedy=run(**pods), optimal=run(**pods)), "log", log(*entries))
+    by_scheduler = timelines(
+        simulation_document(greedy=run_totals(**pods), optimal=run_totals(**pods)), "log", log(*entries)
+    )
     assert by_scheduler["greedy"] == by_scheduler["optimal"]
     assert by_scheduler["greedy"].series[PENDING] == [1, 1]
 
@@ -94,7 +98,7 @@ def test_log_entries_are_split_by_scheduler():
 )
 def test_invalid_or_mismatched_log_is_rejected(content, message):
     with pytest.raises(InputError) as failure:
-        timelines(simulated(greedy=run()), "log", content)
+        timelines(simulation_document(greedy=run_totals()), "log", content)
     assert message in str(failure.value)
 
 
@@ -120,14 +124,14 @@ def test_pending_count_is_never_negative(events):
         entries.append(event(float(len(entries)), kind, pod=pod))
     waiting = sum(value == "waits" for value in state.values())
     pods = {"created": len(state), "waiting": waiting}
-    timeline = timelines(simulated(greedy=run(**pods)), "log", log(*entries))["greedy"]
+    timeline = timelines(simulation_document(greedy=run_totals(**pods)), "log", log(*entries))["greedy"]
     assert min(timeline.series[PENDING]) >= 0
     assert timeline.series[BOUND][-1] == sum(value == "PodBound" for value in state.values())
     assert {len(values) for values in timeline.series.values()} == {len(timeline.seconds)}
 
 
 def test_charts_require_log():
-    document = simulated(greedy=run(created=2))
+    document = simulation_document(greedy=run_totals(created=2))
     without_log, with_log = (
         simulation_page(document, lines) for lines in (None, timelines(document, "log", log(*SAMPLE_EVENTS)))
     )

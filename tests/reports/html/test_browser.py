@@ -22,7 +22,7 @@ from kubestow.reports.html.reading import Rounds
 from kubestow.reports.html.timeline import timelines
 from kubestow.solver.api import SolveOptions, solve_greedy
 
-from ..test_timeline import SAMPLE_EVENTS, log, run, simulated
+from ..test_timeline import SAMPLE_EVENTS, log, run_totals, simulation_document
 
 CHROMIUM = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), None)
 FLAGS = (
@@ -208,7 +208,6 @@ def test_deep_link_opens_node(viewport, browser, page_file):
         assert "shop/old evicted" in detail
         assert "shop/web placed" in detail
         assert page.locator(".tile.current b").inner_text() == "n1"
-        page.go_back()
 
 
 def test_deep_link_opens_pod_and_history_works(browser, page_file):
@@ -384,7 +383,8 @@ def test_study_is_filtered(browser, tmp_path):
         page.locator("#show").select_option("differs")
         wait_for_render(page)
         cells = rows(page, "instances").locator("td").all_inner_texts()
-        assert cells[3:8] == ["scheduled", "3", "2", "4", "1"]
+        first_difference, optimal, greedy, bound, gap = cells[3:8]  # after nodes, pending and running
+        assert (first_difference, optimal, greedy, bound, gap) == ("scheduled", "3", "2", "4", "1")
 
 
 def test_upgrade_page_shows_both_releases(browser, tmp_path):
@@ -435,7 +435,7 @@ def test_search_progress_has_charts_and_table(browser, tmp_path):
 
 
 def test_simulation_has_its_charts(browser, tmp_path):
-    document = simulated(greedy=run(created=2))
+    document = simulation_document(greedy=run_totals(created=2))
     file = tmp_path / "simulation.html"
     file.write_text(simulation_page(document, timelines(document, "log", log(*SAMPLE_EVENTS))))
     with open_page(browser, file, viewport=PHONE) as page:
@@ -453,7 +453,10 @@ def test_large_cluster_opens_with_summary(browser, tmp_path):
     file.write_text(round_page(Rounds({"greedy": plan}), {"greedy": reopen(build_cluster(snapshot), plan)}))
     with open_page(browser, file) as page:
         cells = page.locator("main tbody tr").first.locator("td").all_inner_texts()
-        assert cells[:7] == ["web", "a", "50", "0", "1", "0%", "2%"]
+        pool, zone, n_nodes, pods_before, pods_after, cpu_before, cpu_after = cells[:7]
+        assert (pool, zone, n_nodes) == ("web", "a", "50")
+        assert (pods_before, pods_after) == ("0", "1")
+        assert (cpu_before, cpu_after) == ("0%", "2%")  # 1 of 50 CPUs
         assert page.locator(".tile").count() == 0
         page.locator("#unfold").click()
         assert page.locator(".tile").count() == 100
