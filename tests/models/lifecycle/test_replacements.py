@@ -43,8 +43,12 @@ def test_replacements_are_appended_with_unused_names():
 
 
 def test_generated_resource_claim_is_recreated():
-    old = pod_with_claims("p", "ours", made=[("e", "p-gpu"), ("n",)]).on("a")
-    pod_claim = device_claim("p-gpu", owner="p", has=[("r", "pool", "d")], at="a", users=["p"])
+    # Two entries of the pod's `resourceClaims` name a template.
+    generated = ("e", "p-gpu")  # the entry, and the claim that the pod's status records for it
+    not_yet_generated = ("n",)
+    old = pod_with_claims("p", "ours", made=[generated, not_yet_generated]).on("a")
+    allocated_devices = [("request", "pool", "device")]
+    pod_claim = device_claim("p-gpu", owner="p", has=allocated_devices, at="a", users=["p"])
     before = cluster(old, pod_claim, device_claim("ours"))
     after = with_replacements(before, {"default/p"}).snapshot
     [_, new] = after.pods
@@ -60,7 +64,8 @@ def test_generated_resource_claim_is_recreated():
 
 
 def test_unneeded_claim_stays_unneeded():
-    old = pod_with_claims("p", made=[("e", None)]).on("a")
+    needs_no_claim = ("e", None)  # an entry from a template, whose status has no claim name
+    old = pod_with_claims("p", made=[needs_no_claim]).on("a")
     [_, new] = with_replacements(cluster(old, template("t")), {"default/p"}).snapshot.pods
     assert new.status.resource_claim_statuses == old.build().status.resource_claim_statuses
 
