@@ -388,9 +388,9 @@ def test_signal_during_shutdown_is_ignored(arguments, code, signal_name):
         for program in (["-m", "kubestow"], ["-c", SIGNAL_AT_EXIT, signal_name])
     )
     assert quiet.returncode == code
-    # The program's name in messages depends on how it was started.
-    messages = [each.stderr.replace("'-c ", "'python -m kubestow ") for each in (quiet, signalled)]
-    assert messages[0] == messages[1]
+    # The program calls itself `-c` if started that way. Its name is in the hint of a usage error, as in
+    # "Try '-c --help'", and in the first line of the help.
+    assert signalled.stderr.replace("'-c ", "'python -m kubestow ") == quiet.stderr
     assert signalled.stdout.splitlines()[1:] == quiet.stdout.splitlines()[1:]
     assert signalled.returncode == code
 
@@ -401,32 +401,33 @@ def test_embedded_cli_preserves_sigint_handler():
     assert signal.getsignal(signal.SIGINT) == before
 
 
+# The entry point is a function of `kubestow.entry`, or "module" for `python -m kubestow`.
 SIGNAL_AT_IMPORT = """
 import os, runpy, signal, sys
 
-kind, number = sys.argv[1:3]
+entry_point, signal_name = sys.argv[1:3]
 sys.argv[1:] = ["instances"]
 
 class Finder:
     def find_spec(self, name, path, target=None):
         if name == "kubestow.commands.check":
-            os.kill(os.getpid(), getattr(signal, number))
+            os.kill(os.getpid(), getattr(signal, signal_name))
 
 signal.signal(signal.SIGINT, signal.default_int_handler)
 sys.meta_path.insert(0, Finder())
-if kind == "module":
+if entry_point == "module":
     runpy.run_module("kubestow", run_name="__main__", alter_sys=True)
 else:
     import kubestow.entry
-    getattr(kubestow.entry, kind)()
+    getattr(kubestow.entry, entry_point)()
 """
 
 
 @pytest.mark.skipif(os.name != "posix", reason="signals are sent from within")
 @pytest.mark.parametrize("signal_name", ["SIGINT", "SIGTERM"])
-@pytest.mark.parametrize("kind", ["main", "plugin", "complete_plugin", "module"])
-def test_signal_while_command_line_is_imported_is_one_line(kind, signal_name):
-    command = [sys.executable, "-c", SIGNAL_AT_IMPORT, kind, signal_name]
+@pytest.mark.parametrize("entry_point", ["main", "plugin", "complete_plugin", "module"])
+def test_signal_while_command_line_is_imported_is_one_line(entry_point, signal_name):
+    command = [sys.executable, "-c", SIGNAL_AT_IMPORT, entry_point, signal_name]
     result = subprocess.run(command, check=False, capture_output=True, text=True, timeout=60)
     assert (result.returncode, result.stdout, result.stderr) == (130, "", "kubestow: interrupted\n")
 

@@ -19,18 +19,21 @@ FAST = {
 
 @pytest.fixture
 def run_fit(tmp_path):
-    """Write an instance and templates; return a function that runs the command on them."""
+    """Write an instance and templates; return a function that runs the command on them.
+
+    In its arguments, "@name" stands for the path of the file `name` below.
+    """
     contents = {
         "cluster": cluster(node("a", cpu="2"), node("b", cpu="1"), pod("v").req(cpu="1").on("b")),
         "pod": cluster(TEMPLATE),
         "gang": cluster(TEMPLATE.member("g"), group("g", gang=2)),
-        "loose": cluster(TEMPLATE.member("g"), group("g")),
-        "lost": cluster(TEMPLATE.member("g")),
-        "stranger": cluster(TEMPLATE.member("h"), group("g", gang=2)),
-        "two": cluster(TEMPLATE, TEMPLATE.named("y")),
-        "none": cluster(node("a")),
-        "unclaimed": cluster(pod_with_claims("x", made=[("cards",)])),
-        "unclassed": cluster(
+        "basic-group": cluster(TEMPLATE.member("g"), group("g")),
+        "missing-group": cluster(TEMPLATE.member("g")),
+        "other-group": cluster(TEMPLATE.member("h"), group("g", gang=2)),
+        "two-pods": cluster(TEMPLATE, TEMPLATE.named("y")),
+        "no-pod": cluster(node("a")),
+        "missing-claim-template": cluster(pod_with_claims("x", made=[("cards",)])),  # from the template t
+        "missing-storage-class": cluster(
             TEMPLATE.volume(name="scratch", ephemeral={"volumeClaimTemplate": {"spec": FAST}})
         ),
     }
@@ -43,7 +46,6 @@ def run_fit(tmp_path):
         assert result.exit_code == code, result.output
         return result
 
-    run.text = (tmp_path / "pod").read_text()
     return run
 
 
@@ -101,19 +103,22 @@ def test_name_output_lists_nodes(run_fit):
 
 
 def test_template_comes_from_standard_input(run_fit):
-    assert "most:   2 copies" in run_fit("-", stdin=run_fit.text).stdout
+    assert "most:   2 copies" in run_fit("-", stdin=manifest(cluster(TEMPLATE))).stdout
 
 
 @pytest.mark.parametrize(
     "template, options, message",
     [
-        pytest.param("@two", (), "has 2 Pods or workloads; exactly one is needed", id="two pods"),
-        pytest.param("@none", (), "has 0 Pods or workloads; exactly one is needed", id="no pod"),
-        pytest.param("@loose", (), "is not a gang; set minCount", id="a group without minCount"),
+        pytest.param("@two-pods", (), "has 2 Pods or workloads; exactly one is needed", id="two pods"),
+        pytest.param("@no-pod", (), "has 0 Pods or workloads; exactly one is needed", id="no pod"),
+        pytest.param("@basic-group", (), "is not a gang; set minCount", id="a group without minCount"),
         pytest.param(
-            "@lost", (), "names PodGroup default/g, which is missing", id="a member without its group"
+            "@missing-group",
+            (),
+            "names PodGroup default/g, which is missing",
+            id="a member without its group",
         ),
-        pytest.param("@stranger", (), "set podGroupName to g", id="a member of another group"),
+        pytest.param("@other-group", (), "set podGroupName to g", id="a member of another group"),
         pytest.param("@no-such.yaml", (), "no such file or folder", id="no file"),
         pytest.param("w", (), "--pod: 'w' is neither a file nor a pod of ", id="pod is not in the instance"),
         pytest.param("@pod", ("--count", "0"), "0 is not in the range x>=1", id="no copies"),
@@ -133,13 +138,13 @@ def test_invalid_template_is_one_line_error(template, options, message, run_fit)
     "template, field, message",
     [
         pytest.param(
-            "@unclaimed",
+            "@missing-claim-template",
             "spec.resourceClaims[0].resourceClaimTemplateName",
             "names ResourceClaimTemplate default/t, which",
             id="missing ResourceClaimTemplate",
         ),
         pytest.param(
-            "@unclassed",
+            "@missing-storage-class",
             "spec.volumes[0].ephemeral.volumeClaimTemplate.spec.storageClassName",
             "names StorageClass fast, which",
             id="missing StorageClass",

@@ -121,8 +121,8 @@ def test_live_cluster_is_last_instance_of_study(config):
     arguments = ["study", "guard-service", "--live", "--kubeconfig", config, "--workers", "1", "-o", "json"]
     rows = json.loads(run(*arguments).stdout)["instances"]
     assert [row["instance"] for row in rows] == ["guard-service", "live:fake"]
-    [file] = json.loads(run("study", NAME, "--workers", "1", "-o", "json").stdout)["instances"]
-    assert rows[1]["tiers"] == file["tiers"]
+    [from_file] = json.loads(run("study", NAME, "--workers", "1", "-o", "json").stdout)["instances"]
+    assert rows[1]["tiers"] == from_file["tiers"]
     assert not proxies(config)
 
 
@@ -141,9 +141,9 @@ def test_study_of_unreachable_cluster_still_solves_files(tmp_path):
 SCENARIO = """
 name: tomorrow
 duration: 1m
-start: 2020-01-01T00:00:00Z
 events: [{at: 10s, cordon: a-1}]
 """
+START = "start: 2020-01-01T00:00:00Z\n"
 
 
 @pytest.mark.slow
@@ -151,13 +151,14 @@ events: [{at: 10s, cordon: a-1}]
 @pytest.mark.parametrize("cluster_section", ["", "cluster: {nodes: [{count: 3, allocatable: {cpu: '1'}}]}\n"])
 def test_live_cluster_replaces_scenario_cluster(cluster_section, config, tmp_path):
     scenario = tmp_path / "tomorrow.yaml"
-    scenario.write_text(SCENARIO + cluster_section)
+    scenario.write_text(SCENARIO + START + cluster_section)
     arguments = ["simulate", str(scenario), "--live", "--kubeconfig", config, "-o", "json"]
     live = json.loads(run(*arguments).stdout)
     assert ks.simulate(scenario, live=True, kubeconfig=config).to_dict() == live
-    scenario.write_text(SCENARIO.replace("start", "#") + f"cluster: {{instance: {NAME}}}")
-    file = json.loads(run("simulate", str(scenario), "-o", "json").stdout)
-    assert live == file
+    # A live cluster also replaces the start time with its own, so the equivalent scenario has none.
+    scenario.write_text(SCENARIO + f"cluster: {{instance: {NAME}}}")
+    from_file = json.loads(run("simulate", str(scenario), "-o", "json").stdout)
+    assert live == from_file
     assert live["runs"]["greedy"]["pods"]["scheduled"] > 0
 
 
@@ -323,7 +324,7 @@ def test_credential_plugin_works_and_its_prompt_is_shown(tls_cluster, tmp_path, 
     assert TOKEN not in result.output
 
 
-SLOW = """
+HOLD_PROXY_OPEN = """
 import sys
 from kubestow.instances.live.cluster import Target, connected
 with connected(Target(kubeconfig=sys.argv[1])):
@@ -337,7 +338,7 @@ with connected(Target(kubeconfig=sys.argv[1])):
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL], ids=["it is interrupted", "it is killed"])
 def test_proxy_exits_when_kubestow_is_signalled(config, number):
     pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
-    process = subprocess.Popen([sys.executable, "-c", SLOW, config], **pipes)
+    process = subprocess.Popen([sys.executable, "-c", HOLD_PROXY_OPEN, config], **pipes)
     try:
         assert process.stdout.readline() == b"there\n"
         [line] = proxies(config)

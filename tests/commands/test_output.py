@@ -148,7 +148,10 @@ def test_input_notes_appear_on_stderr_and_in_document(command, tmp_path):
     file.write_text(json.dumps(node) + json.dumps(pod))
     result = run(*command, str(file), *(["p"] if command == ["explain"] else []), "-o", "json")
     notes = json.loads(result.stdout)["notes"]
-    assert ["tolerationz" in notes[0], "PersistentVolumeClaims" in notes[1], len(notes)] == [True, True, 3]
+    unknown_field, missing_objects, default_release = notes
+    assert "tolerationz" in unknown_field
+    assert "PersistentVolumeClaims" in missing_objects
+    assert "the input names no release" in default_release
     for note in notes:  # each names the file once
         prefix = "" if note.startswith(f"{file}: ") else f"{file}: "
         assert f"kubestow: note: {prefix}{note}\n" in result.stderr
@@ -257,7 +260,7 @@ LONG = "a-name-that-is-as-long-as-names-of-pods-are-when-a-controller-of-control
 @pytest.mark.parametrize("columns", ["", "40"], ids=["a pipe", "a narrow terminal"])
 def test_names_are_never_wrapped(columns, monkeypatch):
     environment = {"TERM": "xterm"} | ({"COLUMNS": columns} if columns else {})
-    monkeypatch.delenv("COLUMNS")
+    monkeypatch.delenv("COLUMNS", raising=False)
     for name, value in environment.items():
         monkeypatch.setenv(name, value)
     file = io.StringIO()
@@ -267,7 +270,7 @@ def test_names_are_never_wrapped(columns, monkeypatch):
 
 
 def test_piped_text_is_not_wrapped(monkeypatch):
-    monkeypatch.delenv("COLUMNS")
+    monkeypatch.delenv("COLUMNS", raising=False)
     file = io.StringIO()
     show(Text("word " * 100), file)
     assert file.getvalue().count("\n") == 1

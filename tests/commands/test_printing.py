@@ -198,11 +198,14 @@ def test_wide_tables_have_more_columns(command, columns, tmp_path):
         pod("q").req(cpu="8").priority(5).select({"kubernetes.io/hostname": "b"}),
     ]
     file.write_text(manifest(cluster(*even, *running, *pending)))
-    words = [str(file) if word == "FILE" else word for word in command]
-    headings = [line.split() for line in run(*words, "-o", "wide").stdout.splitlines()]
-    assert any(words[: len(columns)] == columns for words in headings)
-    headings = [line.split() for line in run(*words).stdout.splitlines()]
-    assert not any(words[: len(columns)] == columns for words in headings)
+    arguments = [str(file) if word == "FILE" else word for word in command]
+
+    def has_columns(*options):
+        rows = [line.split() for line in run(*arguments, *options).stdout.splitlines()]
+        return any(cells[: len(columns)] == columns for cells in rows)
+
+    assert has_columns("-o", "wide")
+    assert not has_columns()
 
 
 def test_wide_explanation_has_one_row_per_node(file):
@@ -282,19 +285,18 @@ def test_quiet_and_verbose_are_mutually_exclusive():
 TABLES = sorted(set(main.commands) - {"version", "snapshot", "exporter", "report", "generate", "regress"})
 SHARED_OPTIONS = {"--output-format", "--all", "--no-headers", "--quiet", "--verbose"}
 POD_FILTER_OPTIONS = SHARED_OPTIONS | {"--namespace", "--all-namespaces", "--pod-selector"}
+COMMANDS_WITH_MORE_OPTIONS = {
+    **dict.fromkeys(
+        ("solve", "compare", "trace", "hints", "queue", "what-if", "rebalance"), POD_FILTER_OPTIONS
+    ),
+    **dict.fromkeys(("explain", "suggest"), SHARED_OPTIONS | {"--namespace"}),
+}
 
 
 @pytest.mark.parametrize("command", TABLES)
 def test_every_command_with_tables_has_shared_options(command):
     shared = {param.opts[-1] for param in main.commands[command].params if isinstance(param, SharedOption)}
-    pods = command in ("solve", "compare", "trace", "hints", "queue", "what-if", "rebalance")
-    assert shared == (
-        POD_FILTER_OPTIONS
-        if pods
-        else SHARED_OPTIONS | {"--namespace"}
-        if command in ("explain", "suggest")
-        else SHARED_OPTIONS
-    )
+    assert shared == COMMANDS_WITH_MORE_OPTIONS.get(command, SHARED_OPTIONS)
 
 
 @pytest.mark.parametrize("command", TABLES)

@@ -80,7 +80,7 @@ def test_queue_json_has_state_after_each_step(tmp_path):
         "gated": [],
         "inFlight": [],
         "backoffExpiration": {"default/me": 1},
-        "counts": {"default/me": [1, 1, 0]},
+        "counts": {"default/me": [1, 1, 0]},  # attempts, unschedulable attempts, consecutive errors
     }
 
 
@@ -248,16 +248,18 @@ def test_queue_fires_time_event_after_provisioning_timeout():
         {"at": 5, "op": "event", "old": SPREADING, "new": rejected(SPREADING)},
         {"at": 120, "op": "wait"},
     ]
-    script = {"name": "time", "objects": [TIMEOUT], "start": "2026-01-01T00:00:00Z", "trace": trace}
+    timed = {"name": "time", "objects": [TIMEOUT], "start": "2026-01-01T00:00:00Z", "trace": trace}
 
-    def moved(text, *options):
-        [document] = json.loads(run("queue", "-", "-o", "json", *options, text=json.dumps(text)).stdout)
-        return [(step["at"], step["op"]) for step in document["trace"] if step.get("auto")]
+    def automatic_steps(document, *options):
+        """Return the time and the operation of each step that the queue takes by itself."""
+        [answer] = json.loads(run("queue", "-", "-o", "json", *options, text=json.dumps(document)).stdout)
+        return [(step["at"], step["op"]) for step in answer["trace"] if step.get("auto")]
 
-    assert moved(script) == [(90, "time")]
-    assert moved({**script, "start": "2026-01-01T00:00:30Z"}) == [(60, "time")]
-    assert moved(script, "--feature-gates", "PodTopologySpreadFallbackMode=false") == []
-    assert moved({**script, "objects": []}) == []
+    # The timeout expires at 00:01:05, and is checked every 30 s from the start.
+    assert automatic_steps(timed) == [(90, "time")]
+    assert automatic_steps({**timed, "start": "2026-01-01T00:00:30Z"}) == [(60, "time")]
+    assert automatic_steps(timed, "--feature-gates", "PodTopologySpreadFallbackMode=false") == []
+    assert automatic_steps({**timed, "objects": []}) == []
 
 
 def test_hints_requeues_after_provisioning_timeout():

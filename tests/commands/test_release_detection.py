@@ -25,10 +25,17 @@ def dump(tmp_path, monkeypatch):
     )
 
 
-def written_by(*arguments):
+def run(*arguments):
     result = CliRunner().invoke(main, arguments)
     assert result.exit_code == 0, result.output
-    return "".join(file.read_text() for file in Path("out").rglob("*.yaml"))
+
+
+def run_study(release):
+    """Run a study of the dump into the folder `out`. If `release` is None, it is detected."""
+    variant = {"name": "v"} | ({"kubeVersion": release} if release else {})
+    study = {"instances": ["dump.json"], "schedulers": ["greedy"], "variants": [variant]}
+    Path("s.yaml").write_text(json.dumps(study))
+    run("study", "s.yaml", "--into", "out")
 
 
 def test_simulate_uses_detected_or_chosen_release(chosen, used):
@@ -40,28 +47,21 @@ def test_simulate_uses_detected_or_chosen_release(chosen, used):
 
 def test_regress_uses_detected_or_chosen_release(chosen, used):
     flags = ["--kube-version", chosen] if chosen else []
-    assert f"kube-scheduler {used}" in written_by(
-        "regress", "init", "out", "dump.json", "--workers=1", *flags
-    )
+    run("regress", "init", "out", "dump.json", "--workers=1", *flags)
+    assert any(f"kube-scheduler {used}" in file.read_text() for file in Path("out").rglob("*.yaml"))
 
 
 def test_study_uses_detected_or_chosen_release(chosen, used):
-    variant = {"name": "v"} | ({"kubeVersion": chosen} if chosen else {})
-    Path("s.yaml").write_text(
-        json.dumps({"instances": ["dump.json"], "schedulers": ["greedy"], "variants": [variant]})
-    )
-    written_by("study", "s.yaml", "--into", "out")
+    run_study(chosen)
     rows = pyarrow.parquet.read_table(next(Path("out").rglob("*.parquet")))
     assert set(rows["kubeVersion"].to_pylist()) == {used}
 
 
 @pytest.mark.slow
 def test_resumed_study_does_not_reuse_runs_of_another_release(chosen, used):
-    for release in (None if chosen else "1.36", chosen):
-        variant = {"name": "v"} | ({"kubeVersion": release} if release else {})
-        study = {"instances": ["dump.json"], "schedulers": ["greedy"], "variants": [variant]}
-        Path("s.yaml").write_text(json.dumps(study))
-        written_by("study", "s.yaml", "--into", "out")
+    other_choice = None if chosen else "1.36"
+    run_study(other_choice)
+    run_study(chosen)
     assert {row.kube_version for row in StudyFolder("out").rows_in_plan_order()} == {used}
 
 
@@ -71,4 +71,5 @@ def test_default_release_is_noted_with_answer_only(chosen, used):
     result = CliRunner().invoke(main, ["solve", "bare.json", "-o", "json", *flags])
     for text in (result.stdout, result.stderr):
         assert text.count("1.36, as the input names no release") == (chosen is None)
-    assert CliRunner().invoke(main, ["explain", "bare.json", "missing", *flags]).stderr.count("\n") == 1
+    failure = CliRunner().invoke(main, ["explain", "bare.json", "missing", *flags])
+    assert len(failure.stderr.splitlines()) == 1  # the error, without the note

@@ -17,23 +17,56 @@ def report(command, *options):
 
 
 def text(result):
+    """Return the text of an HTML page, in which the cells of a table row are separated by spaces."""
     assert result.exit_code == 0, result.output
     return " ".join(re.sub(r"<[^>]*>", " ", result.stdout).split())
+
+
+def node_row(node, change, *, leaving, arriving, before, after):
+    """Return the text of a row of the table of changed nodes. The numbers count pods."""
+    return f"{node} {change} {leaving} {arriving} {before} {after}"
+
+
+def pool_row(pool, zone, *, nodes_before, nodes_after, pods_before, pods_after):
+    return f"{pool} {zone} {nodes_before} {nodes_after} {pods_before} {pods_after}"
+
+
+def move_row(pod, *, batch, source, target=""):
+    return f"{batch} {pod} {source} {target}".rstrip()
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "command, expected",
     [
-        (DRAIN, ["east-1 drained 1 0 1 0", "2 shop/db-0 east-1 west-2", "Assumptions replacements go"]),
+        (
+            DRAIN,
+            [
+                node_row("east-1", "drained", leaving=1, arriving=0, before=1, after=0),
+                move_row("shop/db-0", batch=2, source="east-1", target="west-2"),
+                "Assumptions replacements go",
+            ],
+        ),
         ("drain drain-budget -l pool=old", ["impossible, proven", "minAvailable 0"]),
-        ("rebalance rebalance-gang --goal admit", ["1 shop/web-0 n-1", "2 shop/web-1 n-2"]),
-        (f"{BUY} provision-third-zone", ["4 nodes for 0.76", "medium c 0 1 0 2"]),
+        (
+            "rebalance rebalance-gang --goal admit",
+            [move_row("shop/web-0", batch=1, source="n-1"), move_row("shop/web-1", batch=2, source="n-2")],
+        ),
+        (
+            f"{BUY} provision-third-zone",
+            [
+                "4 nodes for 0.76",
+                pool_row("medium", "c", nodes_before=0, nodes_after=1, pods_before=0, pods_after=2),
+            ],
+        ),
         (
             f"{BUY} provision-consolidate --consolidate --group-label pool",
-            ["0.48", "large-1 removed 2 0 2 0"],
+            ["0.48", node_row("large-1", "removed", leaving=2, arriving=0, before=2, after=0)],
         ),
-        ("what-if what-if-web --zone-down a", ["a-1 removed 3 0 3 0"]),
+        (
+            "what-if what-if-web --zone-down a",
+            [node_row("a-1", "removed", leaving=3, arriving=0, before=3, after=0)],
+        ),
     ],
 )
 def test_page_shows_nodes_moves_and_cost(command, expected):
@@ -49,9 +82,9 @@ def test_apply_plan_names_answers_that_it_supports():
     assert "cannot be applied; pass the output of solve" in result.stderr
 
 
-def test_totals_need_instance():
+def test_columns_of_pods_before_and_after_are_omitted_without_instance():
     page = text(report(DRAIN, "--instance", "none"))
-    assert "east-1 drained 1 0" in page
+    assert "east-1 drained 1 0" in page  # 1 pod leaves, and none arrives
     assert "pods before" not in page
 
 

@@ -4,6 +4,7 @@ import csv
 import io
 import json
 import re
+import sys
 from pathlib import Path
 
 import pytest
@@ -15,10 +16,12 @@ from kubestow.cli import main
 from kubestow.models.results.study_report import StudyReport
 from kubestow.reports.studies.formats import CSV_COLUMNS
 from kubestow.reports.studies.progress import StudyProgress, describe, duration
+from kubestow.studies.pace import RunCounter
 
 PAGE = Path(ks.__file__).parent / "docs" / "studies.md"
 [EXAMPLE] = re.findall(r"```yaml\n(name: .*?)```", PAGE.read_text(), re.DOTALL)
-RUNS = 5 * 2 * 3
+N_INSTANCES, N_VARIANTS = 5, 2  # two bundled instances and three generated ones
+RUNS = N_INSTANCES * N_VARIANTS * (2 + 1)  # the optimal scheduler with two seeds, and greedy once
 NODE = "{apiVersion: v1, kind: Node, metadata: {name: n}, status: {allocatable: {cpu: '4', pods: '9'}}}"
 
 
@@ -66,16 +69,18 @@ def test_resume_reruns_only_changed_traces(tmp_path):
         "json",
         "-q",
     )
-    counts = []
-    for _ in range(2):
-        counts.append(json.loads(run(*arguments).stdout))
+
+    def count_runs(*options):
+        """Run the study; return the number of its runs, of those done before, and of those done now."""
+        document = json.loads(run(*arguments, *options).stdout)
+        return {key: document[key] for key in ("total", "before", "now")}
+
+    # The trace is sampled at 0 s and 9 s, and the openb tables give one more run.
+    assert count_runs() == {"total": 2 + 1, "before": 0, "now": 3}
+    assert count_runs() == {"total": 2 + 1, "before": 3, "now": 0}
+    # The longer trace is also sampled at 18 s. It has changed, so only the openb run is reused.
     write_simkube_trace(trace, event(0, pod("a")), event(9, pod("b")), event(18))
-    counts.append(json.loads(run(*arguments, "--resume").stdout))
-    assert [(each["total"], each["before"], each["now"]) for each in counts] == [
-        (3, 0, 3),
-        (3, 3, 0),
-        (4, 1, 3),
-    ]
+    assert count_runs("--resume") == {"total": 3 + 1, "before": 1, "now": 3}
 
 
 def report(study_dir, *arguments):
@@ -249,11 +254,19 @@ def test_bad_usage_is_one_line(small_study, monkeypatch, arguments, message):
 
 
 def test_parquet_without_its_library_names_extra(small_study, monkeypatch):
-    monkeypatch.setitem(__import__("sys").modules, "pyarrow", None)
+    monkeypatch.setitem(sys.modules, "pyarrow", None)
     result = run("study", small_study / "good.yaml", "--into", small_study / "out")
     assert result.exit_code == 2
     assert "pip install 'kubestow[study]', or --rows csv" in result.stderr
     assert not (small_study / "out").exists()
+
+
+class FakeRun:
+    def __init__(self, name):
+        self.id = name
+
+    def __str__(self):
+        return self.id
 
 
 def test_terminal_has_line_for_each_worker():
@@ -261,9 +274,9 @@ def test_terminal_has_line_for_each_worker():
     now = [0.0]
     progress = StudyProgress(io.StringIO())
     progress.clock = lambda: now[0]
-    one, two, three = (type("Run", (), {"id": name, "__str__": lambda self: self.id})() for name in "abc")
+    one, two, three = (FakeRun(name) for name in "abc")
     assert describe(progress) == "reading the study"
-    progress.begin(5, 1)
+    progress.begin(total=5, before=1)
     progress.started(one)
     progress.started(two)
     assert describe(progress).splitlines() == [
@@ -272,7 +285,8 @@ def test_terminal_has_line_for_each_worker():
         "worker 2: b, 0 s",
     ]
     now[0] = 10.0
-    super(StudyProgress, progress).finished(one, None)
+    # Only count the run. `StudyProgress.finished` would also log it, which needs a result.
+    RunCounter.finished(progress, one, solved=None)
     progress.started(three)
     assert describe(progress).splitlines() == [
         "2 of 5 runs done; 6.0 runs/min, 30 s left",
