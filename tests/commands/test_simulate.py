@@ -91,7 +91,9 @@ def test_log_may_go_to_standard_output():
 
 
 def test_log_and_metrics_must_be_different_files(scenario, tmp_path):
-    result = invoke(scenario, "--log", str(tmp_path / "x"), "--metrics", str(tmp_path / "." / "x"))
+    (tmp_path / "folder").mkdir()
+    path, same_path = f"{tmp_path}/x", f"{tmp_path}/folder/../x"
+    result = invoke(scenario, "--log", path, "--metrics", same_path)
     assert result.exit_code == 2
     assert "--log and --metrics must be different files" in result.stderr
 
