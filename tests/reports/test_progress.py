@@ -12,19 +12,20 @@ UPDATE = Progress(tier="scheduled[priority=0]", sense="max", incumbent=12, bound
 
 
 class NotifyingStream(io.StringIO):
-    """A stream that sets an event once the progress update is written."""
+    """A stream that sets an event once the text `awaited` is written."""
 
-    def __init__(self, terminal: bool = False) -> None:
+    def __init__(self, terminal: bool = False, awaited: str = "gap 3") -> None:
         super().__init__()
         self.updated = threading.Event()
         self._terminal = terminal
+        self._awaited = awaited
 
     def isatty(self) -> bool:
         return self._terminal
 
     def write(self, text: str) -> int:
         written = super().write(text)
-        if "gap 3" in self.getvalue():
+        if self._awaited in self.getvalue():
             self.updated.set()
         return written
 
@@ -70,10 +71,9 @@ def test_old_update_is_not_shown_as_current():
 
 
 def test_watched_step_is_written():
-    file = NotifyingStream()
+    file = NotifyingStream(awaited="greedy, pass 1: 1 of 2 pods")
     with ProgressReport(file, pace=(0.0, 0.001)) as progress:
         progress.watch("greedy, pass 1: pods", 1, 2)
-        progress(UPDATE)
         assert file.updated.wait(10)
 
 
