@@ -6,6 +6,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from support.builders.core import NOW, node, pod
+from support.builders.core import cluster as snapshot_with
 from support.runners.simulation import Run, bundled
 
 from kubestow.framework.build import build_cluster
@@ -154,8 +155,20 @@ def test_repeated_run_has_identical_log_and_metrics(name):
     assert prometheus({"greedy": first.simulation}) == prometheus({"greedy": second.simulation})
 
 
-def test_irrelevant_events_cause_no_attempts():
-    with_hints = Run(bundled("a-matching-node-comes"))
-    assert with_hints.record.metrics.attempts["unschedulable"] == 2
-    without = Run(bundled("a-matching-node-comes", "SchedulerQueueingHints=false"))
-    assert without.record.metrics.attempts["scheduled"] == 2
+@pytest.mark.parametrize("gates", ["", "SchedulerQueueingHints=false"])
+def test_nodes_that_miss_the_node_selector_cause_no_attempts(gates):
+    """Two pods each fail once, and are tried again only when a node matches their selector.
+
+    Without hints, the queue's coarse check of each new node has the same effect.
+    """
+    attempts = Run(bundled("a-matching-node-comes", gates)).record.metrics.attempts
+    assert attempts == {"unschedulable": 2, "scheduled": 2}
+
+
+@pytest.mark.parametrize("gates, n_attempts", [("", 1), ("SchedulerQueueingHints=false", 1 + 3)])
+def test_only_hints_save_the_attempts_after_nodes_that_cannot_satisfy_affinity(gates, n_attempts):
+    """Three nodes without a zone arrive. They pass the coarse check, which ignores pod affinity."""
+    snapshot = snapshot_with(node("n0", zone="a"), pod("p").affinity("zone", {"app": "absent"}), gates=gates)
+    events = tuple(TimedEvent(20 * k * SECOND, Put((node(f"n{k}").build(),))) for k in (1, 2, 3))
+    run = Run(Scenario("hints", snapshot, 80 * SECOND, events=events))
+    assert run.record.metrics.attempts == {"unschedulable": n_attempts}
