@@ -11,9 +11,10 @@ Sources: KEP-3990; kubernetes/autoscaler cluster-autoscaler core/scaleup/orchest
 """
 
 import random
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
+from itertools import count, islice
 
 import numpy as np
 
@@ -48,8 +49,10 @@ class _NodeGroupState:
     ----------
     sold_out : bool
         Whether orders fail because the cloud provider has no such machines.
-    created : int
-        The number of nodes named so far.
+    has_node : callable
+        Whether the cluster has a node of a given name.
+    next_number : int
+        The lowest number that the name of a new node may end with.
     ready : dict
         The names of the nodes that have joined, as an ordered set.
     empty_since : dict
@@ -64,7 +67,8 @@ class _NodeGroupState:
     sold_out: bool
     next_backoff: int
     factory: NodeFactory
-    created: int = 0
+    has_node: Callable[[str], bool]
+    next_number: int = 0
     backoff_end: int = 0
     ordered: dict[str, Node] = field(default_factory=dict)
     ready: dict[str, None] = field(default_factory=dict)
@@ -74,9 +78,22 @@ class _NodeGroupState:
     def size(self) -> int:
         return len(self.ordered) + len(self.ready)
 
-    def next_node(self, number: int) -> Node:
-        """Return a future node without counting it as created; `number` 0 is the next one."""
-        name = f"{self.settings.name}-{self.created + number}"
+    def _free_numbers(self) -> Iterator[int]:
+        return (k for k in count(self.next_number) if not self.has_node(f"{self.settings.name}-{k}"))
+
+    def future_node(self, position: int) -> Node:
+        """Return a node that `create_nodes` would create, without using up its name; 0 is the next one."""
+        return self._node(next(islice(self._free_numbers(), position, None)))
+
+    def create_nodes(self, n_nodes: int) -> list[Node]:
+        """Return new nodes, named after the group and numbered, skipping names that the cluster has."""
+        numbers = list(islice(self._free_numbers(), n_nodes))
+        if numbers:
+            self.next_number = numbers[-1] + 1
+        return [self._node(number) for number in numbers]
+
+    def _node(self, number: int) -> Node:
+        name = f"{self.settings.name}-{number}"
         node = self.factory.create(name)
         labels = {**node.metadata.labels, GROUP_LABEL: self.settings.name}
         return node.model_copy(update={"metadata": node.metadata.model_copy(update={"labels": labels})})
@@ -117,7 +134,11 @@ class Autoscaler:
         self._node_pods = NewNodePodFactory(snapshot, snapshot)
         self._groups = {
             group.name: _NodeGroupState(
-                group, group.sold_out, settings.backoff, NodeFactory(group.template, snapshot.nodes)
+                settings=group,
+                sold_out=group.sold_out,
+                next_backoff=settings.backoff,
+                factory=NodeFactory(group.template, snapshot.nodes),
+                has_node=lambda name: world.node(name) is not None,
             )
             for group in settings.groups
         }
@@ -125,9 +146,7 @@ class Autoscaler:
     def start(self) -> None:
         """Create each group's minimum number of nodes, and schedule the first scan after one interval."""
         for group in self._groups.values():
-            for _ in range(group.settings.min_size):
-                node = group.next_node(0)
-                group.created += 1
+            for node in group.create_nodes(group.settings.min_size):
                 group.ready[node.name] = None
                 self._add_node(node)
         self._world.agenda.after(self._settings.scan, self._scan, EARLY)
@@ -218,7 +237,7 @@ class Autoscaler:
         placed_pods: list[int] = []
         trial_cluster, trial_state = cluster, state
         while remaining and group.size + len(added) < group.settings.max_size:
-            added = (*added, group.next_node(len(added)))
+            added = (*added, group.future_node(len(added)))
             trial_cluster, trial_state = self._extended(trial_cluster, trial_state, added[-1:])
             unplaced = first_fit(trial_cluster, trial_state, remaining, [trial_cluster.n_nodes - 1])
             if len(unplaced) == len(remaining):
@@ -271,8 +290,7 @@ class Autoscaler:
     def _order(self, option: _ScaleUpOption) -> None:
         """Order an option's nodes. They join after the provisioning time, unless the group is sold out."""
         world, group = self._world, option.group
-        nodes = [group.next_node(k) for k in range(option.nodes)]
-        group.created += option.nodes
+        nodes = group.create_nodes(option.nodes)
         group.ordered.update((node.name, node) for node in nodes)
         world.record.write(
             "ScaleUp",
