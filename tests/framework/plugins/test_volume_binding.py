@@ -283,13 +283,14 @@ def test_claim_binds_smallest_volume_then_first_by_name():
         volume("c", 5),
         volume("b", 2, labels={"media": "ssd"}),
         volume("a", 2),
-        [claim(name, 1) for name in ("x", "z")],
+        claim("x", 1),
         claim("y", 2, select={"media": "ssd"}),
+        claim("z", 5),
         pod("p").claim("x").created(3),
         pod("q").claim("y").created(2),
         pod("r").claim("z").created(1),
     )
-    # x takes a, which leaves b to y and c to z
+    # x binds first and fits every volume. Only b fits y and only c fits z, so x must have taken a.
     assert [cycles[name]["result"] for name in "pqr"] == ["bound", "bound", "bound"]
 
 
