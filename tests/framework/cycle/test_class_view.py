@@ -1,4 +1,9 @@
-"""Cycles that use cached class views give the same results as uncached cycles."""
+"""Cycles that use cached class views give the same results as uncached cycles.
+
+A class is a set of pods that every plugin treats alike, and its *view* caches its filter and score results on
+every node. A cycle that picks its node from a view is *brief*: it records neither feasible nodes nor scores
+until `fill_in_details` is called.
+"""
 
 from random import Random
 
@@ -11,23 +16,29 @@ from support.paths import DATA
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle import load_cache
-from kubestow.framework.cycle.class_view import ClassViews
+from kubestow.framework.cycle.class_view import _BYTES_PER_NODE, ClassViews
 from kubestow.framework.cycle.cycle import apply, fill_in_details, find_node, schedule_one
 from kubestow.framework.cycle.load_cache import LoadCache
 from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.cycle.runtime import Framework, framework_for
-from kubestow.framework.definitions.status import Status
+from kubestow.framework.definitions.status import Code, Status
 from kubestow.framework.state.dirty_nodes import NEVER, DirtyNodes
 from kubestow.framework.state.state import State
 from kubestow.instances.manifests import load_snapshot
 
-SAMPLE = DATA / "conformance"
-INSTANCES = sorted(SAMPLE.glob("[adeh]*/*.instance.json.gz"))
+# The recorded families that exercise resource, spread and pod affinity scores.
+FAMILIES = ("a-resources", "d-spreadscore", "e-podaffinity", "h-mixed")
+INSTANCES = [
+    path for name in FAMILIES for path in sorted(DATA.glob(f"conformance/{name}/*.instance.json.gz"))
+]
 MANY_NODES = Size(nodes=(20, 40), running=(30, 60), pending=(10, 20), apps=3, cores=6)
 
 
 def uncached_result(cluster_index, state, i, within=None):
-    """Return the chosen node (or None), feasible nodes and total scores, computed without caches."""
+    """Return the chosen node (or None), feasible nodes and total scores, computed without caches.
+
+    `within` is a mask of the nodes that pod i may use; None allows all.
+    """
     framework, state = Framework(cluster_index, cluster_index.profile(i)), state.copy()
     nominated_node = state.nominated.get(i)
     try_nominated = nominated_node is not None and (within is None or within[nominated_node])
@@ -51,14 +62,14 @@ def cached_result(cluster_index, state, i, within=None):
     """Return the values of `uncached_result`, computed by a scheduling cycle."""
     framework = framework_for(cluster_index, i)
     cycle = find_node(framework, state, i, within)
-    passing = None
+    feasible_in_view = None
     if cycle.brief:
         assert not len(cycle.feasible)
-        passing = framework.feasible_nodes(framework.class_view(state, i), state, i, within).tolist()
+        feasible_in_view = framework.feasible_nodes(framework.class_view(state, i), state, i, within).tolist()
     fill_in_details(framework, state, cycle)
     assert not cycle.brief
     feasible = cycle.feasible.tolist()
-    assert passing in (None, feasible)
+    assert feasible_in_view in (None, feasible)
     totals = dict(zip(feasible, cycle.totals.tolist(), strict=True)) if cycle.scores else {}
     return (cycle.node if cycle.outcome == "bound" else None), feasible, totals
 
@@ -140,17 +151,20 @@ def test_node_preferences_are_normalised_over_feasible_nodes():
         assert result == uncached_result(cluster_index, state, i)
         chosen_nodes.append(result[0])
         state.place(i, result[0])
-    assert sorted(chosen_nodes) == [0, 1, 1, 1, 2, 2, 2, 3, 3]
+    assert sorted(cluster_index.node_names[n] for n in chosen_nodes) == list("abbbcccdd")  # one pod per CPU
 
 
 def test_class_views_respect_memory_limit():
+    """The 20 pods are 20 classes, but the limit holds only 8 views."""
     cluster_index = build_cluster(cluster(node("a"), [pod(f"p{k}").req(cpu=f"{k + 1}m") for k in range(20)]))
     state = State.initial(cluster_index)
-    views = ClassViews([], cluster_index.profile(0), cluster_index.name_ranks, max_bytes=17 * 8)
+    bytes_per_view = _BYTES_PER_NODE * cluster_index.n_nodes
+    views = ClassViews([], cluster_index.profile(0), cluster_index.name_ranks, max_bytes=8 * bytes_per_view)
     for i in cluster_index.pending:
-        assert views.of(
-            cluster_index.pods[i].cls, framework_for(cluster_index, i).pre_filter(state, i), state
-        ).open[0]
+        cycle_state = framework_for(cluster_index, i).pre_filter(state, i)
+        view = views.of(cluster_index.pods[i].cls, cycle_state, state)
+        [node_is_feasible] = view.open
+        assert node_is_feasible
     assert len(views) == 8
 
 
@@ -186,11 +200,12 @@ def test_completing_brief_cycle_fills_in_filter_codes():
     cycle = find_node(framework, state, i)
     assert (cycle.brief, cycle.result, cycle.scores) == (True, None, {})
     fill_in_details(framework, state, cycle)
-    assert cycle.result.codes.tolist() == [0, 2, 2]
+    # Preemption helps neither on b, which is smaller than the pod, nor on the cordoned c.
+    assert cycle.result.codes.tolist() == [Code.SUCCESS, Code.UNRESOLVABLE, Code.UNRESOLVABLE]
 
 
 class TestLoadCache:
-    """Three nodes, two of them equivalent, and one pod class."""
+    """Results are cached by a node's load: its allocatable and requested resources. Nodes a and b match."""
 
     def setup_method(self):
         nodes = [node("a", cpu="4"), node("b", cpu="4"), node("c", cpu="8")]
@@ -209,7 +224,7 @@ class TestLoadCache:
         """Look the nodes up in the cache, check the scores, and return the queries that this caused."""
         cached_points = self.loads.points(cls, self.state, nodes, self.compute)
         passes, points = self.compute(np.array(nodes))
-        self.queries.pop()
+        self.queries.pop()  # the call above is the test's own, not the cache's
         assert cached_points == [
             total if passed else None for passed, total in zip(passes.tolist(), points.tolist(), strict=True)
         ]
@@ -243,6 +258,6 @@ def test_fit_is_not_cached_by_load_for_device_backed_resource():
     serving_class = device_class("gpu", serves="example.com/gpu")
     cluster_index = build_cluster(cluster(node("a"), slice_on("a", gpu("gpu-0")), serving_class, gpu_pod))
     [i] = cluster_index.pending
-    entries = framework_for(cluster_index, i).pre_filter(State.initial(cluster_index), i).active_filters
-    [(plugin, data)] = [(plugin, data) for plugin, data in entries if plugin.name == "NodeResourcesFit"]
+    filters = framework_for(cluster_index, i).pre_filter(State.initial(cluster_index), i).active_filters
+    [(plugin, data)] = [(plugin, data) for plugin, data in filters if plugin.name == "NodeResourcesFit"]
     assert not plugin.depends_only_on_load(data)

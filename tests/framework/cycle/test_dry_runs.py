@@ -1,4 +1,9 @@
-"""Batched preemption dry runs match the dry run of each node."""
+"""Batched preemption dry runs match the dry run of each node.
+
+A dry run finds the victims that a preemptor needs on one node. The batch decides a node by arithmetic on
+requests, which works if at most one possible victim matters to a filter that is not about capacity, such as a
+spread constraint. If that pod makes the filter fail, it must leave and is called the *forced* victim.
+"""
 
 from collections import Counter
 from random import Random
@@ -23,8 +28,10 @@ from kubestow.framework.definitions.status import Code
 from kubestow.framework.state.state import State
 from kubestow.instances.manifests import load_snapshot
 
-SAMPLE = DATA / "conformance"
-INSTANCES = sorted(SAMPLE.glob("[fhi]*/*.instance.json.gz"))
+FAMILIES = ("f-preemption", "h-mixed", "i-volumes")
+INSTANCES = [
+    path for name in FAMILIES for path in sorted(DATA.glob(f"conformance/{name}/*.instance.json.gz"))
+]
 CROWDED = Size(nodes=(8, 12), running=(40, 60), pending=(10, 16), apps=3, cores=8)
 
 
@@ -35,14 +42,14 @@ class Attempt:
         self.cluster_index, self.state, self.i, self.pdb_tracker = cluster_index, state, i, pdb_tracker
         self.framework = framework_for(cluster_index, i)
         self.result = self.framework.filter_all(state, i, nominated=True)
-        self.potential = np.flatnonzero(self.result.codes == Code.UNSCHEDULABLE).astype(np.int64)
+        self.resolvable_nodes = np.flatnonzero(self.result.codes == Code.UNSCHEDULABLE).astype(np.int64)
 
     def dry_run_on(self, n):
         return dry_run(self.framework, self.state, self.i, n, self.result, self.pdb_tracker)
 
     def sequential_choice(self):
         """Return the best candidate and the message, from a separate dry run of every node."""
-        dry_runs = {n: self.dry_run_on(n) for n in self.potential.tolist()}
+        dry_runs = {n: self.dry_run_on(n) for n in self.resolvable_nodes.tolist()}
         candidates = [run for run in dry_runs.values() if isinstance(run, Candidate)]
         if candidates:
             return min(candidates, key=lambda candidate: cost_of(self.cluster_index, candidate)), ""
@@ -55,15 +62,17 @@ class Attempt:
         return preemption.best, preemption.message(self.cluster_index.n_nodes)
 
     def batched_runs(self):
-        return DryRuns(self.framework, self.state, self.i, self.result, self.pdb_tracker, self.potential)
+        return DryRuns(
+            self.framework, self.state, self.i, self.result, self.pdb_tracker, self.resolvable_nodes
+        )
 
     def check_agreement(self):
-        """Compare each node and the final choice; return the number of batched candidates."""
+        """Compare each node and the final choice; return on how many nodes the batch finds victims."""
         assert self.result.status_counts() == Counter(map(self.result.status, self.result.rejected(None)))
-        if not len(self.potential):
+        if not len(self.resolvable_nodes):
             return 0
         runs = self.batched_runs()
-        for position, n in enumerate(self.potential.tolist()):
+        for position, n in enumerate(self.resolvable_nodes.tolist()):
             if runs.decided_in_batch[position]:
                 single_result = self.dry_run_on(n)
                 assert runs.helps[position] == isinstance(single_result, Candidate)
@@ -170,12 +179,17 @@ def test_classes_with_equal_requests_share_results_but_not_forced_victims(seed):
 
 
 def test_a_change_on_another_node_changes_which_victim_is_forced():
+    """Pod p needs one of the three CPUs of node n, and spreads app=x over the zones with a skew of 1.
+
+    With v in zone a and no match in zone b, p would make it 2 : 0, so v is forced to leave. Once r runs in
+    zone b it is 2 : 1, and evicting u, which has the lowest priority, is enough.
+    """
     nodes = [node("n", cpu="3", zone="a"), node("o", cpu="1", zone="b")]
     running = [
         victim("v", app="x").priority(2),
         victim("w").priority(1),
         victim("u"),
-        pod("s").host_port(80).on("o"),
+        pod("s").host_port(80).on("o"),  # keeps p from simply going to node o
     ]
     spread = pod("p").req(cpu="1").priority(10).label(app="x").spread("zone").host_port(80)
     first = attempt_for(*nodes, *running, pod("r").label(app="x").priority(20), spread)
@@ -184,11 +198,12 @@ def test_a_change_on_another_node_changes_which_victim_is_forced():
     def highest_victim_priority():
         attempt = Attempt(cluster_index, state, first.i, first.pdb_tracker)
         attempt.check_agreement()
-        return attempt.batched_runs().cheapest([0])[0].highest
+        cost_on_n, _ = attempt.batched_runs().cheapest([0])
+        return cost_on_n.highest
 
-    assert highest_victim_priority() == 2
-    state.place(cluster_index.pod_index["default/r"], 1)
-    assert highest_victim_priority() == 0
+    assert highest_victim_priority() == 2  # v
+    state.place(cluster_index.pod_index["default/r"], cluster_index.node_index["o"])
+    assert highest_victim_priority() == 0  # u
 
 
 def attempt_for(*objects, name="p"):
@@ -215,7 +230,7 @@ ANTI_AFFINE_VICTIM = pod("w").req(cpu="1").on("n").label(app="x").anti("hostname
 
 
 @pytest.mark.parametrize(
-    "objects, decided",
+    "objects, decided_in_batch",
     [
         pytest.param([TWO_CPU_NODE, victim("v"), victim("w"), PREEMPTOR], True, id="only resource requests"),
         pytest.param(
@@ -228,6 +243,7 @@ ANTI_AFFINE_VICTIM = pod("w").req(cpu="1").on("n").label(app="x").anti("hostname
             True,
             id="spread constraint matches one possible victim",
         ),
+        # Only rerunning the filter shows which of v and w may stay, so the node needs its own dry run.
         pytest.param(
             [
                 TWO_CPU_NODE,
@@ -305,13 +321,14 @@ ANTI_AFFINE_VICTIM = pod("w").req(cpu="1").on("n").label(app="x").anti("hostname
         ),
     ],
 )
-def test_batched_dry_run_decides_capacity_only_cases(objects, decided):
+def test_batch_decides_node_unless_two_victims_matter_to_other_filters(objects, decided_in_batch):
     attempt = attempt_for(*objects)
-    assert attempt.batched_runs().decided_in_batch.tolist() == [decided]
+    assert attempt.batched_runs().decided_in_batch.tolist() == [decided_in_batch]
     attempt.check_agreement()
 
 
-def test_relevant_pods_cache_is_per_class_and_bounded(monkeypatch):
+def test_relevant_pods_cache_is_per_class_and_cleared_above_its_limit(monkeypatch):
+    """The pods relevant to a host port are those that use it, so each pod's entry holds only that pod."""
     ports = (80, 81, 82)
     cluster_index = build_cluster(cluster(TWO_CPU_NODE, [pod(f"p{port}").host_port(port) for port in ports]))
     state, framework = State.initial(cluster_index), framework_for(cluster_index, 0)
@@ -321,12 +338,11 @@ def test_relevant_pods_cache_is_per_class_and_bounded(monkeypatch):
 
     monkeypatch.setattr(runtime, "_MAX_RELEVANT_PODS", 1)
     first = relevant_pods(0)
-    assert (relevant_pods(1).pods.tolist(), relevant_pods(0) is first) == ([1], True)
-    assert (relevant_pods(2).pods.tolist(), relevant_pods(0) is first, relevant_pods(0).pods.tolist()) == (
-        [2],
-        False,
-        [0],
-    )
+    assert relevant_pods(1).pods.tolist() == [1]  # the cache held one pod, which is within the limit
+    assert relevant_pods(0) is first
+    assert relevant_pods(2).pods.tolist() == [2]  # it held two, so it was cleared first
+    assert relevant_pods(0) is not first
+    assert relevant_pods(0).pods.tolist() == [0]
 
 
 def test_candidate_limit_counts_nodes_in_input_order():

@@ -234,6 +234,7 @@ def test_pod_without_labels_matches_no_pdb():
 
 
 def guarded_pod(name, *, on="n"):
+    """Return a pod whose PDBs only a preemptor of priority 1000 or more may violate (KEP-4664)."""
     return small(name, on=on).guard(1000)
 
 
@@ -248,12 +249,12 @@ GUARDED_MESSAGE = unschedulable_message(1, INSUFFICIENT_CPU, preemption_failure(
         pytest.param(
             [two_cpu_node(), guarded_pod("v"), guarded_pod("w"), EXHAUSTED_PDB, PREEMPTOR],
             GUARDED_MESSAGE,
-            id="1: guarded pods with an exhausted PDB stay",
+            id="guarded pods with an exhausted PDB stay",
         ),
         pytest.param(
             [two_cpu_node(), guarded_pod("v"), guarded_pod("w"), EXHAUSTED_PDB, PREEMPTOR.priority(1000)],
             "n: v, w (2 violate)",
-            id="2: a preemptor of the guard's priority may break the budget",
+            id="a preemptor of the guard's priority may break the budget",
         ),
         pytest.param(
             [
@@ -264,7 +265,7 @@ GUARDED_MESSAGE = unschedulable_message(1, INSUFFICIENT_CPU, preemption_failure(
                 PREEMPTOR.req(cpu="1"),
             ],
             "n: v",
-            id="3: lower-priority pod uses the last disruption",
+            id="at equal priority the pod that started later uses the last disruption",
         ),
         pytest.param(
             [
@@ -275,7 +276,7 @@ GUARDED_MESSAGE = unschedulable_message(1, INSUFFICIENT_CPU, preemption_failure(
                 PREEMPTOR,
             ],
             GUARDED_MESSAGE,
-            id="4: second eviction would violate the PDB",
+            id="second eviction would violate the PDB",
         ),
         pytest.param(
             [
@@ -289,7 +290,7 @@ GUARDED_MESSAGE = unschedulable_message(1, INSUFFICIENT_CPU, preemption_failure(
                 PREEMPTOR,
             ],
             "m: x (1 violate)",
-            id="5: unguarded pod is evicted despite its exhausted PDB",
+            id="unguarded pod is evicted despite its exhausted PDB",
         ),
         pytest.param(
             [
@@ -299,7 +300,7 @@ GUARDED_MESSAGE = unschedulable_message(1, INSUFFICIENT_CPU, preemption_failure(
                 PREEMPTOR.priority(1_999_999_999),
             ],
             unschedulable_message(1, INSUFFICIENT_CPU, preemption_failure(1, GUARDED.format(2_000_000_000))),
-            id="7: highest guard resists the highest user priority",
+            id="highest guard resists the highest user priority",
         ),
         pytest.param(
             [
@@ -309,18 +310,19 @@ GUARDED_MESSAGE = unschedulable_message(1, INSUFFICIENT_CPU, preemption_failure(
                 PREEMPTOR.priority(2_000_000_000),
             ],
             "n: v (1 violate)",
-            id="7: system priority overrides the highest guard",
+            id="system priority overrides the highest guard",
         ),
         pytest.param(
             [two_cpu_node(), small("v").guard(101).req(cpu="2"), EXHAUSTED_PDB, PREEMPTOR.priority(101)],
             "n: v (1 violate)",
-            id="8: guard just above the pod's priority has no effect",
+            id="guard just above the pod's priority has no effect",
         ),
         pytest.param(
             [two_cpu_node(), guarded_pod("v"), guarded_pod("w"), PREEMPTOR],
             "n: v, w",
             id="without a budget nothing is guarded",
         ),
+        # Guards ignore terminating pods, but the count of violations includes them.
         pytest.param(
             [
                 two_cpu_node(),
@@ -330,7 +332,7 @@ GUARDED_MESSAGE = unschedulable_message(1, INSUFFICIENT_CPU, preemption_failure(
                 PREEMPTOR,
             ],
             "n: v, w (1 violate)",
-            id="a terminating pod does not consume the PDB",
+            id="a terminating pod leaves the last disruption to a guarded pod",
         ),
         pytest.param(
             [
@@ -341,7 +343,7 @@ GUARDED_MESSAGE = unschedulable_message(1, INSUFFICIENT_CPU, preemption_failure(
                 PREEMPTOR,
             ],
             "n: v, w (2 violate)",
-            id="a terminating pod is not evicted again",
+            id="a guard does not protect a terminating pod",
         ),
         pytest.param(
             [
@@ -379,7 +381,7 @@ def test_guards_are_ignored_without_the_gate():
 
 
 def test_guarded_victims_consume_pdb_immediately():
-    # Example 6: the first preemptor uses up the PDB. That protects the second victim only if guarded.
+    # The first preemptor uses up the PDB. That protects the second victim only if guarded.
     objects = [
         two_cpu_node("a"),
         two_cpu_node("b"),
@@ -402,11 +404,10 @@ def test_pdb_tracker_charges_victim_once_and_stops_at_zero():
     pdb_tracker = PdbTracker(probe.cluster)
     v, w = (probe.cluster.pod_index[f"default/{name}"] for name in "vw")
     pdb_tracker.charge([v, v])
-    assert (pdb_tracker.allowed, pdb_tracker.budgets_to_charge(v), pdb_tracker.budgets_to_charge(w)) == (
-        [0],
-        [],
-        [0],
-    )
+    [pdb] = budgets_of(probe.cluster, w)
+    assert pdb_tracker.allowed == [0]
+    assert pdb_tracker.budgets_to_charge(v) == []
+    assert pdb_tracker.budgets_to_charge(w) == [pdb.index]
     pdb_tracker.charge([w])
     assert pdb_tracker.allowed == [0]
 

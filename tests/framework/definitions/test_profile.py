@@ -238,13 +238,14 @@ def test_each_pod_uses_its_own_profile():
         node("b"),
         running,
         pending_pod,
-        pending_pod.named("pack").scheduler("packer").created(1),
+        pending_pod.named("pack").req(cpu="2", memory="4Gi").scheduler("packer").created(1),
         configuration=configuration,
     )
     assert cycles["spread"]["node"] == "b"
-    assert cycles["pack"]["scores"] == {
-        name: scores | {"NodeResourcesFit": 50} for name, scores in cycles["pack"]["scores"].items()
-    }
+    # Each node now holds one pod, so "pack" would fill 3 of its 4 CPUs and 6 of its 8Gi.
+    # MostAllocated scores that as 75; the default, LeastAllocated, would give 25.
+    fit_scores = {name: scores["NodeResourcesFit"] for name, scores in cycles["pack"]["scores"].items()}
+    assert fit_scores == {"a": 75, "b": 75}
 
 
 def test_without_score_plugins_the_smallest_name_wins():

@@ -1,4 +1,11 @@
-"""The allocator's result for pod `p` with claims `c` (and `d`) on node `a`."""
+"""The allocator's result for pod `p` with claims `c` (and `d`) on node `a`.
+
+A result lists each claim's devices as "request=device", or is the status that rejects the node.
+In expected statuses, "UAU" is the code UnschedulableAndUnresolvable: preemption cannot help.
+
+`of=2` on a slice says that its pool has two slices, so the pool is incomplete if only one is given. `of=` on
+a request names its device class. `over=` lists the requests that a constraint applies to.
+"""
 
 import pytest
 from support.builders.core import node
@@ -41,7 +48,7 @@ OTHER_CLAIM = claim("held", has=[("r", "a", "g0")], at="a", users=["q"])
 """Another pod's claim, allocated device g0."""
 
 ROWS = [
-    # the worked examples
+    # basic cases
     pytest.param(
         [on_a(A, B), *pod_with(claim("c", request("r", count=2)))],
         {"c": ["r=g0", "r=g1"]},
@@ -139,9 +146,8 @@ ROWS = [
     pytest.param(
         [
             on_a(A),
-            claim("watched", request("r", admin=True)).model_copy(
-                update={"status": OTHER_CLAIM.status.model_copy(update={"reserved_for": ()})}
-            ),
+            # The request has adminAccess, but only the allocation result counts, and it has none.
+            claim("watched", request("r", admin=True), has=[("r", "a", "g0")], at="a"),
             *pod_with(claim("c")),
         ],
         CANNOT_ALLOCATE,

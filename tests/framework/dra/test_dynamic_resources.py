@@ -1,4 +1,10 @@
-"""DynamicResources in full scheduling cycles: allocations and rejection messages."""
+"""DynamicResources in full scheduling cycles: allocations and rejection messages.
+
+In expected statuses, "UAU" is the code UnschedulableAndUnresolvable: preemption cannot help.
+
+`of=2` on a slice says that its pool has two slices, so the pool is incomplete if only one is given. `of=` on
+a request names its device class. `claim(has=[(request, pool, device)], at=node)` is already allocated.
+"""
 
 import pytest
 from support.builders.core import cluster, node, pod
@@ -123,11 +129,10 @@ def test_deallocated_claim_is_reallocated_in_next_cycle():
 
 
 def test_first_of_two_blocking_claims_is_deallocated():
-    allocated_claim = [claim(name, has=[("r", "b", f"g{name}")], at="b") for name in ("d", "c")]
-    slices = slice_on("b", gpu("gc"), gpu("gd"))
-    cycle = run_pass(*CLUSTER, slices, pod_with_claims("p", "d", "c").select(zone="z1"), *allocated_claim)[
-        "p"
-    ]
+    claims_on_b = [claim(name, has=[("r", "b", f"g{name}")], at="b") for name in ("d", "c")]
+    slice_on_b = slice_on("b", gpu("gc"), gpu("gd"))
+    pod_for_a = pod_with_claims("p", "d", "c").select(zone="z1")
+    cycle = run_pass(*CLUSTER, slice_on_b, pod_for_a, *claims_on_b)["p"]
     assert cycle["deallocated"] == ["default/d"]
 
 
@@ -142,21 +147,26 @@ def test_pod_without_claims_deallocates_nothing():
 
 
 def test_pod_with_missing_device_class_deallocates_nothing():
-    results = cycles(pod_with_claims("p", "c"), claim("c", request("r", of="none")))["p"]
-    assert results == (
+    message = cycles(pod_with_claims("p", "c"), claim("c", request("r", of="none")))["p"]
+    assert message == (
         "0/2 nodes are available: request r: device class none does not exist. no new claims to deallocate, "
         f"preemption: 0/2 nodes are available: 2 {NOT_HELPFUL}"
     )
 
 
-def test_earlier_pre_filter_rejection_leaves_no_cycle_state():
+def test_post_filter_reports_not_found_if_an_earlier_pre_filter_rejects():
+    """NodeAffinity rejects the pod before the PreFilter of DynamicResources writes its cycle state.
+
+    As upstream, its PostFilter then fails to read that state, and appends the error "not found".
+    """
+
     def require_both_nodes(doc):
         both = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": [n]} for n in "ab"]}
         affinity = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [both]}}
         doc["spec"]["affinity"] = {"nodeAffinity": affinity}
 
-    results = cycles(pod_with_claims("p", "c").changed(require_both_nodes), claim("c"))["p"]
-    assert results == "0/2 nodes are available: pod affinity terms conflict. not found"
+    message = cycles(pod_with_claims("p", "c").changed(require_both_nodes), claim("c"))["p"]
+    assert message == "0/2 nodes are available: pod affinity terms conflict. not found"
 
 
 def test_allocation_error_ends_attempt():
@@ -242,32 +252,35 @@ def test_first_alternative_scores_higher_since_1_36(release, node, device):
 
 
 @pytest.mark.parametrize(
-    "broken, text",
+    "broken, message_start, message_part",
     [
         pytest.param(
             device_class("odd", "device.drivr == 1"),
-            "DeviceClass odd: spec.selectors[0].cel.expression: does not compile: .*'device.drivr'",
+            "DeviceClass odd: spec.selectors[0].cel.expression: does not compile: ",
+            "'device.drivr'",
             id="a class",
         ),
         pytest.param(
             claim("d", request("r", "true", "1 +")),
-            r"ResourceClaim default/d: spec.devices.requests[0].exactly.selectors[1].cel.expression: ",
+            "ResourceClaim default/d: spec.devices.requests[0].exactly.selectors[1].cel.expression: ",
+            "does not compile",
             id="a claim",
         ),
         pytest.param(
             claim("d", first_of("r", alternative("x"), alternative("y", '"x"'))),
             "ResourceClaim default/d: spec.devices.requests[0].firstAvailable[1].selectors[0].cel.expression"
-            ": does not compile: must evaluate to bool or the unknown type, not string",
+            ": does not compile: ",
+            "does not compile: must evaluate to bool or the unknown type, not string",
             id="an alternative",
         ),
     ],
 )
-def test_a_selector_that_does_not_compile_is_an_input_error(broken, text):
+def test_a_selector_that_does_not_compile_is_an_input_error(broken, message_start, message_part):
     snapshot = cluster(*CLUSTER, pod_with_claims("p", "c"), claim("c"), broken, name="dump.yaml")
     with pytest.raises(InputError) as raised:
         trace(snapshot)
-    assert str(raised.value).startswith(f"dump.yaml: {text.split('.*')[0]}")
-    assert all(part in str(raised.value) for part in text.split(".*"))
+    assert str(raised.value).startswith(f"dump.yaml: {message_start}")
+    assert message_part in str(raised.value)
 
 
 def test_pods_with_own_claims_are_in_different_classes():

@@ -1,4 +1,7 @@
-"""Extended resources that are backed by devices, and their handling in NodeResourcesFit."""
+"""Extended resources that are backed by devices, and their handling in NodeResourcesFit.
+
+In expected statuses, "UAU" is the code UnschedulableAndUnresolvable: preemption cannot help.
+"""
 
 import pytest
 from support.builders.core import cluster, group, node, pod
@@ -7,7 +10,6 @@ from support.runners.filters import PodProbe, run_pass
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.dra.extended import class_by_resource
-from kubestow.framework.state.state import State
 from kubestow.solver.api import SolveOptions, solve_both
 
 GPU = "example.com/gpu"
@@ -157,15 +159,22 @@ def test_extended_resource_is_insufficient_without_gate():
     assert result == "UAU NodeResourcesFit: Insufficient example.com/gpu"
 
 
-def test_error_names_in_memory_claim():
-    failing_class = device_class("odd", 'device.attributes["gpu.example.com"].nothing == 1', serves=GPU)
+def test_pool_with_duplicate_device_is_an_error_in_1_34():
+    # Both slices of the pool list g0.
     duplicate_slices = slice_on("a", gpu("g0"), of=2), slice_on("a", gpu("g0"), name="other", of=2)
     assert allocated(node("a"), GPU_CLASS, *duplicate_slices, pod_requesting({GPU: "1"}), release="1.34") == (
         "error: pool a is invalid: duplicate device name g0"
     )
+
+
+def test_failing_class_selector_is_an_error():
+    failing_class = device_class("odd", 'device.attributes["gpu.example.com"].nothing == 1', serves=GPU)
     assert allocated(node("a"), failing_class, TWO_GPUS, pod_requesting({GPU: "1"})) == (
         "error: class odd: selector #0: CEL runtime error: no such key: nothing"
     )
+
+
+def test_error_for_too_many_devices_names_the_in_memory_claim():
     assert allocated(node("a"), GPU_CLASS, TWO_GPUS, pod_requesting({GPU: "33"})) == (
         "error: claim default/<extended-resources>: number of requested devices 33 exceeds the claim limit "
         "of 32"
@@ -179,20 +188,21 @@ def test_differently_split_requests_give_different_classes():
     assert infos[0].cls != infos[1].cls
 
 
-def test_pods_allocate_and_release_extended_resource_devices():
-    snapshot = cluster(
+def test_device_of_a_bound_pod_is_unavailable_to_the_next_pod():
+    cycles = run_pass(
         node("a"), GPU_CLASS, TWO_GPUS, pod_requesting({GPU: "1"}), pod_requesting({GPU: "2"}, name="q")
     )
-    cycles = run_pass(*[item for kind in vars(snapshot).values() if isinstance(kind, tuple) for item in kind])
     assert cycles["p"]["result"] == "bound"
     assert "cannot allocate all claims" in cycles["q"]["message"]
-    index = build_cluster(snapshot)
-    state = State.initial(index)
+
+
+def test_removed_pod_releases_its_extended_resource_claim():
     probe = PodProbe(node("a"), GPU_CLASS, TWO_GPUS, pod_requesting({GPU: "1"}))
+    assert probe.state.claims.allocations == {}
     probe.state.place(probe.pod, 0, probe.framework.reserve(probe.state, probe.pod, 0))
     assert list(probe.state.claims.allocations) == ["default/p-extended-resources"]
     probe.state.remove(probe.pod)
-    assert probe.state.claims.allocations == state.claims.allocations == {}
+    assert probe.state.claims.allocations == {}
 
 
 def stale_claim(**more):
@@ -201,7 +211,7 @@ def stale_claim(**more):
 
 
 def test_the_claim_of_an_earlier_attempt_is_deleted_first():
-    stale = stale_claim(has=[("r", "a", "g0")], at="a")
+    stale = stale_claim(has=[("r", "a", "g0")], at="a")  # it holds g0 of node a
     cycle = run_pass(node("a"), GPU_CLASS, TWO_GPUS, pod_requesting({GPU: "2"}), stale)["p"]
     assert cycle["message"].startswith(
         "0/1 nodes are available: 1 cannot schedule extended resource claim. deletion of ResourceClaim "

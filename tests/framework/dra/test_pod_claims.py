@@ -8,13 +8,18 @@ from support.runners.filters import PodProbe, status_text
 from kubestow.framework.build import build_cluster
 from kubestow.framework.dra.index import device_index
 
+# Pods with one entry, "e", that refers to a ResourceClaimTemplate. They differ in what their status says.
+CLAIM_NOT_GENERATED = pod_with_claims("p", made=[("e",)])
+NO_CLAIM_NEEDED = pod_with_claims("p", made=[("e", None)])
+CLAIM_GENERATED = pod_with_claims("p", made=[("e", "p-e-x")])
+
 
 def pre_filter_message(*objects):
-    """Return the message with which PreFilter rejects the pod."""
+    """Return the message with which PreFilter rejects the pod, or "" if it accepts it."""
     probe = PodProbe(node("a"), device_class(), slice_on("a", gpu("g0")), *objects)
     rejection = probe.framework.filter_all(probe.state, probe.pod).pre_filter
     text = "" if rejection is None else status_text(rejection)
-    return text.removeprefix("UAU DynamicResources: ")
+    return text.removeprefix("UAU DynamicResources: ")  # UAU: UnschedulableAndUnresolvable
 
 
 @pytest.mark.parametrize(
@@ -31,23 +36,23 @@ def pre_filter_message(*objects):
             id="a claim that is being deleted",
         ),
         pytest.param(
-            [pod_with_claims("p", made=[("e",)])],
+            [CLAIM_NOT_GENERATED],
             'pod "default/p": ResourceClaim not created yet',
             id="claim not yet generated from template",
         ),
-        pytest.param([pod_with_claims("p", made=[("e", None)])], "", id="template needs no claim"),
+        pytest.param([NO_CLAIM_NEEDED], "", id="template needs no claim"),
         pytest.param(
-            [pod_with_claims("p", made=[("e", "p-e-x")]), claim("p-e-x", owner="p")],
+            [CLAIM_GENERATED, claim("p-e-x", owner="p")],
             "",
             id="the pod's own claim",
         ),
         pytest.param(
-            [pod_with_claims("p", made=[("e", "p-e-x")]), claim("p-e-x", owner="q")],
+            [CLAIM_GENERATED, claim("p-e-x", owner="q")],
             "ResourceClaim default/p-e-x was not created for pod default/p (pod is not owner)",
             id="another pod's claim",
         ),
         pytest.param(
-            [pod_with_claims("p", made=[("e", "p-e-x")]), claim("p-e-x")],
+            [CLAIM_GENERATED, claim("p-e-x")],
             "ResourceClaim default/p-e-x was not created for pod default/p (pod is not owner)",
             id="claim without owner",
         ),
@@ -71,7 +76,7 @@ def test_claim_owner_is_matched_by_uid():
     other = reference.model_copy(update={"uid": "2"})
     meta = owned.metadata.model_copy(update={"owner_references": (other,)})
     stale = owned.model_copy(update={"metadata": meta})
-    p = with_uid(pod_with_claims("p", made=[("e", "p-e-x")]))
+    p = with_uid(CLAIM_GENERATED)
     assert "pod is not owner" in pre_filter_message(p, stale)
 
 
@@ -113,9 +118,10 @@ def test_member_resolves_claim_of_its_group(gates, entry, claim_key):
         with pytest.raises(Exception, match="not created yet"):
             index.claims_of(0)
     else:
-        (claimed,) = index.claims_of(0)
-        assert claimed == (claim_key, "default/g")
-        assert index.consumers_of(0, ()) == [(claim_key, "podgroups default/g")]
+        (pod_claim,) = index.claims_of(0)
+        assert (pod_claim.key, pod_claim.group) == (claim_key, "default/g")
+        # The claim is reserved for the group, not for the pod.
+        assert index.consumers_of(0, allocated=()) == [(claim_key, "podgroups default/g")]
 
 
 def test_claim_listed_twice_counts_once():

@@ -42,8 +42,8 @@ ON_A = NodeSelector.model_validate(
     {"nodeSelectorTerms": [{"matchFields": [{"key": "metadata.name", "operator": "In", "values": ["a"]}]}]}
 )
 RELEASES = st.sampled_from(["1.34", "1.36"])
-VALUES = {"default": "2", "validValues": ["2", "4"]}
-CARD = {"card": {"memory": "4"}}
+REQUEST_POLICY = {"default": "2", "validValues": ["2", "4"]}
+CARD_COUNTERS = {"card": {"memory": "4"}}
 SAFE_MODEL_SELECTOR = f'has(device.attributes["{DRIVER}"].model) && {model("a")}'
 
 
@@ -52,11 +52,12 @@ def random_device(draw, k):
     """Draw an ordinary device, a partition, a shared device or a tainted device."""
     kind = draw(st.sampled_from(["ordinary", "part", "part", "shared", "tainted"]))
     attributes = {"model": draw(st.sampled_from(["a", "b"])), "numa": draw(st.integers(0, 1))}
-    attributes.pop(draw(st.sampled_from(["", "", "", "model", "numa"])), None)
+    if missing_attribute := draw(st.sampled_from([None, None, None, "model", "numa"])):
+        del attributes[missing_attribute]
     more = {
         "ordinary": {},
         "part": {"takes": {"card": {"memory": draw(st.sampled_from(["2", "3"]))}}},
-        "shared": {"shared": True, "capacity": {"mem": ("4", draw(st.sampled_from([None, VALUES])))}},
+        "shared": {"shared": True, "capacity": {"mem": ("4", draw(st.sampled_from([None, REQUEST_POLICY])))}},
         "tainted": {"taints": [("bad", "NoSchedule")]},
     }[kind]
     return gpu(f"g{k}", **more, **attributes)
@@ -99,7 +100,7 @@ def random_round(draw):
     """A pod with one or two claims, a node with up to four devices, one of which may be in use."""
     device_list = [draw(random_device(k)) for k in range(draw(st.integers(2, 4)))]
     claims = [draw(random_claim(f"c{k}")) for k in range(draw(st.sampled_from([1, 1, 2])))]
-    objects = [slice_on("a", *device_list, counters=CARD), *claims]
+    objects = [slice_on("a", *device_list, counters=CARD_COUNTERS), *claims]
     if draw(st.integers(0, 3)) == 0 and not device_list[0]["allowMultipleAllocations"]:
         objects.append(claim("held", has=[("r", "a", "g0")], at="a", users=["q"]))
     if draw(st.integers(0, 4)) == 0:
@@ -161,11 +162,11 @@ def claim_choices(device_list, resource_claim):
 
 
 def first_valid_allocation(snapshot):
-    """The first choice for all claims of the pod that the checker accepts; None where it accepts none."""
+    """The first choice for all claims of the pod that the checker accepts; None if it accepts none."""
     device_list = snapshot.resource_slices[0].spec.devices
     requested_claims = [item for item in snapshot.resource_claims if item.name != "held"]
     existing = {}
-    if len(requested_claims) < len(snapshot.resource_claims):
+    if any(item.name == "held" for item in snapshot.resource_claims):
         existing = {"default/held": Allocation((DeviceResult("r", DeviceId(DRIVER, "a", "g0")),), ON_A)}
 
     def is_valid(pairs):
@@ -192,6 +193,11 @@ def checker_errors(snapshot, pairs, existing):
 @settings(max_examples=200, deadline=None)
 @given(random_round())
 def test_allocator_returns_first_valid_allocation(snapshot):
+    """Filter and a search by the documented rules match the exhaustive search; Reserve's result is valid.
+
+    Reserve uses the release's own search. That of 1.36 *leaks* counters: those of a device that a taint or a
+    constraint rejects stay consumed for the rest of the search. So it may choose other devices.
+    """
     cluster_index = build_cluster(snapshot)
     state = State.initial(cluster_index)
     (i,) = cluster_index.pending
@@ -215,22 +221,25 @@ def test_allocator_returns_first_valid_allocation(snapshot):
     assert {
         key.partition("/")[2]: devices(allocation) for key, allocation in without_leak.items()
     } == expected
-    # A search that leaks counters may choose other devices, but they must still be valid.
+
     reserved = framework.reserve(state, i, 0)
     existing = {key: result for key, result in index.initial_allocations.items() if key not in keys}
     pairs = [(index.claims[key], result) for key, result in reserved.items()]
     assert list(checker_errors(snapshot, pairs, existing)) == []
-    assert cluster_index.release.lost_counters or reserved == without_leak
+    if not cluster_index.release.lost_counters:  # the release does not leak
+        assert reserved == without_leak
 
 
 @st.composite
 def random_cluster(draw):
     """Two nodes with devices and some in the network, pods with claims of their own and shared ones."""
     slices = [
-        slice_on(name, *(draw(random_device(k)) for k in range(draw(st.integers(1, 3)))), counters=CARD)
+        slice_on(
+            name, *(draw(random_device(k)) for k in range(draw(st.integers(1, 3)))), counters=CARD_COUNTERS
+        )
         for name in ("a", "b")
     ]
-    net = slice_on("net", *(draw(random_device(k)) for k in range(2)), name="net", counters=CARD)
+    net = slice_on("net", *(draw(random_device(k)) for k in range(2)), name="net", counters=CARD_COUNTERS)
     spec = net.spec.model_copy(update={"node_name": None, "all_nodes": True})
     slices.append(net.model_copy(update={"spec": spec}))
     claims = [draw(random_claim(f"c{k}", allow_mode_all=False)) for k in range(4)]

@@ -1,4 +1,8 @@
-"""Gaps and quirks of upstream's queueing hints, which kubestow must reproduce."""
+"""Gaps and quirks of upstream's queueing hints, which kubestow must reproduce.
+
+A hint decides whether a change from `old` to `new` requeues a pending pod that the plugin rejected. An `old`
+of None is a creation, and a `new` of None a deletion.
+"""
 
 import pytest
 from support.builders.changes import Queue, events, hint, with_uid
@@ -34,7 +38,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             ANTI_AFFINITY_POD,
             WEB,
             WEB.label(app="db"),
-            description="1: a pod that stops matching the only anti-affinity term requeues",
+            description="a pod that stops matching the only anti-affinity term requeues",
         ),
         *(
             row(
@@ -43,7 +47,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
                 pod("me").req(cpu="64"),
                 UNTAINTED,
                 TAINTED,
-                description=f"2: any taint change requeues a pod that {plugin} rejected",
+                description=f"any taint change requeues a pod that {plugin} rejected",
             )
             for plugin in (
                 "NodeName",
@@ -63,7 +67,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me").claim("c"),
             UNTAINTED,
             TAINTED,
-            description="2: a taint change does not requeue a pod that NodeVolumeLimits rejected",
+            description="a taint change does not requeue a pod that NodeVolumeLimits rejected",
         ),
         row(
             SKIP,
@@ -71,7 +75,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me").affinity("zone", {"app": "web"}, namespace_selector={"team": "a"}),
             None,
             OTHER_NAMESPACE_POD,
-            description="3: a namespace selector that requires a label selects no namespace",
+            description="a namespace selector that requires a label selects no namespace",
         ),
         row(
             QUEUE,
@@ -79,7 +83,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me").affinity("zone", {"app": "web"}, namespace_selector={}),
             None,
             OTHER_NAMESPACE_POD,
-            description="3: an empty namespace selector selects every namespace",
+            description="an empty namespace selector selects every namespace",
         ),
         row(
             QUEUE,
@@ -91,7 +95,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             ),
             None,
             OTHER_NAMESPACE_POD,
-            description="3: a DoesNotExist namespace selector selects every namespace",
+            description="a DoesNotExist namespace selector selects every namespace",
         ),
         row(
             QUEUE,
@@ -99,7 +103,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me").affinity("zone", {"app": "web"}, namespaces=["team-a"]),
             None,
             OTHER_NAMESPACE_POD,
-            description="3: listed namespaces are selected",
+            description="listed namespaces are selected",
         ),
         row(
             SKIP,
@@ -107,7 +111,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me"),
             WEB.anti("zone", {}),
             None,
-            description="4: a pod without terms is not requeued when the pod that blocked it is deleted",
+            description="a pod without terms is not requeued when the pod that blocked it is deleted",
         ),
         row(
             SKIP,
@@ -115,7 +119,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me"),
             None,
             UNTAINTED,
-            description="4: a pod without terms is not requeued by a new node",
+            description="a pod without terms is not requeued by a new node",
         ),
         row(
             QUEUE,
@@ -123,7 +127,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me"),
             UNTAINTED,
             TAINTED,
-            description="4: a pod without terms is requeued by a taint change",
+            description="a pod without terms is requeued by a taint change",
         ),
         row(
             SKIP,
@@ -131,7 +135,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             ANTI_AFFINITY_POD.anti("zone", {"tier": "front"}),
             WEB,
             None,
-            description="4: a deleted pod that matches one of two anti-affinity terms does not requeue",
+            description="a deleted pod that matches one of two anti-affinity terms does not requeue",
         ),
         row(
             QUEUE,
@@ -139,18 +143,18 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             ANTI_AFFINITY_POD.anti("zone", {"tier": "front"}),
             WEB.label(tier="front"),
             None,
-            description="4: a deleted pod that matches both anti-affinity terms requeues",
+            description="a deleted pod that matches both anti-affinity terms requeues",
         ),
         *(
             row(
                 expected,
                 plugin,
-                waiting,
+                pending_pod,
                 NOMINATED,
                 None,
-                description=f"5: {plugin} and a nominated pod that is deleted: {expected}",
+                description=f"{plugin} and a nominated pod that is deleted: {expected}",
             )
-            for expected, plugin, waiting in (
+            for expected, plugin, pending_pod in (
                 (QUEUE, "NodeResourcesFit", pod("me")),
                 (QUEUE, "NodePorts", pod("me").host_port(80)),
                 (QUEUE, "VolumeRestrictions", pod("me").claim("c")),
@@ -165,7 +169,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me").nominated("n"),
             pod("me").nominated("n"),
             pod("me"),
-            description="6: losing its nomination requeues a pod",
+            description="losing its nomination requeues a pod",
         ),
         row(
             SKIP,
@@ -173,7 +177,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me"),
             TAINTED.cordoned(),
             UNTAINTED.cordoned(),
-            description="7: removing the taint of a cordoned node does not requeue",
+            description="removing the taint of a cordoned node does not requeue",
         ),
         row(
             QUEUE,
@@ -181,7 +185,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me"),
             TAINTED.cordoned(),
             TAINTED,
-            description="7: uncordoning requeues although the taint stays",
+            description="uncordoning requeues although the taint stays",
         ),
         *(
             row(
@@ -190,7 +194,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
                 old,
                 old,
                 new,
-                description=f"8: a pod is requeued when a toleration {verb}",
+                description=f"a pod is requeued when a toleration {verb}",
             )
             for verb, old, new in (
                 ("is added", pod("me"), pod("me").tolerate("k")),
@@ -204,7 +208,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me").tolerate("k"),
             pod("me").tolerate("k"),
             pod("me").tolerate("j"),
-            description="8: replacing a toleration does not requeue",
+            description="replacing a toleration does not requeue",
         ),
         row(
             SKIP,
@@ -212,7 +216,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             SPREAD,
             SPREAD,
             SPREAD.tolerate("k"),
-            description="8: a new toleration does not requeue if the spread constraint ignores taints",
+            description="a new toleration does not requeue if the spread constraint ignores taints",
         ),
         row(
             QUEUE,
@@ -220,7 +224,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me").label(app="web").spread("zone", node_taints="Honor"),
             pod("me").label(app="web").spread("zone", node_taints="Honor"),
             pod("me").label(app="web").spread("zone", node_taints="Honor").tolerate("k"),
-            description="8: a new toleration requeues if the spread constraint honors taints",
+            description="a new toleration requeues if the spread constraint honors taints",
         ),
         row(
             QUEUE,
@@ -228,7 +232,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me"),
             None,
             node("n").without("hostname"),
-            description="9: a pod without constraints is requeued by any new node",
+            description="a pod without constraints is requeued by any new node",
         ),
         row(
             SKIP,
@@ -236,7 +240,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me").label(app="web"),
             WEB,
             None,
-            description="9: a pod without constraints is not requeued by a deleted pod",
+            description="a pod without constraints is not requeued by a deleted pod",
         ),
         row(
             QUEUE,
@@ -244,7 +248,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me").spread("zone", when="ScheduleAnyway"),
             None,
             node("n"),
-            description="9: a pod with only soft constraints is requeued by any new node",
+            description="a pod with only soft constraints is requeued by any new node",
         ),
         row(
             SKIP,
@@ -252,7 +256,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me").spread("zone", select=None),
             WEB,
             None,
-            description="9: a constraint without a selector matches no deleted pod",
+            description="a constraint without a selector matches no deleted pod",
         ),
         row(
             QUEUE,
@@ -260,7 +264,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             SPREAD,
             UNTAINTED,
             TAINTED.cordoned(),
-            description="9: cordoning and tainting a node requeues a pod with a spread constraint",
+            description="cordoning and tainting a node requeues a pod with a spread constraint",
         ),
         row(
             QUEUE,
@@ -268,7 +272,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod_with_label_key(app="web", v="1"),
             pod_with_label_key(app="web", v="1"),
             pod_with_label_key(app="web", v="2"),
-            description="10: a changed matchLabelKeys value requeues a pod that matches its own selector",
+            description="a changed matchLabelKeys value requeues a pod that matches its own selector",
         ),
         row(
             SKIP,
@@ -276,18 +280,18 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod_with_label_key(app="db", v="1"),
             pod_with_label_key(app="db", v="1"),
             pod_with_label_key(app="db", v="2"),
-            description="10: a changed matchLabelKeys value does not requeue a pod outside its selector",
+            description="a changed matchLabelKeys value does not requeue a pod outside its selector",
         ),
         *(
             row(
                 SKIP,
                 plugin,
-                waiting,
+                pending_pod,
                 WEB,
                 WEB.terminating(),
-                description=f"11: a pod that begins to terminate requeues nothing that {plugin} rejected",
+                description=f"a pod that begins to terminate requeues nothing that {plugin} rejected",
             )
-            for plugin, waiting in (("NodeResourcesFit", pod("me")), ("PodTopologySpread", SPREAD))
+            for plugin, pending_pod in (("NodeResourcesFit", pod("me")), ("PodTopologySpread", SPREAD))
         ),
         row(
             QUEUE,
@@ -295,7 +299,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me").select(zone="z9"),
             pod("other").on("n"),
             None,
-            description="12: a deleted pod requeues even a pod that cannot use its node",
+            description="a deleted pod requeues even a pod that cannot use its node",
         ),
         row(
             SKIP,
@@ -303,7 +307,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me").req(cpu="2"),
             None,
             node("n", cpu="1"),
-            description="12: a new node that is too small does not requeue",
+            description="a new node that is too small does not requeue",
         ),
         row(
             SKIP,
@@ -311,7 +315,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me").req(cpu="1"),
             pod("other").req(memory="2Gi").on("n"),
             pod("other").req(memory="1Gi").on("n"),
-            description="12: a scale-down of a resource that the pod does not request does not requeue",
+            description="a scale-down of a resource that the pod does not request does not requeue",
         ),
         row(
             QUEUE,
@@ -319,7 +323,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me").req(memory="1Gi"),
             pod("other").req(memory="2Gi").on("n"),
             pod("other").req(memory="1Gi").on("n"),
-            description="12: a scale-down of a resource that the pod requests requeues",
+            description="a scale-down of a resource that the pod requests requeues",
         ),
         row(
             QUEUE,
@@ -327,7 +331,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me").nodes("zone", "In"),
             None,
             UNTAINTED,
-            description="17: a term without values cannot be parsed, so the pod is requeued",
+            description="a term without values cannot be parsed, so the pod is requeued",
         ),
         row(
             QUEUE,
@@ -335,7 +339,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me").nodes("zone", "In").nodes("zone", "In", "z1"),
             None,
             UNTAINTED,
-            description="17: an invalid term next to a matching one requeues",
+            description="an invalid term next to a matching one requeues",
         ),
         row(
             QUEUE,
@@ -343,7 +347,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me").affinity("zone", INVALID_SELECTOR),
             None,
             WEB,
-            description="17: a pod affinity term without values cannot be parsed",
+            description="a pod affinity term without values cannot be parsed",
         ),
         row(
             QUEUE,
@@ -351,7 +355,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me").spread("zone", select=INVALID_SELECTOR),
             None,
             UNTAINTED,
-            description="17: a spread constraint without values cannot be parsed",
+            description="a spread constraint without values cannot be parsed",
         ),
         row(
             SKIP,
@@ -359,7 +363,7 @@ UNTAINTED = node("n", cpu="1", zone="z1")
             pod("me"),
             WEB,
             None,
-            description="19: DefaultPreemption registers for pod deletions but skips them",
+            description="DefaultPreemption registers for pod deletions but skips them",
         ),
     ],
 )
@@ -385,7 +389,7 @@ def test_termination_start_is_general_update():
 
 @pytest.mark.parametrize("change", [lambda p: p.label(app="db"), lambda p: p.tolerate("k")])
 def test_assigned_pod_update_is_offered_across_namespaces(change):
-    """The hints of a waiting pod are called whichever plugin rejected it and whatever its namespace."""
+    """The hints of a pending pod are called whichever plugin rejected it and whatever its namespace."""
     queue = Queue(with_uid(pod("me", namespace="far").anti("zone", {"app": "web"}, namespaces=["default"])))
     queue.rejected("InterPodAffinity", "TaintToleration")
     queue.change(WEB, change(WEB))

@@ -1,4 +1,8 @@
-"""Gaps and quirks of upstream's queueing hints for volumes and ResourceClaims."""
+"""Gaps and quirks of upstream's queueing hints for volumes and ResourceClaims.
+
+A hint decides whether a change from `old` to `new` requeues a pending pod that the plugin rejected. An `old`
+of None is a creation, and a `new` of None a deletion.
+"""
 
 import pytest
 from support.builders.changes import Queue, hint
@@ -53,7 +57,7 @@ UNLIMITED = {"name": "d"}
                 pod("me").ephemeral("v0"),
                 None,
                 Claim.model_validate({"metadata": {"name": "me-v0"}}),
-                description=f"13: {plugin} and the claim of an ephemeral volume: {expected}",
+                description=f"{plugin} and the claim of an ephemeral volume: {expected}",
             )
             for expected, plugin in (
                 (SKIP, "VolumeRestrictions"),
@@ -69,11 +73,13 @@ UNLIMITED = {"name": "d"}
                 pod("me").claim("c"),
                 volume(before),
                 volume(after),
-                description=f"14: a volume's zones go from {before} to {after}",
+                description=f"a volume's zones go from {before} to {after}",
             )
             for expected, before, after in (
+                # "__" separates zones, whose order does not matter.
                 (SKIP, "z0__z1", "z1__z0"),
                 (QUEUE, "z0", "z0__z1"),
+                # A label with an empty zone is malformed, and counts as no zones at all.
                 (SKIP, "z0__", "__z1"),
                 (QUEUE, "z0", "z0__"),
             )
@@ -83,7 +89,7 @@ UNLIMITED = {"name": "d"}
             "VolumeBinding",
             pod("me"),
             *[PersistentVolume.model_validate({"metadata": {"name": "v"}})] * 2,
-            description="15: any update of any volume requeues",
+            description="any update of any volume requeues",
         ),
         row(
             QUEUE,
@@ -91,7 +97,7 @@ UNLIMITED = {"name": "d"}
             pod("me"),
             node("n"),
             node("n").label(any="thing"),
-            description="15: any new label on any node requeues",
+            description="any new label on any node requeues",
         ),
         row(
             SKIP,
@@ -99,7 +105,7 @@ UNLIMITED = {"name": "d"}
             pod("me").volume(csi={"driver": "d"}),
             None,
             driver(),
-            description="15: a new CSIDriver does not requeue",
+            description="a new CSIDriver does not requeue",
         ),
         row(
             QUEUE,
@@ -107,7 +113,7 @@ UNLIMITED = {"name": "d"}
             pod("me").volume(csi={"driver": "d"}),
             driver(storageCapacity=True),
             driver(),
-            description="15: a CSIDriver that turns storageCapacity off requeues",
+            description="a CSIDriver that turns storageCapacity off requeues",
         ),
         *(
             row(
@@ -116,7 +122,7 @@ UNLIMITED = {"name": "d"}
                 pod("me"),
                 capacity(before),
                 capacity(after),
-                description=f"15: a capacity goes from {before} to {after}",
+                description=f"a capacity goes from {before} to {after}",
             )
             for expected, before, after in (
                 (QUEUE, {"capacity": "1Gi"}, {"capacity": "2Gi"}),
@@ -133,7 +139,7 @@ UNLIMITED = {"name": "d"}
             pod("me").claim("c"),
             ATTACHED,
             None,
-            description="16: a detached volume of any driver requeues every pod with a claim",
+            description="a detached volume of any driver requeues every pod with a claim",
         ),
         row(
             QUEUE,
@@ -141,7 +147,7 @@ UNLIMITED = {"name": "d"}
             pod("me").volume(awsElasticBlockStore={"volumeID": "aws://z/none"}),
             ATTACHED,
             None,
-            description="16: a pod with a malformed EBS volume is requeued by any detached volume",
+            description="a pod with a malformed EBS volume is requeued by any detached volume",
         ),
         row(
             SKIP,
@@ -149,7 +155,7 @@ UNLIMITED = {"name": "d"}
             pod("me").volume(awsElasticBlockStore={"volumeID": "aws://z/vol-1"}),
             ATTACHED,
             None,
-            description="16: a pod with a valid EBS volume ignores the detached volume of another driver",
+            description="a pod with a valid EBS volume ignores the detached volume of another driver",
         ),
         *(
             row(
@@ -158,7 +164,7 @@ UNLIMITED = {"name": "d"}
                 pod("me").claim("c"),
                 drivers(*before),
                 drivers(*after),
-                description=f"16: drivers go from {before} to {after}",
+                description=f"drivers go from {before} to {after}",
             )
             for expected, before, after in (
                 (QUEUE, [], [LIMITED]),
@@ -180,7 +186,7 @@ def claim(name, *, allocated=False, deleted=False, **labels):
     return ResourceClaim.model_validate({"metadata": meta, "status": {"allocation": {}} if allocated else {}})
 
 
-def user(*names):
+def pod_using(*names):
     claims = [{"name": name, "resourceClaimName": name} for name in names]
     return pod("me").changed(lambda d: d["spec"].update(resourceClaims=claims))
 
@@ -193,52 +199,52 @@ def user(*names):
             claim("b", allocated=True),
             claim("b"),
             [claim("a")],
-            id="18: the deallocation of any claim requeues the pod",
+            id="the deallocation of any claim requeues the pod",
         ),
         pytest.param(
             SKIP,
             claim("b", allocated=True),
             None,
             [claim("a")],
-            id="18: deletion of allocated claim does not requeue",
+            id="deletion of allocated claim does not requeue",
         ),
         pytest.param(
             SKIP,
             claim("b", allocated=True),
             claim("b"),
             [],
-            id="18: deallocation is ignored while pod's claim is missing",
+            id="deallocation is ignored while pod's claim is missing",
         ),
         pytest.param(
             SKIP,
             claim("b", allocated=True),
             claim("b"),
             [claim("a", deleted=True)],
-            id="18: deallocation is ignored while pod's claim is terminating",
+            id="deallocation is ignored while pod's claim is terminating",
         ),
         pytest.param(
-            SKIP, claim("a"), claim("a", app="x"), [], id="18: label change of pod's claim does not requeue"
+            SKIP, claim("a"), claim("a", app="x"), [], id="label change of pod's claim does not requeue"
         ),
-        pytest.param(QUEUE, None, claim("a"), [], id="18: pod's claim added"),
-        pytest.param(SKIP, None, claim("b"), [claim("a")], id="18: other claim added"),
+        pytest.param(QUEUE, None, claim("a"), [], id="pod's claim added"),
+        pytest.param(SKIP, None, claim("b"), [claim("a")], id="other claim added"),
         pytest.param(
             QUEUE,
             claim("a"),
             claim("a", allocated=True),
             [],
-            id="18: the status of the pod's own claim changes",
+            id="the status of the pod's own claim changes",
         ),
     ],
 )
 def test_claim_hint_reproduces_upstream_quirk(expected, old, new, objects):
-    assert hint("DynamicResources", user("a"), old, new, objects) == expected
+    assert hint("DynamicResources", pod_using("a"), old, new, objects) == expected
 
 
 def test_slice_hint_queues_pod_but_pre_enqueue_gates_it():
     pool = {"driver": "d", "pool": {"name": "p"}, "nodeName": "n"}
     resource_slice = ResourceSlice.model_validate({"metadata": {"name": "s"}, "spec": pool})
-    assert hint("DynamicResources", user("a"), None, resource_slice) == QUEUE
-    queue = Queue(user("a"))
+    assert hint("DynamicResources", pod_using("a"), None, resource_slice) == QUEUE
+    queue = Queue(pod_using("a"))
     assert queue.add(resource_slice).where("me") == "unschedulable"
     assert [item.gating_plugin for item in queue.queue.unschedulable] == ["DynamicResources"]
     assert queue.add(claim("a")).where("me") == "active"

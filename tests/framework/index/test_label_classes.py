@@ -45,17 +45,27 @@ def test_never_evict_selector_splits_a_class():
 def test_reused_pods_are_split_by_a_new_pdb():
     before = cluster(node("n"), REPLICAS)
     pdbs = cluster(budget("b", ordinal="0", allowed=1)).pod_disruption_budgets
+    # `like` makes the new index reuse what the earlier one has parsed.
     after = build_cluster(replace(before, pod_disruption_budgets=pdbs), like=build_cluster(before))
     assert [len(budgets_of(after, i)) for i in range(4)] == [1, 0, 0, 0]
 
 
 def test_dropped_counters_are_rebuilt_with_current_counts(monkeypatch):
+    """A state caches, for each selector, the number of matching pods on each node.
+
+    With a size limit of 1, creating the counter of one selector drops that of the other.
+    """
     monkeypatch.setattr(counters, "_MAX_CELLS", 1)
     pods = [pod(f"{app}{k}").label(app=app).anti("hostname", {"app": app}) for app in "xy" for k in range(2)]
     index = build_cluster(cluster(node("a"), node("b"), pods))
-    x, y = (index.matchers.pods(None, compile_requirements((requirement("app", "In", (v,)),))) for v in "xy")
-    state, expected = State.initial(index), {x: [0, 0], y: [0, 0]}
-    for name, matcher, n in (("x0", x, 0), ("y0", y, 1), ("x1", x, 1), ("y1", y, 1)):
+    all_namespaces = None
+    matchers = {
+        app: index.matchers.pods(all_namespaces, compile_requirements((requirement("app", "In", (app,)),)))
+        for app in "xy"
+    }
+    state = State.initial(index)
+    expected = {"x": [0, 0], "y": [0, 0]}  # by app, the pods on nodes a and b
+    for name, app, n in (("x0", "x", 0), ("y0", "y", 1), ("x1", "x", 1), ("y1", "y", 1)):
         state.place(index.pod_index[f"default/{name}"], n)
-        expected[matcher][n] += 1
-        assert {key: state.counts(key).tolist() for key in (x, y)} == expected
+        expected[app][n] += 1
+        assert {app: state.counts(matcher).tolist() for app, matcher in matchers.items()} == expected

@@ -43,6 +43,7 @@ def web(name="w", cpu="1"):
     return owned(pod(name).label(app="web").req(cpu=cpu))
 
 
+# The expected counts are (free now, also emptied by first fit, upper bound on those that can be emptied).
 ROWS = [
     pytest.param([A, B], (2, 0, 0), id="Nodes without pods are free"),
     pytest.param(
@@ -151,7 +152,9 @@ def test_first_fit_stays_within_the_retries_of_a_job():
 
 
 def test_upper_bound_allows_for_smaller_replacements():
-    [replica_set, *_], [_, *pods] = lifecycle.replicas("abc", cpu="1"), lifecycle.replicas("abc", cpu="3")
+    """The running pods request 3 CPUs each, but their replacements only the template's 1 CPU."""
+    replica_set, *_ = lifecycle.replicas("abc", cpu="1")
+    _, *pods = lifecycle.replicas("abc", cpu="3")
     result = free_nodes(lifecycle.cluster(*THREE_NODES, replica_set, *pods))
     assert (result.emptied, result.at_most) == (1, 2)
 

@@ -1,4 +1,8 @@
-"""kube-scheduler's behaviour when a plugin is disabled at some or all extension points."""
+"""kube-scheduler's behaviour when a plugin is disabled at some or all extension points.
+
+In expected statuses, "U" is the code Unschedulable (preemption may help), and "UAU" is
+UnschedulableAndUnresolvable (it cannot).
+"""
 
 import pytest
 from support.builders.core import cluster, node, pod
@@ -99,8 +103,7 @@ def test_disabled_filter_rejects_no_node(plugin, objects):
     plugins, feasible = plugins_and_feasible(PodProbe(*objects))
     assert plugin in plugins
     assert 0 not in feasible
-    also_disabled = ("VolumeZone",) if plugin == "VolumeZone" else ()
-    for configuration in (disable(plugin), disable(filter=(plugin, *also_disabled))):
+    for configuration in (disable(plugin), disable(filter=(plugin,))):
         probe = PodProbe(*objects, configuration=configuration)
         assert 0 in plugins_and_feasible(probe)[1]
         assert probe.framework.static_mask(probe.pod)[0]
@@ -184,7 +187,7 @@ ONLY_A = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"n
 )
 def test_stateless_filter_works_without_pre_filter(plugin, objects, rejected):
     configuration = disable(preFilter=(plugin,))
-    if plugin == "VolumeZone":
+    if plugin == "VolumeZone":  # VolumeBinding would reject an unbound claim first
         configuration = disable("VolumeBinding", preFilter=(plugin,))
     assert PodProbe(*objects, configuration=configuration).rejected == rejected
 
@@ -207,6 +210,7 @@ def test_stateless_filter_works_without_pre_filter(plugin, objects, rejected):
     ],
 )
 def test_pre_filter_rejects_although_filter_is_disabled(plugin, objects, reason):
+    # The PreFilter of VolumeZone rejects an unbound claim too.
     also_disabled = ("VolumeZone",) if plugin == "VolumeBinding" else ()
     configuration = profile(
         filter={"disabled": [{"name": plugin}]},
@@ -457,6 +461,7 @@ def test_each_pod_is_filtered_by_its_own_profile():
     ],
 )
 def test_explain_reports_shortfall_without_pre_filter(objects, plugin, missing):
+    # VolumeBinding would reject the unbound claim before VolumeZone sees it.
     also_disabled = ("VolumeBinding",) if plugin == "VolumeZone" else ()
     configuration = disable(*also_disabled, preFilter=(plugin,))
     [row] = explain(cluster(*objects, configuration=configuration), "p")["nodes"]

@@ -1,4 +1,7 @@
-"""NodeAffinity: node selectors, required and preferred terms, and the profile's added affinity."""
+"""NodeAffinity: node selectors, required and preferred terms, and the profile's added affinity.
+
+In expected statuses, "UAU" is the code UnschedulableAndUnresolvable: preemption cannot help.
+"""
 
 import pytest
 from support.builders.core import cluster, node, pod
@@ -160,13 +163,15 @@ def test_added_affinity_is_checked_first():
     "p, configuration, scores",
     [
         pytest.param(pod("p"), None, None, id="a pod without preferred terms is skipped"),
+        # a matches 10 + 30 and b 30, which scale to 100 and 75.
         pytest.param(
             preferred((10, label("disk", "In", "ssd")), (30, label("gen", "Exists"))),
             None,
             [200, 150, 0],
-            id="the weights of matching terms add up, the best node gets 100",
+            id="the weights of matching terms add up",
         ),
         pytest.param(preferred((10, {})), None, [0, 0, 0], id="empty term scores nothing"),
+        # a matches the pod's 60 and b the profile's 40, which scale to 100 and 66.
         pytest.param(
             preferred((60, label("disk", "In", "ssd"))),
             ENFORCED,
@@ -176,12 +181,14 @@ def test_added_affinity_is_checked_first():
     ],
 )
 def test_score_sums_weights_of_preferred_terms(p, configuration, scores):
+    """The sums of a, b and c are scaled so that the best is 100, then doubled by the plugin's weight of 2."""
     actual = PodProbe(*NODES, p, configuration=configuration).scores("NodeAffinity")
     assert (None if actual is None else list(actual.values())) == scores
 
 
-def test_invalid_preferred_term_is_an_error():
-    cycle = run_pass(*NODES, preferred((5, label("gen", "Gt", "-1"))).nominated("zz"))["p"]
+def test_invalid_preferred_term_is_an_error_when_nominated_node_is_gone():
+    """Without its nominated node, the pod goes through scoring, which cannot parse a negative number."""
+    cycle = run_pass(*NODES, preferred((5, label("gen", "Gt", "-1"))).nominated("gone"))["p"]
     assert cycle["error"]
     assert cycle["result"] == "unschedulable"
     assert "NodeAffinity" in cycle["message"]

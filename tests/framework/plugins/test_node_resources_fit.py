@@ -1,4 +1,8 @@
-"""NodeResourcesFit: pod requests, filtering and scoring strategies."""
+"""NodeResourcesFit: pod requests, filtering and scoring strategies.
+
+In expected statuses, "U" is the code Unschedulable (preemption may help), and "UAU" is
+UnschedulableAndUnresolvable (it cannot).
+"""
 
 import pytest
 from support.builders.core import node, pod
@@ -129,7 +133,7 @@ def test_filter_reports_insufficient_resources(target, running, p, rejected):
 
 
 @pytest.mark.parametrize(
-    "p, milli",
+    "p, millicores",
     [
         pytest.param(
             resources(pod("p").req(cpu="1"), init=[({"cpu": "500m"}, True), ({"cpu": "2"}, False)]),
@@ -148,13 +152,13 @@ def test_filter_reports_insufficient_resources(target, running, p, rejected):
         ),
     ],
 )
-def test_request_includes_init_containers_and_overhead(p, milli):
+def test_request_includes_init_containers_and_overhead(p, millicores):
     probe = PodProbe(node("a"), p)
-    assert probe.cluster.pods[probe.pod].request[0] == milli
+    assert probe.cluster.pods[probe.pod].request[0] == millicores
 
 
 @pytest.mark.parametrize(
-    "gate, p, milli",
+    "gate, p, millicores",
     [
         pytest.param(
             "PodLevelResources",
@@ -170,9 +174,9 @@ def test_request_includes_init_containers_and_overhead(p, milli):
         ),
     ],
 )
-def test_request_ignores_feature_when_gate_is_off(gate, p, milli):
+def test_request_ignores_feature_when_gate_is_off(gate, p, millicores):
     probe = PodProbe(node("a"), p, gates=f"{gate}=false")
-    assert probe.cluster.pods[probe.pod].request[0] == milli
+    assert probe.cluster.pods[probe.pod].request[0] == millicores
 
 
 def test_container_status_is_ignored_without_in_place_resize():
@@ -202,11 +206,15 @@ def strategy(kind, *, names=("cpu", "memory"), weights=(1, 1), shape=None):
 
 
 RISING_SHAPE = ((0, 0), (100, 10))
+"""Points of (utilisation in %, score from 0 to 10). Scaled by 10, the score equals the utilisation."""
+SCORED_NODE = node("a", cpu="4", memory="8Gi").offer({GPU: "2"})
+"""The score is the weighted mean over resources of the percentage free (LeastAllocated) or used."""
 
 
 @pytest.mark.parametrize(
     "configuration, running, p, score",
     [
+        # 3900m of 4000m and 7992Mi of 8192Mi stay free: 97 % each, rounded down.
         pytest.param(None, [], pod("p"), 97, id="missing requests default to 100m and 200Mi"),
         pytest.param(
             None, [], pod("p").req(cpu="1", memory="2Gi"), 75, id="LeastAllocated prefers free capacity"
@@ -215,14 +223,14 @@ RISING_SHAPE = ((0, 0), (100, 10))
             None,
             [pod("v").req(cpu="3")],
             pod("p").req(cpu="2", memory="0"),
-            48,
+            (0 + 97) // 2,  # v's memory defaults to 200Mi
             id="over-committed cpu scores zero",
         ),
         pytest.param(
             strategy("LeastAllocated", weights=(3, 1)),
             [],
             pod("p").req(cpu="2", memory="0"),
-            62,
+            (3 * 50 + 1 * 100) // 4,
             id="weights shift the mean",
         ),
         pytest.param(
@@ -236,7 +244,7 @@ RISING_SHAPE = ((0, 0), (100, 10))
             strategy("MostAllocated"),
             [pod("v").req(cpu="3", memory="0")],
             pod("p").req(cpu="2", memory="0"),
-            50,
+            (100 + 0) // 2,
             id="MostAllocated counts over-commitment as full",
         ),
         pytest.param(
@@ -250,7 +258,7 @@ RISING_SHAPE = ((0, 0), (100, 10))
             strategy("RequestedToCapacityRatio", shape=RISING_SHAPE, weights=(1, 2)),
             [],
             pod("p").req(cpu="1", memory="4Gi"),
-            42,
+            round((1 * 25 + 2 * 50) / 3),
             id="the shape's mean is rounded",
         ),
         pytest.param(
@@ -264,14 +272,13 @@ RISING_SHAPE = ((0, 0), (100, 10))
             strategy("LeastAllocated", names=("cpu", GPU)),
             [],
             pod("p").req({"cpu": "1", GPU: "1"}),
-            62,
+            (75 + 50) // 2,
             id="requested extended resource counts",
         ),
     ],
 )
 def test_score_follows_scoring_strategy(configuration, running, p, score):
-    target = node("a", cpu="4", memory="8Gi").offer({GPU: "2"})
-    probe = PodProbe(target, *(v.on("a") for v in running), p, configuration=configuration)
+    probe = PodProbe(SCORED_NODE, *(v.on("a") for v in running), p, configuration=configuration)
     assert probe.scores("NodeResourcesFit") == {"a": score}
 
 

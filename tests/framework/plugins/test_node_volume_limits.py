@@ -1,4 +1,11 @@
-"""NodeVolumeLimits: limits on attached volumes, and CSI drivers that must be installed."""
+"""NodeVolumeLimits: limits on attached volumes, and CSI drivers that must be installed.
+
+The keywords of `csi_node` are driver names with their limits. `volumes=1` stands for the driver of the test
+volumes, so `other=0` limits an unrelated driver. `bound("x")` is a claim with its volume.
+
+In expected statuses, "U" is the code Unschedulable (preemption may help), and "UAU" is
+UnschedulableAndUnresolvable (it cannot).
+"""
 
 import pytest
 from support.builders.core import node, pod
@@ -116,6 +123,7 @@ def ebs_volume(name, volume_id):
             {},
             id="an attachment of a pod's volume counts once",
         ),
+        # As upstream: no pod on the node uses x, so it counts both as attached and as new.
         pytest.param(
             [csi_node("a", volumes=1), bound("x"), pod("p").claim("x"), attachment("a", "x")],
             {"a": FULL},

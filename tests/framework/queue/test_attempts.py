@@ -1,4 +1,9 @@
-"""A pod's path through the queue: pop, failure, backoff and requeueing."""
+"""A pod's path through the queue: pop, failure, backoff and requeueing.
+
+`queue.rejected(plugin)` pops the next pod and lets that plugin reject it; without a plugin, the attempt ends
+in an error. Most tests name NodeName, because any new node then requeues the pod. `advance_to` returns the
+(second, timer) at which pods moved: the "tick" ends backoffs, and the "flush" retries unschedulable pods.
+"""
 
 import pytest
 from support.builders.changes import Queue
@@ -8,6 +13,7 @@ from kubestow.framework.queue.clock import SECOND
 
 LARGE_NODE = node("n", cpu="8")
 BUSY = pod("busy").priority(-1)
+"""Keeps the active queue from being empty; an idle scheduler would take pods out of backoff early."""
 
 
 def pop_names(queue, count):
@@ -16,8 +22,8 @@ def pop_names(queue, count):
 
 class TestOrder:
     def test_priority_comes_before_time(self):
-        queue = Queue(pod("late"), pod("early"), pod("high").priority(5))
-        assert pop_names(queue, 4) == ["high", "late", "early", None]
+        queue = Queue(pod("first"), pod("second"), pod("high").priority(5))
+        assert pop_names(queue, 4) == ["high", "first", "second", None]
 
     def test_requeued_pod_is_ordered_by_requeue_time(self):
         queue = Queue(pod("a"))
@@ -33,6 +39,8 @@ class TestOrder:
 
 
 class TestBackoff:
+    """A backoff's end is rounded down to a whole second, and the tick after that second releases the pod."""
+
     @pytest.mark.parametrize(
         "failures, seconds", [(0, 0), (1, 1), (2, 2), (3, 4), (4, 8), (5, 10), (6, 10), (99, 10)]
     )
@@ -178,6 +186,7 @@ class TestFlush:
         queue = Queue(pod("a"))
         queue.advance_to(0.5)
         queue.rejected("NodeName")
+        # The flush runs every 30 s, and the five minutes end at 300.5 s.
         assert queue.advance_to(400) == [(330.0, "flush")]
         assert queue.where("a") == "active"
 
@@ -191,7 +200,7 @@ class TestFlush:
         queue.advance_to(200)
         queue.add(LARGE_NODE)
         queue.rejected("NodeName")
-        assert queue.advance_to(600) == [(510.0, "flush")]
+        assert queue.advance_to(600) == [(510.0, "flush")]  # the first flush after 200 + 300 s
 
 
 class TestActivation:

@@ -33,37 +33,34 @@ def keys(items):
 
 @pytest.mark.parametrize("name", TREES)
 def test_queue_gates_same_trees_as_round(name):
-    objects, text = TREES[name]
+    objects, waiting_reason = TREES[name]
     queue, _ = queue_of(node("a"), *objects)
-    if text is None or text.startswith("all pods"):  # only a scheduling cycle detects this error
+    # The queue admits members that disagree ("all pods ... should ..."); only their cycle fails.
+    if waiting_reason is None or waiting_reason.startswith("all pods"):
         assert queue.active
         assert not any(item.gating_plugin == "GangScheduling" for item in queue.unschedulable)
     else:
-        assert {queue.gate_reason(item) for item in queue.unschedulable} == {text}
+        assert {queue.gate_reason(item) for item in queue.unschedulable} == {waiting_reason}
         assert not queue.active
 
 
-GROUPS = (
+TREE_GROUPS = (
     composite("root", gang=2),
     composite("inner", parent="root"),
     group("x", gang=2, parent="inner"),
     group("y", gang=1, parent="root"),
-    group("z", gang=1),
 )
-PODS = [pod(name).member(name[0]).build() for name in ("x1", "x2", "y1", "z1")]
+TREE_PODS = [pod(name).member(name[0]).build() for name in ("x1", "x2", "y1")]
+GROUPS = (*TREE_GROUPS, group("z", gang=1))  # z is in no tree
+PODS = [*TREE_PODS, pod("z1").member("z").build()]
 
 
-def test_completing_tree_activates_all_members():
-    for last in range(len(GROUPS) - 1):
-        queue, handlers = queue_of(*GROUPS[:last], *GROUPS[last + 1 :], *PODS)
-        assert keys(queue.active) == ["z1"]
-        handlers.change(None, GROUPS[last])
-        assert keys(queue.active) == ["x1", "x2", "y1", "z1"], GROUPS[last].name
-    for last in range(3):
-        queue, handlers = queue_of(*GROUPS, *PODS[:last], *PODS[last + 1 :])
-        assert keys(queue.active) == ["z1"]
-        handlers.change(None, PODS[last])
-        assert keys(queue.active) == ["x1", "x2", "y1", "z1"], PODS[last].name
+@pytest.mark.parametrize("last", [*TREE_GROUPS, *TREE_PODS], ids=lambda item: item.name)
+def test_last_missing_object_of_a_tree_activates_all_members(last):
+    queue, handlers = queue_of(*(item for item in (*GROUPS, *PODS) if item is not last))
+    assert keys(queue.active) == ["z1"]
+    handlers.change(None, last)
+    assert keys(queue.active) == ["x1", "x2", "y1", "z1"]
 
 
 def test_tree_is_popped_as_one_unit():
@@ -82,7 +79,7 @@ def test_1_36_pops_each_group_separately():
 def test_composite_group_is_no_event_before_1_37():
     for release, supported in ((KubeVersion.V1_36, False), (KubeVersion.V1_37, True)):
         _, handlers = queue_of(release=release)
-        assert bool(handlers.change(None, GROUPS[0])) == supported
+        assert bool(handlers.change(None, composite("root", gang=2))) == supported
 
 
 NAMES = ["a", "b", "c", "d"]
@@ -107,12 +104,13 @@ def test_updated_store_has_same_trees_as_fresh_store(changes):
             remaining[item.kind, item.key] = item
     fresh = GroupTrees(ObjectStore(remaining.values()), FeatureGates())
     for name in NAMES:
-        group_name = GroupName("default", "", name, "")
-        assert trees.unit_of_group(group_name) == fresh.unit_of_group(group_name)
-        assert trees.is_part(group_name) == fresh.is_part(group_name)
-        if trees.is_part(group_name):
+        group_name = GroupName(namespace="default", workload="", group=name, replica="")
+        unit = trees.unit_of_group(group_name)  # what the queue pops together: the tree, or the group alone
+        assert unit == fresh.unit_of_group(group_name)
+        assert sorted(trees.groups(unit)) == sorted(fresh.groups(unit))
+        has_parent = trees.is_part(group_name)
+        assert has_parent == fresh.is_part(group_name)
+        if has_parent:
             assert trees.waiting_reason(group_name) == fresh.waiting_reason(group_name)
-            assert isinstance(trees.unit_of_group(group_name), TreeName) or trees.waiting_reason(group_name)
-        assert sorted(trees.groups(trees.unit_of_group(group_name))) == sorted(
-            fresh.groups(fresh.unit_of_group(group_name))
-        )
+            if not isinstance(unit, TreeName):  # its parents lead to no root, so it must wait
+                assert trees.waiting_reason(group_name)

@@ -8,7 +8,7 @@ from support.builders.core import node, pod
 
 from kubestow.framework.definitions.profile import profiles_of
 from kubestow.framework.definitions.releases import RELEASES
-from kubestow.framework.events.changes import Occurrence, occurrences
+from kubestow.framework.events.changes import Audience, Occurrence, occurrences
 from kubestow.framework.events.objects import ObjectStore
 from kubestow.framework.hints.registry import HINT_PLUGINS, HintMap
 from kubestow.framework.queue.metrics import QueueCounts
@@ -34,23 +34,23 @@ def copies(builder, count):
 
 @pytest.mark.slow
 def test_hint_is_evaluated_once_per_pod_kind():
-    queue = Queue(*(p for k in range(10) for p in copies(pod(f"kind{k}").req(cpu=str(8 + k)), 2000)))
-    while (popped := queue.queue.pop()) is not None:
-        queue.queue.fail(popped.item, ["NodeResourcesFit"])
-    queue.add(node("n", cpu="4"))
-    counts = queue.queue.counts
-    assert counts.evaluations == 10
+    driver = Queue(*(p for k in range(10) for p in copies(pod(f"kind{k}").req(cpu=str(8 + k)), 2000)))
+    while (popped := driver.queue.pop()) is not None:
+        driver.queue.fail(popped.item, ["NodeResourcesFit"])
+    driver.add(node("n", cpu="4"))
+    counts = driver.queue.counts
+    assert counts.evaluations == 10  # 10 kinds of 2000 pods each
     assert counts.hints == {("NodeResourcesFit", "NodeAdd", "QueueSkip"): 20_000}
-    queue.add(node("m", cpu="8"))
-    assert queue.queue.lengths() == {"active": 0, "backoff": 2000, "unschedulable": 18_000, "gated": 0}
+    driver.add(node("m", cpu="8"))  # fits only the smallest kind
+    assert driver.queue.lengths() == {"active": 0, "backoff": 2000, "unschedulable": 18_000, "gated": 0}
 
 
 def test_unregistered_event_evaluates_no_hint():
-    queue = Queue(*copies(pod("p"), 100))
-    while (popped := queue.queue.pop()) is not None:
-        queue.queue.fail(popped.item, ["NodeAffinity"])
-    queue.remove(pod("gone").on("n")).change(node("n"), node("n").offer(cpu="9"))
-    assert queue.queue.counts.evaluations == 0
+    driver = Queue(*copies(pod("p"), 100))
+    while (popped := driver.queue.pop()) is not None:
+        driver.queue.fail(popped.item, ["NodeAffinity"])
+    driver.remove(pod("gone").on("n")).change(node("n"), node("n").offer(cpu="9"))
+    assert driver.queue.counts.evaluations == 0
 
 
 LABELS = st.dictionaries(st.sampled_from("ab"), st.sampled_from("12"), max_size=2)
@@ -82,22 +82,26 @@ def nodes(draw):
     return item.taint("k") if draw(st.booleans()) else item
 
 
+def in_default_namespace(builder):
+    return builder.changed(lambda doc: doc["metadata"].update(namespace="default"))
+
+
 @st.composite
 def changes(draw):
-    kind = draw(st.sampled_from(["node", "running", "waiting"]))
+    """Draw (old, new) for a node, a running pod or a nominated pod; None marks a creation or deletion."""
+    kind = draw(st.sampled_from(["node", "running", "nominated"]))
     if kind == "node":
-        versions = [draw(st.none() | nodes()), draw(nodes())]
+        old, new = draw(st.none() | nodes()), draw(nodes())
     else:
-        versions = [draw(pods("changed")), draw(pods("changed"))]
-        versions = [item.changed(lambda d: d["metadata"].update(namespace="default")) for item in versions]
+        old, new = in_default_namespace(draw(pods("changed"))), in_default_namespace(draw(pods("changed")))
         if kind == "running":
-            versions = [item.on("n") for item in versions]
+            old, new = old.on("n"), new.on("n")
         else:
-            versions[0] = versions[0].nominated("n")
-        versions[0] = draw(st.sampled_from([None, versions[0]]))
-    if versions[0] is not None and draw(st.booleans()):
-        versions = [versions[0], None]
-    return tuple(map(built, versions))
+            old = old.nominated("n")
+        old = draw(st.sampled_from([None, old]))
+    if old is not None and draw(st.booleans()):
+        new = None
+    return built(old), built(new)
 
 
 @pytest.mark.slow
@@ -112,7 +116,7 @@ def test_grouped_hints_match_per_pod_hints(data):
     items = []
     for number in range(data.draw(st.integers(1, 8))):
         name = "changed" if number == 0 and data.draw(st.booleans()) else f"p{number}"
-        item = QueuedPod(with_uid(data.draw(pods(name))), 0, number)
+        item = QueuedPod(with_uid(data.draw(pods(name))), timestamp=0, sequence=number)
         rejectors = data.draw(st.sets(st.sampled_from(sorted(HINT_PLUGINS)), min_size=1, max_size=3))
         item.pending_plugins = data.draw(st.sets(st.sampled_from(sorted(rejectors))))
         item.unschedulable_plugins = rejectors - item.pending_plugins
@@ -138,7 +142,8 @@ def with_uid_if_pod(version):
 
 def per_pod_strategy(hints, counts, item, occurrence: Occurrence):
     """Return the requeue strategy of one pod, evaluated without grouping; None if it gets no event."""
-    if occurrence.audience.name == "LOWER_OR_EQUAL" and not occurrence.is_evaluated_for(item.pod):
+    # `pods_to_requeue` checks only this audience, a limit on priority. The event handlers do the rest.
+    if occurrence.audience is Audience.LOWER_OR_EQUAL and not occurrence.is_evaluated_for(item.pod):
         return None
     if item.gated and not hints[item.scheduler].is_registered(item.gating_plugin, occurrence.event):
         return None

@@ -38,8 +38,8 @@ class RandomCluster:
 
     def __init__(self, seed, constraint):
         self.random = Random(f"{seed} {constraint}")
-        self.queue = Queue()
-        self.objects = self.queue.queue.objects
+        self.driver = Queue()
+        self.objects = self.driver.queue.objects
         self.constraints = [constraint, constraint, "nothing"]
         self.n_created = 0
         for _ in range(2):
@@ -59,11 +59,11 @@ class RandomCluster:
         return self.random.choice([item.taint("k"), item.cordoned(), item, item, item])
 
     def add_node(self):
-        self.queue.add(self.random_node(self.name("n")))
+        self.driver.add(self.random_node(self.name("n")))
 
     def replace_node(self):
         old = self.random.choice(self.objects.all(Node))
-        self.queue.change(old, self.random_node(old.name))
+        self.driver.change(old, self.random_node(old.name))
 
     def change_label(self):
         old = self.random.choice(self.objects.all(Node))
@@ -71,29 +71,29 @@ class RandomCluster:
             [("disk", ["hdd", "ssd"]), ("topology.kubernetes.io/zone", ["z1", "z2"])]
         )
         labels = {**old.metadata.labels, key: self.random.choice(values)}
-        self.queue.change(
+        self.driver.change(
             old, old.model_copy(update={"metadata": old.metadata.model_copy(update={"labels": labels})})
         )
 
     def delete_node(self):
         if len(self.objects.all(Node)) > 1:
             removed_node = self.random.choice(self.objects.all(Node))
-            self.queue.remove(*self.objects.pods_on(removed_node.name).values(), removed_node)
+            self.driver.remove(*self.objects.pods_on(removed_node.name).values(), removed_node)
 
     def add_pod(self):
         constraint = CONSTRAINTS[self.random.choice(self.constraints)]
-        self.queue.add(constraint(pod(self.name("p")).req(cpu=self.random.choice("012"))))
+        self.driver.add(constraint(pod(self.name("p")).req(cpu=self.random.choice("012"))))
 
     def delete_pod(self):
         if running := [p for p in self.objects.all(Pod) if p.spec.node_name]:
-            self.queue.remove(self.random.choice(running))
+            self.driver.remove(self.random.choice(running))
 
     def add_toleration(self):
         if pending := [p for p in self.objects.all(Pod) if not p.spec.node_name and not p.spec.tolerations]:
             old = self.random.choice(pending)
             tolerations = built(pod("x").tolerate("k")).spec.tolerations
             spec = old.spec.model_copy(update={"tolerations": tolerations})
-            self.queue.change(old, old.model_copy(update={"spec": spec}))
+            self.driver.change(old, old.model_copy(update={"spec": spec}))
 
     def random_change(self):
         events = (
@@ -119,31 +119,31 @@ class RandomCluster:
 
     def schedule(self):
         """Place every pod that can be popped on the first node that takes it."""
-        while (name := self.queue.pop()) is not None:
+        while (name := self.driver.pop()) is not None:
             item = self.objects.get(Pod, f"default/{name}")
             feasible, plugins = self.run_filters(item)
             if self.random.random() < 0.2:
                 self.random_change()  # too late for this attempt
             if feasible and self.objects.get(Node, feasible[0]) is None:
-                self.queue.fail(name)  # the node is gone, so binding fails with an error
+                self.driver.fail(name)  # the node is gone, so binding fails with an error
             elif feasible:
                 spec = item.spec.model_copy(update={"node_name": feasible[0]})
-                self.queue.change(item, item.model_copy(update={"spec": spec}))
-                self.queue.done(name)
+                self.driver.change(item, item.model_copy(update={"spec": spec}))
+                self.driver.done(name)
             else:
-                self.queue.fail(name, *plugins)
+                self.driver.fail(name, *plugins)
 
     def pass_time(self, seconds):
-        now = self.queue.queue.clock.now / SECOND
-        assert all(name == "tick" for _, name in self.queue.advance_to(now + seconds)), (
-            "a pod was requeued only by the flush"
-        )
+        now = self.driver.queue.clock.now / SECOND
+        timers_that_moved_pods = {timer for _, timer in self.driver.advance_to(now + seconds)}
+        # The tick ends backoffs. The only other timer is the five-minute flush.
+        assert timers_that_moved_pods <= {"tick"}, "a pod was requeued only by the flush"
 
     def settle(self):
         """Advance the clock and schedule until no pod is in backoff."""
         self.schedule()
-        while (due := self.queue.queue.next_tick()) is not None:
-            self.pass_time((due - self.queue.queue.clock.now) / SECOND)
+        while (due := self.driver.queue.next_tick()) is not None:
+            self.pass_time((due - self.driver.queue.clock.now) / SECOND)
             self.schedule()
 
 
@@ -161,7 +161,7 @@ def test_no_pod_stays_unschedulable_while_it_fits(seed, constraint):
             simulation.schedule()
         else:
             simulation.settle()
-            for item in simulation.queue.queue.unschedulable:
+            for item in simulation.driver.queue.unschedulable:
                 feasible, _ = simulation.run_filters(item)
                 assert not feasible, f"{item.key}, rejected by {item.rejectors}, fits {feasible}"
                 checked += 1

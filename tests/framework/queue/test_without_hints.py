@@ -63,18 +63,21 @@ def test_untolerated_taint_fails_pre_check():
     assert queue_with_rejected(pod("a").tolerate("k"), plugin="NodeName").add(tainted).where("a") == "backoff"
 
 
-def test_assigned_pod_requeues_spread_and_affinity_pods():
-    """A new pod requeues spreading pods of its namespace, and pods whose affinity term it matches."""
+def test_assigned_pod_requeues_all_pods_of_its_namespace_that_spread_rejected():
+    """Only the rejecting plugin matters, not the pods' own constraints or the new pod's labels."""
     queue = queue_with_rejected(
-        pod("spread"),
+        pod("plain"),
         pod("near").affinity("zone", {"app": "web"}),
         pod("apart").anti("zone", {"app": "web"}),
         plugin="PodTopologySpread",
     )
     queue.add(pod("new", namespace="far").label(app="web").on("n"))
-    assert queue.unschedulable == ["spread", "near", "apart"]
+    assert queue.unschedulable == ["plain", "near", "apart"]
     queue.add(pod("new").label(app="db").on("n"))
     assert queue.unschedulable == []
+
+
+def test_assigned_pod_requeues_pod_with_matching_affinity_but_not_anti_affinity():
     queue = queue_with_rejected(
         pod("near").affinity("zone", {"app": "web"}),
         pod("apart").anti("zone", {"app": "web"}),

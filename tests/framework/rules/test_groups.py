@@ -144,8 +144,9 @@ def test_members_are_split_into_running_pending_and_gated():
         "pending": ["urgent", "first"],
         "gated": ["held"],
     }
-    assert group_of(round_.cluster, 1) is None
-    assert group_of(round_.cluster, 4) is parsed
+    pod_index = round_.cluster.pod_index
+    assert group_of(round_.cluster, pod_index["default/stranger"]) is None
+    assert group_of(round_.cluster, pod_index["default/held"]) is parsed
 
 
 def test_pod_group_reference_overrides_workload_reference():
@@ -257,7 +258,8 @@ MESSAGE_PREFIX = "all pods in a single pod group should "
         ),
     ],
 )
-def test_inconsistent_members_block_group(version, spec, pods, reason):
+def test_group_with_inconsistent_members_is_enqueued_with_a_reason(version, spec, pods, reason):
+    """Unlike an incomplete group, it enters the queue. Its cycle then fails with the reason."""
     (parsed,) = GroupRound(
         NODES, group("g", version=version, **spec), pods, configuration=TWO_PROFILES
     ).groups

@@ -28,10 +28,10 @@ PROFILES = {"profiles": [{"schedulerName": "default-scheduler"}, {"schedulerName
 
 @pytest.mark.parametrize("name", TREES)
 def test_all_groups_of_tree_share_waiting_reason(name):
-    objects, text = TREES[name]
+    objects, reason = TREES[name]
     cluster_index = index_with(*objects, configuration=PROFILES)
-    assert set(waiting_reasons(cluster_index).values()) == {text}
-    assert all(root.waiting_reason == text for root in composites(cluster_index))
+    assert set(waiting_reasons(cluster_index).values()) == {reason}
+    assert all(root.waiting_reason == reason for root in composites(cluster_index))
 
 
 def test_diagnosis_names_incomplete_tree():
@@ -62,19 +62,19 @@ def test_groups_are_independent_without_tree_support(options):
 def test_children_come_in_the_order_of_their_creation_then_by_name():
     cluster_index = index_with(
         composite("root", gang=2, minutes=9),
-        group("late", parent="root"),
+        group("undated", parent="root"),  # without a creation time, it counts as the oldest
         composite("young", parent="root", minutes=1),
         composite("old", parent="root", minutes=5),
         group("y", parent="young"),
         group("x", parent="old"),
-        pods("late", 1),
+        pods("undated", 1),
         pods("y", 1),
         pods("x", 1),
     )
     (root,) = composites(cluster_index)
-    assert [child.name for child in root.children] == ["late", "old", "young"]
+    assert [child.name for child in root.children] == ["undated", "old", "young"]
     assert [item.name for item in root.composites_in_subtree()] == ["old", "young", "root"]
-    assert [leaf.name for leaf in root.leaves()] == ["late", "x", "y"]
+    assert [leaf.name for leaf in root.leaves()] == ["undated", "x", "y"]
 
 
 def test_gang_of_pod_is_topmost_gang():

@@ -130,6 +130,12 @@ def test_a_profile_without_the_plugin_has_no_constraints():
 
 
 def test_namespace_selector_differs_for_incoming_and_existing_pod():
+    """The same term is matched against pod w, once as the incoming pod's term and once as an existing pod's.
+
+    The anti-affinity term selects namespaces without the label `team`, which w's namespace has. But
+    kube-scheduler also tests an incoming pod's namespace selector against an empty label set, so there it
+    accepts every namespace. The affinity term has no namespace selector, and matches both ways.
+    """
     unlabelled = {"matchExpressions": [{"key": "team", "operator": "DoesNotExist"}]}
     probe = PodProbe(
         namespace("default", team="t"),
@@ -147,6 +153,6 @@ def test_namespace_selector_differs_for_incoming_and_existing_pod():
     assert (anti_term.topology_key, affinity_term.topology_key) == (key("hostname"), key("zone"))
 
 
-def test_budgets_without_a_selector_are_left_out():
+def test_budget_with_empty_selector_is_dropped_and_negative_allowance_becomes_zero():
     probe = PodProbe(node("a"), pod("p"), budget("all", {}, allowed=1), budget("web", WEB, allowed=-1))
     assert [(b.key, b.allowed) for b in budgets(probe.cluster)] == [("default/web", 0)]

@@ -265,7 +265,8 @@ def test_pdb_is_charged_for_victims_of_earlier_pass(allowed, placed):
     assert run.placed == placed
 
 
-def test_unguarded_victim_is_charged_after_its_pass():
+def test_unguarded_victim_does_not_consume_pdb_within_its_pass():
+    """Both pods preempt in one pass, so q still finds the one allowed disruption for the guarded w."""
     run = Run(
         small_node("a"),
         small_node("b"),
@@ -298,7 +299,12 @@ GANG_WITHOUT_VICTIMS = [
     MEMBER.named("m2").req(cpu="2"),
     MEMBER.named("m3").req(cpu="2"),
 ]
-"""In 1.37 the gang is nominated without victims, because its placement differs on an empty cluster."""
+"""In 1.37 this gang preempts, but needs no victim.
+
+Node a has 3 free CPUs and b has 2. The first attempt puts m1 on the emptier b and m2 on a, so m3 fits
+nowhere. Preemption tries again without the running pod, and puts m1 and m3 on a and m2 on b. The running pod
+still fits next to those, so the members are nominated and nothing is evicted.
+"""
 
 
 def test_member_nominations_do_not_block_own_group():
@@ -308,6 +314,7 @@ def test_member_nominations_do_not_block_own_group():
 
 
 def test_repeatedly_lost_nominations_end_run(monkeypatch):
+    """Without a quorum the nominated members never bind. Each pass nominates them again, yet the run ends."""
     monkeypatch.setattr("kubestow.framework.runs.greedy._GreedyRun._has_quorum", lambda *_: False)
     run = Run(*GANG_WITHOUT_VICTIMS, release="1.37")
     assert (run.placed, run.outcome.steps) == ({}, [])

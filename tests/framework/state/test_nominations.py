@@ -1,4 +1,9 @@
-"""Cached nomination data, and filtering of all nodes at once with nominated pods."""
+"""Cached nomination data, and filtering of all nodes at once with nominated pods.
+
+A pod's *competitors* are the other nominated pods of equal or higher priority, for which it must leave
+capacity. A pod is *in flight* while it is being scheduled. Its nomination then counts as a pod of priority 0
+without requests, which takes only a pod slot.
+"""
 
 from random import Random
 
@@ -24,14 +29,15 @@ CROWDED = Size(nodes=(4, 8, 12), running=(10, 30), pending=(16, 24), apps=3, cor
 TIGHT = Size(nodes=(3, 5), running=(12, 20), pending=(10, 16), apps=2, cores=3)
 
 
-def nominated_to(state, i, n):
-    """Return the nominated pods that count against pod i on node n, by a full scan."""
+def scanned_competitors(state, i, n):
+    """Return pod i's competitors on node n, by a full scan."""
     pods, in_flight = state.cluster.pods, state.nominations.in_flight
     others = [j for j, nominated_node in state.nominated.items() if nominated_node == n and j != i]
-    min_priority = pods[i].priority
+    priority = pods[i].priority
+    n_in_flight = len([j for j in others if j in in_flight])
     return Nominees(
-        [j for j in others if j not in in_flight and pods[j].priority >= min_priority],
-        sum(j in in_flight and min_priority <= 0 for j in others),
+        pods=[j for j in others if j not in in_flight and pods[j].priority >= priority],
+        n_without_requests=n_in_flight if priority <= 0 else 0,
     )
 
 
@@ -39,24 +45,25 @@ def uncached_status(state, i, n):
     """Return the filter status of one node, computed without caches."""
     framework = Framework(state.cluster, state.cluster.profile(i))
     cycle = framework.pre_filter(state, i)
-    if cycle.rejected is not None:
+    if cycle.rejected is not None:  # PreFilter rejected the pod on all nodes
         return cycle.rejected
-    if cycle.excluded_nodes is not None and cycle.excluded_nodes[n]:
+    if cycle.excluded_nodes is not None and cycle.excluded_nodes[n]:  # or on this one
         return STATUS_OUTSIDE
-    return NodeFilter(state.cluster, state, cycle, n).run(nominated_to(state, i, n))
+    return NodeFilter(state.cluster, state, cycle, n).run(scanned_competitors(state, i, n))
 
 
 def check_batch_filter(state, i, *, withdrawn_later=()):
-    """Compare pod i's verdicts node by node; return on how many nodes nominations change them.
+    """Check that filtering all nodes at once gives pod i the `uncached_status` of each node.
 
+    Return the number of nodes whose status would differ without nominations.
     `withdrawn_later` are nominations that are withdrawn after filtering, before the reasons are read.
     """
     cluster_index, framework = state.cluster, framework_for(state.cluster, i)
     expected = [uncached_status(state, i, n) for n in range(cluster_index.n_nodes)]
     view = framework.class_view(state, i)
-    if view is not None:
+    if view is not None:  # the cached results of the pod's class; not every class has them
         feasible = [n for n, status in enumerate(expected) if status.ok]
-        assert framework.feasible_nodes(view, state, i, None).tolist() == feasible
+        assert framework.feasible_nodes(view, state, i, within=None).tolist() == feasible
     result = framework.filter_all(state, i, nominated=True)
     for j in withdrawn_later:
         state.withdraw_nomination(j)
@@ -71,13 +78,14 @@ def check_batch_filter(state, i, *, withdrawn_later=()):
 
 
 def random_state(cluster_index, rng):
-    """A state in which pods were placed, marked and nominated anywhere, some more than once."""
+    """A state in which pods were placed, marked as terminating and nominated at random."""
     state = State.initial(cluster_index, nominations=True)
     for _ in range(2 * len(cluster_index.pending)):
         i = rng.choice(cluster_index.pending)
         if state.node_of[i] >= 0:
             continue
         match rng.choice(("place", "nominate", "nominate", "nominate", "withdraw", "query")):
+            # Placing a pod binds its volumes and claims, which is only possible on a node that it fits.
             case "place" if state.volumes is None and state.claims is None:
                 state.withdraw_nomination(i)
                 state.place(i, rng.randrange(cluster_index.n_nodes))
@@ -86,7 +94,7 @@ def random_state(cluster_index, rng):
             case "withdraw":
                 state.withdraw_nomination(i)
             case "query":
-                state.nominations.competing_usage(i)
+                state.nominations.competing_usage(i)  # fills the cache, which later changes must update
     for j in np.flatnonzero(state.node_of >= 0).tolist():
         if rng.random() < 0.1:
             state.mark_terminating(j)
@@ -106,12 +114,14 @@ def check_random_state(cluster_index, rng):
 
 @pytest.mark.slow
 def test_batch_filter_matches_per_node_on_random_rounds():
-    blocked = 0
+    n_changed_by_nominations = 0
     for seed in range(40):
         rng = Random(seed)
         size = rng.choice((CROWDED, TIGHT, SMALL))
-        blocked += check_random_state(build_cluster(generate(rng, size, f"nominated-{seed}")), rng)
-    assert blocked > 100  # otherwise nominations were hardly tested
+        n_changed_by_nominations += check_random_state(
+            build_cluster(generate(rng, size, f"nominated-{seed}")), rng
+        )
+    assert n_changed_by_nominations > 100  # otherwise nominations were hardly tested
 
 
 @pytest.mark.slow
@@ -147,6 +157,24 @@ def test_reasons_reflect_state_at_filter_time(seed):
         check_batch_filter(state.copy(), i, withdrawn_later=list(state.nominated))
 
 
+def check_competitor_queries(state, i, rng):
+    """Compare the three queries for pod i's competitors with a full scan."""
+    cluster_index = state.cluster
+    cached = state.nominations.competing_usage(i)
+    by_node = state.nominations.competitors_by_node(i)
+    assert list(by_node) == sorted(by_node)
+    for n in range(cluster_index.n_nodes):
+        expected = scanned_competitors(state, i, n)
+        assert sorted(by_node.get(n, ())) == sorted(expected.pods)
+        assert cached.count[n] == len(expected.pods) + expected.n_without_requests
+        assert (cached.usage[:, n] == cluster_index.usage[expected.pods].sum(axis=0)).all()
+
+    sample = np.array([j for j in range(len(cluster_index.pods)) if rng.random() < 0.3], dtype=np.int64)
+    competitors, their_nodes = state.nominations.competitors_among(i, sample)
+    expected_pairs = {(j, n) for n, pods in by_node.items() for j in pods if j in sample}
+    assert set(zip(competitors.tolist(), their_nodes.tolist(), strict=True)) == expected_pairs
+
+
 @pytest.mark.parametrize("seed", range(10))
 def test_nomination_cache_follows_every_change(seed):
     rng = Random(seed)
@@ -155,23 +183,11 @@ def test_nomination_cache_follows_every_change(seed):
     assert unplaced(state)
     for current in (state, state.copy()):
         for i in unplaced(state):
-            expected = current.nominations.competing_usage(i)
-            by_node = current.nominations.competitors_by_node(i)
-            assert list(by_node) == sorted(by_node)
-            for n in range(cluster_index.n_nodes):
-                others, empty = nominated_to(current, i, n)
-                assert sorted(by_node.get(n, ())) == sorted(others)
-                assert expected.count[n] == len(others) + empty
-                assert (expected.usage[:, n] == cluster_index.usage[others].sum(axis=0)).all()
-            chosen = np.array(
-                [j for j in range(len(cluster_index.pods)) if rng.random() < 0.3], dtype=np.int64
-            )
-            named, nodes = current.nominations.competitors_among(i, chosen)
-            expected_there = {(j, n) for n in by_node for j in by_node[n] if j in chosen}
-            assert set(zip(named.tolist(), nodes.tolist(), strict=True)) == expected_there
+            check_competitor_queries(current, i, rng)
 
 
-def test_nomination_counts_survive_cache_overflow():
+def test_competitor_counts_are_right_with_more_priorities_than_are_cached():
+    """`competing_usage` caches 8 priorities, so querying 20 twice over drops and rebuilds every entry."""
     cluster_index = build_cluster(
         cluster(node("a"), [pod(f"p{k}").req(cpu="1").priority(k) for k in range(20)])
     )
@@ -179,33 +195,36 @@ def test_nomination_counts_survive_cache_overflow():
     for i in cluster_index.pending:
         state.nominate(i, 0)
     for i in (*cluster_index.pending, *cluster_index.pending):
-        assert (
-            state.nominations.competing_usage(i).count[0]
-            == cluster_index.pods[-1].priority - cluster_index.pods[i].priority
-        )
+        priority = cluster_index.pods[i].priority
+        higher_priority_pods = [info for info in cluster_index.pods if info.priority > priority]
+        assert state.nominations.competing_usage(i).count.tolist() == [len(higher_priority_pods)]
 
 
 def test_renominated_pod_comes_last_on_new_node():
     cluster_index = build_cluster(cluster(node("a"), node("b"), pod("p").times(3)))
     state = State.initial(cluster_index)
-    for i, n in ((0, 0), (1, 1), (2, 1), (0, 1), (1, 0)):
+    p, q, r = cluster_index.pending
+    a, b = cluster_index.node_index["a"], cluster_index.node_index["b"]
+    for i, n in ((p, a), (q, b), (r, b), (p, b), (q, a)):
         state.nominate(i, n)
-    assert (state.nominations.on(0), state.nominations.on(1)) == ((1,), (2, 0))
-    state.withdraw_nomination(1)
-    assert (state.nominations.on(0), state.nominated) == ((), {2: 1, 0: 1})
+    assert state.nominations.on(a) == (q,)
+    assert state.nominations.on(b) == (r, p)
+    state.withdraw_nomination(q)
+    assert state.nominations.on(a) == ()
+    assert state.nominated == {r: b, p: b}
 
 
 @pytest.mark.parametrize(
-    "priority, fits",
+    "priority, fits_with_one_slot",
     [
         pytest.param(0, False, id="takes a slot from a pod of priority 0"),
         pytest.param(1, True, id="takes no slot from a higher priority"),
     ],
 )
-def test_in_flight_pod_takes_only_a_slot(priority, fits):
+def test_in_flight_pod_takes_only_a_slot(priority, fits_with_one_slot):
     pending_pod = pod("p").req(cpu="2").priority(priority)
     in_flight = pod("q").req(cpu="2").priority(9).nominated("n")
-    for slots, expected in ((1, fits), (2, True)):
+    for slots, expected in ((1, fits_with_one_slot), (2, True)):
         cluster_index = build_cluster(cluster(node("n", cpu="2", pods=slots), pending_pod, in_flight))
         state = State.initial(cluster_index, nominations=True)
         state.set_in_flight([cluster_index.pod_index["default/q"]])
@@ -214,7 +233,7 @@ def test_in_flight_pod_takes_only_a_slot(priority, fits):
         assert framework_for(cluster_index, i).filter_all(state, i, nominated=True).status(0).ok == expected
 
 
-def scenario(text):
+def scenario(case):
     """Return the objects of a case: node n, a pod nominated to it, and the pending pod p."""
     n, p = node("n", cpu="4", memory="8Gi", pods=3), pod("p").req(cpu="2", memory="1Gi").priority(1)
     q = pod("q").req(cpu="3", memory="2Gi").priority(5).nominated("n")
@@ -226,11 +245,11 @@ def scenario(text):
         "nominated pod has lower priority": [n, q.priority(0), p],
         "no slot": [n, [q.req(cpu="0", memory="0").times(3)], p],
         "an earlier filter rejects": [n.cordoned(), q, p],
-    }[text]
+    }[case]
 
 
 @pytest.mark.parametrize(
-    "text, reasons",
+    "case, reasons",
     [
         ("fits only without the nominated pod", ("Insufficient cpu",)),
         ("does not fit even without the nominated pod", ("Insufficient cpu", "Insufficient memory")),
@@ -240,8 +259,8 @@ def scenario(text):
         ("an earlier filter rejects", ("node(s) were unschedulable",)),
     ],
 )
-def test_rejection_reasons_count_nominated_pods(text, reasons):
-    cluster_index = build_cluster(cluster(*scenario(text)))
+def test_rejection_reasons_count_nominated_pods(case, reasons):
+    cluster_index = build_cluster(cluster(*scenario(case)))
     state = State.initial(cluster_index, nominations=True)
     i = cluster_index.pod_index["default/p"]
     check_batch_filter(state, i)

@@ -26,8 +26,15 @@ def volume_state(state):
     )
 
 
+# Indices into the `round_` fixture. Pods and nodes are in input order, but volumes are sorted by name.
+POD_P, POD_Q = 0, 1
+NODE_A, NODE_B = 0, 1
+SMALL_VOLUME = 1
+
+
 @pytest.fixture
 def round_():
+    """Two pods share claim x, which binds an existing volume, and claim y, whose volume is provisioned."""
     return build_cluster(
         cluster(
             node("a"),
@@ -48,38 +55,38 @@ def round_():
 def test_placing_pod_binds_its_claims(round_):
     state = State.initial(round_)
     before = state.bindings()
-    state.place(0, 1)
-    assert state.volumes.assumed.volume_of == {"default/x": 1}
-    assert state.volumes.assumed.node_of == {"default/y": 1}
+    state.place(POD_P, NODE_B)
+    assert state.volumes.assumed.volume_of == {"default/x": SMALL_VOLUME}
+    assert state.volumes.assumed.node_of == {"default/y": NODE_B}
     assert state.bindings() != before
 
 
 def test_second_user_of_claims_adds_no_binding(round_):
     state = State.initial(round_)
-    state.place(0, 1)
+    state.place(POD_P, NODE_B)
     bindings = state.bindings()
-    state.place(1, 1)
+    state.place(POD_Q, NODE_B)
     assert state.bindings() == bindings
-    state.take_back(1)
+    state.take_back(POD_Q)
     assert state.bindings() == bindings
-    state.take_back(0)
+    state.take_back(POD_P)
     assert volume_state(state) == volume_state(State.initial(round_))
 
 
 def test_removing_pod_keeps_claims_bound(round_):
     state = State.initial(round_)
-    state.place(0, 1)
+    state.place(POD_P, NODE_B)
     bindings = state.bindings()
-    state.remove(0)
+    state.remove(POD_P)
     assert state.bindings() == bindings
-    assert framework_for(round_, 1).filter_node(state, 1, 1).ok
-    assert not framework_for(round_, 1).filter_node(state, 1, 0).ok
+    assert framework_for(round_, POD_Q).filter_node(state, POD_Q, NODE_B).ok
+    assert not framework_for(round_, POD_Q).filter_node(state, POD_Q, NODE_A).ok
 
 
 def test_volume_state_copy_is_independent(round_):
     state = State.initial(round_)
     copy = state.copy()
-    copy.place(0, 1)
+    copy.place(POD_P, NODE_B)
     assert volume_state(state) == volume_state(State.initial(round_))
     assert volume_state(copy) != volume_state(state)
 
@@ -116,9 +123,9 @@ def test_attachments_count_with_pods_and_without():
     )
     state = State.initial(build_cluster(snapshot))
     assert state.volumes.counts["csi.test"].tolist() == [3]
-    state.remove(0)
+    state.remove(state.cluster.pod_index["default/r"])  # s still uses x, and y has an attachment
     assert state.volumes.counts["csi.test"].tolist() == [3]
-    state.remove(1)
+    state.remove(state.cluster.pod_index["default/s"])
     assert state.volumes.counts["csi.test"].tolist() == [2]
 
 
@@ -157,7 +164,9 @@ def test_single_node_and_batch_volume_filters_agree(snapshot, rng):
             framework = framework_for(cluster_index, i)
             result = framework.filter_all(state, i)
             statuses = [result.status(n) for n in range(cluster_index.n_nodes)]
-            state.version += 10**9  # invalidates the caches, so that no pod reuses another's result
+            # The framework reuses its latest PreFilter result while class and version stay the same.
+            # Switching the version back and forth makes `filter_node`, and the next pod, compute their own.
+            state.version += 10**9
             assert statuses == [framework.filter_node(state, i, n) for n in range(cluster_index.n_nodes)]
             assert verdicts.setdefault(cluster_index.pods[i].cls, statuses) == statuses
             state.version -= 10**9

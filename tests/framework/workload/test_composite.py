@@ -1,4 +1,7 @@
-"""Greedy's cycle for a group tree: nested placements, children in order, no backtracking."""
+"""Greedy's cycle for a group tree: nested placements, children in order, no backtracking.
+
+Pod "p-0" is a member of group p. A composite's `minutes` is its age, and older children are tried first.
+"""
 
 import pytest
 from support.builders.core import cluster, composite, group, node, pod
@@ -34,7 +37,7 @@ class TreeRound:
 
     @property
     def unscheduled(self):
-        """Group -> text and plugins of its first member that is left out."""
+        """Group -> the message and blocking plugins of its first unscheduled member."""
         reasons = {}
         for i in self.cluster.pending:
             name = self.cluster.pods[i].pod.name.partition("-")[0]
@@ -49,10 +52,11 @@ def racks(**cpu):
     return [node(name, cpu=str(n)).label(rack=name, block=name[0]) for name, n in cpu.items()]
 
 
-def leaf(name, count, *keys, min_count=None, parent="root", cpu="1"):
-    """A PodGroup and its pods."""
-    metadata = group(name, *keys, gang=min_count or count, parent=parent)
-    return [metadata, pod(name).req(cpu=cpu).member(name).times(count)]
+def leaf(name, count, *keys, min_count=None, parent="root", cpu="1", priority=None):
+    """Return a gang with these topology keys, and its `count` pods."""
+    pod_group = group(name, *keys, gang=min_count or count, parent=parent)
+    members = pod(name).req(cpu=cpu).member(name).times(count)
+    return [pod_group, members if priority is None else members.priority(priority)]
 
 
 TWO_BLOCKS = (racks(a1=3, a2=5, b1=5, b2=5), composite("root", "block", gang=2))
@@ -150,14 +154,14 @@ HIGH = 10
 
 
 def high_priority_leaf(name, count, parent="root"):
-    objects = leaf(name, count, parent=parent)
-    return [objects[0], objects[1].priority(HIGH)]
+    return leaf(name, count, parent=parent, priority=HIGH)
 
 
 def victim(name, cpu, on, priority=0):
     return pod(name).req(cpu=str(cpu)).priority(priority).on(on)
 
 
+# name -> (objects, steps). A victim is first marked as terminating, and then leaves.
 PREEMPTING = {
     "root preempts for all children before binding": (
         (
@@ -212,21 +216,25 @@ def test_root_preempts_for_whole_tree(name):
     assert TreeRound(*objects).steps == steps
 
 
-FIT = ("0/1 nodes are available: 1 Insufficient cpu.", ("NodeResourcesFit",))
-GROUP = ("GangScheduling",)
+INSUFFICIENT_CPU = "0/1 nodes are available: 1 Insufficient cpu."
+FIT_PLUGINS = ("NodeResourcesFit",)
+GANG_PLUGINS = ("GangScheduling",)
 NO_PLACEMENT = "0/1 placements are available, first placement status: minCount (2) cannot be satisfied: "
 
-# name -> (objects, the diagnosis of each group's first member)
+# name -> (objects, group -> (start of the message, blocking plugins) of its first unscheduled member)
 DIAGNOSES = {
     "unfit member and unreachable quorum have different messages": (
         (racks(a1=4), composite("root", gang=2), leaf("p", 4, min_count=2), leaf("q", 2)),
-        {"p": (f"{NO_PLACEMENT}1 scheduled, 0 remaining", GROUP), "q": FIT},
+        {
+            "p": (f"{NO_PLACEMENT}1 scheduled, 0 remaining", GANG_PLUGINS),
+            "q": (INSUFFICIENT_CPU, FIT_PLUGINS),
+        },
     ),
     "untried member gets its parent's message": (
         (racks(a1=2), composite("root", gang=2), leaf("p", 3), leaf("q", 2)),
         {
-            "p": (f"{NO_PLACEMENT.replace('(2)', '(3)')}2 scheduled, 0 remaining", GROUP),
-            "q": (f"{NO_PLACEMENT}0 scheduled, 1 remaining", GROUP),
+            "p": (f"{NO_PLACEMENT.replace('(2)', '(3)')}2 scheduled, 0 remaining", GANG_PLUGINS),
+            "q": (f"{NO_PLACEMENT}0 scheduled, 1 remaining", GANG_PLUGINS),
         },
     ),
 }
@@ -237,9 +245,10 @@ def test_unscheduled_tree_members_get_diagnosis(name):
     objects, expected = DIAGNOSES[name]
     reasons = TreeRound(*objects).unscheduled
     assert reasons.keys() == expected.keys()
-    for group_name, (text, plugins) in expected.items():
-        assert reasons[group_name][0].startswith(text), reasons
-        assert reasons[group_name][1] == plugins
+    for group_name, (message_start, expected_plugins) in expected.items():
+        message, plugins = reasons[group_name]
+        assert message.startswith(message_start), reasons
+        assert plugins == expected_plugins
 
 
 def test_a_trace_names_the_group_and_the_placement_of_each_member():
@@ -289,8 +298,7 @@ def test_explanation_shows_members_group_and_placement():
 
 
 def test_inconsistent_members_fail_whole_tree():
-    p = leaf("p", 1)
-    round_ = TreeRound(racks(a1=4), composite("root"), p[0], p[1].priority(1), leaf("q", 1))
+    round_ = TreeRound(racks(a1=4), composite("root"), leaf("p", 1, priority=1), leaf("q", 1))
     cycles = trace_cluster(round_.cluster)["cycles"]
     assert {c["message"] for c in cycles} == {
         "all pods in a single pod group should match the priority of the pod group, got: 0 and 1"

@@ -1,4 +1,8 @@
-"""The scheduling cycle of a pod group, in the proposal's variant and the current one."""
+"""The scheduling cycle of a pod group, in two variants.
+
+The *proposal* variant follows KEP-5732 as first proposed. It is the default of the 1.34 rounds used here
+(`configuration=None`); `RULES_OF_1_37` selects the variant of kube-scheduler 1.37 instead.
+"""
 
 from collections import Counter
 
@@ -8,7 +12,7 @@ from support.runners.groups import RULES_OF_1_37, GroupRound, profile, rack
 
 from kubestow.framework.definitions import names
 
-both_variants = pytest.mark.parametrize("configuration", [None, RULES_OF_1_37], ids=["proposal", "current"])
+both_variants = pytest.mark.parametrize("configuration", [None, RULES_OF_1_37], ids=["proposal", "1.37"])
 
 
 def workers(count, cpu="2", **more):
@@ -29,7 +33,7 @@ A4_B3 = [node("a", cpu="4"), node("b", cpu="3")]
     ],
 )
 def test_gang_starts_only_with_min_count_members(nodes, placed, configuration):
-    """The worked example: the nodes have 4 and 3, or 4 and 1 free CPUs; each member requests 2."""
+    """The nodes have 4 and 3, or 4 and 1 free CPUs; each member requests 2."""
     members = workers(4).nodes("hostname", "In", "a", "b")
     round_ = GroupRound(nodes, group("g", gang=3), members, configuration=configuration)
     assert sorted(round_.placed) == sorted(placed)
@@ -200,7 +204,7 @@ def test_proposal_places_all_or_no_members_of_basic_group():
     assert GroupRound(nodes, group("g", "rack"), workers(3)).placed == {}
 
 
-def test_current_variant_places_the_members_of_basic_group_that_fit():
+def test_1_37_places_the_members_of_basic_group_that_fit():
     nodes = [*rack("r1", ("a", 4)), *rack("r2", ("b", 2))]
     actual = GroupRound(nodes, group("g", "rack"), workers(3), configuration=RULES_OF_1_37).placed
     assert actual == {"p-0": "a", "p-1": "a"}
@@ -260,12 +264,16 @@ R1_OR_R2 = [*rack("r1", ("a", 4), ("b", 4)), *rack("r2", ("c", 6))]
     ],
 )
 def test_proposal_scorers_choose_placement(configuration, node_):
-    """The worked example of the scorers."""
+    """The gang of three requests 6 CPUs; r1 (nodes a and b) has 8, and r2 (node c) has 6.
+
+    Bin packing scores the percentage used: 75 for r1, 100 for r2. The pod count scores the members that would
+    fit: 4 for r1, 3 for r2.
+    """
     round_ = GroupRound(R1_OR_R2, group("g", "rack", gang=3), workers(3), configuration=configuration)
     assert node_ in round_.placed.values()
 
 
-def test_current_scorers_choose_placement():
+def test_1_37_scorers_choose_placement():
     """The resources in the arguments of NodeResourcesFit decide: r2 wins on CPU, r1 with memory too."""
     fit_args = {"scoringStrategy": {"type": "LeastAllocated", "resources": [{"name": "cpu"}]}}
     cpu_only = profile(workloadCycle="Current")
@@ -301,12 +309,12 @@ def test_desired_count_prefers_rack_with_spare_capacity(objects, gates, node_):
     assert set(GroupRound(racks, objects, workers(2), gates=gates).placed.values()) == {node_}
 
 
-def test_a_tie_goes_to_the_smallest_domain():
+def test_a_tie_goes_to_the_domain_whose_name_sorts_first():
     racks = [*rack("r10", ("a", 4)), *rack("r2", ("b", 4)), *rack("r1", ("c", 4))]
     assert GroupRound(racks, group("g", "rack", gang=1), workers(1)).placed == {"p-0": "c"}
 
 
-@pytest.mark.parametrize("configuration", [None, RULES_OF_1_37], ids=["proposal", "current"])
+@both_variants
 def test_the_placement_of_a_nominated_member_wins_a_tie(configuration):
     racks = [*rack("r1", ("a", 4)), *rack("r2", ("b", 4))]
     members = [pod("p").member("g").nominated("b"), pod("q").member("g")]
@@ -317,6 +325,7 @@ def test_the_placement_of_a_nominated_member_wins_a_tie(configuration):
 # -- messages --
 
 INSUFFICIENT_CPU = "0/1 nodes are available: 1 Insufficient cpu."
+NO_VICTIMS = "pod group preemption: No preemption victims found for incoming pod"
 NONE_OF_2 = "0/2 placements are available, first placement status: "
 FIRST_PLACEMENT_FAILURE = NONE_OF_2 + "minCount (3) cannot be satisfied: 2 scheduled, 0 remaining"
 
@@ -333,9 +342,6 @@ def test_constrained_group_reports_first_placement_failure(configuration):
         "p-1": (names.GANG_SCHEDULING, generator),
         "p-2": (names.NODE_RESOURCES_FIT,),
     }
-
-
-NO_VICTIMS = "pod group preemption: No preemption victims found for incoming pod"
 
 
 def test_remaining_members_are_skipped_once_min_count_is_unreachable():

@@ -1,4 +1,10 @@
-"""Placement plugins: generating, pruning and scoring the placements of a group."""
+"""Placement plugins: generating, pruning and scoring the placements of a group.
+
+A *placement* is a candidate set of nodes for a group, such as one rack.
+
+The *proposal* variant follows KEP-5732 as first proposed. It is the default of the 1.34 rounds used here
+(`configuration=None`); `RULES_OF_1_37` selects the variant of kube-scheduler 1.37 instead.
+"""
 
 import pytest
 from support.builders.core import group, node, pod
@@ -72,7 +78,7 @@ TWO_CPU = pod("p").member("g").req(cpu="2")
         ),
     ],
 )
-@pytest.mark.parametrize("configuration", [None, RULES_OF_1_37], ids=["proposal", "current"])
+@pytest.mark.parametrize("configuration", [None, RULES_OF_1_37], ids=["proposal", "1.37"])
 def test_topology_keys_generate_placements(objects, placements, configuration):
     assert GroupRound(NODES, *objects, TWO_CPU, configuration=configuration).placements() == placements
 
@@ -91,6 +97,7 @@ class ScoredRound(GroupRound):
     """A round with one group, whose placements can be scored for a given assignment of members."""
 
     def score(self, make_scorer, **assignment):
+        """Score each placement that contains the assignment; `p_0="a"` assigns pod p-0 to node a."""
         scorer = make_scorer(self.cluster)
         index, names = self.cluster.pod_index, self.cluster.node_index
         node_of = {index[f"default/{p.replace('_', '-')}"]: names[n] for p, n in assignment.items()}
@@ -118,19 +125,19 @@ RACKS = (NODES, group("g", "rack", gang=3), TWO_CPU.times(3))
         pytest.param(PlacementPodCountScorer, 4, 3, id="pod count prefers the rack that fits a fourth pod"),
     ],
 )
-def test_proposal_scorers_match_worked_example(scorer, in_r1, in_r2):
-    """The worked example: r1 has 8 cpu on two nodes, r2 6 on one, the group requests 6."""
+def test_proposal_scorers_score_utilisation_and_fitting_pods(scorer, in_r1, in_r2):
+    """Rack r1 has 8 CPUs on two nodes and r2 has 6 on one. The three members request 2 each."""
     round_ = ScoredRound(*RACKS)
     assert round_.score(scorer, p_0="a", p_1="a", p_2="b") == {"r1": in_r1}
     assert round_.score(scorer, p_0="c", p_1="c", p_2="c") == {"r2": in_r2}
 
 
-def test_current_scorers_match_worked_example():
-    """The same example: CPU scores 100 in r2 and 75 in r1; both racks hold all three members."""
-    memory = [n.offer(memory="6Gi") for n in rack("r2", ("c", 6))] + [
+def test_1_37_scorers_score_utilisation_and_placed_members():
+    """The members use 6 of 8 CPUs and GiB in r1, and 6 of 6 in r2. Counts are scaled to a maximum of 100."""
+    nodes = [n.offer(memory="6Gi") for n in rack("r2", ("c", 6))] + [
         n.offer(memory="4Gi") for n in rack("r1", ("a", 4), ("b", 4))
     ]
-    round_ = ScoredRound(memory, group("g", "rack", gang=3), TWO_CPU.req(memory="2Gi").times(3))
+    round_ = ScoredRound(nodes, group("g", "rack", gang=3), TWO_CPU.req(memory="2Gi").times(3))
     assert round_.score(resources_fit_scorer, p_0="a", p_1="a", p_2="b") == {"r1": 75}
     assert round_.score(resources_fit_scorer, p_0="c", p_1="c", p_2="c") == {"r2": 100}
     count = PodGroupPodsCount(round_.cluster)
@@ -138,7 +145,7 @@ def test_current_scorers_match_worked_example():
     assert count.normalize_scores([3, 4, 1]) == [75, 100, 25]
 
 
-def test_members_that_ran_before_count_in_the_current_form():
+def test_1_37_pod_count_includes_running_members():
     round_ = ScoredRound(NODES, group("g", "rack"), pod("r").member("g").on("a"), TWO_CPU.times(2))
     assert round_.score(PodGroupPodsCount, p_0="a") == {"r1": 2}
 
@@ -167,18 +174,20 @@ def test_bin_packing_score_is_mean_utilisation(running, requests, share):
 @pytest.mark.parametrize(
     "extra, pods, count",
     [
-        pytest.param({}, TWO_CPU, 4, id="limited by cpu"),
-        pytest.param({}, TWO_CPU.req(memory="7Gi"), 2, id="limited by scarcest resource"),
-        pytest.param({"pods": "1"}, TWO_CPU, 2, id="limited by pod slots"),
-        pytest.param({}, TWO_CPU.select(rack="r2"), 1, id="only eligible nodes count"),
+        pytest.param({}, TWO_CPU, 1 + 3, id="limited by cpu"),
+        pytest.param({}, TWO_CPU.req(memory="7Gi"), 1 + 1, id="limited by scarcest resource"),
+        pytest.param({"pods": "1"}, TWO_CPU, 1 + 1, id="limited by pod slots"),
+        pytest.param({}, TWO_CPU.select(rack="r2"), 1 + 0, id="only eligible nodes count"),
     ],
 )
 def test_pod_count_score_counts_pods_that_fit(extra, pods, count):
+    """The score is the one assigned member, plus the further copies that fit on nodes that it may use."""
     nodes = [n.offer(extra) for n in rack("r1", ("a", 4), ("b", 4))]
     assert ScoredRound(nodes, group("g", "rack"), pods).score(PlacementPodCountScorer, p="a") == {"r1": count}
 
 
-def test_pod_count_score_extrapolates_largest_pod_set():
+def test_pod_count_score_adds_copies_of_the_most_numerous_member():
+    """The three assigned members use 2 + 1 + 1 of 8 CPUs, so four more copies of s fit."""
     small = pod("s").member("g").req(cpu="1").times(2)
     round_ = ScoredRound(rack("r1", ("a", 8)), group("g", "rack"), TWO_CPU.priority(5), small)
     assert round_.score(PlacementPodCountScorer, p="a", s_0="a", s_1="a") == {"r1": 3 + 4}

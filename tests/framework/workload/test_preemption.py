@@ -1,4 +1,8 @@
-"""Preemption for a group, in the current variant of the workload cycle."""
+"""Preemption for a group, as in kube-scheduler 1.37.
+
+The *proposal* variant follows KEP-5732 as first proposed. It is the default of the 1.34 rounds used here
+(`configuration=None`); `RULES_OF_1_37` selects the variant of kube-scheduler 1.37 instead.
+"""
 
 import pytest
 from support.builders.core import budget, group, node, pod
@@ -156,6 +160,19 @@ PAIR = member().times(2)
                 budget("keep", app="v", allowed=1),
             ],
             ["mark v", "mark w", "leave v", "leave w", "bind p-0 a", "bind p-1 a"],
+            id="a pod that frees nothing is reprieved",
+        ),
+        # Only one of v and w can stay. Without the PDB it would be w, which has the higher priority.
+        pytest.param(
+            [
+                node("a", cpu="6"),
+                GANG,
+                PAIR,
+                running_pod("v", "a").label(app="v"),
+                running_pod("w", "a", priority=5),
+                budget("keep", app="v", allowed=0),
+            ],
+            ["mark w", "leave w", "bind p-0 a", "bind p-1 a"],
             id="PDB-violating pods are reprieved first",
         ),
         pytest.param(

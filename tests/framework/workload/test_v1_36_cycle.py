@@ -1,4 +1,8 @@
-"""The group cycle of kube-scheduler 1.36.2: gating, order, placements and messages."""
+"""The group cycle of kube-scheduler 1.36.2: gating, order, placements and messages.
+
+The profile argument `workloadCycle` selects a variant of the cycle. "Proposal" is KEP-5732 as first proposed.
+"Current" (`RULES_OF_1_37`) is the release's own cycle, or that of 1.37 for 1.34, which has none.
+"""
 
 import pytest
 from support.builders.core import group, node, pod, workload
@@ -10,8 +14,11 @@ from kubestow.framework.workload.proposal import Proposal
 from kubestow.framework.workload.v1_36.variant import V1_36
 from kubestow.framework.workload.v1_37 import V1_37
 
-BY_GROUP = "no new claims to deallocate, preemption: not eligible due to workload aware preemption enabled"
-BY_PLACEMENT = (
+# The endings of a member's message, which say why it may not preempt on its own.
+ONLY_GROUP_PREEMPTS = (
+    "no new claims to deallocate, preemption: not eligible due to workload aware preemption enabled"
+)
+NO_PREEMPTION_IN_PLACEMENT = (
     "no new claims to deallocate, preemption: "
     "not eligible due to placement-based pod group scheduling limitation"
 )
@@ -103,7 +110,8 @@ def test_gated_member_holds_no_nomination():
     late = pod("late").req(cpu="2").priority(-1)
     objects = [node("a", cpu="2"), group("g", gang=2), member().nominated("a"), late]
     assert Round(*objects).placed == {"late": "a"}
-    assert GroupRound(*objects).trace["late"]["result"] == "unschedulable"  # the proposal keeps it
+    proposal_round = GroupRound(*objects, release="1.34")  # this variant keeps the nomination
+    assert proposal_round.trace["late"]["result"] == "unschedulable"
 
 
 def test_evicted_members_do_not_count_towards_min_count():
@@ -189,7 +197,7 @@ def test_members_may_differ_in_priority():
 
 def test_all_members_are_tried_even_if_min_count_is_unreachable():
     round_ = Round(node("a", cpu="2"), group("g", gang=3), member().times(3))
-    member_message = f"0/1 nodes are available: 1 Insufficient cpu. {BY_GROUP}"
+    member_message = f"0/1 nodes are available: 1 Insufficient cpu. {ONLY_GROUP_PREEMPTS}"
     assert {name: cycle["message"] for name, cycle in round_.trace.items()} == {
         "p-0": NOT_PERMITTED,
         "p-1": member_message,
@@ -236,7 +244,10 @@ def test_a_gang_that_runs_still_needs_one_new_member():
 def test_surplus_member_reports_own_reason():
     round_ = Round(node("a", cpu="4"), group("g", gang=2), member().times(3))
     assert round_.placed == {"p-0": "a", "p-1": "a"}
-    assert round_.trace["p-2"]["message"] == f"0/1 nodes are available: 1 Insufficient cpu. {BY_GROUP}"
+    assert (
+        round_.trace["p-2"]["message"]
+        == f"0/1 nodes are available: 1 Insufficient cpu. {ONLY_GROUP_PREEMPTS}"
+    )
     entry = round_.group_cycles["g"]
     assert (entry["result"], "message" in entry, entry["placement"]) == ("scheduled", False, "")
 
@@ -258,7 +269,11 @@ def test_member_tries_nominated_node_first():
     ],
 )
 def test_in_flight_member_takes_only_a_slot(priority, node_):
-    """Node a has one slot and would score higher; the member that is nominated there comes last."""
+    """Node a has one pod slot and would score higher for p, but the later member q is nominated to it.
+
+    While its group is being scheduled, q is *in flight*: its nomination counts as a pod of priority 0 without
+    requests. Pod p must leave a slot for it only if p's own priority is no higher.
+    """
     nodes = [node("a", cpu="8", pods=1), node("b", cpu="4")]
     members = [member("p").priority(priority).created(2), member("q").priority(0).created(1).nominated("a")]
     assert Round(nodes, group("g"), members).trace["p"]["node"] == node_
@@ -331,7 +346,7 @@ def test_members_report_first_placement_if_none_fits():
     assert [cycle["message"] for cycle in round_.trace.values()] == [
         NOT_PERMITTED,
         NOT_PERMITTED,
-        *[f"0/1 nodes are available: 1 Insufficient cpu. {BY_PLACEMENT}"] * 2,
+        *[f"0/1 nodes are available: 1 Insufficient cpu. {NO_PREEMPTION_IN_PLACEMENT}"] * 2,
     ]
 
 

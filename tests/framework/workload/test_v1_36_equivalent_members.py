@@ -20,6 +20,7 @@ from support.builders.devices import (
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.pdb_tracker import PdbTracker
+from kubestow.framework.definitions.status import Status
 from kubestow.framework.rules.groups import groups
 from kubestow.framework.runs.greedy import run_to_quiescence
 from kubestow.framework.runs.trace import trace_cluster
@@ -81,18 +82,21 @@ def random_round(seed):
     for g in "ghi":
         size, cpu, requests = rng.randint(2, 7), str(rng.randint(1, 3)), rng.choice([*request_options, None])
         variation, one_model = rng.random(), rng.random() < 0.3
+        shares_claim = variation < 0.1
+        first_member_differs = 0.1 <= variation < 0.2
         keys = ["rack"] if rng.random() < 0.8 else []  # only groups without a key preempt
         objects.append(group(g, *keys, gang=rng.randint(1, size), priority=10))
         for k in range(size):
             name = f"{g}{k}"
-            shared = variation < 0.1
-            claim_name = f"{g}-all" if shared else name
+            is_first = k == 0
+            claim_name = f"{g}-all" if shares_claim else name
             member = pod_with_claims(name, claim_name) if requests is not None else pod(name)
-            member = member.member(g).req(cpu="1" if 0.1 <= variation < 0.2 and not k else cpu).priority(10)
+            member = member.member(g).req(cpu="1" if first_member_differs and is_first else cpu).priority(10)
             member = member.label(app="p" if rng.random() < 0.95 else "q", number=str(k))
             if rng.random() < 0.01:
                 member = member.nominated("n0")
-            if requests is not None and not (shared and k):
+            brings_new_claim = is_first or not shares_claim
+            if requests is not None and brings_new_claim:
                 objects.append(
                     claim(claim_name, *requests, match="model" if one_model and len(requests) == 1 else None)
                 )
@@ -112,7 +116,8 @@ def test_counted_members_match_placed_members():
         rng, cluster_index = Random(seed), random_round(seed)
         state, pdb_tracker = initial_state(cluster_index), PdbTracker(cluster_index)
         everywhere = Placement("", np.ones(cluster_index.n_nodes, dtype=np.bool_))
-        for pod_group in (*groups(cluster_index), *groups(cluster_index)):
+        # The second pass meets groups that are partly placed, or have lost members.
+        for pod_group in 2 * list(groups(cluster_index)):
             info = current_group_info(cluster_index, state, pod_group)
             if not info.pods or not pod_group.enqueued:
                 continue
@@ -120,7 +125,9 @@ def test_counted_members_match_placed_members():
             trial = with_members_in_flight(state, info)
             equivalent = EquivalentMembers.of(variant, trial, info)
             placements = variant.generators[0].generate_placements(state, info, [everywhere])
-            for placement in placements if isinstance(placements, list) else ():
+            if isinstance(placements, Status):  # it says why there is no placement
+                placements = []
+            for placement in placements:
                 count = None if equivalent is None else equivalent.count(trial, placement.nodes)
                 full_attempt = try_placement(variant, trial, info, placement, pdb_tracker, post_filter=True)
                 outcomes["counted" if count is not None else "tried", full_attempt.feasible] += 1
@@ -133,7 +140,7 @@ def test_counted_members_match_placed_members():
                 if rng.random() < 0.15:
                     state.remove(j)
     assert min(outcomes.values()) > 15  # otherwise one kind of outcome was hardly tested
-    assert len(outcomes) == 4
+    assert len(outcomes) == 4  # counted or tried, feasible or not
 
 
 def outcome_of(cluster_index):

@@ -1,4 +1,7 @@
-"""Group preemption in kube-scheduler 1.36.2, for the whole group or member by member."""
+"""Group preemption in kube-scheduler 1.36.2, for the whole group or member by member.
+
+`started(9)` and `created(9)` mean nine minutes ago, which is earlier than `started(1)`.
+"""
 
 from random import Random
 
@@ -166,6 +169,8 @@ ATOMIC_GROUP = group("h", disruptionMode="PodGroup")
             "r",
             id="a running member of the same group",
         ),
+        # As upstream, the gang evicts its own member: r still counts towards minCount while the
+        # dry run has it removed, so p and r seem to make two.
         pytest.param(
             [node("a", cpu="2"), group("g", gang=2, priority=10), member(), running_pod("r", "a", of="g")],
             "r",
@@ -469,18 +474,20 @@ def random_round(seed):
 @pytest.mark.parametrize("seed", range(60))
 @retry_until_applicable
 def test_early_exit_fit_check_matches_full_attempt(seed):
-    """Random pods are removed in successive states, as during the reprieve."""
+    """`group_fits` stops once the answer is known, whereas `try_placement` tries every member.
+
+    It always stops when too few members are left. With `error_free` it also stops at the quorum, because no
+    later member can fail with an error. Random pods are removed one after another, as during preemption.
+    """
     rng = Random(seed)
     cluster_index = build_cluster(cluster(*random_round(seed)))
     state, pdb_tracker = initial_state(cluster_index), PdbTracker(cluster_index)
     pod_group = next(g for g in groups(cluster_index) if g.name == "g")
     require(pod_group.enqueued)
-    info, variant = (
-        current_group_info(cluster_index, state, pod_group),
-        variant_for(cluster_index, pod_group.pending[0]),
-    )
+    info = current_group_info(cluster_index, state, pod_group)
+    variant = variant_for(cluster_index, pod_group.pending[0])
     everywhere = Placement("", np.ones(cluster_index.n_nodes, dtype=bool))
-    trial = with_members_in_flight(state, info)
+    trial = with_members_in_flight(state, info)  # a copy; the second pass goes on with the pods left in it
     before = trial.node_of.copy()
     require((before >= 0).any())
     for error_free in (False, is_error_free(variant, trial, info)):

@@ -6,25 +6,27 @@ from support.runners.groups import GroupRound
 
 from kubestow.framework.planning.measures.group_rules import group_violation_messages, placements_of
 
-#   r1      r2      r3
-#   a b     c       d     lost: no rack
 NODES = [
     node("a").label(rack="r1", row="1"),
     node("b").label(rack="r1", row="2"),
     node("c").label(rack="r2", row="1"),
-    node("lost"),
+    node("lost"),  # in no rack
 ]
 
 
 def members(*, running=(), pending=3):
+    """Return members of group g: running0, running1, ... on the nodes `running`, and pending p0, p1, ..."""
     return [
-        *(pod(f"r{k}").member("g").on(n) for k, n in enumerate(running)),
+        *(pod(f"running{k}").member("g").on(n) for k, n in enumerate(running)),
         *(pod(f"p{k}").member("g") for k in range(pending)),
     ]
 
 
 def errors_and_domains(objects, placed, victims=(), release="1.34"):
-    """Return the rule violations and the chosen domains if `placed` are bound and `victims` evicted."""
+    """Return the rule violations and the chosen domains if `placed` are bound and `victims` evicted.
+
+    A domain is (group, topology key, the key's value, number of new members).
+    """
     round_ = GroupRound(NODES, *objects, release=release)
     index = round_.cluster.pod_index
     assignment = {index[f"default/{p}"]: round_.cluster.node_index[n] for p, n in placed.items()}
@@ -56,14 +58,14 @@ QUORUM = "gang default/g has only {} of {} members"
         pytest.param(
             [GANG, *members(running=["a"])],
             {"p0": "b"},
-            ["r0"],
+            ["running0"],
             [QUORUM.format(1, 2)],
             id="evicted members do not count",
         ),
         pytest.param(
             [GANG, *members(running=["a", "b"])],
             {},
-            ["r0"],
+            ["running0"],
             [],
             id="gang without new members may fall below quorum",
         ),
@@ -102,7 +104,11 @@ QUORUM = "gang default/g has only {} of {} members"
             id="different rack than running member",
         ),
         pytest.param(
-            [RACK, *members(running=["a"])], {"p0": "c"}, ["r0"], [], id="different rack than evicted member"
+            [RACK, *members(running=["a"])],
+            {"p0": "c"},
+            ["running0"],
+            [],
+            id="different rack than evicted member",
         ),
         pytest.param(
             [RACK, *members(running=["a", "c"])], {}, (), [], id="already in two racks without new members"
@@ -111,7 +117,7 @@ QUORUM = "gang default/g has only {} of {} members"
             [RACK, *members(running=["a", "lost"])],
             {"p0": "b"},
             (),
-            ["pod group default/g: default/r1 is on lost, which lacks the label rack"],
+            ["pod group default/g: default/running1 is on lost, which lacks the label rack"],
             id="running member on node without the key",
         ),
         pytest.param(
@@ -121,18 +127,23 @@ QUORUM = "gang default/g has only {} of {} members"
             ["pod group default/g is in more than one domain of row: 1, 2"],
             id="each key is a rule of its own",
         ),
-        pytest.param([ATOMIC_GROUP, *members(running=["a", "c"])], {}, ["r0", "r1"], [], id="evicted whole"),
+        pytest.param(
+            [ATOMIC_GROUP, *members(running=["a", "c"])], {}, ["running0", "running1"], [], id="evicted whole"
+        ),
         pytest.param(
             [ATOMIC_GROUP, *members(running=["a", "c"])],
             {},
-            ["r1"],
-            ["pod group default/g must be evicted as a whole: default/r1 is evicted but default/r0 is not"],
+            ["running1"],
+            [
+                "pod group default/g must be evicted as a whole: "
+                "default/running1 is evicted but default/running0 is not"
+            ],
             id="not evicted whole",
         ),
         pytest.param(
             [ATOMIC_GROUP, *members(running=["a", "c"]), pod("dying").member("g").on("b").terminating()],
             {},
-            ["r0", "r1"],
+            ["running0", "running1"],
             [],
             id="evicted whole except for terminating member",
         ),
@@ -146,14 +157,14 @@ QUORUM = "gang default/g has only {} of {} members"
         pytest.param(
             [ATOMIC_GROUP, *members(running=["a"]), pod("gone").member("g").on("nowhere")],
             {},
-            ["r0"],
+            ["running0"],
             [],
             id="evicted whole except for member on missing node",
         ),
         pytest.param(
             [ATOMIC_GROUP, *members(running=["a"])],
             {"p0": "c"},
-            ["r0"],
+            ["running0"],
             ["default/p0 is placed, and its pod group default/g is evicted"],
             id="an evicted group gains no member",
         ),
@@ -175,19 +186,19 @@ TREE = [
 @pytest.mark.parametrize(
     "placed, victims, errors",
     [
-        pytest.param({}, ["r0", "other"], [], id="all descendant pods are evicted"),
+        pytest.param({}, ["running0", "other"], [], id="all descendant pods are evicted"),
         pytest.param(
             {},
-            ["r0"],
+            ["running0"],
             [
-                "composite pod group default/c must be evicted as a whole: default/r0 is evicted but "
+                "composite pod group default/c must be evicted as a whole: default/running0 is evicted but "
                 "default/other is not"
             ],
             id="only one child group is evicted",
         ),
         pytest.param(
             {"p0": "b"},
-            ["r0", "other"],
+            ["running0", "other"],
             ["default/p0 is placed, and its composite pod group default/c is evicted"],
             id="child group gains a member",
         ),
@@ -221,7 +232,7 @@ def test_composite_group_must_be_evicted_whole(placed, victims, errors):
         pytest.param(
             [RACK, *members(running=["a"])],
             {"p0": "c"},
-            ["r0"],
+            ["running0"],
             [("default/g", "rack", "r2", 1)],
             id="an evicted member pins no domain",
         ),
