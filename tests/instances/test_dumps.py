@@ -44,16 +44,19 @@ LOG = (
 @pytest.fixture
 def bundle(tmp_path):
     files = {
+        # Loaded:
         "cluster-resources/nodes.json": json.dumps({"items": [NODE]}),
         "cluster-resources/pods/jobs.json": json.dumps([POD]),
+        # Skipped silently:
         "cluster-resources/pods/empty.json": "[]",
         "cluster-resources/._nodes.json": "\0",
-        "redacted.yaml": "apiVersion: example.com/v1\nkind: Engine\nip: ***HIDDEN***",
         "resources.json": json.dumps([{"kind": "APIResourceList"}, typed("APIResourceList")]),
-        "version.json": '{"major": 1}',
+        "web.log": "started",
+        # Skipped with a note, which names three of these four:
         "Chart.yaml": "apiVersion: v2\nname: chart",
         "health.json": "{not json",
-        "web.log": "started",
+        "redacted.yaml": "apiVersion: example.com/v1\nkind: Engine\nip: ***HIDDEN***",
+        "version.json": '{"major": 1}',
     }
     for name, text in files.items():
         path = tmp_path / "bundle" / name
@@ -81,10 +84,17 @@ def test_archive_loads_from_standard_input(bundle, monkeypatch):
     assert contents(load_snapshot("-")) == EXPECTED_CONTENTS
 
 
-@pytest.mark.parametrize("archive_format, kept_bytes", [("gztar", -6), ("tar", 1536), ("zip", -30)])
-def test_truncated_archive_is_refused(bundle, archive_format, kept_bytes):
+@pytest.mark.parametrize(
+    "archive_format, end",
+    [
+        pytest.param("gztar", -6, id="gzip, within its 8-byte trailer"),
+        pytest.param("tar", 3 * 512, id="tar, after three whole blocks"),
+        pytest.param("zip", -30, id="zip, within its central directory"),
+    ],
+)
+def test_truncated_archive_is_refused(bundle, archive_format, end):
     path = pack(bundle, archive_format)
-    path.write_bytes(path.read_bytes()[:kept_bytes])
+    path.write_bytes(path.read_bytes()[:end])
     with pytest.raises(InputError, match="truncated archive"):
         load_snapshot(path)
 

@@ -1,4 +1,8 @@
-"""Gangs of other systems, from their manifests to the answers of each command."""
+"""Gangs of other systems, from their manifests to the answers of each command.
+
+The builders name their queue, job or group "acme", and its pods acme-0, acme-1, ... `queue()` returns Kueue's
+Topology, ResourceFlavors, ClusterQueue and LocalQueue; its keywords are the flavors.
+"""
 
 import json
 from dataclasses import replace
@@ -30,7 +34,8 @@ from kubestow.instances.writing import snapshot_json
 from kubestow.models.errors import InputError
 from kubestow.models.kubernetes.kube_version import KubeVersion
 
-# Racks of 3, 3 and 2 cores; block a has 6. Rack names repeat between the blocks.
+# Each pod requests one core. `a1x=2` is host x in rack 1 of block a, with 2 cores. So the racks a1, a2 and b1
+# have 3, 3 and 2 cores, and block a has 6. The rack label is only the digit, so a1 and b1 share its value.
 NODES = nodes(a1x=2, a1y=1, a2x=3, b1x=2)
 SETTINGS = [
     *queue(),
@@ -44,12 +49,13 @@ KAI_RACK = {"topology": "acme", "requiredTopologyLevel": "rack"}
 TIER_1 = {"highestTierAllowed": 1}
 
 
-def coscheduling(count, minimum):
-    group = obj("scheduling.x-k8s.io/v1alpha1", "PodGroup", "acme", minMember=minimum)
+def coscheduling(count, *, min_member):
+    group = obj("scheduling.x-k8s.io/v1alpha1", "PodGroup", "acme", minMember=min_member)
     return [group, *pods("acme", count, {"scheduling.x-k8s.io/pod-group": "acme"})]
 
 
 def volcano(tasks, **spec):
+    """Return a Volcano PodGroup and its pods; `tasks` maps each task to its number of pods."""
     objects = [obj("scheduling.volcano.sh/v1beta1", "PodGroup", "acme", **spec)]
     for name, count in tasks.items():
         objects += pods(
@@ -62,13 +68,14 @@ def volcano(tasks, **spec):
     return objects
 
 
-def volcano_job(replicas, size):
-    policy = {"partitionSize": size, "networkTopology": TIER_1}
+def volcano_job(replicas, *, partition_size):
+    policy = {"partitionSize": partition_size, "networkTopology": TIER_1}
     task = {"name": "acme", "replicas": replicas, "template": template(), "partitionPolicy": policy}
     return [obj("batch.volcano.sh/v1alpha1", "Job", "acme", tasks=[task])]
 
 
 def kai(sizes, **spec):
+    """Return a KAI PodGroup and its pods; `sizes` maps each subgroup, which needs one rack, to its pods."""
     subgroups = [{"name": name, "minMember": n, "topologyConstraint": KAI_RACK} for name, n in sizes.items()]
     objects = [obj("scheduling.run.ai/v2alpha2", "PodGroup", "acme", **{"subGroups": subgroups, **spec})]
     for name, count in sizes.items():
@@ -82,7 +89,7 @@ def kai(sizes, **spec):
     return objects
 
 
-def kueue_pod_group(count, total):
+def kueue_pod_group(count, *, total):
     annotations = {KUEUE + "pod-group-total-count": str(total), KUEUE + "podset-required-topology": RACK}
     return pods(
         "acme",
@@ -93,19 +100,22 @@ def kueue_pod_group(count, total):
     )
 
 
-def sliced(count, size, **request):
-    return workload(pod_set(count, podSetSliceRequiredTopology=RACK, podSetSliceSize=size, **request))
+def sliced(count, *, slice_size, **request):
+    """Return a Kueue Workload whose pods form slices that must each be in one rack."""
+    return workload(pod_set(count, podSetSliceRequiredTopology=RACK, podSetSliceSize=slice_size, **request))
 
 
 def layered(count):
+    """Return a Job whose pods form slices of 4 per block, and within those of 2 per host."""
     layers = [{"topology": BLOCK, "size": 4}, {"topology": HOST, "size": 2}]
     return job(count, {"podset-slice-required-topology-constraints": json.dumps(layers)})
 
 
+# name -> (objects, number of pods placed)
 CASES = {
-    "coscheduling: too large": (coscheduling(9, 9), 0),
-    "coscheduling: above the minimum": (coscheduling(9, 3), 8),
-    "coscheduling: PodGroup missing": (coscheduling(2, 2)[1:], 0),
+    "coscheduling: too large": (coscheduling(9, min_member=9), 0),
+    "coscheduling: above the minimum": (coscheduling(9, min_member=3), 8),
+    "coscheduling: PodGroup missing": (coscheduling(2, min_member=2)[1:], 0),
     "kueue: one rack": ([workload(pod_set(3, required=RACK))], 3),
     "kueue: racks of one name are two racks": ([workload(pod_set(4, required=RACK))], 0),
     "kueue: preferred rack": ([workload(pod_set(4, preferred=RACK))], 4),
@@ -116,29 +126,29 @@ CASES = {
         [workload(*(pod_set(2, n, required=RACK, podSetGroupName="g") for n in "pq"))],
         0,
     ),
-    "kueue: slices": ([sliced(6, 3, required=BLOCK)], 6),
-    "kueue: slices that waste cores": ([sliced(6, 2, required=BLOCK)], 0),
+    "kueue: slices": ([sliced(6, slice_size=3, required=BLOCK)], 6),
+    "kueue: slices that waste cores": ([sliced(6, slice_size=2, required=BLOCK)], 0),
     "kueue: slice layers": ([layered(4)], 4),
     "kueue: slice layers, too large": ([layered(8)], 0),
     "kueue: PriorityClass missing": (
         [workload(pod_set(2) | {"template": template(priorityClassName="gone")})],
         2,
     ),
-    "kueue: a single pod needs no slice size": ([sliced(1, None)], 1),
-    "kueue: slice size missing": ([sliced(2, None)], 0),
+    "kueue: a single pod needs no slice size": ([sliced(1, slice_size=None)], 1),
+    "kueue: slice size missing": ([sliced(2, slice_size=None)], 0),
     "kueue: inactive": ([workload(pod_set(1), active=False)], 0),
     "kueue: unknown level": ([workload(pod_set(1, preferred="acme.io/row"))], 0),
     "kueue: suspended Job": ([job(3, {"podset-required-topology": RACK})], 3),
-    "kueue: gated pods": (kueue_pod_group(3, 3), 3),
-    "kueue: incomplete pod group": (kueue_pod_group(2, 3), 0),
+    "kueue: gated pods": (kueue_pod_group(3, total=3), 3),
+    "kueue: incomplete pod group": (kueue_pod_group(2, total=3), 0),
     "volcano: tier 1": (volcano({"p": 4}, minMember=4, networkTopology=TIER_1), 0),
     "volcano: tier 2": (volcano({"p": 8}, minMember=4, networkTopology={"highestTierAllowed": 2}), 6),
     "volcano: hard without a tier": (volcano({"p": 7}, minMember=7, networkTopology={"mode": "hard"}), 7),
     "volcano: soft": (volcano({"p": 7}, minMember=7, networkTopology={"mode": "soft"}), 7),
     "volcano: task minimum": (volcano({"p": 1, "q": 3}, minMember=3, minTaskMember={"p": 2}), 0),
     "volcano: minMember above the tasks": (volcano({"p": 1, "q": 9}, minMember=9, minTaskMember={"p": 1}), 0),
-    "volcano: partitions": (volcano_job(6, 2), 6),
-    "volcano: too many partitions": (volcano_job(8, 2), 0),
+    "volcano: partitions": (volcano_job(6, partition_size=2), 6),
+    "volcano: too many partitions": (volcano_job(8, partition_size=2), 0),
     "kai: no PodGroup yet": (pods("p", 2, {"kai.scheduler/queue": "q"}, schedulerName="kai-scheduler"), 2),
     "kai: subgroups": (kai({"p": 3, "q": 3}), 6),
     "kai: every subgroup": (kai({"p": 3, "q": 4}), 0),
@@ -207,10 +217,10 @@ def test_non_preemptible_pods_are_not_evicted(preemptibility, evicted):
     "gang, copies",
     [
         ([job(2, {"podset-required-topology": RACK})], 3),
-        ([sliced(4, 2)], 1),
-        (volcano_job(3, 3), 2),
+        ([sliced(4, slice_size=2)], 1),
+        (volcano_job(3, partition_size=3), 2),
         (kai({"p": 2, "q": 1}), 2),
-        (kueue_pod_group(1, 2), 3),
+        (kueue_pod_group(1, total=2), 3),
     ],
 )
 def test_fit_copies_the_whole_gang(tmp_path, gang, copies):
@@ -226,14 +236,14 @@ def test_fit_copies_a_gang_of_the_cluster():
 
 
 def test_given_placements_match_slices_in_index_order():
-    snapshot = snapshot_of([*NODES, *queue(), sliced(4, 2)])
+    snapshot = snapshot_of([*NODES, *queue(), sliced(4, slice_size=2)])
     given = {f"default/acme-{k}": node for k, node in enumerate(("a1x", "a1x", "a2x", "a2x"))}
     assert kubestow.compare(snapshot, placements=given, workers=1).given.placed == given
 
 
 @pytest.mark.slow
 def test_why_names_blocking_topology_level():
-    snapshot = snapshot_of([*NODES, *queue(), sliced(6, 2, required=BLOCK)])
+    snapshot = snapshot_of([*NODES, *queue(), sliced(6, slice_size=2, required=BLOCK)])
     assert RACK in str(kubestow.why(snapshot, "acme-0", workers=1).to_dict())
 
 
@@ -249,12 +259,15 @@ def test_drain_moves_an_admitted_workload_to_another_rack_as_one():
 
 
 def test_rebalance_frees_racks_for_slices():
-    snapshot = snapshot_of([*NODES, *queue(), sliced(6, 3), *pods("web", 1, nodeName="a2x")])
+    snapshot = snapshot_of([*NODES, *queue(), sliced(6, slice_size=3), *pods("web", 1, nodeName="a2x")])
     assert list(kubestow.rebalance(snapshot, goal="admit", workers=1).to_frame()["target"]) == ["b1x"]
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("gang", [[workload(pod_set(5, required=RACK))], [sliced(5, 5)], volcano_job(5, 5)])
+@pytest.mark.parametrize(
+    "gang",
+    [[workload(pod_set(5, required=RACK))], [sliced(5, slice_size=5)], volcano_job(5, partition_size=5)],
+)
 def test_provision_completes_a_rack(tmp_path, gang):
     group = {"name": "more", "template": {"labels": {BLOCK: "a", RACK: "2"}, "allocatable": {"cpu": "1"}}}
     (file := tmp_path / "groups.json").write_text(json.dumps({"nodeGroups": [group]}))
@@ -280,12 +293,12 @@ def test_job_with_gang_policy_is_all_or_nothing(parallelism, expected):
 @pytest.mark.parametrize(
     "objects, message",
     [
-        (coscheduling(1, "3"), "PodGroup default/acme: spec.minMember"),
+        (coscheduling(1, min_member="3"), "PodGroup default/acme: spec.minMember"),
         ([workload()], "spec.podSets"),
         ([workload(pod_set(2**31 - 1))], "the limit is"),
-        (volcano_job(2**31 - 1, 2**20), "the limit is"),
+        (volcano_job(2**31 - 1, partition_size=2**20), "the limit is"),
         ([workload(pod_set(1) | {"template": {}})], "template.spec.containers"),
-        ([sliced(4, 0)], "podSetSliceSize"),
+        ([sliced(4, slice_size=0)], "podSetSliceSize"),
         ([job(2, {"podset-slice-size": "two"})], "Job default/acme: .*podset-slice-size"),
         (kai({}, subGroups=[{"name": "p", "parent": "p"}]), "form a tree"),
         (
@@ -327,7 +340,7 @@ def test_volcano_reads_preemptable_as_a_go_boolean(text, protected):
 
 def test_a_gangs_priority_class_overrides_the_global_default():
     assert is_protected([*CLASSES, *kai({"p": 1}, priorityClassName="build")])
-    [queued] = volcano_job(1, 1)
+    [queued] = volcano_job(1, partition_size=1)
     queued["spec"]["priorityClassName"] = "build"
     assert snapshot_of([*CLASSES, queued]).pods[0].priority == 100
 

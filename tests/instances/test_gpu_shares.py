@@ -9,8 +9,10 @@ from support.builders.ecosystem import obj, solve
 import kubestow
 from kubestow.instances.anonymous.snapshot import Anonymiser, anonymous
 from kubestow.instances.manifests import parse_snapshot, snapshot_of
+from kubestow.instances.node_groups.existing import existing_shapes
 from kubestow.instances.writing import snapshot_json
 from kubestow.models.errors import InputError
+from kubestow.models.inputs.purchases import PRICE_SCALE
 from kubestow.models.kubernetes.gpu_sharing import GPU, HAMI, VOLCANO
 
 
@@ -31,22 +33,26 @@ def kai_node(name, cards, memory=16000):
 
 
 def kai_pod(name, fraction=None, memory=None, card=None, **spec):
+    """Return a pod that requests a fraction of a card, or MiB of it. `card` is the one it already uses."""
     annotations = {"gpu-fraction": fraction} if fraction else {"gpu-memory": memory}
     return gpu_pod(name, None, annotations, card and {"runai-gpu-group": card}, **spec)
 
 
 def hami_node(name, cards, slots=10):
+    """Return a node with healthy cards of 16000 MiB, each of which `slots` pods can share."""
+    # The fields of a card: id, slots, MiB, percentage of cores, type, NUMA node, healthy.
     register = "".join(f"GPU-acme{k},{slots},16000,100,NVIDIA-acme,0,true:" for k in range(cards))
     return gpu_node(name, {GPU: cards * slots}, annotations={HAMI.cards_annotation: register})
 
 
-def hami_pod(name, card=None, **amounts):
-    limits = {GPU: amounts.pop("cards", 1)} | {GPU + key.replace("_", "-"): n for key, n in amounts.items()}
-    if card is None:
+def hami_pod(name, running_on_card=None, *, cards=1, mem=None, mem_percentage=None, cores=None):
+    """Return a pod that requests these amounts of each card. It is pending, or runs on a card of node n."""
+    amounts = {HAMI.memory: mem, HAMI.percentage: mem_percentage, HAMI.cores: cores}
+    limits = {GPU: cards} | {resource: amount for resource, amount in amounts.items() if amount is not None}
+    if running_on_card is None:
         return gpu_pod(name, limits, schedulerName="hami-scheduler")
-    return gpu_pod(
-        name, limits, {HAMI.allocated: f"GPU-acme{card},NVIDIA,{amounts['mem']},0:;"}, nodeName="n"
-    )
+    allocated = f"GPU-acme{running_on_card},NVIDIA,{mem},0:;"  # id, type, MiB, percentage of cores
+    return gpu_pod(name, limits, {HAMI.allocated: allocated}, nodeName="n")
 
 
 def numbered(make, count, *arguments, **options):
@@ -76,9 +82,10 @@ ON_BOTH_CARDS = gpu_pod(
     {HAMI.allocated: "GPU-acme0,NVIDIA,8000,0:GPU-acme1,NVIDIA,8000,0:;"},
     nodeName="n",
 )
+# name -> (objects, number of pods placed)
 CASES = {
     "a pod on an unhealthy card leaves the others free": (
-        [ONE_UNHEALTHY, hami_pod("r", 0, mem=16000), *numbered(hami_pod, 3, mem=8000)],
+        [ONE_UNHEALTHY, hami_pod("r", running_on_card=0, mem=16000), *numbered(hami_pod, 3, mem=8000)],
         2,
     ),
     "a pod on an unhealthy and a healthy card uses the healthy one": (
@@ -114,7 +121,11 @@ CASES = {
     "HAMi split count": ([hami_node("n", 1, slots=2), *numbered(hami_pod, 3, mem=100)], 2),
     "HAMi distinct cards": ([hami_node("n", 1), hami_pod("p", cards=2, mem=100)], 0),
     "HAMi allocations": (
-        [hami_node("n", 2), *(hami_pod(f"r{k}", k, mem=100) for k in range(2)), hami_pod("whole")],
+        [
+            hami_node("n", 2),
+            *(hami_pod(f"r{k}", running_on_card=k, mem=100) for k in range(2)),
+            hami_pod("whole"),
+        ],
         0,
     ),
     "Volcano skips an unhealthy card": (
@@ -143,6 +154,14 @@ def test_anonymised_or_rewritten_input_places_same_number_of_pods(case):
     expected = len(kubestow.greedy(snapshot_of(objects)).placed)
     for snapshot in (snapshot_of(renamed), rewritten):
         assert len(kubestow.greedy(snapshot).placed) == expected
+
+
+def test_assumed_price_counts_cards_and_not_their_slots():
+    """A core is assumed to cost 0.03 and a card 1. The node advertises its 2 cards as 20 GPUs."""
+    node = hami_node("n", cards=2, slots=10)
+    node["status"]["allocatable"]["cpu"] = 100
+    [offer] = existing_shapes(snapshot_of([node])).offers
+    assert offer.price == (3 + 2) * PRICE_SCALE  # 100 * 0.03 + 2 * 1
 
 
 def test_fit_counts_shares(tmp_path):
@@ -185,14 +204,18 @@ def test_invalid_gpu_annotation_error_names_annotation(item):
     "fraction, memory", [(str(1 / 60), 266), ("5e-1", 8000), ("+.25", 4000), ("1.", None)]
 )
 def test_every_decimal_spelling_of_a_fraction_is_read(fraction, memory):
+    """The fraction becomes a request for that part of the card's 16000 MiB, rounded down."""
     for objects in ([kai_pod("p", fraction)], anonymous([kai_pod("p", fraction)], Anonymiser())):
         [claim] = snapshot_of([kai_node("n", 1), *objects]).resource_claims
         capacity = claim.spec.devices.requests[0].exactly.capacity
-        assert (capacity and capacity.requests["memory"]) == memory
+        if memory is None:  # a whole card is requested without an amount
+            assert capacity is None
+        else:
+            assert capacity.requests["memory"] == memory
 
 
 def test_pod_on_an_unhealthy_card_needs_a_healthy_one_after_a_drain():
-    running = [ONE_UNHEALTHY, hami_pod("r", 0, mem=9000), hami_node("spare", 1)]
+    running = [ONE_UNHEALTHY, hami_pod("r", running_on_card=0, mem=9000), hami_node("spare", 1)]
     other = gpu_pod("other", {GPU: 1, HAMI.memory: 9000}, nodeName="spare")
     for objects, verdict in ((running, "possible"), ([*running, other], "impossible")):
         assert kubestow.drain(snapshot_of(objects), ["n"], workers=1).answer.verdict == verdict

@@ -1,6 +1,12 @@
-"""The quotas, eligibility and preemption policies of Kueue, Volcano and KAI."""
+"""The quotas, eligibility and preemption policies of Kueue, Volcano and KAI.
+
+Quotas are in cores, and a pod requests one core unless `cpu` says otherwise. `nodes(a1x=20)` is a node named
+a1x with 20 cores. `kueue_job(name, queue)` and `kai_job(name, queue)` are pending, or with `on=` have a
+running pod on each of those nodes. "cpu (any)" in a message is the CPU quota of the flavor named "any".
+"""
 
 import json
+from typing import NamedTuple
 
 import pytest
 from support.builders.ecosystem import HOST, KUEUE, kueue, nodes, obj, pods, queue, solve, template
@@ -20,19 +26,28 @@ from kubestow.api.notes import conditions_on
 from kubestow.instances.anonymous.secrets import without_secrets
 from kubestow.instances.anonymous.snapshot import Anonymiser, anonymous
 from kubestow.instances.manifests import parse_snapshot, snapshot_of
-from kubestow.instances.node_groups.existing import existing_shapes
 from kubestow.instances.writing import snapshot_json
 from kubestow.models.errors import InputError
-from kubestow.models.inputs.purchases import PRICE_SCALE
 from kubestow.models.inputs.template import Template
 from kubestow.models.quota_tree import QuotaUsage
 from kubestow.planners.diagnosis.why.question import why
 
 LARGE_CLUSTER = [*nodes(a1x=20, a1y=20), ANY_FLAVOR]
-PREEMPT_LOWER, RECLAIM = {"withinClusterQueue": "LowerPriority"}, {"reclaimWithinCohort": "Any"}
+MILLICORES = 1000
+PREEMPT_LOWER = {"withinClusterQueue": "LowerPriority"}
+RECLAIM = {"reclaimWithinCohort": "Any"}
+
+
+class Quota(NamedTuple):
+    """A Kueue quota for one flavor. A limit of None is no limit."""
+
+    nominal: int
+    borrowing_limit: int | None = None
+    lending_limit: int | None = None
 
 
 def jobs_of(keys):
+    """Return the jobs of these pods: "default/old-0" belongs to "old"."""
     return sorted({key.partition("/")[2].rpartition("-")[0] for key in keys})
 
 
@@ -45,42 +60,61 @@ def volcano_queue(name, cpu, parent=None):
     return obj("scheduling.volcano.sh/v1beta1", "Queue", name, capability={"cpu": cpu}, parent=parent)
 
 
-def in_cohort(name, *quota, **spec):
-    return cluster_queue(name, *quota, cohortName="all", **spec)
+def in_cohort(name, nominal, *, borrowing_limit=None, lending_limit=None, **spec):
+    """Return a ClusterQueue in the cohort "all", and its LocalQueue."""
+    return cluster_queue(name, nominal, borrowing_limit, lending_limit, cohortName="all", **spec)
+
+
+def admitted_without_pods(name, queue_name, **job):
+    """Return only the Workload of a running `kueue_job`."""
+    workload, *_pods = kueue_job(name, queue_name, **job)
+    return workload
 
 
 def test_available_quota_follows_lending_and_borrowing_limits():
     objects = [
         ANY_FLAVOR,
-        kueue("Cohort", "all", parentName="top", resourceGroups=resource_groups(any=(1, 2))),
-        kueue("Cohort", "top", resourceGroups=resource_groups(any=(50,))),
+        kueue(
+            "Cohort", "all", parentName="top", resourceGroups=resource_groups(any=Quota(1, borrowing_limit=2))
+        ),
+        kueue("Cohort", "top", resourceGroups=resource_groups(any=Quota(50))),
         *in_cohort("p", 4),
-        *in_cohort("q", 10, 1, 3),
+        *in_cohort("q", 10, borrowing_limit=1, lending_limit=3),
         *kueue_job("old", "q", cpu=8, on=["a1x"]),
     ]
     usage = QuotaUsage(snapshot_of(objects).quotas)
-    # The cohort has 1 + 4 + 3 and may borrow 2; q uses 1 of what it lends, and may reach 11.
-    assert [usage.available(f"cpu (any) in ClusterQueue {name}") for name in "pq"] == [9000, 3000]
+    # The cohort has 1 core of its own, 4 from p and the 3 that q lends, and may borrow 2 from "top": 10.
+    # q keeps 10 - 3 = 7 for itself, so its job of 8 takes 1 of the cohort's.
+    assert usage.available("cpu (any) in ClusterQueue p") == (10 - 1) * MILLICORES
+    # q may use its own 10 and borrow 1.
+    assert usage.available("cpu (any) in ClusterQueue q") == (10 + 1 - 8) * MILLICORES
 
 
 def test_exceeded_cohort_takes_from_retained_quota():
     objects = [
         ANY_FLAVOR,
         *in_cohort("p", 2),
-        *in_cohort("q", 5, None, 0),
+        *in_cohort("q", 5, lending_limit=0),
         *kueue_job("old", "p", cpu=4, on=["a1x"]),
     ]
-    assert QuotaUsage(snapshot_of(objects).quotas).available("cpu (any) in ClusterQueue q") == 3000
+    usage = QuotaUsage(snapshot_of(objects).quotas)
+    # q lends nothing, but p already runs 2 cores over its quota, and they have to come from q.
+    assert usage.available("cpu (any) in ClusterQueue q") == (5 - 2) * MILLICORES
 
 
+# name -> (objects, jobs that start, jobs that are evicted)
 CASES = {
     "an admitted Workload holds quota without pods": (
-        [*cluster_queue("p", 4), kueue_job("old", "p", cpu=3, on=["a1x"])[0], *kueue_job("new", "p", cpu=2)],
+        [
+            *cluster_queue("p", 4),
+            admitted_without_pods("old", "p", cpu=3, on=["a1x"]),
+            *kueue_job("new", "p", cpu=2),
+        ],
         ["old"],
         [],
     ),
     "the higher Workload priority wins": (
-        [*cluster_queue("p", 4), *kueue_job("many", "p", 4), *kueue_job("urgent", "p", priority=5)],
+        [*cluster_queue("p", 4), *kueue_job("many", "p", count=4), *kueue_job("urgent", "p", priority=5)],
         ["urgent"],
         [],
     ),
@@ -147,30 +181,42 @@ CASES = {
     "flavors with the same nodes add up": (
         [
             kueue("ResourceFlavor", "spot"),
-            *cluster_queue("p", groups=resource_groups(any=(2,), spot=(3,))),
-            *kueue_job("one", "p", 3),
-            *kueue_job("two", "p", 2),
+            *cluster_queue("p", groups=resource_groups(any=Quota(2), spot=Quota(3))),
+            *kueue_job("one", "p", count=3),
+            *kueue_job("two", "p", count=2),
         ],
         ["one", "two"],
         [],
     ),
     "a parent's capability limits a Volcano queue": (
         [
-            *(volcano_queue("top", 3), volcano_queue("p", 9, "top"), volcano_queue("q", 9, "top")),
-            *(volcano_job("one", "p", 3), volcano_job("two", "q", 2)),
+            *(
+                volcano_queue("top", cpu=3),
+                volcano_queue("p", cpu=9, parent="top"),
+                volcano_queue("q", cpu=9, parent="top"),
+            ),
+            *(volcano_job("one", "p", count=3), volcano_job("two", "q", count=2)),
         ],
         ["one-t"],
         [],
     ),
-    "a cpu capability of 0 is no limit": ([volcano_queue("p", 0), volcano_job("one", "p", 3)], ["one-t"], []),
+    "a cpu capability of 0 is no limit": (
+        [volcano_queue("p", cpu=0), volcano_job("one", "p", count=3)],
+        ["one-t"],
+        [],
+    ),
     "KAI's quota limits non-preemptible groups": (
-        [kai_queue("p", 9, 1), *kai_job("serve", "p", 2, priority=100), *kai_job("train", "p", 2)],
+        [
+            kai_queue("p", limit=9, quota=1),
+            *kai_job("serve", "p", count=2, priority=100),
+            *kai_job("train", "p", count=2),
+        ],
         ["train"],
         [],
     ),
     "KAI preempts a whole gang of its own queue": (
         [
-            *(kai_queue("top", 4), kai_queue("p", parent="top"), kai_queue("q", parent="top")),
+            *(kai_queue("top", limit=4), kai_queue("p", parent="top"), kai_queue("q", parent="top")),
             *kai_job("own", "p", on=["a1x", "a1y"], priority=1),
             *kai_job("other", "q", on=["a1x", "a1y"]),
             *kai_job("new", "p", priority=50),
@@ -203,7 +249,7 @@ def test_anonymous_and_rewritten_inputs_have_the_same_tiers(case):
     [
         ({"stopPolicy": "Hold"}, "ClusterQueue p has the stopPolicy Hold"),
         ({"namespaceSelector": None}, "does not select default"),
-        ({"groups": resource_groups(lost=(4,))}, "ResourceFlavor lost does not exist"),
+        ({"groups": resource_groups(lost=Quota(4))}, "ResourceFlavor lost does not exist"),
         ({"groups": [{"coveredResources": ["memory"], "flavors": []}]}, "has no quota for cpu"),
     ],
 )
@@ -212,17 +258,14 @@ def test_explain_says_why_a_workload_is_never_admitted(spec, reason):
     assert reason in kubestow.explain(snapshot, "new-0").document["message"]
 
 
-OVER_QUOTA = [
-    *LARGE_CLUSTER,
-    *cluster_queue("p", 3),
-    *kueue_job("old", "p", on=["a1x"]),
-    *kueue_job("new", "p", 3),
-]
+TWO_CORES_LEFT = [*LARGE_CLUSTER, *cluster_queue("p", 3), *kueue_job("old", "p", on=["a1x"])]
+[GANG_OF_THREE] = kueue_job("new", "p", count=3)
+OVER_QUOTA = [*TWO_CORES_LEFT, GANG_OF_THREE]
 
 
 def test_explain_names_the_quota_and_quotes_the_status():
     condition = {"type": "QuotaReserved", "status": "False", "message": "1 more needed"}
-    objects = [*OVER_QUOTA[:-1], OVER_QUOTA[-1] | {"status": {"conditions": [condition]}}]
+    objects = [*TWO_CORES_LEFT, GANG_OF_THREE | {"status": {"conditions": [condition]}}]
     text = str(kubestow.explain(snapshot_of(objects), "new-0"))
     assert "Workload default/new reports: 1 more needed" in text
     assert "its gang of 3 pods needs 3 cpu (any) in ClusterQueue p, whose quota is 3 with 1 in use" in text
@@ -239,8 +282,12 @@ def test_why_names_the_quota_and_check_confirms_it():
     "objects,pod,patch",
     [
         (OVER_QUOTA, "new-0", '"nominalQuota":"4"'),
-        ([*LARGE_CLUSTER, kai_queue("p", 2), *kai_job("new", "p", 3)], "new-0", '"limit":3000'),
-        ([*LARGE_CLUSTER, volcano_queue("p", 2), volcano_job("new", "p", 3)], "new-t-0", '"cpu":"3"'),
+        ([*LARGE_CLUSTER, kai_queue("p", limit=2), *kai_job("new", "p", count=3)], "new-0", '"limit":3000'),
+        (
+            [*LARGE_CLUSTER, volcano_queue("p", cpu=2), volcano_job("new", "p", count=3)],
+            "new-t-0",
+            '"cpu":"3"',
+        ),
     ],
 )
 @pytest.mark.slow
@@ -255,6 +302,7 @@ def test_suggest_raises_the_quota_and_what_if_agrees(objects, pod, patch, tmp_pa
 
 
 def test_check_ignores_quotas_if_the_result_did():
+    """A result records in its notes that it ignored quotas. Without the note, `check` enforces them."""
     snapshot = snapshot_of(OVER_QUOTA)
     result = kubestow.solve(kubestow.Cluster(snapshot).without_quotas(), workers=1).to_dict()
     assert kubestow.check(result, snapshot).holds
@@ -264,14 +312,14 @@ def test_check_ignores_quotas_if_the_result_did():
 def test_explain_finds_queued_job_by_name():
     meta = {"labels": {KUEUE + "queue-name": "p"}}
     job = obj("batch/v1", "Job", "batch", meta, suspend=True, template=template())
-    snapshot = snapshot_of([*LARGE_CLUSTER, *cluster_queue("p", 0), job, *kueue_job("bare", "p", 2)])
+    snapshot = snapshot_of([*LARGE_CLUSTER, *cluster_queue("p", 0), job, *kueue_job("bare", "p", count=2)])
     assert kubestow.explain(snapshot, "batch").document["pod"] == "default/batch-0"
     assert kubestow.explain(snapshot, "default/bare").document["pod"] == "default/bare-0"
 
 
 def test_why_names_the_stopped_queue_of_a_gang():
     snapshot = snapshot_of(
-        [*LARGE_CLUSTER, *cluster_queue("p", 9, stopPolicy="Hold"), *kueue_job("new", "p", 3)]
+        [*LARGE_CLUSTER, *cluster_queue("p", 9, stopPolicy="Hold"), *kueue_job("new", "p", count=3)]
     )
     answer = kubestow.why(snapshot, "new", workers=1)
     [rule] = answer.document["core"]
@@ -286,7 +334,11 @@ def test_negative_quota_is_rejected():
 
 @pytest.mark.slow
 def test_autoscaler_estimate_buys_only_for_admitted_jobs():
-    jobs = [*kueue_job("fits", "p", 2, 4), *kueue_job("over", "p", 3, 4, created=1)]
+    """The quota of 16 cores admits the job of 8 or that of 12. Each pod fills a node, and one node exists.
+
+    The optimum admits the three pods and buys two nodes. The estimates admit the older job, and buy one.
+    """
+    jobs = [*kueue_job("older", "p", count=2, cpu=4), *kueue_job("larger", "p", count=3, cpu=4, created=1)]
     snapshot = snapshot_of([*nodes(a1x=4), ANY_FLAVOR, *cluster_queue("p", 16), *jobs])
     answer = kubestow.provision(snapshot, workers=1).answer
     assert answer.purchase.nodes == 2
@@ -304,9 +356,10 @@ def test_provision_names_the_quota_that_a_whole_gang_exceeds():
 def test_suggest_keeps_flavors_and_patches_no_translated_group(flavors):
     objects = [item for pool in "abc" for item in nodes({"pool": pool}, **{f"{pool}1x": 9})]
     objects += [kueue("ResourceFlavor", pool, nodeLabels={"pool": pool}) for pool in flavors]
-    objects += cluster_queue("p", groups=resource_groups(**dict.fromkeys(flavors, (2,))))
-    snapshot = snapshot_of([*objects, *kueue_job("new", "p", 3)])
+    objects += cluster_queue("p", groups=resource_groups(**dict.fromkeys(flavors, Quota(2))))
+    snapshot = snapshot_of([*objects, *kueue_job("new", "p", count=3)])
     suggestions = kubestow.suggest(snapshot, "new", workers=1).answer.answers[0].suggestions
+    # A flavor becomes a node selector or affinity of the pods. No step may propose to go without it.
     assert not [step for item in suggestions for step in item.steps if step.text.startswith("without node")]
     lines = [line for item in suggestions for line in item.kubectl]
     assert not [line for line in lines if "patch podgroup" in line]
@@ -321,13 +374,13 @@ def test_quotas_can_be_ignored():
 @pytest.mark.slow
 def test_planners_respect_quotas():
     snapshot = snapshot_of(OVER_QUOTA)
-    assert kubestow.fit(snapshot, "old-0", workers=1).fit.optimal.copies == 2
+    assert kubestow.fit(snapshot, "old-0", workers=1).fit.optimal.copies == 2  # the cores left in the quota
     assert kubestow.provision(snapshot, ["three-sizes"], workers=1).answer.purchase.nodes == 0
     assert not kubestow.rebalance(snapshot, goal="admit", workers=1).answer.optimal.bindings
 
 
 def test_admitted_workload_keeps_its_assigned_nodes():
-    admitted = kueue_job("old", "acme", on=["a1y"], flavor="acme")[0]
+    admitted = admitted_without_pods("old", "acme", on=["a1y"], flavor="acme")
     hosts = {
         "valuesPerLevel": [{"individual": {"prefix": "a1", "roots": ["y"]}}],
         "podCounts": {"universal": 1},
@@ -336,9 +389,16 @@ def test_admitted_workload_keeps_its_assigned_nodes():
         "levels": [HOST],
         "slices": [hosts],
     }
-    objects = [*nodes(a1x=1, a1y=2), *queue()[:2], *cluster_queue("acme", groups=resource_groups(acme=(9,)))]
-    objects += [admitted, *kueue_job("new", "acme", 3)]
+    topology, flavor, *_queues = queue()
+    objects = [
+        *nodes(a1x=1, a1y=2),
+        topology,
+        flavor,
+        *cluster_queue("acme", groups=resource_groups(acme=Quota(9))),
+    ]
+    objects += [admitted, *kueue_job("new", "acme", count=3)]
     assert solve(objects).placed == {"default/old-0": "a1y"}
+    # Anonymising changes the names of the pod and its node, so only the count can be compared.
     assert len(solve(list(anonymous(objects, Anonymiser()))).placed) == 1
 
 
@@ -346,7 +406,7 @@ def test_admitted_workload_keeps_its_assigned_nodes():
 def test_elastic_workload_needs_quota_only_for_added_pods(quota, placed):
     annotations = {KUEUE + "workload-slice-name": "old"}
     first, running = kueue_job("old", "p", on=["a1x"])
-    [second] = kueue_job("grown", "p", 3, created=1)
+    [second] = kueue_job("grown", "p", count=3, created=1)
     for item in (first, second):
         item["metadata"]["annotations"] = annotations
     gates = [{"name": KUEUE + "elastic-job"}]
@@ -370,7 +430,7 @@ def test_multi_kueue_job_has_no_pods_here():
     [
         [kueue("Cohort", "a", parentName="b"), kueue("Cohort", "b", parentName="a")],
         [kai_queue("a", parent="a")],
-        [volcano_queue("a", 1, "a")],
+        [volcano_queue("a", cpu=1, parent="a")],
     ],
 )
 def test_cycle_of_queues_is_rejected(objects):
@@ -382,12 +442,12 @@ def test_kai_snapshot_is_read():
     def untyped(items):
         return [{key: item[key] for key in item.keys() - {"kind", "apiVersion"}} for item in items]
 
-    group, *pods = kai_job("new", "p", 3)
+    group, *pods = kai_job("new", "p", count=3)
     lists = {
         "nodes": nodes(a1x=4),
         "pods": pods,
         "podGroups": [group],
-        "queues": [kai_queue("p", 2)],
+        "queues": [kai_queue("p", limit=2)],
         "topologies": [],
     }
     content = json.dumps({"rawObjects": {name: untyped(items) for name, items in lists.items()}}).encode()
@@ -396,7 +456,11 @@ def test_kai_snapshot_is_read():
 
 
 def test_suggest_raises_a_quota_no_further_than_needed():
-    jobs = [*kueue_job("kept", "p", 4), *kueue_job("new", "p", 5), *kueue_job("large", "p", cpu=19)]
+    jobs = [
+        *kueue_job("kept", "p", count=4),
+        *kueue_job("new", "p", count=5),
+        *kueue_job("large", "p", cpu=19),
+    ]
     snapshot = snapshot_of([*LARGE_CLUSTER, *cluster_queue("p", 4), *jobs])
     [best, *_] = kubestow.suggest(snapshot, "new", workers=1).answer.answers[0].suggestions
     assert [step.text for step in best.steps] == ["raise the quota: cpu (any) in ClusterQueue p by 5"]
@@ -417,7 +481,12 @@ def blocking_rules(objects):
 
 def test_why_names_the_lending_limit_of_another_queue():
     rules = blocking_rules(
-        [*LARGE_CLUSTER, *in_cohort("p", 2), *in_cohort("q", 8, None, 1), *kueue_job("new", "p", 5)]
+        [
+            *LARGE_CLUSTER,
+            *in_cohort("p", 2),
+            *in_cohort("q", 8, lending_limit=1),
+            *kueue_job("new", "p", count=5),
+        ]
     )
     assert rules["ClusterQueue q"] == "lending limit of 1 cpu (any), which keeps 7 idle"
 
@@ -433,16 +502,16 @@ def test_why_attributes_node_labels_to_their_flavors(flavors, source, text):
     sizes = {"a": 1, "b": 1, "c": 9}
     objects = [item for pool, cpu in sizes.items() for item in nodes({"pool": pool}, **{f"{pool}1x": cpu})]
     objects += [kueue("ResourceFlavor", pool, nodeLabels={"pool": pool}) for pool in flavors]
-    objects += cluster_queue("p", groups=resource_groups(**dict.fromkeys(flavors, (9,))))
+    objects += cluster_queue("p", groups=resource_groups(**dict.fromkeys(flavors, Quota(9))))
     assert blocking_rules([*objects, *kueue_job("new", "p", cpu=4)])[source] == text
 
 
 @pytest.mark.parametrize(
     "objects, message",
     [
-        (in_cohort("p", 2, None, 3), "lendingLimit: must be at most the nominalQuota"),
-        (cluster_queue("p", 2, 1), "borrowingLimit: requires spec.cohortName"),
-        (cluster_queue("p", groups=2 * resource_groups(any=(1,))), "cpu is in two groups"),
+        (in_cohort("p", 2, lending_limit=3), "lendingLimit: must be at most the nominalQuota"),
+        (cluster_queue("p", *Quota(2, borrowing_limit=1)), "borrowingLimit: requires spec.cohortName"),
+        (cluster_queue("p", groups=2 * resource_groups(any=Quota(1))), "cpu is in two groups"),
         (
             in_cohort("p", 2, preemption={"borrowWithinCohort": {"policy": "LowerPriority"}}),
             "requires a reclaim",
@@ -458,7 +527,7 @@ def test_preferring_preemption_to_another_flavor_is_a_condition():
     objects = [item for pool in "ab" for item in nodes({"pool": pool}, **{f"{pool}1x": 9})]
     objects += [kueue("ResourceFlavor", pool, nodeLabels={"pool": pool}) for pool in ("a", "b")]
     spec = {"preemption": PREEMPT_LOWER, "flavorFungibility": {"whenCanPreempt": "MayStopSearch"}}
-    objects += cluster_queue("p", groups=resource_groups(a=(2,), b=(2,)), **spec)
+    objects += cluster_queue("p", groups=resource_groups(a=Quota(2), b=Quota(2)), **spec)
     old = pods("old", 2, {KUEUE + "queue-name": "p"}, nodeName="a1x")
     plan = solve([*objects, *old, *kueue_job("new", "p", priority=5)]).plan
     assert any("flavorFungibility" in item.cause for item in plan.conditions)
@@ -466,20 +535,15 @@ def test_preferring_preemption_to_another_flavor_is_a_condition():
 
 @pytest.mark.parametrize(
     "objects, annotations, placed",
-    [([], None, 0), ([volcano_queue("default", 9)], None, 1), ([], {"volcano.sh/preemptable": "true"}, 1)],
+    [
+        ([], None, 0),
+        ([volcano_queue("default", cpu=9)], None, 1),
+        ([], {"volcano.sh/preemptable": "true"}, 1),
+    ],
 )
 def test_bare_volcano_pod_needs_volcano_in_input(objects, annotations, placed):
     pod = obj("v1", "Pod", "bare", {"annotations": annotations}, **template(schedulerName="volcano")["spec"])
     assert len(kubestow.solve(snapshot_of([*nodes(a1x=4), *objects, pod]), workers=1).placed) == placed
-
-
-def test_assumed_price_counts_cards_and_not_their_slots():
-    [node] = nodes(a1x=100)
-    node["status"]["allocatable"]["nvidia.com/gpu"] = "20"
-    cards = "GPU-a,10,16384,100,T4,0,true:GPU-b,10,16384,100,T4,0,true:"
-    node["metadata"]["annotations"] = {"hami.io/node-nvidia-register": cards}
-    [offer] = existing_shapes(snapshot_of([node])).offers
-    assert offer.price == (3 + 2) * PRICE_SCALE
 
 
 def test_borrowing_from_queue_with_pending_job_is_conditional():
@@ -496,7 +560,7 @@ def test_queues_own_pending_job_adds_no_condition():
 
 @pytest.mark.parametrize("anonymise", [False, True])
 def test_snapshot_keeps_the_assigned_nodes(anonymise):
-    [workload] = kueue_job("old", "p", on=["a1y"])[:1]
+    workload = admitted_without_pods("old", "p", on=["a1y"])
     domains = {
         "valuesPerLevel": [{"individual": {"prefix": "a1", "roots": ["y"]}}],
         "podCounts": {"universal": 1},
@@ -522,6 +586,7 @@ def test_adding_copies_keeps_the_victims_of_queued_pods(victim_priority, may_evi
     victim = cpu_pod("victim", 1, "a1x")
     queued["spec"]["priority"], victim["spec"]["priority"] = 100, victim_priority
     snapshot = snapshot_of([*LARGE_CLUSTER, *cluster_queue("q", 4), victim, queued])
-    running, original, copy = Template(snapshot.pods[1]).add_copies(snapshot, 1).snapshot.pods
+    _, queued_pod = snapshot.pods
+    running, original, copy = Template(queued_pod).add_copies(snapshot, 1).snapshot.pods
     for pod in (original, copy):
         assert (running.priority < pod.spec.queueing.evicts_below) == may_evict

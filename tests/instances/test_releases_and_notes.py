@@ -91,19 +91,23 @@ def test_swapped_container_resizes_count_by_release(version, placed):
 
 
 @pytest.mark.parametrize(
-    "version, cell, action",
+    "version, shown_requests, action",
     [("1.34", "2 cpu", Action.UPDATE), ("1.36", "4 cpu", Action.UPDATE_POD_SCALE_DOWN)],
 )
-def test_events_and_tables_follow_the_pod_level_resize_gate(version, cell, action):
+def test_events_and_tables_follow_the_pod_level_resize_gate(version, shown_requests, action):
+    """The spec requests 2 CPUs, and the status goes from 4 to 2. Only 1.36 has the gate that reads it."""
     [raw] = pods("p", 1, nodeName="a1x", resources=cpu(2))
     old, new = (snapshot_of([raw | {"status": {"resources": cpu(n)}}]).pods[0] for n in (4, 2))
     gates = FeatureGates().known_to(KubeVersion(version))
     assert [event.action for event in pod_events(old, new, gates)] == [action]
-    assert View(pods={old.key: old}, wide=True, gates=gates).pod_cells(old.key)[2] == cell
+    _priority, _class, requests = View(pods={old.key: old}, wide=True, gates=gates).pod_cells(old.key)
+    assert requests == shown_requests
 
 
-@pytest.mark.parametrize("static", [True, False])
-def test_volume_binding_scores_from_1_37(static):
+@pytest.mark.parametrize("has_volumes", [True, False], ids=["existing volumes", "provisioning"])
+def test_volume_binding_prefers_more_free_storage_from_1_37(has_volumes):
+    """An 8Gi claim can use 10Gi on a1x or 90Gi on a1y. Before 1.37 the nodes tie, and the first name wins."""
+
     def storage(kind, name, **fields):
         return {"apiVersion": "storage.k8s.io/v1", "kind": kind, "metadata": {"name": name}, **fields}
 
@@ -117,27 +121,30 @@ def test_volume_binding_scores_from_1_37(static):
     ]
     for host, size in (("a1x", "10Gi"), ("a1y", "90Gi")):
         term = {"matchExpressions": [{"key": HOST, "operator": "In", "values": [host]}]}
-        spec = {
-            "capacity": {"storage": size},
-            "local": {"path": "/data"},
-            "nodeAffinity": {"required": {"nodeSelectorTerms": [term]}},
-        }
-        volume = obj("v1", "PersistentVolume", host, **spec, **common) | {"status": {"phase": "Available"}}
-        objects.append(
-            volume
-            if static
-            else storage(
-                "CSIStorageCapacity", host, storageClassName="local", capacity=size, nodeTopology=term
+        if has_volumes:
+            spec = {
+                "capacity": {"storage": size},
+                "local": {"path": "/data"},
+                "nodeAffinity": {"required": {"nodeSelectorTerms": [term]}},
+            }
+            volume = obj("v1", "PersistentVolume", host, **spec, **common)
+            objects.append(volume | {"status": {"phase": "Available"}})
+        else:
+            objects.append(
+                storage(
+                    "CSIStorageCapacity", host, storageClassName="local", capacity=size, nodeTopology=term
+                )
             )
-        )
     assert [greedy(objects, version).placed["default/db-0"] for version in ("1.36", "1.37")] == ["a1x", "a1y"]
 
 
 def test_bind_mount_options_need_a_declared_feature():
-    objects = [*nodes(a1x=1, a1y=1), *pods("p", 1)]
-    objects[1]["status"]["declaredFeatures"] = ["VolumeBindMountOptions"]
-    objects[2]["spec"]["containers"][0]["volumeMounts"] = [{"name": "v", "bindMountOptions": ["noexec"]}]
-    assert list(greedy(anonymised(objects), "1.37").placed.values()) == ["node-002"]
+    plain_node, declaring_node = nodes(a1x=1, a1y=1)
+    declaring_node["status"]["declaredFeatures"] = ["VolumeBindMountOptions"]
+    [pod] = pods("p", 1)
+    pod["spec"]["containers"][0]["volumeMounts"] = [{"name": "v", "bindMountOptions": ["noexec"]}]
+    placed = greedy(anonymised([plain_node, declaring_node, pod]), "1.37").placed
+    assert list(placed.values()) == ["node-002"]  # the anonymous name of the second node
 
 
 @pytest.mark.parametrize(

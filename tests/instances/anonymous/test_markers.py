@@ -26,16 +26,21 @@ DOCUMENTED_EXCEPTIONS = {
 
 
 def marked_object(model, template, parents=()):
-    """Return a raw object whose strings are markers, each inserted into the %-format `template`."""
+    """Return a raw object whose strings are markers, each inserted into the %-format `template`.
+
+    `parents` are the models that enclose this one; they end the recursion if a model contains itself.
+    """
     unread = UNREAD_FIELDS.get(model.__name__, ())
     raw = {name: {"secret": [template % "MARK_unread"]} for name in (*unread, "futureField")}
-    for (name, *_), annotation in fields_of(model):
+    for spellings, annotation in fields_of(model):
+        name = spellings[0]  # the current one
         text = template % f"MARK_{model.__name__}_{name}"
-        part = shape_of(model).parts.get(name)
-        if part and model not in parents:
-            value = marked_object(part.shape.model, template, (*parents, model))
+        nested = shape_of(model).parts.get(name)  # None unless the field holds another model
+        if nested and model not in parents:
+            value = marked_object(nested.shape.model, template, (*parents, model))
         elif holds_text(annotation):
-            value = "1" if re.search("Fraction|datetime", str(annotation)) else text
+            is_quantity_or_time = re.search("Fraction|datetime", str(annotation))  # these cannot be markers
+            value = "1" if is_quantity_or_time else text
         else:
             continue
         if get_origin(annotation) is dict:

@@ -70,6 +70,7 @@ def test_generated_objects_pass_creation_rules(family, seed):
     for item in {item["kind"]: item for item in objects}.values():
         if item["kind"] not in UNSERVED:
             kubernetes_validate.validate(item, "1.36", strict=True)
+    # Admission sets `priority` from the PriorityClass, and rejects a new pod that brings another value.
     assert not [pod for pod in of_kind(objects, "Pod") if "priority" in pod["spec"]]
 
 
@@ -246,10 +247,11 @@ def test_running_production_pods_pass_the_filters_on_their_nodes(seed):
     objects = generate("production", seed, nodes=8, situation="sparse", density=0.5)
     for node in of_kind(objects, "Node"):
         node["spec"]["taints"].append({"key": node["metadata"]["name"], "effect": "NoSchedule"})
+    # The applications run in the namespaces team-0, team-1, ... Other pods stay as they are.
     pods = [pod for pod in of_kind(objects, "Pod") if pod["metadata"]["namespace"].startswith("team")]
     for number, pod in enumerate(pods):
         pod["spec"].setdefault("tolerations", []).append({"key": pod["spec"].pop("nodeName")})
-        pod["spec"]["priority"] = -number
+        pod["spec"]["priority"] = -number  # schedules them in the order in which they were generated
         pod["status"] = {}
     assert len(ks.greedy(ks.Cluster(snapshot_of(objects))).placed) == len(pods) > 0
 

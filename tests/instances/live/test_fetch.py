@@ -27,6 +27,7 @@ from kubestow.instances.live import pages, proxy
 from kubestow.instances.live.client import LONGEST_WAIT, MAX_ATTEMPTS, Client, Response
 from kubestow.instances.live.discovery import REQUESTED_KINDS
 from kubestow.instances.live.fetch import ClusterReader
+from kubestow.instances.live.pages import _MAX_RESTARTS
 from kubestow.instances.manifests import load_snapshot, snapshot_of
 from kubestow.models.errors import KubestowError
 from kubestow.models.kubernetes.kinds import KINDS
@@ -50,7 +51,8 @@ class Fetched:
 
     @property
     def names(self):
-        return [(item["kind"], item["metadata"]["name"]) for item in self.objects[:-1]]
+        *cluster_objects, _snapshot_info = self.objects
+        return [(item["kind"], item["metadata"]["name"]) for item in cluster_objects]
 
 
 def fake_cluster(name=NAME, **more):
@@ -195,7 +197,7 @@ def test_any_failure_gives_complete_list_or_error(faults):
         try:
             actual = Fetched(cluster).names
         except KubestowError:
-            assert len(faults) > 4
+            assert len(faults) >= min(MAX_ATTEMPTS, _MAX_RESTARTS)  # fewer must be survived
         else:
             assert actual == expected
 
@@ -227,7 +229,8 @@ UNRECOVERABLE = [
         "does not answer .* the connection was lost",
         id="Page is always truncated",
     ),
-    pytest.param([no_fault, *[expired()] * 5], "token expired 5 times", id="The token always expires"),
+    # Every restart gets its first page, and the token for the second has expired.
+    pytest.param([no_fault, expired()] * 5, "token expired 5 times", id="The token always expires"),
     pytest.param(
         [sending(["x", 3])],
         r"/pods: page 1: items\[0\] must be an object",
@@ -253,8 +256,6 @@ UNRECOVERABLE = [
 def test_unrecoverable_failure_raises_clear_error(small_pages, monkeypatch, faults, message):
     monkeypatch.setattr(pages, "_MAX_RESTARTS", 5)
     cluster = fake_cluster()
-    if "expired" in message:  # every restart gets a first page
-        faults = [no_fault, expired()] * 5
     cluster.faults[PODS] += faults
     with serving(cluster), pytest.raises(KubestowError, match=message):
         Fetched(cluster)

@@ -1,4 +1,7 @@
-"""Karpenter NodePools with a catalogue of instance types."""
+"""Karpenter NodePools with a catalogue of instance types.
+
+Each pod requests one CPU. `nodes(a1x=2)` is a node named a1x with two CPUs.
+"""
 
 import json
 
@@ -9,15 +12,21 @@ import kubestow
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.errors import InputError
 
-TYPES = [
-    {
+
+def instance_type(name, architecture, *, cpu, price):
+    return {
         "name": name,
-        "architecture": arch,
+        "architecture": architecture,
         "resources": {"cpu": cpu, "pods": "9"},
         "overhead": {},
         "offerings": [{"Price": price, "Available": True}],
     }
-    for name, arch, cpu, price in (("s", "amd64", "2", 2), ("m", "amd64", "3", 4), ("arm", "arm64", "4", 1))
+
+
+TYPES = [
+    instance_type("s", "amd64", cpu="2", price=2),
+    instance_type("m", "amd64", cpu="3", price=4),
+    instance_type("arm", "arm64", cpu="4", price=1),
 ]
 AMD = {"key": "kubernetes.io/arch", "operator": "In", "values": ["amd64"]}
 
@@ -37,16 +46,17 @@ def provision(tmp_path, objects, *documents):
 @pytest.mark.parametrize(
     "node_pool, scheduled, price",
     [
-        (pool(), 9, 2),
-        (pool(requirements=[AMD]), 9, 8),
-        (pool({"cpu": 6}, requirements=[AMD]), 6, 6),
-        (pool({"nodes": 2}, requirements=[AMD]), 4, 4),
+        (pool(), 9, 2),  # 2 arm
+        (pool(requirements=[AMD]), 9, 8),  # 4 s
+        (pool({"cpu": 6}, requirements=[AMD]), 6, 6),  # s + m: the existing node uses 1 of the 6 CPUs
+        (pool({"nodes": 2}, requirements=[AMD]), 4, 4),  # 1 m: the existing node is the other one
         (pool({"cpu": 0}), 1, 0),
         (pool(taints=[{"key": "gpu", "effect": "NoSchedule"}]), 1, 0),
-        (pool(startupTaints=[{"key": "cni", "effect": "NoSchedule"}]), 9, 2),
+        (pool(startupTaints=[{"key": "cni", "effect": "NoSchedule"}]), 9, 2),  # 2 arm
     ],
 )
 def test_requirements_taints_and_limits_decide_the_purchase(tmp_path, node_pool, scheduled, price):
+    """One of the nine pods fits on the pool's existing node. The pool may be in the cluster or in a file."""
     cluster = [*nodes({"karpenter.sh/nodepool": "std"}, a1x=1), *pods("web", 9)]
     for result in (
         provision(tmp_path, [*cluster, node_pool], TYPES),
@@ -72,11 +82,11 @@ def test_pool_without_catalogue_raises(tmp_path):
 @pytest.mark.parametrize(
     "node_pool, price",
     [
-        (pool() | {"status": {"conditions": [{"type": "Ready", "status": "True"}]}}, 1),
+        (pool() | {"status": {"conditions": [{"type": "Ready", "status": "True"}]}}, 1),  # 1 arm
         (pool() | {"status": {"conditions": [{"type": "Ready", "status": "False"}]}}, 0),
         (pool() | {"metadata": {"name": "std", "deletionTimestamp": "2026-01-01T00:00:00Z"}}, 0),
         (pool() | {"spec": {"replicas": 3, "limits": {"nodes": 0}}}, 0),
-        (pool(requirements=[AMD | {"key": "beta.kubernetes.io/arch"}]), 2),
+        (pool(requirements=[AMD | {"key": "beta.kubernetes.io/arch"}]), 2),  # 1 s
     ],
 )
 def test_only_nodes_that_karpenter_would_launch_are_bought(tmp_path, node_pool, price):
@@ -86,11 +96,19 @@ def test_only_nodes_that_karpenter_would_launch_are_bought(tmp_path, node_pool, 
 @pytest.mark.slow
 def test_pool_cpu_limit_caps_large_purchase(tmp_path):
     purchase = provision(tmp_path, [pool({"cpu": 103}), *pods("web", 130)], TYPES).answer.purchase
-    assert (purchase.scheduled, float(purchase.price)) == (103, 29)
+    assert (purchase.scheduled, float(purchase.price)) == (103, 25 * 1 + 4)  # 25 arm and 1 m
 
 
-@pytest.mark.parametrize("limit, price", [(8, 8), (12, 5), (16, 2)])
+@pytest.mark.parametrize(
+    "limit, price",
+    [
+        pytest.param(8, 4 * 2, id="no new node, so 4 s stay"),
+        pytest.param(12, 1 + 2 * 2, id="1 arm replaces 2 s"),
+        pytest.param(16, 2 * 1, id="2 arm replace 4 s"),
+    ],
+)
 def test_pool_cpu_limit_applies_to_consolidation(tmp_path, limit, price):
+    """Four full s nodes have 8 CPUs. New nodes start before old ones go, so the limit counts both."""
     labels = {
         "karpenter.sh/nodepool": "std",
         "node.kubernetes.io/instance-type": "s",
@@ -150,9 +168,15 @@ WINDOWS_AND_LINUX_TYPES = [
     ],
 )
 def test_windows_is_bought_only_on_request(tmp_path, extra_objects, price, note):
+    """Three web pods need two nodes: 2 * 10 on Linux, 2 * 1 on Windows. An iis pod adds a Windows node."""
     result = provision(tmp_path, [*pods("web", 3), *extra_objects], WINDOWS_AND_LINUX_TYPES)
     assert (float(result.answer.purchase.price), result.answer.waiting) == (price, ())
-    assert [note in line for line in result.notes if "Windows" in line] == ([True] if note else [])
+    windows_notes = [line for line in result.notes if "Windows" in line]
+    if note is None:
+        assert windows_notes == []
+    else:
+        [windows_note] = windows_notes
+        assert note in windows_note
 
 
 def test_consolidation_does_not_replace_linux_with_windows(tmp_path):

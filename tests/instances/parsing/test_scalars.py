@@ -31,12 +31,11 @@ def test_kubectl_quotes_exactly_the_ambiguous_strings():
         text = TEXTS[name.value]
         # kubectl also quotes unprintable text, and numbers with colons for the sake of other parsers.
         # kubestow reads a lone y or n as a string, whether quoted or not.
-        if (
-            text.isprintable()
-            and ":" not in text
-            and text not in [*"yYnN"]
-            and is_string(text) == (value.style == '"')
-        ):
+        if not text.isprintable() or ":" in text or text in [*"yYnN"]:
+            continue
+        is_quoted = value.style == '"'
+        needs_quotes = not is_string(text)
+        if is_quoted != needs_quotes:
             mismatches.append(text)
     assert mismatches == []
 
@@ -50,6 +49,7 @@ def is_string(text):
 
 
 MAX_UINT64 = 2**64 - 1
+# (description, the scalar as written, its value)
 VALUES = [
     ("a timestamp is a string", "2026-03-01T08:00:00Z", "2026-03-01T08:00:00Z"),
     ("a date is a string", "2026-03-01", "2026-03-01"),
@@ -77,8 +77,8 @@ VALUES = [
     ("largest uint64 in hexadecimal with a plus is a string", "+0xffffffffffffffff", "+0xffffffffffffffff"),
     ("2**64 in hexadecimal is a string", "0x10000000000000000", "0x10000000000000000"),
     ("2**64 with prefix 0o is a string", f"0o2{'0' * 21}", f"0o2{'0' * 21}"),
-    ("2**64 with prefix 0 is a decimal float", f"02{'0' * 21}", f"2{'0' * 21}"),
-    ("2**64 in decimal is a float", str(MAX_UINT64 + 1), str(MAX_UINT64 + 1)),
+    ("2**64 with prefix 0 is a decimal float", f"02{'0' * 21}", 2e21),
+    ("2**64 in decimal is a float", str(MAX_UINT64 + 1), float(MAX_UINT64 + 1)),
     ("a float with an integer value", "1.0", 1),
     ("a point at the end", "1.", 1),
     ("an exponent without a point is a number", "1e3", 1000),
@@ -88,10 +88,10 @@ VALUES = [
     ("an exponent that underflows gives zero", "1e-999", 0),
     ("an exponent without digits is a string", "1e", "1e"),
     ("an exponent with a point is a string", "1e2.5", "1e2.5"),
-    ("underscores between the digits after a point", ".2_5e0_1", "2.5"),
+    ("underscores between the digits after a point", ".2_5e0_1", 2.5),
     ("underscores after a leading point give a string", "._5", "._5"),
     ("leading point and trailing underscores", ".5_", ".5_"),
-    ("underscores after a digit and a point", "0._5", "0.5"),
+    ("underscores after a digit and a point", "0._5", 0.5),
     ("yes is true", "yes", True),
     ("y alone is a string, which kubectl itself would quote", "y", "y"),
     ("off is false", "Off", False),
@@ -109,11 +109,11 @@ VALUES = [
 @pytest.mark.parametrize("text, value", [row[1:] for row in VALUES], ids=[row[0] for row in VALUES])
 def test_plain_scalars_match_kubectl(text, value):
     parsed = plain(text)
-    if isinstance(parsed, float):
-        assert float(parsed) == float(value)
+    assert parsed == value
+    if isinstance(value, float):
+        assert isinstance(parsed, float)  # a subclass, which keeps its spelling
     else:
-        assert parsed == value
-        assert type(parsed) is type(value)
+        assert type(parsed) is type(value)  # True equals 1, but must not pass for it
 
 
 @pytest.mark.parametrize("text", [".inf", "-.Inf", "+.INF", ".nan"])
@@ -129,12 +129,13 @@ def test_number_like_scalar_is_finite_number_or_string(text):
         assert value == text
     elif text:
         assert math.isfinite(value)
-        # Except for Go's own spellings, such as octal with a leading 0, Python gives the same value.
-        spelled = text.replace("_", "").lower()
-        if not any(letter in spelled for letter in "xob") and spelled.lstrip("+-0")[:1] not in ("", "."):
-            assert float(spelled) == float(value) or spelled.lstrip("+-").startswith("0")
+        # Python gives the same value, except that Go reads a leading 0 as another base: 017, 0x1f, 0b1.
+        spelled = text.replace("_", "")
+        if not spelled.lstrip("+-").startswith("0"):
+            assert float(spelled) == float(value)
 
 
+# (description, tag, the scalar as written, its value)
 TAGGED = [
     ("text", "str", "12", "12"),
     ("a number in quotation marks", "int", "12", 12),
@@ -166,6 +167,7 @@ def test_invalid_binary_scalar_raises(text):
         tagged("tag:yaml.org,2002:binary", text)
 
 
+# (description, the key as written, the string that it becomes)
 KEYS = [
     ("a string is unchanged", "app", "app"),
     ("an integer in decimal", "0x10", "16"),
