@@ -5,7 +5,7 @@ are equivalent if they have the same *class key*. A pod's *static mask* holds th
 filters that do not depend on other pods. In array shapes, N is the number of nodes and P of pods.
 
 A *victim class* holds the running pods of one node whose eviction costs and frees the same. Job queues have a
-separate notion of that name (`queue_preemption.victim_class`), here called a pod's *queue class*: only the
+separate notion of that name (`queue_preemption.queue_class_of`), here called a pod's *queue class*: only the
 queues that list it may preempt the pod. `PodInfo.cls` is equal for pods that no filter or score can
 distinguish, and `PodInfo.count_class` for pods with equivalent labels, affinity terms and host ports.
 """
@@ -27,7 +27,7 @@ from ..framework.rules.budgets import budgets, charged_budgets
 from ..framework.rules.eviction_limits import never_evict_mask
 from ..framework.rules.eviction_units import eviction_units, preemptor_nodes, unit_group
 from ..framework.rules.preemptor_priority import min_preemptor_priority
-from ..framework.rules.queue_preemption import victim_class
+from ..framework.rules.queue_preemption import queue_class_of
 from ..framework.state.state import State
 from ..framework.volumes.signature import VolumeSignatures
 from ..models.checkpoints import with_checkpoints
@@ -119,7 +119,7 @@ def _refined_class_key(
     cluster: Cluster, class_key: Callable[[int], Hashable], mobility: Mobility | None
 ) -> Callable[[int], Hashable]:
     """Extend a class key so that pods stay apart if the objective or the move rules distinguish them."""
-    move_keys = {} if mobility is None else mobility.distinctions
+    move_keys = {} if mobility is None else mobility.class_key_by_pod
     weights = weights_of(cluster).of_pod
     queried, protected = (
         cluster.queried_pods,
@@ -226,7 +226,7 @@ def _preemptible_classes(
         min_priority = min_preemptor_priority(cluster, i)
         if group is not None:
             is_evictable = group.index not in unevictable_groups
-        elif queue_class := victim_class(cluster, i):
+        elif queue_class := queue_class_of(cluster, i):
             is_evictable = queue_class in reach.queue_classes
         else:
             # A queue's limit on priorities does not apply to terminating pods.
@@ -258,7 +258,7 @@ def _moving_classes(
     for i, successor in mobility.replacement_by_pod.items():
         info = cluster.pods[i]
         traits = (class_key(successor), info.count_class, info.usage, claims.get(i, ()))
-        key = _VictimKey(int(state.node_of[i]), None, mobility.charges[i], traits)
+        key = _VictimKey(int(state.node_of[i]), None, mobility.pdbs_by_pod[i], traits)
         pods_by_key.setdefault(key, []).append(i)
     return _victim_classes(cluster, pods_by_key)
 
@@ -272,7 +272,7 @@ def _unevictable_groups(cluster: Cluster, reach: _PreemptorReach, protected: Boo
     def is_unevictable(i: int) -> bool:
         if protected is not None and protected[i]:
             return True
-        if queue_class := victim_class(cluster, i):
+        if queue_class := queue_class_of(cluster, i):
             return queue_class not in reach.queue_classes
         return bool(cluster.pods[i].priority >= reach.max_priority[list(preemptor_nodes(cluster, i))].max())
 
@@ -302,7 +302,7 @@ def _victim_class(cluster: Cluster, index: int, key: _VictimKey, pods: Iterable[
         usage=cluster.usage[infos[0].index],
         terminating=infos[0].terminating,
         min_priority_to_violate_pdb=infos[0].min_priority_to_violate_pdb,
-        charges=key.charged_pdbs,
+        pdb_indices=key.charged_pdbs,
         unit=key.atomic_group,
     )
 

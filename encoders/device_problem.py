@@ -268,7 +268,7 @@ class DeviceProblem:
         The scheduler's PostFilter does, unless the profiles disable that. Independently of the scheduler, a
         claim is deallocated when the last running pod that has reserved it is evicted.
         """
-        if key not in self.index.kept_by_post_filter:
+        if key not in self.index.claims_spared_by_post_filter:
             return True
         consumers = self.claims.reserved.get(key, frozenset())
         return bool(consumers) and all(map(self._is_running_pod, consumers))

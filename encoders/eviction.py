@@ -20,8 +20,8 @@ Terminating pods cost nothing, and need a preemptor of higher priority only if t
 
     Σ evicted[v] <= evictions,    Σ violating[v] <= violations
 
-In a `VictimClass`, `terminating` means terminating, and `charges` lists the PDBs. A job queue may reserve the
-right to evict its pods for certain queues; `victim_class` then names the pod's *queue class*.
+In a `VictimClass`, `terminating` means terminating, and `pdb_indices` lists the PDBs. A job queue may reserve
+the right to evict its pods for certain queues; `queue_class_of` then names the pod's *queue class*.
 
 Source: docs/model.md, "The objective"; KEP-4664; kube-scheduler 1.34.1 defaultpreemption;
 `framework.rules.budgets`.
@@ -33,7 +33,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ..framework.definitions import names
 from ..framework.rules.eviction_units import preemptor_nodes
-from ..framework.rules.queue_preemption import may_evict, preempts_by_priority, victim_class
+from ..framework.rules.queue_preemption import may_evict, preempts_by_priority, queue_class_of
 from ..models import tiers
 from .family import Family, Tie
 from .terms import Terms
@@ -84,7 +84,7 @@ class _Preemptors:
     def of_victim(self, v: VictimClass) -> cp_model.IntVar:
         """Return a literal that implies that a pod which may evict the victim is placed, given job queues."""
         ctx, cluster = self._ctx, self._ctx.problem.cluster
-        if not (self._queues_limit_preemption or victim_class(cluster, v.pod)):
+        if not (self._queues_limit_preemption or queue_class_of(cluster, v.pod)):
             return self.of_priority(v, v.min_preemptor_priority)
         nodes = preemptor_nodes(cluster, v.pod)
         everywhere = len(nodes) == cluster.n_nodes
@@ -98,7 +98,7 @@ class _Preemptors:
             ctx.at_most(Terms().add(literal, 1).extend(placed, -1), 0)
             return literal
 
-        victim_traits = (victim_class(cluster, v.pod), v.terminating, v.min_preemptor_priority)
+        victim_traits = (queue_class_of(cluster, v.pod), v.terminating, v.min_preemptor_priority)
         return ctx.memo(("queued preemptor", None if everywhere else nodes, victim_traits), new_literal)
 
     def of_priority(self, v: VictimClass, priority: int) -> cp_model.IntVar:
@@ -228,7 +228,7 @@ def violable_budgets(problem: Problem) -> Iterator[tuple[Budget, list[VictimClas
     """Yield each PDB that evictions could violate, with its victims; other PDBs never bind."""
     covered: dict[int, list[VictimClass]] = {}
     for v in problem.victims:
-        for b in v.charges:
+        for b in v.pdb_indices:
             covered.setdefault(b, []).append(v)
     for b, victims in covered.items():
         if sum(v.size for v in victims) > problem.budgets[b].allowed:
@@ -241,7 +241,7 @@ def couplings(problem: Problem) -> Iterator[Tie]:
         return
     by_queue_class: dict[tuple[str, int], list[VictimClass]] = {}
     for v in problem.victims:
-        if queue_class := victim_class(problem.cluster, v.pod):
+        if queue_class := queue_class_of(problem.cluster, v.pod):
             by_queue_class.setdefault((queue_class, v.priority), []).append(v)
     for victims in by_queue_class.values():
         yield Tie(_preemptors_of(problem, victims[0], problem.classes), victims)

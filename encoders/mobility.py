@@ -28,11 +28,11 @@ class Mobility:
     replacement_by_pod : mapping
         Movable pod -> the pending pod that replaces it.
     rules : MoveRules
-    charges : mapping
+    pdbs_by_pod : mapping
         Running pod that may move -> the indices of the PodDisruptionBudgets that cover it.
     max_emptied_by_group : tuple
         The minimum sizes of node groups: each group's nodes, and how many of them may be emptied.
-    has_unmovable_pod : bool[N]
+    cannot_be_freed : bool[N]
         Nodes that an unmovable pod prevents from being emptied.
     prices : int64[N] or None
         The integer price of each node; None if nodes have no price.
@@ -46,9 +46,9 @@ class Mobility:
 
     goal: MoveGoal
     replacement_by_pod: Mapping[int, int]
-    charges: Mapping[int, tuple[int, ...]]
+    pdbs_by_pod: Mapping[int, tuple[int, ...]]
     rules: MoveRules
-    has_unmovable_pod: Bools
+    cannot_be_freed: Bools
     prices: Ints | None = None
     requested_max_moves: int | None = None
     minimises_moved_memory: bool = False
@@ -61,7 +61,7 @@ class Mobility:
         return [limit for limit in self.rules.allowances.jobs.values() if limit.retries < len(limit.pods)]
 
     @cached_property
-    def distinctions(self) -> dict[int, Hashable]:
+    def class_key_by_pod(self) -> dict[int, Hashable]:
         """A key for each pending pod that a move rule treats specially.
 
         Pods with different keys must be in different classes, so that the model can count them separately.

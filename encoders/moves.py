@@ -58,7 +58,7 @@ _MAX_SCALED_CAPACITY: Final = 2**16
 def encode_move_rules(ctx: Context, mobility: Mobility) -> None:
     """Add the rows for Job retries, quotas, pods that move together, and nominated pods.
 
-    `Mobility.distinctions` keeps the affected pods in classes of their own.
+    `Mobility.class_key_by_pod` keeps the affected pods in classes of their own.
     """
     problem, rules = ctx.problem, mobility.rules
     victim_of = {pod: v for v in problem.victims for pod in v.pods}
@@ -195,7 +195,7 @@ def _add_free_node_tiers(ctx: Context, mobility: Mobility) -> None:
     """Add free[n] for each node that may be emptied, and the tiers for the price and the free nodes."""
     cluster = ctx.problem.cluster
     n_free, price = Terms(), Terms()
-    emptiable_nodes = np.flatnonzero(~mobility.has_unmovable_pod).tolist()
+    emptiable_nodes = np.flatnonzero(~mobility.cannot_be_freed).tolist()
     for node in emptiable_nodes:
         is_free = ctx.model.new_bool_var(f"free[{cluster.node_names[node]}]")
         if node in ctx.bought:  # a node that can be bought is free exactly if it is not bought

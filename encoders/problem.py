@@ -102,7 +102,7 @@ class VictimClass:
         Whether they are already terminating, so that using their capacity costs nothing.
     min_priority_to_violate_pdb : int or None
         `allowDisruptionByPriorityGreaterThanOrEqual` (KEP-4664).
-    charges : tuple of int
+    pdb_indices : tuple of int
         The PodDisruptionBudgets that an eviction counts against, as indices into `Problem.budgets`.
     unit : int or None
         The index of the pod group with which they are evicted as a whole, if there is one.
@@ -116,7 +116,7 @@ class VictimClass:
     usage: Ints
     terminating: bool
     min_priority_to_violate_pdb: int | None
-    charges: tuple[int, ...]
+    pdb_indices: tuple[int, ...]
     unit: int | None = None
 
     @property
@@ -281,7 +281,7 @@ class Problem:
         pods = self.cluster.pods
 
         def cached_match(i: int) -> bool:
-            label_class = pods[i].label_cls
+            label_class = pods[i].label_class
             if label_class not in verdicts:
                 verdicts[label_class] = matches(i)
             return verdicts[label_class]
@@ -309,7 +309,7 @@ class Problem:
             A selector that all the wanted pods match, and their namespaces. They only save scanning the rest.
         """
         groups = self._by_label_class
-        # A label class (`PodInfo.label_cls`) holds the pods whose labels no selector can distinguish.
+        # A label class (`PodInfo.label_class`) holds the pods whose labels no selector can distinguish.
         label_classes = groups if among is None else self.cluster.matchers.select(namespaces, among)
         selected = [groups[k] for k in label_classes if k in groups and ask(groups[k].pod)]
         fixed_nodes: list[int] = []  # the node of each matching pod that cannot be evicted
@@ -332,7 +332,7 @@ class Problem:
         groups: dict[int, _LabelGroup] = {}
 
         def group_of(i: int) -> _LabelGroup:
-            label_class = pods[i].label_cls
+            label_class = pods[i].label_class
             if label_class not in groups:
                 groups[label_class] = _LabelGroup(i)
             return groups[label_class]

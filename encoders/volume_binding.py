@@ -121,7 +121,7 @@ class _VolumeCells:
         access_group_of_volume: dict[int, int] = {}
         satisfied_by_volume: dict[int, list[VolumeRequirements]] = {}
         for requirements in all_requirements:
-            for access_group, volumes in self._volumes.groups(requirements).items():
+            for access_group, volumes in self._volumes.matching_volumes_by_group(requirements).items():
                 for volume in volumes:
                     access_group_of_volume[volume] = access_group
                     satisfied_by_volume.setdefault(volume, []).append(requirements)
@@ -130,7 +130,7 @@ class _VolumeCells:
             (access_group_of_volume[volume], tuple(satisfied))
             for volume, satisfied in satisfied_by_volume.items()
         )
-        self._nodes_of_cell = [self._volumes.masks[access_group] for access_group, _ in sizes]
+        self._nodes_of_cell = [self._volumes.nodes_of_group[access_group] for access_group, _ in sizes]
         self._sizes = list(sizes.values())
         self._compatible_cells: dict[VolumeRequirements, list[int]] = {
             requirements: [] for requirements in all_requirements
@@ -233,7 +233,11 @@ def _competing_classes(problem: Problem) -> list[list[PodClass]]:
     first: dict[object, int] = {}  # volume or shared claim -> the first class that may take it
     for cls in problem.classes:
         for claim in unbound_claims(problem, cls):
-            volumes = (v for members in unbound.groups(claim.requirements).values() for v in members)
+            volumes = (
+                v
+                for members in unbound.matching_volumes_by_group(claim.requirements).values()
+                for v in members
+            )
             for item in (*volumes, *([claim.key] if claim.shared else ())):
                 sets.union(cls.index, first.setdefault(item, cls.index))
     components: dict[int, list[PodClass]] = {}
@@ -258,11 +262,11 @@ def _is_order_independent(problem: Problem, classes: list[PodClass]) -> bool:
         return False
     compatible: dict[int, list[tuple[int, ...]]] = {}
     for requirements in {claim.requirements for claim in claims}:
-        for access_group, volumes in unbound.groups(requirements).items():
+        for access_group, volumes in unbound.matching_volumes_by_group(requirements).items():
             compatible.setdefault(access_group, []).append(volumes)
     n_accessible_groups = np.zeros(problem.cluster.n_nodes, dtype=np.int64)
     for access_group, volume_lists in compatible.items():
-        n_accessible_groups += unbound.masks[access_group]
+        n_accessible_groups += unbound.nodes_of_group[access_group]
         longest = max(volume_lists, key=len)
         # Volumes are sorted by size, so claims that differ only in size match suffixes of one list.
         if any(volumes != longest[len(longest) - len(volumes) :] for volumes in volume_lists):

@@ -2,7 +2,7 @@
 
 Plugins compute their results once per group instead of once per pod. Each pod gets these group numbers:
 
-- `label_cls`, the *label class*: pods that every selector in the cluster treats alike;
+- `label_class`, the *label class*: pods that every selector in the cluster treats alike;
 - `count_class`, the *count class*: pods that also have equal affinity terms and host ports, so that they have
   the same effect on other pods' constraints;
 - `cls`, the *class*: pods that are also equivalent for every filter and score;
@@ -92,24 +92,24 @@ class _CountClasses:
         self._term_number_by_id: dict[int, int] = {}
 
     def assign(self, info: PodInfo) -> None:
-        """Set a pod's `label_cls` and `count_class`."""
+        """Set a pod's `label_class` and `count_class`."""
         object_ids = (info.namespace, id(info.labels), id(info.terms), info.ports)
         replica = self._pod_by_object_ids.setdefault(object_ids, info)
         if replica is not info:
-            info.label_cls = replica.label_cls
+            info.label_class = replica.label_class
             info.count_class = replica.count_class
             return
 
-        info.label_cls = _number_in(self._label_numbers, self._label_usage.key(info.namespace, info.labels))
-        if info.label_cls == len(self._label_classes):  # a new label class
+        info.label_class = _number_in(self._label_numbers, self._label_usage.key(info.namespace, info.labels))
+        if info.label_class == len(self._label_classes):  # a new label class
             self._label_classes.append(LabelClass(info.namespace, info.labels))
 
         if id(info.terms) not in self._term_number_by_id:
             self._term_number_by_id[id(info.terms)] = _number_in(self._term_numbers, info.terms)
         terms_number = self._term_number_by_id[id(info.terms)]
-        info.count_class = _number_in(self._count_class_numbers, (info.label_cls, terms_number, info.ports))
+        info.count_class = _number_in(self._count_class_numbers, (info.label_class, terms_number, info.ports))
         if info.count_class == len(self.first_pods):  # a new count class
-            self._label_class_of_count_class.append(info.label_cls)
+            self._label_class_of_count_class.append(info.label_class)
             self.first_pods.append(info.index)
 
     def matcher_index(self) -> MatcherIndex:

@@ -38,6 +38,7 @@ RENAMED_MEMBERS: Final[dict[str, dict[str, str]]] = {
         "but_claims": "cls_ignoring_claims",
         "guard": "min_priority_to_violate_pdb",
         "held": "fallback_criteria_met",
+        "label_cls": "label_class",
         "unit": "count_class",
     },
     "Problem": {
@@ -49,7 +50,7 @@ RENAMED_MEMBERS: Final[dict[str, dict[str, str]]] = {
         "slots_now": "initial_slots",
         "units": "eviction_units",
     },
-    "SchedulingQueue": {"punish": "retry_after_error"},
+    "SchedulingQueue": {"heeds": "can_requeue_any_pod", "punish": "retry_after_error"},
     "State": {
         "fly": "set_in_flight",
         "mark": "mark_terminating",
@@ -58,7 +59,7 @@ RENAMED_MEMBERS: Final[dict[str, dict[str, str]]] = {
     },
     "StaticFilter": {"lacking": "node_shortfalls"},
     "Subject": {"like": "keys_of_class"},
-    "VictimClass": {"free": "terminating", "guard": "min_priority_to_violate_pdb"},
+    "VictimClass": {"charges": "pdb_indices", "free": "terminating", "guard": "min_priority_to_violate_pdb"},
 }
 """For each class that is decorated with a function of this module: old name to current name."""
 

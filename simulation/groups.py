@@ -31,7 +31,7 @@ from ..framework.queue.clock import SECOND
 from ..framework.queue.queued_pod import QueuedPod
 from ..framework.rules.supported import require_supported
 from ..framework.workload.cycle import schedule_group
-from ..framework.workload.outcome import Member
+from ..framework.workload.outcome import MemberOutcome
 from ..framework.workload.units import group_in_cycle, initial_state
 from ..models.kubernetes.meta import Condition, KubeObject
 from ..models.kubernetes.pod import Pod, PodSchedulingGate
@@ -279,7 +279,7 @@ class GroupScheduler:
             )
 
 
-def _member_decision(cluster: Cluster, member: Member, items: dict[str, QueuedPod]) -> _MemberDecision:
+def _member_decision(cluster: Cluster, member: MemberOutcome, items: dict[str, QueuedPod]) -> _MemberDecision:
     """Convert a member's outcome from indices to names; `items` holds the popped pods by key."""
     pod_cycle = member.cycle
     return _MemberDecision(

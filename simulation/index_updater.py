@@ -180,7 +180,7 @@ class IndexUpdater:
         changed = {name: self._objects.get(Node, name) for name in self._dirty_nodes}
         existing = [node for node in changed.values() if node is not None]
         # The state of volumes and devices cannot follow arbitrary node changes.
-        if state.volumes is not None or state.claims is not None or not cluster.can_add(existing):
+        if state.volumes is not None or state.claims is not None or not cluster.can_hold_in_64_bits(existing):
             self._stale = True
             return
         self._dirty_nodes = {}

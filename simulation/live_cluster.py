@@ -40,7 +40,7 @@ _EXACT_IN_64_BITS = 2**55  # as in `Cluster`: sums and scores of smaller amounts
 class LiveCluster(Cluster):
     """A cluster index whose nodes can be changed, and to which pod slots can be added."""
 
-    def can_add(self, nodes: Iterable[Node]) -> bool:
+    def can_hold_in_64_bits(self, nodes: Iterable[Node]) -> bool:
         """Whether nodes can join without a change of dtype: their amounts are exact in 64 bits."""
         if self.dtype is object:
             return True

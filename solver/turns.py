@@ -45,7 +45,7 @@ class Account:
         The costs of the tiers above.
     spent : float
         The seconds used so far; see `reset_if_costs_changed`.
-    growth : float
+    budget_multiplier : float
         The next turn's budget, as a multiple of the first.
     weight_halvings : int
         The number of turns since the last gain, up to `_MAX_HALVINGS`.
@@ -55,7 +55,7 @@ class Account:
 
     costs_above: tuple[int, ...] = ()
     spent: float = 0.0
-    growth: float = 1.0
+    budget_multiplier: float = 1.0
     weight_halvings: int = 0
     finished_at_costs: tuple[int, ...] | None = None
 
@@ -68,18 +68,18 @@ class Account:
         if costs_above != self.costs_above:
             self.costs_above = costs_above
             self.spent /= 2
-            self.growth = max(self.growth / 2, 1)
+            self.budget_multiplier = max(self.budget_multiplier / 2, 1)
             self.weight_halvings = 0
 
     def debt(self, first_budget: float, weight: float) -> float:
         """Return the time per weight after one more turn. The pair with the least gets the next turn."""
-        seconds_after_turn = self.spent + self.growth * first_budget
+        seconds_after_turn = self.spent + self.budget_multiplier * first_budget
         return seconds_after_turn * 2.0**self.weight_halvings / weight
 
     def record(self, seconds: float, *, gained: bool) -> None:
         """Record a turn, and whether it gained anything."""
         self.spent += seconds
-        self.growth *= 2
+        self.budget_multiplier *= 2
         self.weight_halvings = 0 if gained else min(self.weight_halvings + 1, _MAX_HALVINGS)
 
 

@@ -36,7 +36,7 @@ def report_of(path: str | Path, bootstrap: Bootstrap | None = None) -> StudyRepo
     # A resumed study may have runs of several versions. Without runs, use those that last wrote the folder.
     versions = {}
     for name, latest in folder.versions.items():
-        used = {getattr(result.first, name, latest) for result in results}
+        used = {getattr(result.first_row, name, latest) for result in results}
         versions[name] = ", ".join(sorted(used)) or latest
     return StudyReport(
         study=folder.name,
@@ -58,7 +58,7 @@ def report_of(path: str | Path, bootstrap: Bootstrap | None = None) -> StudyRepo
 
 
 def _failed(result: Result) -> FailedRun:
-    row = result.first
+    row = result.first_row
     return FailedRun(
         run=row.run,
         instance=row.instance,

@@ -27,7 +27,7 @@ class Result:
 
     Attributes
     ----------
-    first : StudyRow
+    first_row : StudyRow
         Its first row, which has the fields that all rows share.
     tiers : tuple of StudyRow
         A row for each tier, most important first.
@@ -35,14 +35,14 @@ class Result:
         The instance's arguments that vary within its family.
     """
 
-    first: StudyRow
+    first_row: StudyRow
     tiers: tuple[StudyRow, ...]
     axes: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def family(self) -> str:
         """The instance's family, followed by its values on the axes."""
-        return with_arguments(self.first.family, self.axes)
+        return with_arguments(self.first_row.family, self.axes)
 
     @property
     def valid(self) -> bool:
@@ -51,17 +51,19 @@ class Result:
         A user's scheduler must return an admissible plan. Greedy's outcome is what kube-scheduler does, and
         counts even if it wastes an eviction.
         """
-        return not self.failed and (self.first.admissible or self.first.scheduler in get_args(Scheduler))
+        return not self.failed and (
+            self.first_row.admissible or self.first_row.scheduler in get_args(Scheduler)
+        )
 
     @property
     def failed(self) -> bool:
         """Whether it ended with an error."""
-        return self.first.status == ERROR
+        return self.first_row.status == ERROR
 
     @property
     def proven(self) -> bool:
         """Whether no plan is better."""
-        return self.first.status == "OPTIMAL"
+        return self.first_row.status == "OPTIMAL"
 
     @property
     def names(self) -> tuple[str | None, ...]:
@@ -81,8 +83,8 @@ def results_of(rows: Iterable[StudyRow]) -> list[Result]:
         run_rows = list(group)
         tiers = sorted((row for row in run_rows if row.tier is not None), key=lambda row: row.number or 0)
         results.append(Result(run_rows[0], tuple(tiers)))
-    axes = axes_of({result.first.instance: result.first.family for result in results})
-    return [replace(result, axes=axes[result.first.instance]) for result in results]
+    axes = axes_of({result.first_row.instance: result.first_row.family for result in results})
+    return [replace(result, axes=axes[result.first_row.instance]) for result in results]
 
 
 def outcome(one: Result, other: Result) -> int | None:
@@ -108,7 +110,7 @@ def best_runs(results: Iterable[Result]) -> dict[tuple[str, str], dict[str, Resu
     """
     cases: dict[tuple[str, str], dict[str, Result]] = {}
     for result in results:
-        row = result.first
+        row = result.first_row
         runs = cases.setdefault((row.variant, row.instance), {})
         runs[row.scheduler] = min(runs.get(row.scheduler, result), result, key=_rank)
     return cases
@@ -141,7 +143,7 @@ class CaseResults:
     @property
     def scheduler(self) -> str:
         """The name of the scheduler that is scored."""
-        return self.scored.first.scheduler
+        return self.scored.first_row.scheduler
 
 
 def answers_of(results: Iterable[Result]) -> list[CaseResults]:

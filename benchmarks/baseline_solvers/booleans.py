@@ -156,7 +156,7 @@ class _BooleanModel:
     def _add_pdbs(self) -> None:
         """Count each eviction beyond a PDB's allowance as a violation."""
         for b, budget in enumerate(self.problem.budgets):
-            charged = [v for v in self.evicted if b in self.victim_class_of[v].charges]
+            charged = [v for v in self.evicted if b in self.victim_class_of[v].pdb_indices]
             if len(charged) <= budget.allowed:
                 continue
             for v in charged:

@@ -66,7 +66,7 @@ def describe_free_nodes(snapshot: Snapshot, seconds: float, python: str) -> str:
     if error := replay_error(placement.problem, moves):
         raise RuntimeError(error)
     outcome, end = outcome_of(placement.problem, moves)
-    free_in_assignment = np.setdiff1d(np.flatnonzero(~move_spec.has_unmovable_pod), placement.node)
+    free_in_assignment = np.setdiff1d(np.flatnonzero(~move_spec.cannot_be_freed), placement.node)
     free_after_replay = freed_nodes(round_.cluster, move_spec, end).sum()
     node_counts = f"{free_after_replay:,} ({len(free_in_assignment):,})"
     return f"{node_counts}; {len(outcome.victims):,} moves ({placement.moved.sum():,})"
@@ -93,7 +93,7 @@ def _encode(placement: Placement, move_spec: Mobility) -> dict[str, Any]:
         "assignment": {n: _names(placement.origin == n) for n in nodes},
         "dimensions": _resource_dimensions(placement) + _feasibility_dimensions(placement, move_spec),
         "apart": _anti_affinity_groups(placement),
-        "kept": _names(move_spec.has_unmovable_pod),
+        "kept": _names(move_spec.cannot_be_freed),
     }
 
 
@@ -177,7 +177,7 @@ def _best_effort_moves(placement: Placement, move_spec: Mobility, original_of: d
     """
     state = placement.problem.state.copy()
     nodes = np.arange(placement.problem.cluster.n_nodes)
-    in_use = move_spec.has_unmovable_pod | np.isin(nodes, placement.node)
+    in_use = move_spec.cannot_be_freed | np.isin(nodes, placement.node)
     moves: list[Move] = []
 
     def try_move(position: int, allowed_nodes: NDArray[np.bool_]) -> None:

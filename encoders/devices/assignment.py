@@ -130,7 +130,7 @@ class _AssignmentBuilder:
         self._active = active
         self._max_pods = active.high
         self._label = label
-        self._allows_repeated_shares = devices.cluster.release.repeated_shares
+        self._allows_repeated_shares = devices.cluster.release.allows_several_shares_per_request
         # The constraint by whose values the pods are split. A claim that is counted for several pods
         # (`may_merge`) has at most one; the constraints of other claims get rows in `_add_constraints`.
         self._match_constraint = next(iter(spec.constraints), None) if may_merge(spec) else None

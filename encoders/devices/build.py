@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ...framework.dra.index import device_index
-from ...framework.dra.pod_claims import ClaimProblem
+from ...framework.dra.pod_claims import UnusableClaimError
 from ...models.checkpoints import with_checkpoints
 from ..device_problem import DeviceProblem
 from .identity import identities_matter
@@ -37,7 +37,7 @@ def device_problem(
     for i in with_checkpoints((*needing, *following, *cluster.gated, *cluster.untried)):
         try:
             claims = index.claims_of(i)
-        except ClaimProblem:
+        except UnusableClaimError:
             problem.blocked.add(i)
             continue
         for claim in claims:

@@ -52,7 +52,7 @@ class GroupType:
         return self.groups[0]
 
     @property
-    def size(self) -> int:
+    def n_groups(self) -> int:
         """How many groups are of this type."""
         return len(self.groups)
 

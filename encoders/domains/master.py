@@ -86,7 +86,7 @@ class DomainMaster:
     max_ungrouped_pods : dict
         Priority -> an upper bound on placed pods outside groups.
     placed_by_region : list
-        The node mask and the newly scheduled pods of each region, until `refine` has used them.
+        The node mask and the newly scheduled pods of each region, until `tighten_overlap_rows` has used them.
     """
 
     problem: Problem
@@ -127,7 +127,7 @@ class DomainMaster:
             assignment += zip(groups, domains, strict=True)
         return assignment
 
-    def refine(self) -> None:
+    def tighten_overlap_rows(self) -> None:
         """Distribute the pods of overlapping regions, such as blocks and racks, over their intersections.
 
         The capacity of each intersection then applies to all pods in it. This is tighter but larger.
@@ -290,14 +290,14 @@ def _add_group_type(master: DomainMaster, t: int) -> Iterator[tuple[Bools, list[
         ):
             continue
         count = DomainCount(
-            model.new_int_var(0, group_type.size, f"count[{key},{domain}]"), group_type.size, nodes
+            model.new_int_var(0, group_type.n_groups, f"count[{key},{domain}]"), group_type.n_groups, nodes
         )
         master.counts[t, domain] = count
-        n_in_domains.add(count.variable, group_type.size)
+        n_in_domains.add(count.variable, group_type.n_groups)
         if group_type.is_atomic:
             [cls] = group_type.classes
             gang_size = group_type.n_missing_members
-            members = [PlacedPods(cls, count.variable, upper=group_type.size, unit=gang_size)]
+            members = [PlacedPods(cls, count.variable, upper=group_type.n_groups, unit=gang_size)]
         else:
             members = list(_add_member_counts(master, group_type, count, max_pods, f"{key},{domain}"))
         for terms, pods in zip(placed_by_class, members, strict=True):
@@ -306,7 +306,7 @@ def _add_group_type(master: DomainMaster, t: int) -> Iterator[tuple[Bools, list[
     model.add(n_in_domains.expression() == n_scheduled.expression())
     for terms, cls in zip(placed_by_class, group_type.classes, strict=True):
         # Redundant, but CP-SAT does not derive this bound on the total from the rows of single domains.
-        model.add(terms.expression() <= cls.size * group_type.size)
+        model.add(terms.expression() <= cls.size * group_type.n_groups)
         master.placed_members.setdefault(cls.priority, Terms()).extend(terms)
 
 
@@ -317,10 +317,10 @@ def _add_member_counts(
     model = master.model
     n_placed = Terms()
     for k, (cls, upper) in enumerate(zip(group_type.classes, max_pods, strict=True)):
-        variable = model.new_int_var(0, upper * group_type.size, f"members[{label},{k}]")
+        variable = model.new_int_var(0, upper * group_type.n_groups, f"members[{label},{k}]")
         model.add(variable <= upper * count.variable)
-        n_placed.add(variable, upper * group_type.size)
-        yield PlacedPods(cls, variable, upper=upper * group_type.size, unit=1)
+        n_placed.add(variable, upper * group_type.n_groups)
+        yield PlacedPods(cls, variable, upper=upper * group_type.n_groups, unit=1)
     model.add(n_placed.expression() >= group_type.n_missing_members * count.variable)
 
 

@@ -20,7 +20,7 @@ from ..definitions.default_plugins import FILTER, PRE_BIND, PRE_FILTER, RESERVE
 from ..definitions.profile import Profile
 from ..definitions.status import Code, Status
 from ..dra.index import device_index
-from ..dra.pod_claims import ClaimProblem
+from ..dra.pod_claims import UnusableClaimError
 from ..plugins.lost_state import NOT_FOUND
 from ..volumes.claims import claims_of
 
@@ -63,7 +63,7 @@ class Binding:
             return False
         try:
             claims = index.claims_of(i)
-        except ClaimProblem:
+        except UnusableClaimError:
             return True
         return any(
             claim.key not in index.initial_allocations and claim.key not in index.allocatable_claims
@@ -100,7 +100,7 @@ class Binding:
             return None
         try:
             claims = index.claims_of(i)
-        except ClaimProblem:
+        except UnusableClaimError:
             return None  # PreFilter rejected it already
         if all(claim.key in state.claims.allocations for claim in claims):
             return None

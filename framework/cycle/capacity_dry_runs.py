@@ -41,7 +41,7 @@ _LATEST: Final = np.iinfo(np.int64).max
 """A start time after all others, which excludes a pod from a minimum."""
 
 
-class Attempt(NamedTuple):
+class DryRunInputs(NamedTuple):
     """The inputs of one preemption attempt.
 
     Attributes
@@ -91,7 +91,7 @@ class CapacityDryRuns:
         self.evicts: Bools = np.zeros(n_nodes, dtype=np.bool_)
         self.costs: Ints = np.zeros((len(CandidateCost._fields), n_nodes), dtype=np.int64)
 
-    def update(self, attempt: Attempt, nodes: Ints, forced: Ints) -> None:
+    def update(self, attempt: DryRunInputs, nodes: Ints, forced: Ints) -> None:
         """Recompute the stale results of `nodes`; `forced` holds each node's forced victim, or -1."""
         log = attempt.state.nominations.dirty_nodes
         changed_nominations = log.since(self._moment)
@@ -146,7 +146,7 @@ class CapacityDryRunsByClass:
     def __init__(self) -> None:
         self._cached: dict[Hashable, CapacityDryRuns] = {}
 
-    def of(self, attempt: Attempt, *, forcing: bool) -> CapacityDryRuns:
+    def of(self, attempt: DryRunInputs, *, forcing: bool) -> CapacityDryRuns:
         """Return the cached runs of preemptors with the same priority and requests.
 
         A preemptor that is itself nominated gets uncached runs, because it must ignore its own nomination. A
@@ -170,7 +170,7 @@ class CapacityDryRunsByClass:
         return runs
 
 
-def _dry_run(attempt: Attempt, nodes: Ints, forced: Ints) -> tuple[Bools, VictimList]:
+def _dry_run(attempt: DryRunInputs, nodes: Ints, forced: Ints) -> tuple[Bools, VictimList]:
     """Remove all evictable pods from some nodes, then reprieve as many as possible.
 
     Returns
@@ -204,7 +204,7 @@ def _dry_run(attempt: Attempt, nodes: Ints, forced: Ints) -> tuple[Bools, Victim
     return fits, VictimList(pods[is_victim], positions[is_victim], potential.violates[is_victim])
 
 
-def spare_capacity(attempt: Attempt, freed: Ints, nodes: Ints, *, nominated: bool = True) -> Ints:
+def spare_capacity(attempt: DryRunInputs, freed: Ints, nodes: Ints, *, nominated: bool = True) -> Ints:
     """Return the resources and pod slots that remain after placing the preemptor; int64[R + 1, K].
 
     Parameters

@@ -186,7 +186,7 @@ class ClassView:
         self._ranks_view = self.ranks.data
 
     @property
-    def open(self) -> Bools:
+    def passing_mask(self) -> Bools:
         """The nodes that pass every node-local filter; bool[N]."""
         mask: Bools = self.ranks != _INFEASIBLE
         return mask
@@ -322,12 +322,12 @@ class ClassView:
         for n, points in zip(nodes, results, strict=True):
             ranks[n] = _INFEASIBLE if points is None else static_ranks[n] + points * n_nodes
 
-    def points(self, nodes: Ints) -> Ints:
+    def local_scores(self, nodes: Ints) -> Ints:
         """Return the points of the given open nodes; int64[K]."""
         totals: Ints = self.ranks[nodes] // self._n_nodes
         return totals
 
-    def first(self) -> int | None:
+    def best_node(self) -> int | None:
         """Return the open node with the highest rank, or None if no node is open."""
         n = int(self.ranks.argmax())
         return n if self._ranks_view[n] != _INFEASIBLE else None

@@ -23,7 +23,7 @@ from ..definitions.arrays import Bools, Ints
 from ..plugins.base import NodeCapacity
 from ..plugins.node_resources_fit import NodeResourcesFit, ResourceRequests
 from .candidate_cost import CandidateCost
-from .capacity_dry_runs import Attempt, spare_capacity
+from .capacity_dry_runs import DryRunInputs, spare_capacity
 from .group_victims import nodes_with_atomic_groups
 from .importance import importance_of
 from .quick_rejection import pods_with_node_positions, rejected_after_removal
@@ -79,7 +79,7 @@ def screen(
     if requests is None:  # the arithmetic does not apply to this preemptor
         return Screening(hopeless=np.zeros_like(special), special=np.ones_like(special), forced=forced)
     victims = framework.potential_victims.of(state, i, pdb_tracker)
-    spare = spare_capacity(Attempt(state, i, pdb_tracker, requests, victims), victims.usage, nodes)
+    spare = spare_capacity(DryRunInputs(state, i, pdb_tracker, requests, victims), victims.usage, nodes)
     has_victims = victims.usage[-1].take(nodes) > 0  # the last row counts the pods
     has_capacity = has_victims & (spare >= 0).all(axis=0)
     capacities = {
@@ -159,7 +159,7 @@ class DryRuns:
         plain = ~(is_hopeless | special)
         if requests is None or not plain.any():
             return
-        attempt = Attempt(
+        attempt = DryRunInputs(
             state, i, pdb_tracker, requests, framework.potential_victims.of(state, i, pdb_tracker), capacities
         )
         runs = framework.capacity_dry_runs.of(attempt, forcing=bool((forced >= 0).any()))
@@ -188,7 +188,7 @@ def requests_of(result: "FilterResult") -> ResourceRequests | None:
         if isinstance(plugin, NodeResourcesFit):
             requests: ResourceRequests = data
             # Array arithmetic is exact unless amounts exceed 64 bits or DRA devices provide a resource.
-            exact = plugin.cluster.dtype is not object and not any(requests.served)
+            exact = plugin.cluster.dtype is not object and not any(requests.served_by_devices)
             return requests if exact else None
     return None
 

@@ -10,14 +10,14 @@ from typing import TYPE_CHECKING
 
 from ..dra.extended import device_backed_resources
 from ..dra.index import device_index
-from ..dra.pod_claims import ClaimProblem
+from ..dra.pod_claims import UnusableClaimError
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
     from ..state.state import State
 
 
-def kind_of(cluster: "Cluster", state: "State", i: int) -> Hashable:
+def equivalence_key(cluster: "Cluster", state: "State", i: int) -> Hashable:
     """Return a key that is equal for pods that fit on the same nodes in the current state.
 
     Such pods are of one class, or differ only in unallocated claims with equal requests.
@@ -38,7 +38,7 @@ def _claim_spec_ids(cluster: "Cluster", state: "State", i: int) -> tuple[int, ..
         return None
     try:
         claims = index.claims_of(i)
-    except ClaimProblem:
+    except UnusableClaimError:
         return None
     allocated, reserved = state.claims.allocations, state.claims.reserved
     if any(claim.group or claim.key in allocated or claim.key in reserved for claim in claims):

@@ -20,7 +20,7 @@ import numpy as np
 
 from ..definitions.arrays import Bools, Ints
 from ..plugins.node_resources_fit import NodeResourcesFit
-from .capacity_dry_runs import Attempt, spare_capacity
+from .capacity_dry_runs import DryRunInputs, spare_capacity
 from .dry_runs import relevant_victims, requests_of
 from .group_victims import nodes_with_atomic_groups
 from .quick_rejection import relevant_nominees
@@ -73,7 +73,9 @@ def failure_keys(
     requests = requests_of(result)
     if requests is None or len(requests.rows) > _MAX_RESOURCES:
         return keys
-    attempt = Attempt(state, i, pdb_tracker, requests, framework.potential_victims.of(state, i, pdb_tracker))
+    attempt = DryRunInputs(
+        state, i, pdb_tracker, requests, framework.potential_victims.of(state, i, pdb_tracker)
+    )
     # If a group's pods can only be evicted together, their nodes keep their unique keys.
     has_atomic_group = nodes_with_atomic_groups(state.cluster, state)
     undecided: Bools = (
@@ -107,7 +109,7 @@ def failure_keys(
     return keys
 
 
-def _shortages(attempt: Attempt, nodes: Ints, *, nominated: bool) -> Ints:
+def _shortages(attempt: DryRunInputs, nodes: Ints, *, nominated: bool) -> Ints:
     """Return a bit mask of each node's shortages without its lower-priority pods; 0 if there are none."""
     requests = attempt.requests
     short = spare_capacity(attempt, attempt.victims.usage, nodes, nominated=nominated) < 0
@@ -119,7 +121,9 @@ def _shortages(attempt: Attempt, nodes: Ints, *, nominated: bool) -> Ints:
     return bits
 
 
-def _reasons(attempt: Attempt, plugin: "FilterPlugin", data: Any, nodes: Ints, changes: _PodChanges) -> Ints:
+def _reasons(
+    attempt: DryRunInputs, plugin: "FilterPlugin", data: Any, nodes: Ints, changes: _PodChanges
+) -> Ints:
     """Return a key for one filter's status on each node after the changes: 0 if it passes, or `_UNKNOWN`."""
     unknown_positions = _NONE
     verdicts = plugin.filter_after_changes(data, nodes, *changes) if changes.pods.size else None

@@ -15,7 +15,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from ..rules.eviction_limits import never_evict_mask
-from ..rules.queue_preemption import victim_class
+from ..rules.queue_preemption import queue_class_of
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -48,7 +48,7 @@ def protected(
     protected_pods: set[int] = set()
     if never_evict is not None:
         protected_pods.update(j for j in lower if never_evict[j] and not state.terminating[j])
-    protected_pods.update(j for j in lower if victim_class(cluster, j))
+    protected_pods.update(j for j in lower if queue_class_of(cluster, j))
     guarded = set(_guarded(cluster, state, lower, priority))
     used: dict[int, int] = {}
     if guarded:

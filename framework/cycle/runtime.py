@@ -320,7 +320,7 @@ class Framework:
             The nodes to consider; None for all.
         """
         cycle = self.pre_filter(state, i)
-        passed = view.open if within is None else view.open & within
+        passed = view.passing_mask if within is None else view.passing_mask & within
         for plugin, data in cycle.active_filters:
             if plugin.scope is Scope.CLUSTER:
                 passed = passed & plugin.passing(data, state, i)
@@ -352,7 +352,7 @@ class Framework:
         """
         if state.nominated:
             return None
-        n = view.first()
+        n = view.best_node()
         if n is None:
             return None
         for plugin, data in self.pre_filter(state, i).active_filters:
@@ -374,7 +374,7 @@ class Framework:
         if view.error is not None:
             return view.error
         # The view has the sum of the scores that depend on one node only. The others are computed here.
-        total: Ints = view.points(nodes)
+        total: Ints = view.local_scores(nodes)
         for plugin in view.relative_scorers:
             data = plugin.pre_score(state, i, nodes)
             if isinstance(data, Status):

@@ -128,12 +128,12 @@ class Profile:
         return self.calls(names.VOLUME_BINDING, PRE_FILTER, FILTER, RESERVE)
 
     @property
-    def looks_at_devices(self) -> bool:
+    def filters_by_devices(self) -> bool:
         """Whether devices affect the placement of pods."""
         return self.calls(names.DYNAMIC_RESOURCES, PRE_FILTER, FILTER)
 
     @property
-    def follows_claims(self) -> bool:
+    def requires_allocated_claims(self) -> bool:
         """Whether the profile can bind a pod only if its ResourceClaims are already allocated.
 
         This is the case if DynamicResources runs at PreFilter and at Reserve or PreBind, but not at Filter.
@@ -151,7 +151,7 @@ class Profile:
     @property
     def frees_claims(self) -> bool:
         """Whether PostFilter may deallocate a claim because of which Filter rejected the pod."""
-        return self.looks_at_devices and self.calls(names.DYNAMIC_RESOURCES, POST_FILTER)
+        return self.filters_by_devices and self.calls(names.DYNAMIC_RESOURCES, POST_FILTER)
 
     @property
     def rejectors(self) -> tuple[str, ...]:

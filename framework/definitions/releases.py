@@ -58,9 +58,9 @@ class Release:
         Whether a device pool is validated using the slices of all nodes, so that an incomplete or invalid
         pool is unavailable. Otherwise each node uses the slices that it can access, and an attempt that
         reaches an invalid pool ends with an error.
-    repeated_shares : bool
+    allows_several_shares_per_request : bool
         Whether one request may be given several shares of the same device.
-    lost_counters : bool
+    allocator_leaks_counters : bool
         Whether the counters of a device rejected by a taint or a constraint stay consumed for the rest of
         the search on that node.
     empty_offers : bool
@@ -94,8 +94,8 @@ class Release:
     untolerated_taint: str
     balanced_allocation: BalancedAllocation
     whole_pools: bool
-    repeated_shares: bool
-    lost_counters: bool
+    allows_several_shares_per_request: bool
+    allocator_leaks_counters: bool
     empty_offers: bool
     workload_cycle: WorkloadCycle
     current_cycle: WorkloadCycle
@@ -167,8 +167,8 @@ _V1_36 = Release(
     balanced_allocation=BalancedAllocation.CHANGE,
     image_volumes=ImageVolumes.SUMMED,
     whole_pools=True,
-    repeated_shares=False,
-    lost_counters=True,
+    allows_several_shares_per_request=False,
+    allocator_leaks_counters=True,
     empty_offers=False,
     workload_cycle=V1_36,
     current_cycle=V1_36,
@@ -201,8 +201,8 @@ _V1_34 = Release(
     untolerated_taint="node(s) had untolerated taint {{{key}: {value}}}",
     balanced_allocation=BalancedAllocation.SHARES,
     whole_pools=False,
-    repeated_shares=True,
-    lost_counters=False,
+    allows_several_shares_per_request=True,
+    allocator_leaks_counters=False,
     empty_offers=True,
     workload_cycle=PROPOSAL,
     current_cycle=V1_37,  # 1.34 has no workload cycle of its own
@@ -235,7 +235,7 @@ RELEASES: Final[Mapping[KubeVersion, Release]] = {
         untolerated_taint=_V1_36.untolerated_taint,
         whole_pools=True,
         empty_offers=False,
-        lost_counters=True,
+        allocator_leaks_counters=True,
         requires_csi_drivers=True,
         absent_points={},
         gates={**_V1_34.gates, **dict.fromkeys(_NEW_IN_1_35, False)},
@@ -248,7 +248,7 @@ RELEASES: Final[Mapping[KubeVersion, Release]] = {
         current_cycle=V1_37,
         gang_jobs=False,
         whole_groups=True,
-        lost_counters=False,
+        allocator_leaks_counters=False,
         image_volumes=ImageVolumes.AS_CONTAINERS,
         gates={
             **_V1_36.gates,

@@ -32,7 +32,7 @@ FITS: Final = 0
 NO_FIT: Final = 1
 TIMEOUT: Final = 3
 ERROR: Final = 4
-FAULTY: Final = 5
+INVALID_POOL: Final = 5
 """No allocation was found, and some of the node's pools are invalid."""
 
 NEVER: Final = -1
@@ -45,7 +45,7 @@ class AllocatorResult(NamedTuple):
     Attributes
     ----------
     verdict : int
-        `FITS`, `NO_FIT`, `TIMEOUT`, `ERROR` or `FAULTY`.
+        `FITS`, `NO_FIT`, `TIMEOUT`, `ERROR` or `INVALID_POOL`.
     picks : tuple of tuple of Pick
         The devices of each claim, if they fit.
     claim : int
@@ -139,7 +139,7 @@ class AllocationCache:
         except SearchTimeout:
             return AllocatorResult(TIMEOUT)
         except InvalidPoolsError:
-            return AllocatorResult(FAULTY)
+            return AllocatorResult(INVALID_POOL)
         except SearchError as error:
             return AllocatorResult(ERROR, claim=error.claim, error=error.error)
         return AllocatorResult(NO_FIT) if picks is None else AllocatorResult(FITS, tuple(map(tuple, picks)))

@@ -24,7 +24,7 @@ from .cel.program import CompileError
 from .claims import ClaimSpec, ClaimSpecs
 from .extended import device_backed_resources
 from .inventory import Inventory
-from .pod_claims import ClaimProblem, PodClaim, PodClaims, is_extended, owns
+from .pod_claims import PodClaim, PodClaims, UnusableClaimError, is_extended, owns
 from .selection import Selections, programs
 from .taints import apply_taints
 
@@ -62,7 +62,7 @@ class DeviceIndex:
         self.grouped = gates.enabled("DRAWorkloadResourceClaims") and gates.enabled("GenericWorkload")
         groups = {group.key: group for group in snapshot.pod_groups} if self.grouped else {}
         self._pod_claims = PodClaims(self.claims, groups)
-        self._of_pod: dict[int, tuple[PodClaim, ...] | ClaimProblem] = {}
+        self._of_pod: dict[int, tuple[PodClaim, ...] | UnusableClaimError] = {}
         self._specs_of: dict[str, ClaimSpec] = {}
 
     @cached_property
@@ -151,10 +151,10 @@ class DeviceIndex:
         if claims is None:
             try:
                 claims = self._pod_claims.of(self.cluster.pods[i].pod)
-            except ClaimProblem as problem:
+            except UnusableClaimError as problem:
                 claims = problem
             self._of_pod[i] = claims
-        if isinstance(claims, ClaimProblem):
+        if isinstance(claims, UnusableClaimError):
             raise claims
         return claims
 
@@ -184,13 +184,13 @@ class DeviceIndex:
     def needs_devices(self, i: int) -> bool:
         """Whether devices affect pod i's placement: it requests them, and its profile filters by them."""
         profile = self._profile(i)
-        return self.requests_devices(i) and (profile is None or profile.looks_at_devices)
+        return self.requests_devices(i) and (profile is None or profile.filters_by_devices)
 
     def needs_allocated_claims(self, i: int) -> bool:
         """Whether pod i's claims must be allocated already, because its profile allocates none."""
         profile = self._profile(i)
         has_claims = bool(self.cluster.pods[i].pod.spec.resource_claims)
-        return has_claims and profile is not None and profile.follows_claims
+        return has_claims and profile is not None and profile.requires_allocated_claims
 
     def _profile(self, i: int) -> "Profile | None":
         """Return the profile of pod i; None if no scheduler here is responsible for it."""
@@ -202,12 +202,12 @@ class DeviceIndex:
         keys: set[str] = set()
         for i in self.queued:
             if self.needs_devices(i):
-                with suppress(ClaimProblem):
+                with suppress(UnusableClaimError):
                     keys.update(claim.key for claim in self.claims_of(i))
         return frozenset(keys)
 
     @cached_property
-    def kept_by_post_filter(self) -> frozenset[str]:
+    def claims_spared_by_post_filter(self) -> frozenset[str]:
         """The claims that PostFilter never deallocates.
 
         A claim that queued pods use can be deallocated only if the profile of one of them does so. Any other
@@ -217,7 +217,7 @@ class DeviceIndex:
         for i in self.queued:
             profile = self._profile(i)
             frees = profile is not None and profile.frees_claims
-            with suppress(ClaimProblem):
+            with suppress(UnusableClaimError):
                 for claim in self.claims_of(i):
                     freed[claim.key] = freed.get(claim.key, False) or frees
         any_profile_frees = any(profile.frees_claims for profile in self.cluster.profiles.values())
@@ -233,7 +233,7 @@ class DeviceIndex:
                     return i
         return _consumer_name(namespace, reference)
 
-    def is_vacant(self, claim: api.ResourceClaim) -> bool:
+    def is_reserved_for_empty_group(self, claim: api.ResourceClaim) -> bool:
         """Whether a claim is reserved only for a pod group that has no pod on a node.
 
         PostFilter deallocates it like a claim without reservations.
@@ -261,7 +261,7 @@ class DeviceIndex:
         """
         profile = self._profile(i)
         pod_claims: tuple[PodClaim, ...] = ()
-        with suppress(ClaimProblem):
+        with suppress(UnusableClaimError):
             pod_claims = self.claims_of(i) if profile is None or profile.reserves_claims else ()
         namespace = self.cluster.pods[i].namespace
         consumers: dict[str, Consumer] = dict.fromkeys(allocated, i)

@@ -22,7 +22,7 @@ class PodClaim(NamedTuple):
     group: str = ""
 
 
-class ClaimProblem(Exception):
+class UnusableClaimError(Exception):
     """Why a pod has to wait for its claims, with upstream's message."""
 
 
@@ -58,11 +58,11 @@ class PodClaims:
             key = f"{pod.namespace}/{name}"
             claim = self._claims.get(key)
             if claim is None:
-                raise ClaimProblem(f'could not find ResourceClaim "{key}"')
+                raise UnusableClaimError(f'could not find ResourceClaim "{key}"')
             if claim.metadata.deletion_timestamp is not None:
-                raise ClaimProblem(f'resourceclaim "{name}" is being deleted')
+                raise UnusableClaimError(f'resourceclaim "{name}" is being deleted')
             if generated and group is None and not owns(pod, claim):
-                raise ClaimProblem(
+                raise UnusableClaimError(
                     f"ResourceClaim {key} was not created for pod {pod.key} (pod is not owner)"
                 )
             claims.append(PodClaim(key, "" if group is None else group.key))
@@ -81,7 +81,7 @@ class PodClaims:
         if entry.resource_claim_name is not None:
             return entry.resource_claim_name, False
         if entry.resource_claim_template_name is None:
-            raise ClaimProblem(
+            raise UnusableClaimError(
                 f"pod {pod.key}, spec.resourceClaim {entry.name}: none of the supported fields are set"
             )
         statuses = (
@@ -90,7 +90,7 @@ class PodClaims:
         for status in statuses:
             if status.name == entry.name:
                 return status.resource_claim_name, True
-        raise ClaimProblem(f'pod "{pod.key}": ResourceClaim not created yet')
+        raise UnusableClaimError(f'pod "{pod.key}": ResourceClaim not created yet')
 
 
 def owns(pod: Pod, claim: ResourceClaim) -> bool:

@@ -47,7 +47,7 @@ class _Retracer:
     ) -> None:
         inventory = index.inventory
         self._view: View = inventory.view(n)
-        self._allows_repeated_shares = index.cluster.release.repeated_shares
+        self._allows_repeated_shares = index.cluster.release.allows_several_shares_per_request
         self._node_name = index.cluster.node_names[n]
         self._specs = specs
         self._partial = PartialAllocation(specs, claims, inventory.counters)

@@ -86,7 +86,7 @@ class ClaimState:
         for key, allocation in index.initial_allocations.items():
             self._allocate(key, allocation)
         for claim in index.claims.values():
-            if not index.is_vacant(claim):
+            if not index.is_reserved_for_empty_group(claim):
                 for reference in claim.status.reserved_for:
                     self._reserve(claim.key, index.consumer(claim.namespace, reference))
 
@@ -153,7 +153,7 @@ class ClaimState:
         consumers = self.reserved.get(key, frozenset())
         return (
             len(consumers) <= 1
-            and key not in self._index.kept_by_post_filter
+            and key not in self._index.claims_spared_by_post_filter
             and all(
                 isinstance(i, int) and i in self._index.queued and i not in self._added_by_pod
                 for i in consumers

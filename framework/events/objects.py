@@ -122,7 +122,7 @@ class ObjectStore:
         """Return the pods that name a group and have not finished."""
         return list(self._in_group.get(group, _NO_PODS).values())
 
-    def parts(self, parent: str) -> list[PodGroup | CompositePodGroup]:
+    def children_of_composite(self, parent: str) -> list[PodGroup | CompositePodGroup]:
         """Return the groups that name a CompositePodGroup (`namespace/name`) as their parent."""
         return list(self._children.get(parent, _NO_CHILDREN).values())
 

@@ -12,7 +12,7 @@ from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.resource_api import ResourceClaim
 from ...models.kubernetes.scheduling import PodGroup
 from ..definitions import names
-from ..dra.pod_claims import ClaimProblem, PodClaims
+from ..dra.pod_claims import PodClaims, UnusableClaimError
 from ..events.changes import identity
 from ..events.events import Action, ClusterEvent, Resource
 from ..events.objects import ObjectStore
@@ -51,7 +51,7 @@ class DynamicResources(HintPlugin):
     def _after_claim(self, pod: Pod, old: ResourceClaim | None, new: ResourceClaim) -> QueueingHint:
         try:
             claims = self._claims.of(pod)
-        except ClaimProblem as problem:
+        except UnusableClaimError as problem:
             return skip(str(problem))
         if old is not None and old.status.allocation is not None and new.status.allocation is None:
             return queue("a ResourceClaim was deallocated")
@@ -68,7 +68,7 @@ class DynamicResources(HintPlugin):
             return skip("another pod's claims changed")
         try:
             self._claims.of(new)
-        except ClaimProblem as problem:
+        except UnusableClaimError as problem:
             return skip(str(problem))
         return queue("all of the pod's claims exist")
 

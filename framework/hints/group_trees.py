@@ -46,7 +46,7 @@ class GroupTrees:
         """Return the tree of a group, or the group itself if it has no tree or the tree's root is missing."""
         if not self.is_part(name):
             return name
-        path = self._parents.path(name.key)
+        path = self._parents.ancestors_of_pod_group(name.key)
         return self._tree(path) if path and self._parents.complete(path) else name
 
     def tree_of(self, item: PodGroup | CompositePodGroup) -> TreeName | None:
@@ -54,9 +54,9 @@ class GroupTrees:
         if not (self.enabled or item.spec.translated_from):
             return None
         if isinstance(item, PodGroup):
-            path = self._parents.path(item.key)
+            path = self._parents.ancestors_of_pod_group(item.key)
         else:
-            path = self._parents.path_from(item.key)
+            path = self._parents.composite_and_ancestors(item.key)
         return self._tree(path) if path and self._parents.complete(path) else None
 
     def _tree(self, path: list[str]) -> TreeName:
@@ -71,7 +71,7 @@ class GroupTrees:
 
     def waiting_reason(self, name: GroupName) -> str:
         """Return why a group's tree cannot be scheduled yet; empty if it can."""
-        path = self._parents.path(name.key)
+        path = self._parents.ancestors_of_pod_group(name.key)
         if not self._parents.complete(path):
             return self._parents.waiting_reason(name.key, {}) or ""
         # `_parents` knows no children, so collect this tree's children and member counts from the store.
@@ -80,7 +80,7 @@ class GroupTrees:
         stack = [path[-1]]
         while stack:
             key = stack.pop()
-            children[key] = in_order(self._objects.parts(key))
+            children[key] = in_order(self._objects.children_of_composite(key))
             for child in children[key]:
                 if child.composite:
                     stack.append(child.key)
@@ -105,7 +105,7 @@ class GroupTrees:
         for item in items:  # grows during the loop; no cycle is reachable from a root
             yield item
             if isinstance(item, CompositePodGroup):
-                items += self._objects.parts(item.key)
+                items += self._objects.children_of_composite(item.key)
 
     def members(self, unit: UnitName) -> list[Pod]:
         """Return the pods of a group, or of all groups of a tree, that have not finished."""

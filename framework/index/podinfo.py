@@ -53,11 +53,11 @@ class PodInfo:
     ports : frozenset of HostPort
     terms : PodTerms
         Inter-pod affinity.
-    label_cls : int
+    label_class : int
         The *label class*: equal for pods of one namespace that every selector of the cluster treats equally.
         Selectors are evaluated once for each label class.
     count_class : int
-        Equal for pods with equal `label_cls`, affinity terms and host ports. Such pods have the same effect
+        Equal for pods with equal `label_class`, affinity terms and host ports. Such pods have the same effect
         on other pods' constraints, so they are counted together.
     signature : int
         The number of all its other fields that a filter or score reads, such as requests and tolerations.
@@ -109,7 +109,7 @@ class PodInfo:
     # These are -1 until `framework.build` has classified the pods.
     cls: int = -1
     cls_ignoring_claims: int = -1
-    label_cls: int = -1
+    label_class: int = -1
     count_class: int = -1
     signature: int = -1
 

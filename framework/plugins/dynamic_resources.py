@@ -27,7 +27,15 @@ from ..definitions import names
 from ..definitions.arrays import Bools, Ints
 from ..definitions.status import Code, Status
 from ..dra.allocation import Allocation, allocation_from_picks
-from ..dra.allocation_cache import ERROR, FAULTY, FITS, NO_FIT, TIMEOUT, AllocationCache, AllocatorResult
+from ..dra.allocation_cache import (
+    ERROR,
+    FITS,
+    INVALID_POOL,
+    NO_FIT,
+    TIMEOUT,
+    AllocationCache,
+    AllocatorResult,
+)
 from ..dra.claims import ClaimSpec
 from ..dra.extended import (
     IN_MEMORY,
@@ -37,7 +45,7 @@ from ..dra.extended import (
     nodes_with_allocatable,
 )
 from ..dra.index import DeviceIndex, device_index
-from ..dra.pod_claims import ClaimProblem
+from ..dra.pod_claims import UnusableClaimError
 from ..dra.repeated_allocation import RepeatedAllocation
 from ..dra.search import AllocatorOptions
 from ..index.shortfalls import Shortfall
@@ -74,7 +82,7 @@ _REASONS: Final = {
     NO_FIT: REASON_ALLOCATE,
     _ELSEWHERE: REASON_ELSEWHERE,
     TIMEOUT: REASON_TIMEOUT,
-    FAULTY: REASON_FAULTY,
+    INVALID_POOL: REASON_FAULTY,
 }
 
 
@@ -174,7 +182,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             return None
         try:
             keys = [claim.key for claim in index.claims_of(i)]
-        except ClaimProblem as problem:
+        except UnusableClaimError as problem:
             return self._reject(str(problem))
         extended = device_backed_resources(self.cluster, i)
         if not keys and not extended:
@@ -200,7 +208,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
             return False
         try:
             self._index.claims_of(i)
-        except ClaimProblem:
+        except UnusableClaimError:
             return True
         return False
 
@@ -365,8 +373,8 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         cache = self._caches.get(key)
         if cache is None:
             release = self.cluster.release
-            leaks_counters = release.lost_counters and bool(index.inventory.counters.values)
-            options = AllocatorOptions(release.repeated_shares, leaks_counters)
+            leaks_counters = release.allocator_leaks_counters and bool(index.inventory.counters.values)
+            options = AllocatorOptions(release.allows_several_shares_per_request, leaks_counters)
             cache = self._caches[key] = AllocationCache(index.inventory, specs, options)
         return cache
 

@@ -59,7 +59,7 @@ class ResourceRequests:
 
     rows: list[int]
     amounts: list[int]
-    served: list[bool]
+    served_by_devices: list[bool]
     row_index: Rows
     demand: Amounts
 
@@ -122,7 +122,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
 
         `data` is that of the score or of the filter. The filter does not qualify if a request is served.
         """
-        return isinstance(data, ScoredResources) or not any(data.served)
+        return isinstance(data, ScoredResources) or not any(data.served_by_devices)
 
     def filter_nodes(self, data: ResourceRequests, state: "State", i: int, nodes: Nodes) -> Verdicts:
         """Return the verdicts of some nodes."""
@@ -145,11 +145,11 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         allocatable = submatrix(cluster.allocatable, data.row_index, nodes)
         short = np.asarray(data.demand > allocatable - used, dtype=np.bool_)
         oversized = np.asarray(data.demand > allocatable, dtype=np.bool_)
-        if any(data.served):
+        if any(data.served_by_devices):
             # Devices may serve resources that the node lacks; DynamicResources checks those.
             checked = np.ones(short.shape, dtype=np.bool_)
             for k, r in enumerate(data.rows):
-                if data.served[k]:
+                if data.served_by_devices[k]:
                     checked[k] = nodes_that_offer(cluster, cluster.resources[r])[nodes]
             short &= checked
             oversized &= checked
@@ -163,7 +163,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
     def fork(self, data: ResourceRequests, state: "State", i: int, n: int) -> _Fork:
         """Return the node's free capacity."""
         cluster = self.cluster
-        if any(data.served):
+        if any(data.served_by_devices):
             data = self._requests_on(data, n)
         allocatable, used = cluster.allocatable[:, n].tolist(), state.requested[:, n].tolist()
         free = [allocatable[r] - used[r] for r in data.rows]
@@ -175,14 +175,14 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         checked = [
             k
             for k, r in enumerate(requests.rows)
-            if not requests.served[k] or nodes_that_offer(cluster, cluster.resources[r])[n]
+            if not requests.served_by_devices[k] or nodes_that_offer(cluster, cluster.resources[r])[n]
         ]
         if len(checked) == len(requests.rows):
             return requests
         return self._new_requests(
             [requests.rows[k] for k in checked],
             [requests.amounts[k] for k in checked],
-            [requests.served[k] for k in checked],
+            [requests.served_by_devices[k] for k in checked],
         )
 
     def add(self, fork: _Fork, j: int) -> None:
@@ -229,7 +229,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
 
     def reason_keys(self, data: ResourceRequests, state: "State", nodes: Ints) -> Ints:
         """Return a key that is equal for nodes with equal shortages: a bit mask, or else the node's index."""
-        if any(data.served) or len(data.rows) > _MAX_MASK_RESOURCES:
+        if any(data.served_by_devices) or len(data.rows) > _MAX_MASK_RESOURCES:
             return nodes
         allocatable = submatrix(self.cluster.allocatable, data.row_index, nodes)
         free = allocatable - submatrix(state.requested, data.row_index, nodes)

@@ -104,7 +104,7 @@ class EventHandlers:
     def _notify(self, event: ClusterEvent, old: Pod | None, new: Pod | None) -> None:
         """Pass a pod event to the queue, unless no waiting pod can be affected."""
         queue = self._queue
-        if not queue.heeds(event):
+        if not queue.can_requeue_any_pod(event):
             return
         occurrence = Occurrence(event, old, new)
         if queue.hints_enabled:

@@ -11,7 +11,7 @@ from ...models.kubernetes.pod import Pod
 from ..definitions import names
 from ..definitions.default_plugins import PRE_ENQUEUE
 from ..definitions.profile import Profile
-from ..dra.pod_claims import ClaimProblem
+from ..dra.pod_claims import UnusableClaimError
 from ..events.changes import identity
 from ..events.objects import ObjectStore
 from ..hints.dynamic_resources import pod_claims
@@ -91,7 +91,7 @@ class PreEnqueue:
             return ""
         try:
             self._pod_claims.of(pod)
-        except ClaimProblem as problem:
+        except UnusableClaimError as problem:
             return str(problem)
         return ""
 

@@ -337,7 +337,7 @@ class SchedulingQueue:
         """Whether any plugin is registered for an event. Other events requeue no pod."""
         return self._evaluator.of_interest(event)
 
-    def heeds(self, event: ClusterEvent) -> bool:
+    def can_requeue_any_pod(self, event: ClusterEvent) -> bool:
         """Whether an event can have an effect now, on an unschedulable pod or on one in flight."""
         if not self.hints_enabled:
             return True  # the cycle of the latest event must be recorded

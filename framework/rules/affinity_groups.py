@@ -44,7 +44,7 @@ def term_groups(cluster: "Cluster", kind: TermKind) -> tuple[TermGroup, ...]:
     )
 
 
-@cached(Dependency.NODES, key=lambda cluster, kind, i: (kind, cluster.pods[i].label_cls))
+@cached(Dependency.NODES, key=lambda cluster, kind, i: (kind, cluster.pods[i].label_class))
 def matching_term_groups(cluster: "Cluster", kind: TermKind, i: int) -> tuple[TermGroup, ...]:
     """Return the distinct terms of one kind, over all pods of the cluster, that match incoming pod i."""
     if not term_groups(cluster, kind):

@@ -71,7 +71,7 @@ def budgets(cluster: "Cluster") -> tuple[Budget, ...]:
     return tuple(resolved)
 
 
-@cached(Dependency.PODS, key=lambda cluster, i: cluster.pods[i].label_cls)
+@cached(Dependency.PODS, key=lambda cluster, i: cluster.pods[i].label_class)
 def budgets_of(cluster: "Cluster", i: int) -> tuple[Budget, ...]:
     """Return the budgets that cover pod i, in input order, even if they list it as disrupted."""
     info = cluster.pods[i]

@@ -114,7 +114,7 @@ def _build_trees(cluster: "Cluster") -> tuple[Composite, ...]:
     builder = _TreeBuilder(cluster, trees)
     roots: dict[str, None] = {}
     for group in groups(cluster):
-        path = trees.path(group.key) if group.parent else []  # upwards from the group
+        path = trees.ancestors_of_pod_group(group.key) if group.parent else []  # upwards from the group
         if path and trees.complete(path):  # every ancestor exists, up to a root
             roots.setdefault(path[-1])
     # A tree that is too deep is not built. Its groups stay separate, and are blocked.

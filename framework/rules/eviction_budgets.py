@@ -80,7 +80,7 @@ def eviction_budgets(cluster: Cluster) -> tuple[EvictionBudget, ...]:
     )
 
 
-@cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].label_cls)
+@cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].label_class)
 def budgets_covering(cluster: Cluster, i: int) -> tuple[EvictionBudget, ...]:
     """Return the budgets that cover pod i, in input order."""
     info = cluster.pods[i]

@@ -3,7 +3,7 @@
 By default each pod is its own unit. The bound, non-terminating members of a group with disruptionMode `all`
 (`PodGroup` in v1alpha2) form one unit. So do all members below the topmost CompositePodGroup with that mode,
 regardless of lower modes. A pod placed on any member's node may preempt the whole unit. A queueing system
-also preempts for quota, so a pod that only such a system evicts (`victim_class`) may be preempted from
+also preempts for quota, so a pod that only such a system evicts (`queue_class_of`) may be preempted from
 any node.
 
 Sources: docs/reference/groups.md;
@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 from ..index.caches import Dependency, cached
 from .composites import ancestors_of
 from .groups import groups
-from .queue_preemption import victim_class
+from .queue_preemption import queue_class_of
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -48,7 +48,7 @@ def unit_group(cluster: Cluster, i: int) -> Group | None:
 
 def preemptor_nodes(cluster: Cluster, i: int) -> tuple[int, ...]:
     """Return the nodes on which a newly scheduled pod may preempt a running pod, in index order."""
-    if victim_class(cluster, i):
+    if queue_class_of(cluster, i):
         return _all_nodes(cluster)
     group = unit_group(cluster, i)
     if group is None:

@@ -338,7 +338,7 @@ class _Trees:
     def waiting_reason(self, reference: GroupName) -> str | None:
         """Return why the tree of a PodGroup is blocked."""
         assert self._hierarchy is not None  # only a tree's PodGroup has a parent
-        top = self._hierarchy.path(reference.key)[-1]
+        top = self._hierarchy.ancestors_of_pod_group(reference.key)[-1]
         if top not in self._waiting_reasons:
             self._waiting_reasons[top] = self._hierarchy.waiting_reason(reference.key, self._member_counts)
         return self._waiting_reasons[top]
@@ -363,7 +363,7 @@ class _Trees:
         """Return the key of the topmost CompositePodGroup above a group; empty if there is none."""
         if self._hierarchy is None or reference.workload:
             return ""
-        path = self._hierarchy.path(reference.key)
+        path = self._hierarchy.ancestors_of_pod_group(reference.key)
         return path[-1] if path and path[-1] in self._hierarchy.composites else ""
 
 

@@ -58,16 +58,16 @@ class Hierarchy:
     pod_groups: Mapping[str, PodGroup]
     children: Mapping[str, tuple[Child, ...]]
 
-    def path(self, key: str) -> list[str]:
+    def ancestors_of_pod_group(self, key: str) -> list[str]:
         """Return the CompositePodGroups above a PodGroup, the root last.
 
         The path stops before a group would repeat. If a parent does not exist, its key is the last entry.
         """
         group = self.pod_groups.get(key)
-        return self.path_from(parent_of(group)) if group is not None else []
+        return self.composite_and_ancestors(parent_of(group)) if group is not None else []
 
-    def path_from(self, above: str) -> list[str]:
-        """Return a CompositePodGroup and its ancestors, as `path` does; empty if the name is empty."""
+    def composite_and_ancestors(self, above: str) -> list[str]:
+        """Return a CompositePodGroup and its ancestors, as `ancestors_of_pod_group` does; empty if the name is empty."""
         ancestors: list[str] = []
         while above and above not in ancestors:
             ancestors.append(above)
@@ -88,7 +88,7 @@ class Hierarchy:
         member_counts : mapping
             PodGroup to the pods that name it.
         """
-        path = self.path(key)
+        path = self.ancestors_of_pod_group(key)
         missing = next((above for above in path if above not in self.composites), None)
         if missing is not None:
             return _waiting_message(missing)

@@ -152,7 +152,7 @@ def movable(
     else:
         # The caller may evict a single pod, which must not restart any other.
         restarting = []
-        keys = _restarts(cluster).groups
+        keys = _restarts(cluster).restarted_with
         make_unmovable((cluster.pod_index[key] for key in keys if key in cluster.pod_index), "restarts-group")
 
     sharers, atomic = volume_sharers(cluster), atomic_units(cluster)
@@ -189,7 +189,7 @@ def atomic_units(cluster: Cluster) -> list[tuple[int, ...]]:
 
 def restart_sets(cluster: Cluster, evicted: Iterable[int]) -> list[tuple[int, ...]]:
     """Return the sets of running pods that their controllers restart together if some pods are evicted."""
-    groups, index = _restarts(cluster).groups, cluster.pod_index
+    groups, index = _restarts(cluster).restarted_with, cluster.pod_index
     restarted_groups = {groups[key] for i in evicted if (key := cluster.pods[i].key) in groups}
     return merged_sets([index[key] for key in keys if key in index] for keys in restarted_groups)
 
@@ -247,7 +247,7 @@ def why_not(cluster: Cluster, i: int, options: MoveOptions) -> UnmovableReason |
         ("host-path", not options.ignore_host_path and any(v.host_path is not None for v in volumes)),
         ("names-node", bool(template and template.spec.node_name)),
         ("fails-job", isinstance(owner, Job) and retries_left(owner, pod) == 0),
-        ("fails-job", info.key in _restarts(cluster).fatal),
+        ("fails-job", info.key in _restarts(cluster).ends_job),
         ("not-replaced", info.key in _finished_workers(cluster)),
         ("unready-predecessor", info.key in _behind_unready(cluster)),
     )

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 
-def victim_class(cluster: Cluster, i: int) -> str:
+def queue_class_of(cluster: Cluster, i: int) -> str:
     """Return the class of a running pod that only its queueing system evicts; empty for any other pod."""
     info = cluster.pods[i]
     queueing = info.pod.spec.queueing
@@ -25,7 +25,7 @@ def may_evict(cluster: Cluster, pod: int, victim: int) -> bool:
     """Whether the queues of two pods let one evict the other."""
     queueing = cluster.pods[pod].pod.spec.queueing or UNQUEUED
     info = cluster.pods[victim]
-    if name := victim_class(cluster, victim):
+    if name := queue_class_of(cluster, victim):
         return name in queueing.preempts
     return info.terminating or info.priority < queueing.evicts_below
 

@@ -45,7 +45,7 @@ def _incomplete_dra_profiles(cluster: "Cluster") -> Iterator[str]:
         return
     for profile in cluster.profiles.values():
         off = [point for point in (RESERVE, PRE_BIND) if not profile.calls(names.DYNAMIC_RESOURCES, point)]
-        if not off or not profile.looks_at_devices:
+        if not off or not profile.filters_by_devices:
             continue
         for i in cluster.pending:
             if cluster.pods[i].scheduler == profile.scheduler_name and index.requests_devices(i):

@@ -2,7 +2,8 @@
 
 Results report this message for each pod that a plan leaves pending. Computing it takes a scheduling cycle, so
 the latest one is cached, together with the version of the state. Its key is the pod's *kind*: a value that
-is equal for pods that fit on the same nodes (`kind_of`), or else the pod's narrower class (`PodInfo.cls`).
+is equal for pods that fit on the same nodes (`equivalence_key`), or else the pod's narrower class
+(`PodInfo.cls`).
 """
 
 from dataclasses import dataclass
@@ -11,7 +12,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ..cycle.cycle import Cycle, run_post_filter, schedule_one
-from ..cycle.equivalent_pods import kind_of
+from ..cycle.equivalent_pods import equivalence_key
 from ..cycle.pdb_tracker import PdbTracker
 from ..cycle.runtime import framework_for
 from ..definitions import names
@@ -75,8 +76,9 @@ def diagnose(cluster: "Cluster", state: "State", i: int) -> Diagnosis:
     # In one state, equivalent pods get the same diagnosis if they are nominated to the same node.
     latest = _latest_diagnoses(cluster)
     nominated = state.nominated.get(i)
-    # `kind_of` returns either `info.cls` itself or a tuple, so the keys of different classes never collide.
-    for kind in (kind_of(cluster, state, i), info.cls):
+    # `equivalence_key` returns either `info.cls` itself or a tuple, so the keys of different classes never
+    # collide.
+    for kind in (equivalence_key(cluster, state, i), info.cls):
         version, diagnosis = latest.get((kind, nominated), (None, None))
         if diagnosis is not None and version == _version_of(state):
             return diagnosis
@@ -121,7 +123,7 @@ def _diagnose_with_cache_key(cluster: "Cluster", state: "State", i: int) -> "tup
     result = framework.filter_all(state, i, nominated=True)
     # Errors and PreFilter rejections name the pod's claims, so only pods of its class can share them.
     mentions_claims = result.pre_filter is not None or bool(result.error())
-    kind = cluster.pods[i].cls if mentions_claims else kind_of(cluster, state, i)
+    kind = cluster.pods[i].cls if mentions_claims else equivalence_key(cluster, state, i)
     return kind, _diagnosis_of(framework, state, i, result)
 
 

@@ -33,7 +33,7 @@ from ..rules.groups import Group, group_of
 from ..rules.supported import require_supported
 from ..state.state import State
 from ..workload.cycle import schedule_group
-from ..workload.outcome import Member
+from ..workload.outcome import MemberOutcome
 from ..workload.units import initial_state, scheduling_units
 from .causes import causes, terminating_in_the_way
 from .quota_causes import quota_causes
@@ -240,7 +240,7 @@ def _turn(cluster: Cluster, i: int, *, alone: bool) -> _Turn:
     return _Turn(state, cycle, pdb_tracker, cycle.message(cluster.n_nodes))
 
 
-def _turn_of_member(state: State, member: Member, pdb_tracker: PdbTracker) -> _Turn:
+def _turn_of_member(state: State, member: MemberOutcome, pdb_tracker: PdbTracker) -> _Turn:
     """Return a group member's turn, in the state that includes the members placed before it."""
     cycle = member.cycle
     if cycle.result is not None:

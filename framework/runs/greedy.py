@@ -23,7 +23,7 @@ import numpy as np
 from ...models.memory import bulk_allocation, collect_young
 from ...models.progress import ProgressListener, ignore_progress
 from ..cycle.cycle import Cycle, apply, schedule_one
-from ..cycle.equivalent_pods import kind_of
+from ..cycle.equivalent_pods import equivalence_key
 from ..cycle.pdb_tracker import PdbTracker
 from ..cycle.preemption import WAITING_FOR_VICTIM_MESSAGE
 from ..cycle.runtime import framework_for
@@ -135,7 +135,7 @@ class _GreedyRun:
     def _try_pod(self, i: int, victims: dict[int, int]) -> None:
         """Run a pod's cycle, unless an equivalent pod has just failed and nothing has changed."""
         state = self._state
-        key = (kind_of(self._cluster, state, i), state.version, state.nominations_version)
+        key = (equivalence_key(self._cluster, state, i), state.version, state.nominations_version)
         if i not in state.nominated and key in self._failed_attempts:
             return
         cycle = schedule_one(framework_for(self._cluster, i), state, i, self._pdb_tracker)

@@ -37,12 +37,12 @@ class FreeVolumes:
         self._group_of: dict[int, int] = {}
         self.groups: dict[int, list[int]] = {}
         self.n_accessible_groups: NDArray[np.int32] = np.zeros(unbound.n_nodes, dtype=np.int32)
-        for g, members in unbound.groups(requirements).items():
+        for g, members in unbound.matching_volumes_by_group(requirements).items():
             self._group_of.update(dict.fromkeys(members, g))
             free = [v for v in members if v not in used]
             if free:
                 self.groups[g] = free
-                self.n_accessible_groups += unbound.masks[g]
+                self.n_accessible_groups += unbound.nodes_of_group[g]
 
     def take(self, v: int) -> None:
         """Remove a volume from the free ones, if it matches."""
@@ -51,7 +51,7 @@ class FreeVolumes:
             self.groups[g].remove(v)
             if not self.groups[g]:
                 del self.groups[g]
-                self.n_accessible_groups -= self._unbound.masks[g]
+                self.n_accessible_groups -= self._unbound.nodes_of_group[g]
 
     def restore(self, v: int) -> None:
         """Put a volume back, if it belongs here."""
@@ -59,7 +59,7 @@ class FreeVolumes:
         if g >= 0:
             if g not in self.groups:
                 self.groups[g] = []
-                self.n_accessible_groups += self._unbound.masks[g]
+                self.n_accessible_groups += self._unbound.nodes_of_group[g]
             self.groups[g].append(v)
             self.groups[g].sort(key=self._unbound.rank.__getitem__)
 
@@ -69,29 +69,35 @@ class AssumedBindings:
 
     Attributes
     ----------
-    volume_of : dict
+    volume_by_claim : dict
         Claim's key to the volume that it takes.
-    claim_of : dict
+    claim_by_volume : dict
         Volume to the claim that takes it.
-    node_of : dict
+    provisioning_node_by_claim : dict
         Claim's key to the node for which its volume is provisioned.
     """
 
-    __slots__ = ("_cluster", "_free_volumes", "claim_of", "node_of", "volume_of")
+    __slots__ = (
+        "_cluster",
+        "_free_volumes",
+        "claim_by_volume",
+        "provisioning_node_by_claim",
+        "volume_by_claim",
+    )
 
     def __init__(self, cluster: "Cluster") -> None:
         self._cluster = cluster
         self._free_volumes: dict[VolumeRequirements, FreeVolumes] = {}
-        self.volume_of: dict[str, int] = {}
-        self.claim_of: dict[int, str] = {}
-        self.node_of: dict[str, int] = {}
+        self.volume_by_claim: dict[str, int] = {}
+        self.claim_by_volume: dict[int, str] = {}
+        self.provisioning_node_by_claim: dict[str, int] = {}
 
     def free_volumes(self, requirements: VolumeRequirements) -> FreeVolumes:
         """Return the free volumes that match some requirements; a live, read-only view."""
         free = self._free_volumes.get(requirements)
         if free is None:
             free = self._free_volumes[requirements] = FreeVolumes(
-                unbound_volumes_of(self._cluster), requirements, self.claim_of
+                unbound_volumes_of(self._cluster), requirements, self.claim_by_volume
             )
         return free
 
@@ -101,22 +107,22 @@ class AssumedBindings:
         A pod that lists one unbound claim twice takes a volume for each mention. Both volumes are then in
         use, and the claim is bound to the first.
         """
-        self.volume_of.setdefault(key, v)
-        self.claim_of[v] = key
+        self.volume_by_claim.setdefault(key, v)
+        self.claim_by_volume[v] = key
         for free in self._free_volumes.values():
             free.take(v)
 
     def release(self, key: str, v: int) -> None:
         """Undo `take`. A pod's bindings are released together, so a claim never keeps a second volume."""
-        self.volume_of.pop(key, None)
-        del self.claim_of[v]
+        self.volume_by_claim.pop(key, None)
+        del self.claim_by_volume[v]
         for free in self._free_volumes.values():
             free.restore(v)
 
     def copy(self, cluster: "Cluster | None" = None) -> "AssumedBindings":
         """Return an independent copy, optionally for another cluster with the same volumes."""
         other = type(self)(cluster or self._cluster)
-        other.volume_of = dict(self.volume_of)
-        other.claim_of = dict(self.claim_of)
-        other.node_of = dict(self.node_of)
+        other.volume_by_claim = dict(self.volume_by_claim)
+        other.claim_by_volume = dict(self.claim_by_volume)
+        other.provisioning_node_by_claim = dict(self.provisioning_node_by_claim)
         return other

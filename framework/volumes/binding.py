@@ -86,8 +86,12 @@ class Binder:
         for claim in claims.unbound:
             # The result is reused for equivalent pods, each with its own unshared claims. It must therefore
             # ignore what the round has assumed for an unshared claim.
-            volume = assumed.volume_of.get(claim.key) if claim.shared else None
-            node = assumed.node_of.get(claim.key, claim.selected) if claim.shared else claim.selected
+            volume = assumed.volume_by_claim.get(claim.key) if claim.shared else None
+            node = (
+                assumed.provisioning_node_by_claim.get(claim.key, claim.selected)
+                if claim.shared
+                else claim.selected
+            )
             if volume is not None:
                 assumed_volumes.append(volume)
             elif node != ANY_NODE:

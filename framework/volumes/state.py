@@ -88,15 +88,17 @@ class VolumeState:
             for key, v in applied.bound:
                 self.assumed.release(key, v)
             for key in applied.provisioned:
-                del self.assumed.node_of[key]
+                del self.assumed.provisioning_node_by_claim[key]
 
     def bindings(self) -> Hashable:
         """Return the round's bindings so far that can affect later pods."""
         assumed = self.assumed
         return (
-            frozenset(assumed.claim_of),
-            frozenset(item for item in assumed.volume_of.items() if self._is_shared(item[0])),
-            frozenset(item for item in assumed.node_of.items() if self._is_shared(item[0])),
+            frozenset(assumed.claim_by_volume),
+            frozenset(item for item in assumed.volume_by_claim.items() if self._is_shared(item[0])),
+            frozenset(
+                item for item in assumed.provisioning_node_by_claim.items() if self._is_shared(item[0])
+            ),
         )
 
     def copy(self) -> "VolumeState":
@@ -138,11 +140,15 @@ class VolumeState:
         bindings = binder.bindings(binder.request_for(claims, assumed), n)
         applied = Bindings(
             bindings.bound,
-            tuple(key for key in dict.fromkeys(bindings.provisioned) if key not in assumed.node_of),
+            tuple(
+                key
+                for key in dict.fromkeys(bindings.provisioned)
+                if key not in assumed.provisioning_node_by_claim
+            ),
         )
         for key, v in applied.bound:
             assumed.take(key, v)
-        assumed.node_of.update(dict.fromkeys(applied.provisioned, n))
+        assumed.provisioning_node_by_claim.update(dict.fromkeys(applied.provisioned, n))
         self._bindings_of[i] = applied
 
     def _attach(self, volume: Attached, n: int) -> None:

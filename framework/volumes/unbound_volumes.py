@@ -2,7 +2,7 @@
 
 A claim takes the smallest matching volume that the node can access, with ties broken by name. Volumes are
 grouped by accessible nodes, so filtering a node checks only a few groups. A volume `v` is an index
-into `Storage.volumes`, and a group `g` an index into `UnboundVolumes.masks`.
+into `Storage.volumes`, and a group `g` an index into `UnboundVolumes.nodes_of_group`.
 
 Source: component-helpers storage/volume/pv_helpers.go (FindMatchingVolume).
 """
@@ -79,7 +79,7 @@ class UnboundVolumes:
 
     Attributes
     ----------
-    masks : list of bool[N]
+    nodes_of_group : list of bool[N]
         For each group, the nodes that can access its volumes.
     reserved : dict
         Claim's key to the volumes that are reserved for it (`claimRef`), in order of name.
@@ -90,7 +90,7 @@ class UnboundVolumes:
     def __init__(self, cluster: "Cluster") -> None:
         self._storage = storage_of(cluster)
         self.n_nodes = cluster.n_nodes
-        self.masks: list[Bools] = []
+        self.nodes_of_group: list[Bools] = []
         self.reserved: dict[str, list[int]] = {}
         self._free: dict[str, list[tuple[int, int]]] = {}  # storage class -> (volume, its group)
         self._groups: dict[VolumeRequirements, Groups] = {}
@@ -110,11 +110,11 @@ class UnboundVolumes:
                 affinity = volume.spec.node_affinity
                 key = affinity.required.compiled if affinity and affinity.required else None
                 group = group_by_affinity.setdefault(key, len(group_by_affinity))
-                if group == len(self.masks):
-                    self.masks.append(self._storage.nodes_of(v))
+                if group == len(self.nodes_of_group):
+                    self.nodes_of_group.append(self._storage.nodes_of(v))
                 self._free.setdefault(class_of_volume(volume), []).append((v, group))
 
-    def groups(self, requirements: VolumeRequirements) -> Groups:
+    def matching_volumes_by_group(self, requirements: VolumeRequirements) -> Groups:
         """Return the volumes that match some requirements, by group, smallest first."""
         by_group = self._groups.get(requirements)
         if by_group is None:
@@ -135,7 +135,7 @@ class UnboundVolumes:
         """Return the groups whose volumes node n can access."""
         if self._groups_by_node is None:
             self._groups_by_node = [[] for _ in range(self.n_nodes)]
-            for g, mask in enumerate(self.masks):
+            for g, mask in enumerate(self.nodes_of_group):
                 for node in np.flatnonzero(mask).tolist():
                     self._groups_by_node[node].append(g)
         return self._groups_by_node[n]

@@ -110,7 +110,9 @@ def try_placement(
         text = f"failed to schedule other pod from a pod group: {cycles[-1].error}"
         return PlacementAttempt(placement, cycles, text, error=True)
     placed = sum(cycle.outcome == "bound" for cycle in cycles)
-    rejection_reason = variant.progress(info, len(info.scheduled) + placed, len(info.pods) - len(cycles))
+    rejection_reason = variant.why_infeasible(
+        info, len(info.scheduled) + placed, len(info.pods) - len(cycles)
+    )
     return PlacementAttempt(placement, cycles, rejection_reason)
 
 

@@ -20,7 +20,7 @@ from ..definitions.message import NO_NODES
 from ..rules.composites import Composite
 from .attempt import PlacementAttempt, place_members
 from .composite import SubtreeOutcome, TreeWalk
-from .outcome import Member
+from .outcome import MemberOutcome
 from .placement import Assignment, Placement, current_group_info
 from .placement_cycle import WAITING, PlacedCycle, nominated_member
 from .preemption import find_victims
@@ -50,7 +50,7 @@ class TreeCycle(PlacedCycle):
         """Whether any group of the tree that was tried has a topology constraint."""
         return any(node.info.group.topology_keys for node in _tree_nodes(self.trial))
 
-    def members(self, state: "State", pdb_tracker: "PdbTracker") -> Iterator[Member]:
+    def members(self, state: "State", pdb_tracker: "PdbTracker") -> Iterator[MemberOutcome]:
         """Yield the outcome for each pod, in the order in which they were tried."""
         root = self.info.group
         assert isinstance(root, Composite)
@@ -139,7 +139,7 @@ class _MemberOutcomes:
         self._cycle = cycle
         self._pdb_tracker = pdb_tracker
 
-    def below(self, state: "State", node: SubtreeOutcome, ancestor_reason: str) -> Iterator[Member]:
+    def below(self, state: "State", node: SubtreeOutcome, ancestor_reason: str) -> Iterator[MemberOutcome]:
         """Yield the members of a subtree and place them in `state`, given why an ancestor failed.
 
         The subtree is replayed on a copy of `state`, and only its accepted members are then placed in
@@ -154,7 +154,9 @@ class _MemberOutcomes:
             if member_cycle.outcome == "bound":
                 apply(state, member_cycle, self._pdb_tracker)
 
-    def _children(self, state: "State", node: SubtreeOutcome, rejection_reason: str) -> Iterator[Member]:
+    def _children(
+        self, state: "State", node: SubtreeOutcome, rejection_reason: str
+    ) -> Iterator[MemberOutcome]:
         """Yield the members of the children that were tried, then those of the remaining children."""
         assert isinstance(node.info.group, Composite)
         for child in node.children:
@@ -164,7 +166,9 @@ class _MemberOutcomes:
                 if i in node.info.pods:
                     yield _member_outcome(self._cycle, Cycle(i), "", rejection_reason, group.key)
 
-    def _pod_group(self, state: "State", node: SubtreeOutcome, rejection_reason: str) -> Iterator[Member]:
+    def _pod_group(
+        self, state: "State", node: SubtreeOutcome, rejection_reason: str
+    ) -> Iterator[MemberOutcome]:
         """Yield the members of a PodGroup by repeating their cycles, then those that were not tried."""
         cycle, key = self._cycle, node.info.group.key
         reported = 0
@@ -185,7 +189,7 @@ class _MemberOutcomes:
 
 def _member_outcome(
     tree: TreeCycle, member_cycle: Cycle, message: str, rejection_reason: str, group: str, placement: str = ""
-) -> Member:
+) -> MemberOutcome:
     """Adjust a member's own cycle to the tree's outcome.
 
     `message` is from the member's own cycle, and `rejection_reason` says why its group or an ancestor failed;
@@ -194,12 +198,12 @@ def _member_outcome(
     if tree.error:
         text = member_cycle.error or tree.rejection_reason
         failed = replace(member_cycle, outcome="unschedulable", node=-1, error=text)
-        return Member(failed, text, group, placement, has_group_message=not member_cycle.error)
+        return MemberOutcome(failed, text, group, placement, has_group_message=not member_cycle.error)
     if tree.placed and not rejection_reason:
-        return Member(member_cycle, message, group, placement)
+        return MemberOutcome(member_cycle, message, group, placement)
     preemption = tree.preemption
     if preemption is not None and member_cycle.pod in preemption.assignment:
-        return Member(
+        return MemberOutcome(
             nominated_member(preemption, member_cycle),
             tree.rejection_reason,
             group,
@@ -207,7 +211,7 @@ def _member_outcome(
             has_group_message=True,
         )
     unscheduled = replace(member_cycle, outcome="unschedulable", node=-1)
-    return Member(
+    return MemberOutcome(
         unscheduled,
         message or rejection_reason or tree.rejection_reason,
         group,

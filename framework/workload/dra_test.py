@@ -19,7 +19,7 @@ from ..definitions import names
 from ..definitions.status import SUCCESS, Code, Status
 from ..dra.allocation import Allocation, allocation_from_picks
 from ..dra.index import DeviceIndex, device_index
-from ..dra.pod_claims import ClaimProblem
+from ..dra.pod_claims import UnusableClaimError
 from ..dra.search import InvalidPoolsError, SearchError, SearchTimeout, allocate
 from .interfaces import PlacementGenerator, PlacementState
 from .placement import Placement, PodGroupInfo
@@ -42,7 +42,7 @@ class DRATestPlugin(PlacementGenerator, PlacementState):
             return parents
         try:
             keys = [key for key in _shared(index, info) if key not in state.claims.allocations]
-        except ClaimProblem as problem:
+        except UnusableClaimError as problem:
             return Status(Code.UNRESOLVABLE, self.name, (str(problem),))
         if not keys:
             return parents

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ..state.state import State
 
 
-class Member(NamedTuple):
+class MemberOutcome(NamedTuple):
     """The outcome of a group's cycle for one pod.
 
     Attributes
@@ -81,16 +81,16 @@ class GroupCycle(ABC):
         """Return the victims, most important first, each with the member that preempts it."""
 
     @abstractmethod
-    def members(self, state: "State", pdb_tracker: "PdbTracker") -> Iterator[Member]:
+    def members(self, state: "State", pdb_tracker: "PdbTracker") -> Iterator[MemberOutcome]:
         """Yield the outcome for each pod, in the order in which they were tried.
 
         A member's reasons can be read only until the next is yielded. `state` is the state in which the cycle
         ran, and is not changed.
         """
 
-    def member_outcome(self, member_cycle: Cycle, message: str, *, of_group: bool = False) -> Member:
+    def member_outcome(self, member_cycle: Cycle, message: str, *, of_group: bool = False) -> MemberOutcome:
         """Return the outcome for a member of the group itself."""
-        return Member(member_cycle, message, self.info.group.key, self.placement or "", of_group)
+        return MemberOutcome(member_cycle, message, self.info.group.key, self.placement or "", of_group)
 
     @abstractmethod
     def outcomes(self) -> Sequence[Cycle]:

@@ -24,7 +24,7 @@ from ..cycle.runtime import framework_for
 from ..definitions.message import NO_NODES
 from ..definitions.status import Code, Status
 from .attempt import PlacementAttempt, assume_on_plugins, place_members, try_placement
-from .outcome import GroupCycle, Member
+from .outcome import GroupCycle, MemberOutcome
 from .placement import Assignment, Placement, PodGroupInfo
 from .preemption import GroupPreemption, find_victims
 from .prefilter import GroupCapacity
@@ -63,7 +63,7 @@ class PlacedCycle(GroupCycle):
             for i, victims in self.preemption.victims_of.items():
                 yield from ((j, i) for j in victims)
 
-    def members(self, state: "State", pdb_tracker: "PdbTracker") -> Iterator[Member]:
+    def members(self, state: "State", pdb_tracker: "PdbTracker") -> Iterator[MemberOutcome]:
         """Yield the outcome for each pod, in the order in which they were tried.
 
         The attempt is replayed, because a pod's reasons can only be read from the state at its turn:
@@ -148,7 +148,7 @@ class PlacedCycle(GroupCycle):
             return "waitingOnPreemption"
         return "scheduled" if self.placed else "unschedulable"
 
-    def _adjust_to_group_outcome(self, member_cycle: Cycle, message: str) -> Member:
+    def _adjust_to_group_outcome(self, member_cycle: Cycle, message: str) -> MemberOutcome:
         """Adjust a member's own cycle to the group's outcome."""
         if self.error:
             text = member_cycle.error or self.rejection_reason

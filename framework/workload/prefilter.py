@@ -21,7 +21,7 @@ from ..definitions.arrays import Ints
 from ..dra.claims import ClaimSpec, Request
 from ..dra.extended import mapped_resources
 from ..dra.index import DeviceIndex, device_index
-from ..dra.pod_claims import ClaimProblem
+from ..dra.pod_claims import UnusableClaimError
 from ..index.caches import Dependency, cached
 from ..plugins.node_resources_fit import resource_demand
 from .placement import Placement, PodGroupInfo
@@ -41,7 +41,7 @@ def devices_needed(cluster: "Cluster", state: "State", info: PodGroupInfo) -> in
             [claim.key for claim in index.claims_of(i) if not claim.group] if index.needs_devices(i) else []
             for i in info.pods
         ]
-    except ClaimProblem:
+    except UnusableClaimError:
         return 0
     users = Counter(key for keys in claims for key in keys)
     allocated = state.claims.allocations

@@ -38,11 +38,11 @@ class Proposal(WorkloadCycleVariant):
         """Return the number of placements, because all are scored."""
         return len(placements)
 
-    def progress(self, info: PodGroupInfo, scheduled: int, remaining: int) -> str:
+    def why_infeasible(self, info: PodGroupInfo, scheduled: int, remaining: int) -> str:
         """Return why a placement is infeasible; a gang gets the message of 1.37."""
         if info.group.min_count is None:
             return "" if scheduled == self.needed(info) else NOT_WHOLE
-        return super().progress(info, scheduled, remaining)
+        return super().why_infeasible(info, scheduled, remaining)
 
     def choose(self, state: "State", info: PodGroupInfo, candidates: Sequence[Candidate]) -> Candidate:
         """Return the candidate with the highest `rank`; the first, which has the smallest name, on ties."""

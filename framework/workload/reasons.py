@@ -6,7 +6,7 @@ from ..cycle.runtime import framework_for
 from ..definitions import names
 from ..rules.groups import Group
 from .cycle import schedule_group
-from .outcome import GroupCycle, Member
+from .outcome import GroupCycle, MemberOutcome
 
 if TYPE_CHECKING:
     from ..cycle.pdb_tracker import PdbTracker
@@ -43,7 +43,7 @@ def reasons_of_group(
     }
 
 
-def _reason(cluster: "Cluster", cycle: GroupCycle, member: Member) -> Reason:
+def _reason(cluster: "Cluster", cycle: GroupCycle, member: MemberOutcome) -> Reason:
     member_cycle, message = member.cycle, member.message
     if member_cycle.error:
         return member_cycle.error, (names.GANG_SCHEDULING,)

@@ -85,7 +85,7 @@ class WorkloadCycleVariant(ABC):
         """Whether a rejection reports the number of placements."""
         return bool(info.group.topology_keys)
 
-    def progress(self, info: PodGroupInfo, scheduled: int, remaining: int) -> str:
+    def why_infeasible(self, info: PodGroupInfo, scheduled: int, remaining: int) -> str:
         """Return why a placement is not, or not yet, feasible; empty if it is.
 
         Parameters

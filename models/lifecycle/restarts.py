@@ -23,14 +23,14 @@ class Restarts(NamedTuple):
 
     Attributes
     ----------
-    groups : dict
+    restarted_with : dict
         For a pod, all pods that restart with it, itself included.
-    fatal : set
+    ends_job : set
         Pods whose eviction ends their job.
     """
 
-    groups: dict[str, tuple[str, ...]]
-    fatal: set[str]
+    restarted_with: dict[str, tuple[str, ...]]
+    ends_job: set[str]
 
 
 def restarts_of(snapshot: Snapshot) -> Restarts:
@@ -44,7 +44,7 @@ def restarts_of(snapshot: Snapshot) -> Restarts:
         if unit.restarts_together and not any(_owner(pod)[0] == "Job" for pod in unit.pods):
             keys = tuple(pod.key for pod in unit.pods)
             if len(keys) > 1:
-                restarts.groups.update(dict.fromkeys(keys, keys))
+                restarts.restarted_with.update(dict.fromkeys(keys, keys))
     jobs = {item.key: item for item in snapshot.custom_resources if isinstance(item, volcano.VolcanoJob)}
     members: dict[str, list[Pod]] = defaultdict(list)
     if jobs:
@@ -83,8 +83,8 @@ def _add_volcano_job(restarts: Restarts, job: volcano.VolcanoJob, pods: list[Pod
         policies = (*task_policies.get(task, ()), *job.spec.policies)
         action = next((p.action for p in policies if {p.event, *p.events} & {"PodEvicted", "*"}), "")
         if action in _ENDS_JOB:
-            restarts.fatal.add(pod.key)
+            restarts.ends_job.add(pod.key)
         elif action in scope_by_action:
             scope_of[pod.key] = scope_by_action[action]
     groups = {scope: tuple(keys) for scope, keys in pods_by_scope.items() if len(keys) > 1}
-    restarts.groups.update((key, groups[scope]) for key, scope in scope_of.items() if scope in groups)
+    restarts.restarted_with.update((key, groups[scope]) for key, scope in scope_of.items() if scope in groups)

@@ -119,7 +119,9 @@ class Claims:
         yield Request(
             step=step_number,
             action="create",
-            about=f"create resource claim {owner.namespace}/{name} for extended resources of pod {pod.pod}",
+            description=(
+                f"create resource claim {owner.namespace}/{name} for extended resources of pod {pod.pod}"
+            ),
             verb="create",
             path=place.collection,
             content_type="application/json",

@@ -29,7 +29,7 @@ from .move_reading import moves_of
 from .operations import can_recreate_with_gate
 from .ordering import one_at_a_time, pods_by_step_name, workload_of
 from .preconditions import preconditions
-from .unsteered import deviation
+from .unsteered import describe_deviation
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence
@@ -76,7 +76,7 @@ def _build_execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapsh
     # Predict what kube-scheduler would do if the pods were only evicted, without steering.
     placement_is_goal = isinstance(answer, Rebalance) and answer.goal in ("spread", "pack", "skew")
     exact = bool(maintained) or placement_is_goal  # whether each pod must reach its planned node
-    mismatch = deviation(moving, steps, cordoned_from_start, exact=exact)
+    mismatch = describe_deviation(moving, steps, cordoned_from_start, exact=exact)
     new_nodes = set(cluster.node_names) - existing
     nodes = preconditions(cluster.snapshot, steps, drained=drained, new=new_nodes)
     changes = changes_of(moving, steps)
@@ -142,7 +142,9 @@ def _describe_pods(moving: MoveCluster, indices: Iterable[int]) -> Iterator[Invo
     cluster = moving.cluster
     parallel = {s.key for s in cluster.snapshot.stateful_sets if s.spec.pod_management_policy == "Parallel"}
     kinds = KindTable(cluster.snapshot.custom_resources)
-    restarts = moving.rules.allowances.restarts  # pods whose whole group restarts if one member is evicted
+    restarts = (
+        moving.rules.allowances.restarted_with
+    )  # pods whose whole group restarts if one member is evicted
     for i in indices:
         pod = cluster.pods[i].pod
         owner = pod.metadata.controller

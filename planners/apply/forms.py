@@ -1,6 +1,6 @@
 """Build the common kinds of `Request`: patching an object or its status, and waiting for a condition.
 
-The parameters are the fields of `Request`: `about` is a one-line description, and `place` the object's
+The parameters are the fields of `Request`: `description` is a one-line description, and `place` the object's
 address in the API.
 """
 
@@ -21,7 +21,7 @@ _STATUS: Final = "status"
 def patch_request(
     step: int,
     action: str,
-    about: str,
+    description: str,
     place: Place,
     body: Any,
     *,
@@ -39,12 +39,12 @@ def patch_request(
     return Request(
         step=step,
         action=action,
-        about=about,
+        description=description,
         verb="patch",
         path=f"{place.path}/{subresource}" if subresource else place.path,
         content_type=content_type,
         body=body,
-        if_refused=if_refused,
+        only_if_eviction_refused=if_refused,
         place=place,
         subresource=subresource,
     )
@@ -53,7 +53,7 @@ def patch_request(
 def status_patch(
     step: int,
     action: str,
-    about: str,
+    description: str,
     place: Place,
     uid: str,
     status: dict[str, Any],
@@ -62,22 +62,22 @@ def status_patch(
 ) -> Request:
     """Return a patch of an object's status. `uid` is empty for an object that the plan itself creates."""
     body = {"metadata": {"uid": uid}, _STATUS: status} if uid else {_STATUS: status}
-    return patch_request(step, action, about, place, body, subresource=_STATUS, if_refused=if_refused)
+    return patch_request(step, action, description, place, body, subresource=_STATUS, if_refused=if_refused)
 
 
 def status_json_patch(
-    step: int, action: str, about: str, place: Place, body: list[dict[str, Any]]
+    step: int, action: str, description: str, place: Place, body: list[dict[str, Any]]
 ) -> Request:
     """Return a JSON patch of an object's status, which may include `test` operations."""
-    return patch_request(step, action, about, place, body, content_type=JSON_PATCH, subresource=_STATUS)
+    return patch_request(step, action, description, place, body, content_type=JSON_PATCH, subresource=_STATUS)
 
 
-def wait_request(step: int, about: str, place: Place, until: Until, uid: str) -> Request:
+def wait_request(step: int, description: str, place: Place, until: Until, uid: str) -> Request:
     """Return a wait for an object."""
     return Request(
         step=step,
         action="wait",
-        about=about,
+        description=description,
         verb="get",
         path=place.path,
         wait=Wait(until=until, uid=uid),

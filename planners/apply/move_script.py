@@ -15,7 +15,7 @@ from dataclasses import replace
 from shlex import join
 from typing import TYPE_CHECKING
 
-from .operations import BATCH_ACTIONS, Translation, gated_workloads
+from .operations import BATCH_ACTIONS, MoveOperations, gated_workloads
 from .ordering import pods_by_step_name, workload_of
 from .shell import assignment, guarded_library, header, node_facts, slot_record
 
@@ -34,7 +34,7 @@ def move_script(moves: Moves) -> str:
 def _lines(moves: Moves) -> Iterator[str]:
     execution = moves.execution
     gated = gated_workloads(moves)
-    translation = Translation(moves)
+    translation = MoveOperations(moves)
     maintained = [step.uncordon for step in moves.steps if step.uncordon]
     # What the script expects of the cluster; it refuses to run if the cluster differs.
     facts = [
@@ -64,7 +64,7 @@ def _lines(moves: Moves) -> Iterator[str]:
         steered = replace(moves, execution=execution.model_copy(update={"unsteered": {}}))
         yield "# An unsteered pod would prefer a node that was added since the plan, and keep it in use."
         yield f"if can_avoid_new_nodes {execution.node_count}; then"
-        yield from (f"  {line}" for line in _body(steered, Translation(steered)))
+        yield from (f"  {line}" for line in _body(steered, MoveOperations(steered)))
         yield "else"
         yield from (f"  {line}" for line in _body(moves, translation))
         yield "fi"
@@ -73,7 +73,7 @@ def _lines(moves: Moves) -> Iterator[str]:
     yield "finish"
 
 
-def _body(moves: Moves, translation: Translation) -> Iterator[str]:
+def _body(moves: Moves, translation: MoveOperations) -> Iterator[str]:
     """Yield the checks that the server allows the steering, and then a line for each operation."""
     execution = moves.execution
     gated = gated_workloads(moves)
@@ -93,7 +93,7 @@ def _body(moves: Moves, translation: Translation) -> Iterator[str]:
     yield "lock"
     for operation in translation.operations:
         runner = "queue" if operation.action in BATCH_ACTIONS else "step"
-        yield join([runner, operation.about, operation.action, *operation.arguments])
+        yield join([runner, operation.description, operation.action, *operation.arguments])
 
 
 def _slots(moves: Moves) -> Iterator[str]:
@@ -130,7 +130,7 @@ def _flag(value: bool) -> str:
 
 
 def _summary(
-    moves: Moves, maintained: list[str], gated: list[str], translation: Translation
+    moves: Moves, maintained: list[str], gated: list[str], translation: MoveOperations
 ) -> dict[str, list[str]]:
     """Return the sections of the script's header comment, by title."""
     execution = moves.execution

@@ -72,12 +72,12 @@ class Operation(NamedTuple):
     """A call of a function of the script, and its description."""
 
     action: str
-    about: str
+    description: str
     arguments: tuple[str, ...] = ()
 
     def document(self) -> dict[str, Any]:
         """Return the operation as a JSON value."""
-        return {"action": self.action, "about": self.about, "arguments": list(self.arguments)}
+        return {"action": self.action, "about": self.description, "arguments": list(self.arguments)}
 
 
 def can_recreate_with_gate(pod: InvolvedPod) -> bool:
@@ -98,14 +98,14 @@ def gated_workloads(moves: Moves) -> list[str]:
 
 def operations_of(moves: Moves) -> list[Operation]:
     """Return the operations that follow the script's checks, in order."""
-    return Translation(moves).operations
+    return MoveOperations(moves).operations
 
 
 def _shell_flag(value: bool) -> str:
     return "1" if value else "0"
 
 
-class Translation:
+class MoveOperations:
     """Translates moves into operations when it is constructed.
 
     Attributes
@@ -168,7 +168,8 @@ class Translation:
     ) -> None:
         """Add one operation on some nodes or workloads, unless there are none.
 
-        Its arguments are `leading` and then the names, which also replace `{}` in the description `about`.
+        Its arguments are `leading` and then the names, which also replace `{}` in the description
+        `description`.
         """
         if distinct := sorted(set(filter(None, names))):
             self._add(action, about.format(", ".join(distinct)), *leading, *distinct)

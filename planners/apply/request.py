@@ -34,7 +34,7 @@ class Request(BaseModel):
         The step of the plan (from 0) that it applies; None for requests that precede all steps.
     action : str
         A one-word description.
-    about : str
+    description : str
         A one-line description.
     verb : str
         The API's verb.
@@ -46,7 +46,7 @@ class Request(BaseModel):
         means that the plan is stale.
     may_refuse : bool
         Whether the plan expects the response 429.
-    if_refused : bool
+    only_if_eviction_refused : bool
         Whether the request is only made if the last eviction was answered 429.
     wait : Wait or None
     precondition : NodePrecondition or None
@@ -59,14 +59,14 @@ class Request(BaseModel):
 
     step: int | None
     action: str
-    about: str
+    description: str
     verb: Verb
     path: str
     content_type: str | None = None
     body: Any = None
     expect: dict[str, Any] | None = None
     may_refuse: bool = False
-    if_refused: bool = False
+    only_if_eviction_refused: bool = False
     wait: Wait | None = None
     precondition: NodePrecondition | None = None
     place: Place = Field(exclude=True)
@@ -74,7 +74,7 @@ class Request(BaseModel):
 
     def document(self) -> Mapping[str, Any]:
         """Return the request as a JSON value, omitting unused fields except body and wait."""
-        document: dict[str, Any] = {"step": self.step, "action": self.action, "about": self.about}
+        document: dict[str, Any] = {"step": self.step, "action": self.action, "about": self.description}
         document |= {"verb": self.verb, "path": self.path}
         if self.content_type is not None:
             document["contentType"] = self.content_type
@@ -85,7 +85,7 @@ class Request(BaseModel):
             document["precondition"] = self.precondition.model_dump(by_alias=True, mode="json")
         if self.may_refuse:
             document["mayAnswer"] = TOO_MANY_REQUESTS
-        if self.if_refused:
+        if self.only_if_eviction_refused:
             document["onlyAfter"] = TOO_MANY_REQUESTS
         document["wait"] = None if self.wait is None else self.wait.model_dump()
         return document

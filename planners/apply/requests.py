@@ -63,7 +63,7 @@ class _RequestBuilder:
             yield Request(
                 step=None,
                 action="check",
-                about=f"check that node {node.node} and its pods are as planned",
+                description=f"check that node {node.node} and its pods are as planned",
                 verb="get",
                 path=place.path,
                 expect={"metadata": {"name": node.node}},
@@ -97,7 +97,8 @@ class _RequestBuilder:
         return Request(
             step=None,
             action="check",
-            about=f"check that pod {pod.pod} has the planned UID" + (" and is pending" if is_pending else ""),
+            description=f"check that pod {pod.pod} has the planned UID"
+            + (" and is pending" if is_pending else ""),
             verb="get",
             path=place.path,
             expect=expect,
@@ -125,7 +126,8 @@ class _RequestBuilder:
             yield Request(
                 step=number,
                 action="evict",
-                about=f"evict pod {pod.pod}" + (f", which {pod.budgets[0]} refuses" if pod.refused else ""),
+                description=f"evict pod {pod.pod}"
+                + (f", which {pod.budgets[0]} refuses" if pod.refused else ""),
                 verb="create",
                 path=f"{place.path}/eviction",
                 content_type=_JSON,
@@ -155,12 +157,13 @@ class _RequestBuilder:
         yield Request(
             step=number,
             action="delete",
-            about=f"delete pod {pod.pod}" + ("" if uses_eviction_api else f" of {len(pod.budgets)} PDBs"),
+            description=f"delete pod {pod.pod}"
+            + ("" if uses_eviction_api else f" of {len(pod.budgets)} PDBs"),
             verb="delete",
             path=place.path,
             content_type=_JSON,
             body={"apiVersion": "v1", "kind": "DeleteOptions", **options},
-            if_refused=uses_eviction_api,
+            only_if_eviction_refused=uses_eviction_api,
             place=place,
         )
 
@@ -175,7 +178,7 @@ class _RequestBuilder:
         return Request(
             step=number,
             action="bind",
-            about=f"bind pod {pod.pod} to node {node}",
+            description=f"bind pod {pod.pod} to node {node}",
             verb="create",
             path=f"{place.path}/binding",
             content_type=_JSON,

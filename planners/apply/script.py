@@ -116,10 +116,12 @@ def _success_condition(request: Request) -> tuple[str, str] | None:
 
 def _summary(requests: Sequence[Request]) -> dict[str, list[str]]:
     """Return the sections of the script's header comment, by title."""
-    evictions = (r.about for r in requests if r.action in ("evict", "delete") and not r.if_refused)
+    evictions = (
+        r.description for r in requests if r.action in ("evict", "delete") and not r.only_if_eviction_refused
+    )
     return {
         "Evictions; the plan does not place replacements, so these pods may stay down": list(evictions),
-        "Bindings": [request.about for request in requests if request.subresource == "binding"],
+        "Bindings": [request.description for request in requests if request.subresource == "binding"],
     }
 
 
@@ -153,8 +155,8 @@ def _epilogue(requests: Sequence[Request]) -> str:
 
 
 def _line(request: Request) -> str:
-    arguments = [_function(request), request.about, *_arguments(request)]
-    if request.if_refused:
+    arguments = [_function(request), request.description, *_arguments(request)]
+    if request.only_if_eviction_refused:
         arguments.insert(0, "if_refused")
     return " ".join(map(quote, arguments))
 

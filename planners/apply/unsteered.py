@@ -1,7 +1,7 @@
 """Predict what kube-scheduler does with recreated pods if nothing forces them onto their planned nodes.
 
-`deviation` decides whether a drain or rebalance can be applied by evictions alone. `cascade_notes` warns if
-the victims of a plan would preempt other pods in turn.
+`describe_deviation` decides whether a drain or rebalance can be applied by evictions alone. `cascade_notes`
+warns if the victims of a plan would preempt other pods in turn.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from ..disruption.moves.moving import MoveCluster
 
 
-def deviation(
+def describe_deviation(
     moving: MoveCluster, steps: Sequence[MoveStep], cordoned: Collection[str], *, exact: bool
 ) -> str:
     """Describe the first difference from the plan if the pods are only evicted; empty if there is none.

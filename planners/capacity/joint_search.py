@@ -72,7 +72,7 @@ class BuyingState(SearchState, ABC):
         """The purchase of the best plan."""
 
     @abstractmethod
-    def useful_nodes(self) -> Counts:
+    def max_useful_nodes(self) -> Counts:
         """Return the most nodes of each offer that a plan as good as the best can use."""
 
     @abstractmethod
@@ -95,7 +95,7 @@ class JointModel(Method):
     state: BuyingState
 
     def _size(self) -> int:
-        return self.state.master_size(self.state.useful_nodes())
+        return self.state.master_size(self.state.max_useful_nodes())
 
     def applies(self, tier: int) -> bool:
         """Whether the model is small enough, and this is the first open tier. It solves all tiers."""
@@ -121,7 +121,7 @@ class JointModel(Method):
         state = self.state
         state.commit_candidate()  # evaluate any candidate, so that the best plan is up to date
         state.announce_step("round and purchase as one model")
-        max_nodes = state.useful_nodes()
+        max_nodes = state.max_useful_nodes()
         start = monotonic()
         master = state.master(max_nodes)
         deadline = min(deadline, state.deadline.reserving(_RESERVED_TRIALS * state.trial_seconds))

@@ -17,7 +17,7 @@ from ...framework.dra.candidates import candidates
 from ...framework.dra.capacity import capacities
 from ...framework.dra.extended import device_backed_resources, nodes_with_allocatable
 from ...framework.dra.index import DeviceIndex, device_index
-from ...framework.dra.pod_claims import ClaimProblem
+from ...framework.dra.pod_claims import UnusableClaimError
 from ...framework.index.ports import conflict
 from ...framework.plugins.node_resources_fit import resource_demand
 from ...framework.state.state import State
@@ -142,7 +142,7 @@ def _requests(
             if index.needs_devices(i):
                 for claim in index.claims_of(i):
                     users[claim.key].append(i)
-        except ClaimProblem:
+        except UnusableClaimError:
             continue
     for key, (pod, *others) in users.items():
         if others or key in claims.allocations or not cluster.profile(pod).filters(names.DYNAMIC_RESOURCES):

@@ -61,7 +61,7 @@ class Program:
             self.branchable_sums.update({f"{name}#{k}": [x] for k, x in enumerate(variables)})
         return variables
 
-    def fix(self, tier: str, cost: int) -> None:
+    def limit_cost(self, tier: str, cost: int) -> None:
         """Restrict the program to plans whose cost in `tier` is at most `cost`."""
         terms = self.costs.get(tier, Counter())
         if cost == 0 and all(a > 0 for a in terms.values()):

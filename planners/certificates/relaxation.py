@@ -66,7 +66,7 @@ def _label_classes(cluster: Cluster, version: int) -> list[Hashable]:
     """Return each pod's label class. Version 1 also separates pods by labels that no selector reads."""
     if version == 1:
         return [(info.namespace, frozenset(info.labels.items())) for info in cluster.pods]
-    return [info.label_cls for info in cluster.pods]
+    return [info.label_class for info in cluster.pods]
 
 
 class Relaxation(Program):

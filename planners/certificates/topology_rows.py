@@ -76,7 +76,7 @@ def add_topology_rows(model: Relaxation) -> None:
     by_labels = defaultdict(list)
     class_of = {cls.pod: cls for cls in model.classes}
     for i in (*cluster.bound, *class_of):
-        by_labels[cluster.pods[i].label_cls].append(i)
+        by_labels[cluster.pods[i].label_class].append(i)
 
     def select(selector: CompiledSelector | None, matches: Callable[[int], bool]) -> list[int]:
         """Return the running pods and class representatives that the selector and `matches` accept."""

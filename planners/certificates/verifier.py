@@ -66,7 +66,7 @@ class Verifier:
 
     def assume_tier_value(self, tier: Tier) -> None:
         """Consider only plans that are at least as good in this tier from now on."""
-        self.model.fix(tier.name, signed_cost(tier, tier.value))
+        self.model.limit_cost(tier.name, signed_cost(tier, tier.value))
         self.rounding.cache_clear()
 
     def verify(self, tier: Tier, certificate: Certificate) -> None:

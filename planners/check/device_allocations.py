@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from ...framework.dra.allocation import Allocation, allocation_from_document
 from ...framework.dra.checker import Checker, NewAllocation
 from ...framework.dra.index import device_index
-from ...framework.dra.pod_claims import ClaimProblem
+from ...framework.dra.pod_claims import UnusableClaimError
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
@@ -63,7 +63,7 @@ class AllocationEnumerator:
         for i in with_claims:
             try:
                 pod_claims = self._index.claims_of(i)
-            except ClaimProblem:  # no filter lets such a pod pass
+            except UnusableClaimError:  # no filter lets such a pod pass
                 continue
             if any(claim.group for claim in pod_claims):
                 return False

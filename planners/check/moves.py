@@ -132,7 +132,7 @@ def _drain_findings(snapshot: Snapshot, document: Drain) -> Iterator[Finding]:
     try:
         # `changes_of` may also return `Deallocate` steps, which are not a `Change`. A drain never has any;
         # if an edited document does, the replay checks them like its other steps.
-        changes: list[Change] = [*changes_of(task.moving, document.steps)]  # type: ignore[list-item]
+        changes: list[Change] = [*changes_of(task.move_cluster, document.steps)]  # type: ignore[list-item]
         check_drained(task, changes, ignore_progress)
     except ReplayFailure as error:
         yield Finding(_EVERY_STEP, False, str(error))

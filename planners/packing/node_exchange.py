@@ -71,7 +71,7 @@ class Layout:
         Whether the search may close each node in use.
     pod_class, pod_position : int64[P]
         Each placed pod's class, and the position of its node in `nodes`.
-    stock : int64[N]
+    max_openable : int64[N]
         How many further copies of each node of the problem can be opened.
     tie_costs : int64[N]
         What using a node adds to the cost that breaks ties in price. It may be negative, or an estimate.
@@ -81,7 +81,7 @@ class Layout:
     closable: Bools
     pod_class: Ints
     pod_position: Ints
-    stock: Ints
+    max_openable: Ints
     tie_costs: Ints
 
 
@@ -195,7 +195,7 @@ class _Proposals:
         self._prices = search.prices
         self._model = search.model
         self._closable = np.flatnonzero(layout.closable)
-        self._offers = np.flatnonzero(layout.stock)
+        self._offers = np.flatnonzero(layout.max_openable)
         # Capacity, load and free capacity have a row for each node in use and a column for each dimension.
         self._capacity = self._model.capacity[layout.nodes].astype(float)
         self._load = np.zeros_like(self._capacity)
@@ -230,7 +230,7 @@ class _Proposals:
 
     def _downsizing(self) -> Exchange | None:
         """Replace each node whose pods all fit on a cheaper one in its zone."""
-        zones, offers, stock = self._search.zones, self._offers, self.layout.stock.copy()
+        zones, offers, stock = self._search.zones, self._offers, self.layout.max_openable.copy()
         capacity, prices = self._model.capacity[offers], self._prices[offers]
         exchange = Exchange(closing=[], opening=[])
         for position in self._closable.tolist():
@@ -319,7 +319,7 @@ class _Proposals:
             price_saving -= int(prices[node])
             tie_saving -= int(tie_costs[node])
             slack = slack + capacity[node]
-            if opening.count(node) == layout.stock[node]:
+            if opening.count(node) == layout.max_openable[node]:
                 offers = offers[offers != node]
         return None
 
@@ -340,7 +340,7 @@ class _Proposals:
         price = max(int(self._prices[offer]), 1)
         # Entry k of these arrays is for closing the first k + 1 nodes. The copies must cost less than those.
         closed_price = np.cumsum(self._prices[self.layout.nodes[positions]])
-        copies = np.minimum((closed_price - 1) // price, self.layout.stock[offer])
+        copies = np.minimum((closed_price - 1) // price, self.layout.max_openable[offer])
         slack = slack + copies[:, None] * self._model.capacity[offer]
         has_capacity = (slack >= np.cumsum(self._capacity[positions], axis=0)).all(axis=1)
         valid = np.flatnonzero(has_capacity & (copies > 0) & (closed_price - copies * price <= max_saving))

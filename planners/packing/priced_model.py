@@ -31,7 +31,7 @@ from ...models import tiers
 from ...solver.arrays.costs import Costs, move_costs
 from ...solver.arrays.counters import Rule, TopologyKeys
 from ...solver.arrays.gangs import Gangs
-from ...solver.arrays.model import OUT, Assignment, Regions, build_model
+from ...solver.arrays.model import OUT, Assignment, MaskTable, build_model
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
@@ -334,10 +334,10 @@ class PricedModel:
 
     def _feasible_nodes(self) -> tuple[Ints, list[Bools]]:
         """Return each class's index into a list of distinct masks of feasible nodes, and that list."""
-        distinct = Regions()
-        new_index = [distinct.number(mask[self.choice.nodes]) for mask in self._base.node_masks]
+        distinct = MaskTable()
+        new_index = [distinct.index_of(mask[self.choice.nodes]) for mask in self._base.node_masks]
         of_pods = [new_index[index] for index in self._base.mask_of_class.tolist()]
-        of_placeholders = [distinct.number(self._mask_of(group)) for group in self.groups]
+        of_placeholders = [distinct.index_of(self._mask_of(group)) for group in self.groups]
         return np.array(of_pods + of_placeholders, dtype=np.int64), distinct.masks
 
     def _shared_devices(self) -> Shares:
@@ -348,8 +348,8 @@ class PricedModel:
             shares,
             cards={k: shares.cards[n] for k, n in enumerate(nodes.tolist()) if n in shares.cards},
             free=shares.free[nodes],
-            size=np.append(shares.size, zeros),
-            count=np.append(shares.count, zeros),
+            amount_per_card=np.append(shares.amount_per_card, zeros),
+            n_cards=np.append(shares.n_cards, zeros),
         )
 
     def _topology_keys(self) -> tuple[TopologyKeys, list[int]]:
@@ -468,12 +468,12 @@ class PricedModel:
             names=all_names,
             ideal=[0] * len(all_names),
             absence_cost=pod_costs + placeholder_costs + victim_costs,
-            violation={},
+            violation_cost={},
             budgets=[],
-            limits=[],
+            eviction_limits=[],
             max_violations=None,
             gang_tiers=[],
-            rows=[*self._node_limit_rows(), *self._move_rows()],
+            planner_rows=[*self._node_limit_rows(), *self._move_rows()],
         )
 
     def _node_limit_rows(self) -> Iterator[_Row]:

@@ -144,7 +144,7 @@ def _moves(best: Rebalancing, view: View) -> list[RenderableType]:
         for move in moves
     ]
     columns = ("pod", *view.pod_columns, "from", "to", *view.node_columns)
-    return section("Moves", columns, rows, right_aligned=view.numbers, plural_noun="moves")
+    return section("Moves", columns, rows, right_aligned=view.numeric_columns, plural_noun="moves")
 
 
 def _bindings(best: Rebalancing, view: View) -> list[RenderableType]:
@@ -153,7 +153,9 @@ def _bindings(best: Rebalancing, view: View) -> list[RenderableType]:
         (each.pod, *view.pod_cells(each.pod), each.node, *view.node_cells(each.node)) for each in bindings
     ]
     columns = ("pod", *view.pod_columns, "node", *view.node_columns)
-    return section("Newly scheduled pods", columns, rows, right_aligned=view.numbers, plural_noun="pods")
+    return section(
+        "Newly scheduled pods", columns, rows, right_aligned=view.numeric_columns, plural_noun="pods"
+    )
 
 
 def _freed(answer: Rebalance, view: View) -> list[RenderableType]:
@@ -173,4 +175,4 @@ def _unmovable(answer: Rebalance, view: View) -> list[RenderableType]:
         for each in pods
     ]
     columns = ("pod", *view.pod_columns, "node", *view.node_columns, "reason")
-    return section("Unmovable pods", columns, rows, right_aligned=view.numbers, plural_noun="pods")
+    return section("Unmovable pods", columns, rows, right_aligned=view.numeric_columns, plural_noun="pods")

@@ -56,7 +56,7 @@ class _Change:
     title_suffix: str = ""
 
 
-def content(answer: Planned, snapshot: Snapshot | None) -> tuple[list[str], list[Table | str]]:
+def headline_and_blocks(answer: Planned, snapshot: Snapshot | None) -> tuple[list[str], list[Table | str]]:
     """Return the headline and the body. Without the snapshot, node and pod totals are omitted."""
     report = list(blocks(_report(answer)))
     headline = [str(line) for line in takewhile(lambda block: isinstance(block, str), report)]

@@ -32,7 +32,7 @@ from .answers import (
     tier_rows,
     unscheduled_groups,
 )
-from .changes import content
+from .changes import headline_and_blocks
 from .cluster import BEFORE, cluster_data, cluster_of_plans, states_of, totals
 from .pools import pool_summary
 from .rules import budget_rows, groups_and_devices, spread_rows
@@ -126,7 +126,7 @@ def round_page(
 
 def changes_page(answer: Planned, snapshot: Snapshot | None = None) -> str:
     """Return the page of a drain, rebalancing, purchase, consolidation or what-if answer."""
-    (title, *lines), body = content(answer, snapshot)
+    (title, *lines), body = headline_and_blocks(answer, snapshot)
     variables = {
         "title": title,
         "conclusion": lines[0].removeprefix("kubestow:").strip() if lines else "",

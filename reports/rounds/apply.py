@@ -22,7 +22,9 @@ _DRY_RUN = "Nothing is sent; -o script prints a script for kubectl, which is a d
 
 def operations_report(instance: str, operations: Sequence[Operation]) -> RenderableType:
     """Return the report of the operations that apply a move answer."""
-    rows = [(str(number), LongText(operation.about)) for number, operation in enumerate(operations, start=1)]
+    rows = [
+        (str(number), LongText(operation.description)) for number, operation in enumerate(operations, start=1)
+    ]
     by_action = _action_counts(operation.action for operation in operations)
     return Group(
         Text.assemble((instance, "bold"), f": {count(len(operations), 'operation')}"),
@@ -44,7 +46,9 @@ def apply_report(plan: Plan, requests: Sequence[Request]) -> RenderableType:
         (
             "" if request.step is None else str(request.step),
             request.action,
-            f"only if that is refused: {request.about}" if request.if_refused else request.about,
+            f"only if that is refused: {request.description}"
+            if request.only_if_eviction_refused
+            else request.description,
         )
         for request in requests
     ]

@@ -196,7 +196,7 @@ def _pods(comparison: Comparison, view: View) -> list[RenderableType]:
         "Pods that differ",
         columns,
         rows,
-        right_aligned=view.numbers,
+        right_aligned=view.numeric_columns,
         plural_noun="pods",
         row_groups=row_groups,
     )

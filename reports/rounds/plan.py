@@ -203,7 +203,7 @@ def _placed_pods(plan: Plan, view: View) -> list[RenderableType]:
         if view.shows(pod)
     ]
     columns = ("pod", *view.pod_columns, "node", *view.node_columns, "victims")
-    return section("Placements", columns, rows, right_aligned=view.numbers, plural_noun="pods")
+    return section("Placements", columns, rows, right_aligned=view.numeric_columns, plural_noun="pods")
 
 
 def _evictions(plan: Plan, view: View) -> list[RenderableType]:
@@ -233,7 +233,12 @@ def _evictions(plan: Plan, view: View) -> list[RenderableType]:
         row_groups.append(RowGroup([eviction.pod], (*blanks, wasted_note, violates)))
     columns = ("pod", *view.pod_columns, "node", *view.node_columns, "preemptor", "violates")
     return section(
-        "Evictions", columns, rows, right_aligned=view.numbers, plural_noun="evictions", row_groups=row_groups
+        "Evictions",
+        columns,
+        rows,
+        right_aligned=view.numeric_columns,
+        plural_noun="evictions",
+        row_groups=row_groups,
     )
 
 
@@ -300,7 +305,7 @@ def unscheduled_section(plan: Plan, view: View = EVERYTHING) -> list[RenderableT
             "Unscheduled pods",
             ("pod", *view.pod_columns, *columns),
             pod_rows,
-            right_aligned=view.numbers,
+            right_aligned=view.numeric_columns,
             plural_noun="pods",
         )
     groups: dict[tuple[str, tuple[str, ...]], list[str]] = defaultdict(list)

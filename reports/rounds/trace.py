@@ -64,7 +64,7 @@ def trace_report(instance: str, document: Mapping[str, Any], view: View = EVERYT
             "Cycles, in queue order",
             columns,
             rows,
-            right_aligned=(*view.numbers, columns.index("score")),
+            right_aligned=(*view.numeric_columns, columns.index("score")),
             plural_noun="cycles",
             row_groups=row_groups,
         ),

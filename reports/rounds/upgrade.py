@@ -83,7 +83,7 @@ def _pods(upgrade: Upgrade, view: View) -> list[RenderableType]:
         "Pods that differ",
         columns,
         rows,
-        right_aligned=view.numbers,
+        right_aligned=view.numeric_columns,
         plural_noun="pods",
         row_groups=row_groups,
     )

@@ -260,7 +260,7 @@ def _pod_table(title: str, affected: Iterable[WhatIfPod], view: View) -> list[Re
     blanks = ("",) * (len(columns) - 2)
     row_groups = [RowGroup([pod.pod], (*blanks, _EFFECT_TEXTS[pod.change][1])) for pod in pods]
     return section(
-        title, columns, rows, right_aligned=view.numbers, plural_noun="pods", row_groups=row_groups
+        title, columns, rows, right_aligned=view.numeric_columns, plural_noun="pods", row_groups=row_groups
     )
 
 

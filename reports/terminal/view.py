@@ -103,7 +103,7 @@ class View:
         return _POD_COLUMNS if self.wide else ()
 
     @property
-    def numbers(self) -> tuple[int, ...]:
+    def numeric_columns(self) -> tuple[int, ...]:
         """The index of the right-aligned priority column, in a wide table that starts with a pod."""
         return (1,) if self.wide else ()
 

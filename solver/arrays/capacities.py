@@ -138,13 +138,15 @@ def _static_volumes(problem: Problem) -> Iterator[_Dimension]:
     demands: dict[frozenset[tuple[int, int]], Counter[int]] = {}
     for requirements, counts in claims.items():
         volumes = frozenset(
-            (v, g) for g, members in unbound_volumes_of(cluster).groups(requirements).items() for v in members
+            (v, g)
+            for g, members in unbound_volumes_of(cluster).matching_volumes_by_group(requirements).items()
+            for v in members
         )
         demands.setdefault(volumes, Counter()).update(counts)
     for volumes in demands:
         free = np.zeros(cluster.n_nodes, dtype=np.int64)
         for group, count in Counter(group for _, group in volumes).items():
-            free += count * unbound_volumes_of(cluster).masks[group]
+            free += count * unbound_volumes_of(cluster).nodes_of_group[group]
         # Claims that match a subset of these volumes compete for them too.
         demand = sum((counts for subset, counts in demands.items() if subset <= volumes), Counter[int]())
         yield _Dimension(free, [demand[c.index] for c in problem.classes], [0] * len(problem.victims))

@@ -60,19 +60,19 @@ class Costs:
         Each tier's value at zero cost.
     absence_cost : sequence of Cost
         For each class, the cost of leaving one pod unscheduled or of evicting it.
-    violation : mapping
+    violation_cost : mapping
         For each victim class under a PDB that can be exceeded, the additional cost if an eviction violates
         it. Classes that may never violate are omitted.
     budgets : sequence of Allowance
         The PDBs that can be exceeded.
-    limits : sequence of Allowance
+    eviction_limits : sequence of Allowance
         The limit on the total number of evictions, if there is one.
     max_violations : int or None
         The limit on the number of evictions that violate a PDB.
     gang_tiers : sequence of (int, list of int, int)
         For each gang that a tier counts as a whole: the tier's position, the gang's classes, and the number
         of its pods that must be placed.
-    rows : sequence of (mapping, int)
+    planner_rows : sequence of (mapping, int)
         Further constraints for the relaxation: a coefficient for the placed or evicted pods of some classes,
         and the limit on the sum. Local search ignores them.
     quotas : sequence of QuotaRow
@@ -82,19 +82,19 @@ class Costs:
     names: Sequence[str]
     ideal: Sequence[int]
     absence_cost: Sequence[Cost]
-    violation: Mapping[int, Cost]
+    violation_cost: Mapping[int, Cost]
     budgets: Sequence[Allowance]
-    limits: Sequence[Allowance]
+    eviction_limits: Sequence[Allowance]
     max_violations: int | None
     gang_tiers: Sequence[tuple[int, list[int], int]]
-    rows: Sequence[tuple[Mapping[int, int], int]] = ()
+    planner_rows: Sequence[tuple[Mapping[int, int], int]] = ()
     quotas: Sequence[QuotaRow] = ()
 
-    def value(self, tier: int, cost: int) -> int:
+    def value_of_cost(self, tier: int, cost: int) -> int:
         """Return the value of the tier at a position, given its cost."""
         return self.ideal[tier - 1] - cost if _is_maximised(self.names[tier - 1]) else cost
 
-    def cost(self, tier: int, value: int) -> int:
+    def cost_of_value(self, tier: int, value: int) -> int:
         """Return the cost of the tier at a position, given its value."""
         return self.ideal[tier - 1] - value if _is_maximised(self.names[tier - 1]) else value
 
@@ -132,9 +132,9 @@ def build_costs(problem: Problem, names: Sequence[str]) -> Costs:
         names=names,
         ideal=[trivial_bound(cluster, name) for name in names],
         absence_cost=absence,
-        violation=violation,
+        violation_cost=violation,
         budgets=budgets,
-        limits=eviction_limits,
+        eviction_limits=eviction_limits,
         max_violations=limits.violations,
         gang_tiers=_gang_tiers(problem, position),
         quotas=quota_rows(problem),
@@ -194,9 +194,9 @@ def move_costs(problem: Problem) -> Costs:
         names=[tiers.MOVES],
         ideal=[0],
         absence_cost=absence,
-        violation={},
+        violation_cost={},
         budgets=[],
-        limits=[],
+        eviction_limits=[],
         max_violations=None,
         gang_tiers=[],
     )

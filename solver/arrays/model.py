@@ -41,14 +41,14 @@ class Assignment(NamedTuple):
     cards: Ints
 
 
-class Regions:
+class MaskTable:
     """Numbers the distinct sets of feasible nodes, so that classes with the same set share one mask."""
 
     def __init__(self) -> None:
         self.masks: list[Bools] = []
         self._numbers: dict[bytes, int] = {}
 
-    def number(self, mask: Bools) -> int:
+    def index_of(self, mask: Bools) -> int:
         """Return the number of a set, adding it if it is new."""
         number = self._numbers.setdefault(np.packbits(mask).tobytes(), len(self.masks))
         if number == len(self.masks):
@@ -140,17 +140,17 @@ def build_model(problem: Problem, costs: Costs, *, groups_and_shares: bool = Tru
     demand = np.vstack((capacities.demand, capacities.release))
     free = capacities.free.T  # by node and dimension
     if shares.cards:  # add a dimension with the total over a node's cards
-        of_pods, of_victims = shares.size * shares.count, shares.release.sum(axis=1)
+        of_pods, of_victims = shares.amount_per_card * shares.n_cards, shares.release.sum(axis=1)
         total = np.concatenate((of_pods, of_victims))
         demand, free = np.column_stack((demand, total)), np.column_stack((free, shares.free.sum(axis=1)))
     capacity = np.maximum(free, 0)
     is_victim = victim_node != OUT
     np.add.at(capacity, victim_node[is_victim], demand[is_victim] * size[is_victim, None])
-    keys, regions = TopologyKeys(problem.cluster.n_nodes), Regions()
+    keys, regions = TopologyKeys(problem.cluster.n_nodes), MaskTable()
     deadlocked = deadlocked_classes(problem)
     nowhere = np.zeros(problem.cluster.n_nodes, dtype=np.bool_)
     region = [
-        regions.number(nowhere if c.index in deadlocked else _with_topology_keys(problem, c.pod, c.mask))
+        regions.index_of(nowhere if c.index in deadlocked else _with_topology_keys(problem, c.pod, c.mask))
         for c in with_checkpoints(problem.classes)
     ]
     return ArrayModel(

@@ -47,8 +47,8 @@ class Shares:
         The free capacity of each card.
     release : int64[V, G]
         The capacity that evicting one pod of a victim class frees on each card of its node.
-    size, count : int64[C]
-        One pod uses `size` on each of `count` cards.
+    amount_per_card, n_cards : int64[C]
+        One pod uses `amount_per_card` on each of `n_cards` cards.
     requests : mapping
         The device request of each supported class.
     """
@@ -56,8 +56,8 @@ class Shares:
     cards: Mapping[int, list[Device]]
     free: Ints
     release: Ints
-    size: Ints
-    count: Ints
+    amount_per_card: Ints
+    n_cards: Ints
     requests: Mapping[int, Alternative]
 
     def allocation(
@@ -96,9 +96,9 @@ def build_shares(problem: Problem) -> Shares:
         for position, amount in amounts.items():
             table[position] = max(int(amount * scale), 0)
     for c, (request, size) in requests.items():
-        shares.size[c], shares.count[c] = int(size * scale), request.count
+        shares.amount_per_card[c], shares.n_cards[c] = int(size * scale), request.count
     class_requests = {c: request for c, (request, _) in requests.items()}
-    return Shares(cards, shares.free, shares.release, shares.size, shares.count, class_requests)
+    return Shares(cards, shares.free, shares.release, shares.amount_per_card, shares.n_cards, class_requests)
 
 
 def no_shares(problem: Problem, width: int = 0) -> Shares:

@@ -31,7 +31,7 @@ from .search_state import (
     CARDS,
     COST_AMOUNT,
     COST_TIER,
-    FOOTPRINT,
+    FOOTPRINT_CHANGE,
     GANG,
     GANG_KEY,
     GANG_TIER,
@@ -39,9 +39,9 @@ from .search_state import (
     ITEM,
     JOURNAL_LENGTH,
     LOG_LENGTH,
-    MAX_FOOTPRINT,
+    MAX_FOOTPRINT_CHANGE,
     MOVED_PODS,
-    MOVES,
+    N_CHANGES,
     N_OVERLOADED,
     N_PENALISED,
     NEW_PODS,
@@ -112,7 +112,7 @@ def fits(s: SearchArrays, cls: int, node: int) -> bool:
     return s.share_count[cls] == 0 or choose_cards(s, node, cls, NONE) == 0
 
 
-def is_allowed(s: SearchArrays, item: int, node: int) -> bool:
+def passes_static_filters(s: SearchArrays, item: int, node: int) -> bool:
     """Whether the static filters allow an item on a node."""
     if node == s.initial_node[item]:
         return bool(s.open[node])
@@ -121,12 +121,12 @@ def is_allowed(s: SearchArrays, item: int, node: int) -> bool:
     return bool(s.open[node] and s.allowed[s.region[s.class_when_moved[item]], node])
 
 
-def admits(s: SearchArrays, item: int, node: int, leaving: int) -> bool:
+def passes_filters(s: SearchArrays, item: int, node: int, leaving: int) -> bool:
     """Whether an item passes a node's static filters and hard constraints between pods, ignoring capacity.
 
     The item `leaving`, unless it is `NONE`, is about to leave that node, so its constraints are not tested.
     """
-    if not is_allowed(s, item, node):
+    if not passes_static_filters(s, item, node):
         return False
     leaving_class = NONE if leaving == NONE else class_on(s, leaving, node)
     return blocking_counter(s, class_on(s, item, node), s.node[item], node, leaving_class, HARD) == NONE
@@ -205,7 +205,7 @@ def _add_load(s: SearchArrays, item: int, node: int, sign: int) -> None:
     for d in range(s.free.shape[1]):
         added = sign * s.load[item, d]
         s.totals[TOTAL_OVERLOAD] += s.initial_penalty[d] * _added_overload(s.free[node, d], added)
-        s.totals[FOOTPRINT] += s.dual_price[node, d] * added
+        s.totals[FOOTPRINT_CHANGE] += s.dual_price[node, d] * added
         s.free[node, d] -= added
         n_exceeded += int(s.free[node, d] < 0)
     if n_exceeded and not s.n_exceeded[node]:
@@ -255,7 +255,7 @@ def _enter_node(s: SearchArrays, item: int, node: int, cards: int) -> int:
 def set_node(s: SearchArrays, item: int, node: int, cards: int) -> None:
     """Put an item on a node, or take it out if that is `NONE`, without any check or undo record."""
     old_node = s.node[item]
-    s.scalars[MOVES] += 1
+    s.scalars[N_CHANGES] += 1
     if old_node != NONE:
         _leave_node(s, item, old_node)
     s.cards[item] = cards if node == NONE else _enter_node(s, item, node, cards)
@@ -322,8 +322,8 @@ def limit_to_current_cost(s: SearchArrays) -> None:
     """Make the current cost the limit, and count changes of the footprint from here."""
     for tier in range(len(s.cost)):
         s.cost_limit[tier] = s.cost[tier]
-    s.totals[FOOTPRINT] = 0.0
-    s.totals[MAX_FOOTPRINT] = _FOOTPRINT_TOLERANCE
+    s.totals[FOOTPRINT_CHANGE] = 0.0
+    s.totals[MAX_FOOTPRINT_CHANGE] = _FOOTPRINT_TOLERANCE
 
 
 def is_no_worse(s: SearchArrays, tier: int) -> bool:
@@ -333,7 +333,7 @@ def is_no_worse(s: SearchArrays, tier: int) -> bool:
     for t in range(1, tier + 1):
         if s.cost[t] < s.cost_limit[t]:
             return True
-    return bool(s.totals[FOOTPRINT] <= s.totals[MAX_FOOTPRINT])
+    return bool(s.totals[FOOTPRINT_CHANGE] <= s.totals[MAX_FOOTPRINT_CHANGE])
 
 
 def within_limit(s: SearchArrays, tier: int) -> bool:

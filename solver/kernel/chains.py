@@ -26,8 +26,8 @@ from .items import domain_list_of, gang_items, gang_of, is_absent, is_pending, i
 from .pod_placement import place_pod, place_with_ejections, try_node
 from .search_state import (
     ANY_CARDS,
-    CHAIN,
-    EXPECTS_OTHER_NODES,
+    CHAIN_NUMBER,
+    EJECTS_PENDING_FREELY,
     GANG_KEY,
     ITEM,
     JOURNAL_LENGTH,
@@ -37,7 +37,7 @@ from .search_state import (
     OLD_NODE,
     SearchArrays,
 )
-from .victims import enforce_all_preemptors, remove, reprieve, try_restore
+from .victims import remove, reprieve, restore_victims_on_changed_nodes, try_restore
 
 # The most placements of ejected pods that may eject further pods. Each chain draws its own limit.
 _MAX_DEPTH: Final = 4
@@ -128,7 +128,7 @@ def _place_ejected_pods(s: SearchArrays, checkpoint: int, depth: int, tier: int)
         if not needs_node or s.item_class[item] == failed_class:
             continue
         if depth <= 1:  # a pod that is ejected now may not eject in turn, so it is likely to stay out
-            s.scalars[EXPECTS_OTHER_NODES] = 0
+            s.scalars[EJECTS_PENDING_FREELY] = 0
         length_before = s.scalars[JOURNAL_LENGTH]
         if not place(s, item, depth > 0, tier):
             failed_class = s.item_class[item]
@@ -139,8 +139,8 @@ def _place_ejected_pods(s: SearchArrays, checkpoint: int, depth: int, tier: int)
 def run_chain(s: SearchArrays, item: int, tier: int) -> bool:
     """Insert an absent item or relocate a placed one; keep the result unless it is worse down to a tier."""
     limit_to_current_cost(s)
-    s.scalars[CHAIN] += 1
-    s.scalars[EXPECTS_OTHER_NODES] = random_below(s, 2)  # half of the chains eject pending pods freely
+    s.scalars[CHAIN_NUMBER] += 1
+    s.scalars[EJECTS_PENDING_FREELY] = random_below(s, 2)  # half of the chains eject pending pods freely
     depth = random_below(s, _MAX_DEPTH + 1)
     was_absent = is_absent(s, item)
     if not was_absent:
@@ -155,5 +155,5 @@ def run_chain(s: SearchArrays, item: int, tier: int) -> bool:
         if old_node != NONE and old_node != s.node[s.journal[k, ITEM]]:
             _refill(s, old_node, tier)
     if within_limit(s, tier):
-        enforce_all_preemptors(s)
+        restore_victims_on_changed_nodes(s)
     return commit_or_undo(s, s.scalars[N_OVERLOADED] == 0 and is_no_worse(s, tier))

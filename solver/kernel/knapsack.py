@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .knapsack_bounds import linear_bound, solve_lp, table_bound
+from .knapsack_bounds import dynamic_programming_bound, linear_bound, solve_lp
 from .knapsack_items import collect_items, drop_dominated, mark_constrained, round_capacity, sample_items
 from .knapsack_search import ROUNDING, branch_and_bound
 from .master import enter_column, random_below, update_block_cost, variable_price
@@ -106,7 +106,7 @@ def _solve_knapsack(
         m, node_type, n_candidates, capacity, profit_to_beat, work, use_codes
     )
     if needs_bound and not is_optimal:
-        bound = min(bound, table_bound(m, n_candidates, work))
+        bound = min(bound, dynamic_programming_bound(m, n_candidates, work))
         is_optimal = bound <= profit + m.tolerance
     elif needs_bound and profit_without_preemptors > profit * (1 + ROUNDING):
         # The need for a preemptor mattered, which dominance ignores. Search again without dominance.

@@ -154,7 +154,7 @@ def solve_lp(m: MasterArrays, count: int) -> None:
         m.by_dimension[DUAL, d] = usable_dual + 1e-10 / (m.by_dimension[CAPACITY, d] + 1)  # never quite 0
 
 
-def capacity_value(m: MasterArrays, d: int) -> float:
+def surrogate_capacity_of(m: MasterArrays, d: int) -> float:
     """Return a dimension's part of the surrogate capacity."""
     return float(m.by_dimension[DUAL, d] * m.by_dimension[CAPACITY, d])
 
@@ -182,7 +182,7 @@ def linear_bound(m: MasterArrays, count: int) -> tuple[float, float, float]:
     """
     capacity = 0.0
     for d in range(m.demand.shape[1]):
-        capacity += capacity_value(m, d)
+        capacity += surrogate_capacity_of(m, d)
     for item in range(count):
         size = 1e-200  # avoids a division by zero
         for d in range(m.demand.shape[1]):
@@ -202,7 +202,7 @@ def linear_bound(m: MasterArrays, count: int) -> tuple[float, float, float]:
     return bound, capacity, 0.0
 
 
-def table_bound(m: MasterArrays, count: int, work: int) -> float:
+def dynamic_programming_bound(m: MasterArrays, count: int, work: int) -> float:
     """Solve the scarcest dimension by dynamic programming, with the others priced at their dual values.
 
     Branching is slow if profits are nearly proportional to one resource, and this bound is then tight. It
@@ -210,7 +210,7 @@ def table_bound(m: MasterArrays, count: int, work: int) -> float:
     """
     scarce = 0
     for d in range(m.demand.shape[1]):
-        if capacity_value(m, d) > capacity_value(m, scarce):
+        if surrogate_capacity_of(m, d) > surrogate_capacity_of(m, scarce):
             scarce = d
     # An item enters the table in batches of 1, 2, 4, ... copies. The estimate counts at most three.
     n_batches = 0
@@ -227,7 +227,7 @@ def table_bound(m: MasterArrays, count: int, work: int) -> float:
     value_of_others = 0.0
     for d in range(m.demand.shape[1]):
         if d != scarce:
-            value_of_others += capacity_value(m, d)
+            value_of_others += surrogate_capacity_of(m, d)
     for item in m.order[:count]:
         profit = m.item_values[item, PROFIT]
         for d in range(m.demand.shape[1]):

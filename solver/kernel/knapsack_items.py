@@ -27,7 +27,7 @@ from .master_state import (
     WORK,
     MasterArrays,
 )
-from .node_rules import UNAVAILABLE, add_to_rules, max_copies, needs_supporter
+from .node_rules import UNAVAILABLE_PROFIT, add_to_rules, max_copies, needs_supporter
 
 # A quick search chooses from about this many pending pods, or twice or four times as many.
 _SAMPLE_SIZE: Final = 32
@@ -72,7 +72,7 @@ def collect_items(m: MasterArrays, node_type: int) -> tuple[int, float]:
     """
     for variable in range(m.n_pending):
         usable = m.upper[variable] > 0 and m.allowed[m.region[variable], node_type]
-        m.profit[variable] = -variable_price(m, variable, node_type) if usable else UNAVAILABLE
+        m.profit[variable] = -variable_price(m, variable, node_type) if usable else UNAVAILABLE_PROFIT
     count = 0
     for variable in range(m.n_pending):  # a second loop, since a bundle needs its supporter's profit
         count = _append_items(m, count, variable, node_type)

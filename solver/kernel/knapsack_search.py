@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from .knapsack_bounds import capacity_value
+from .knapsack_bounds import surrogate_capacity_of
 from .knapsack_items import add_item_to_rules
 from .master_state import (
     BEST_LENGTH,
@@ -40,7 +40,7 @@ from .master_state import (
     WORK,
     MasterArrays,
 )
-from .node_rules import UNAVAILABLE, best_preemptor, required_preemptor_priority
+from .node_rules import UNAVAILABLE_PROFIT, best_preemptor, required_preemptor_priority
 from .search_state import NO_PRIORITY, NONE
 
 ROUNDING: Final = 1e-8
@@ -57,12 +57,12 @@ def _may_be_exhausted(m: MasterArrays, count: int, d: int) -> bool:
     """Whether a dimension can limit a pattern that fits the surrogate dimension."""
     surrogate_capacity = 0.0
     for other in range(m.demand.shape[1]):
-        surrogate_capacity += capacity_value(m, other)
+        surrogate_capacity += surrogate_capacity_of(m, other)
     max_demand_per_size = 0.0
     for item in m.order[:count]:
         max_demand_per_size = max(max_demand_per_size, m.item_demand[item, d] / m.item_values[item, SIZE])
     max_demand = max_demand_per_size * surrogate_capacity * (1 + 1e-9)
-    is_part_of_surrogate = capacity_value(m, d) > 1e-9
+    is_part_of_surrogate = surrogate_capacity_of(m, d) > 1e-9
     return bool(max_demand > m.by_dimension[CAPACITY, d] or is_part_of_surrogate)
 
 
@@ -203,7 +203,7 @@ def _offer_pattern(m: MasterArrays, node_type: int, depth: int, profit: float, b
     priority = required_preemptor_priority(m, node_type, length)
     if priority != NO_PRIORITY:
         preemptor = best_preemptor(m, node_type, length, priority)
-        profit += UNAVAILABLE if preemptor == NONE else m.profit[preemptor]
+        profit += UNAVAILABLE_PROFIT if preemptor == NONE else m.profit[preemptor]
         m.current_pattern[length] = preemptor
         length += 1
     if profit <= best_profit:

@@ -28,7 +28,7 @@ from .master_state import (
 )
 from .search_state import NO_PRIORITY, NONE
 
-UNAVAILABLE: Final = -1e200
+UNAVAILABLE_PROFIT: Final = -1e200
 """The profit of a pod that may not use the node."""
 
 
@@ -111,7 +111,7 @@ def best_preemptor(m: MasterArrays, node_type: int, length: int, priority: int) 
         m.spare[d] = m.capacity[node_type, d]
         for variable in m.current_pattern[:length]:
             m.spare[d] -= m.demand[variable, d]
-    best, best_profit = NONE, UNAVAILABLE
+    best, best_profit = NONE, UNAVAILABLE_PROFIT
     for variable in range(m.n_pending):
         if m.priority[variable] >= priority and m.profit[variable] > best_profit:
             fits = add_to_rules(m, variable, node_type, 1)

@@ -26,7 +26,7 @@ from numba.extending import (
     register_model,
 )
 
-from .assignment import fits, is_allowed, overload_change
+from .assignment import fits, overload_change, passes_static_filters
 from .items import class_on, random_below
 from .master import random_below as master_random_below
 from .master import row_of
@@ -38,7 +38,7 @@ from .tables import EMPTY_VALUE_BY_TYPE
 
 # Inlining these is worth its compile time.
 _INLINED: Final[frozenset[object]] = frozenset(
-    {random_below, master_random_below, class_on, overload_change, fits, is_allowed, row_of}
+    {random_below, master_random_below, class_on, overload_change, fits, passes_static_filters, row_of}
 )
 
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from .assignment import can_move_alone, fits, is_allowed, move, undo
+from .assignment import can_move_alone, fits, move, passes_static_filters, undo
 from .counters import blocking_counter, is_counted_by
 from .items import (
     first_item,
@@ -28,9 +28,9 @@ from .search_state import (
     AFFINITY,
     ANY_CARDS,
     BUDGET,
-    CHAIN,
+    CHAIN_NUMBER,
     COLOCATION,
-    EXPECTS_OTHER_NODES,
+    EJECTS_PENDING_FREELY,
     HARD,
     ITEM,
     JOURNAL_LENGTH,
@@ -71,7 +71,7 @@ _NEGLIGIBLE_PRICE: Final = 1e-200
 def _ejection_price(s: SearchArrays, item: int) -> float:
     """Return the price of an item's absence, with that of the budgets that its eviction exceeds."""
     cls = s.item_class[item]
-    if s.scalars[EXPECTS_OTHER_NODES] and is_pending(s, item):
+    if s.scalars[EJECTS_PENDING_FREELY] and is_pending(s, item):
         return float(_NEGLIGIBLE_PRICE * s.size[cls])  # a larger pod is harder to place again
     price = s.absence_price[cls]
     for k in range(s.budgets.start[cls], s.budgets.start[cls + 1]):
@@ -93,7 +93,7 @@ def ejected_price(s: SearchArrays, checkpoint: int) -> float:
 
 def _is_locked(s: SearchArrays, item: int) -> bool:
     """Whether an item must keep its node: the search may not change it, or the current chain placed it."""
-    return bool(not s.movable[item] or s.chain[item] == s.scalars[CHAIN])
+    return bool(not s.movable[item] or s.chain[item] == s.scalars[CHAIN_NUMBER])
 
 
 def _may_eject(s: SearchArrays, item: int) -> bool:
@@ -163,7 +163,7 @@ def _force_onto(s: SearchArrays, item: int, node: int) -> bool:
             return False
         remove(s, other)
     move(s, item, node, ANY_CARDS)
-    s.chain[item] = s.scalars[CHAIN]
+    s.chain[item] = s.scalars[CHAIN_NUMBER]
     while s.n_exceeded[node]:
         other = _cheapest_relief(s, node)
         if other == NONE:
@@ -219,13 +219,13 @@ def _try_place(s: SearchArrays, item: int, node: int, cards: int) -> bool:
     if s.cost[HARD] > breaches or s.scalars[N_OVERLOADED] > n_overloaded:
         undo(s, checkpoint)
         return False
-    s.chain[item] = s.scalars[CHAIN]
+    s.chain[item] = s.scalars[CHAIN_NUMBER]
     return True
 
 
 def try_node(s: SearchArrays, item: int, node: int, cards: int) -> bool:
     """Put an absent item on a node if it fits there without any ejection."""
-    if not (is_allowed(s, item, node) and fits(s, s.item_class[item], node)):
+    if not (passes_static_filters(s, item, node) and fits(s, s.item_class[item], node)):
         return False
     return _try_place(s, item, node, cards)
 
@@ -260,7 +260,7 @@ def best_fit(s: SearchArrays, item: int, node_list: int, tier: int) -> int:
         node = listed_node(s, node_list, start + k)
         if (k + 1) % _NODES_PER_STEP == 0:
             s.scalars[STEPS] += 1
-        if not (fits(s, cls, node) and is_allowed(s, item, node)):
+        if not (fits(s, cls, node) and passes_static_filters(s, item, node)):
             continue
         slack = 0.0
         for d in range(s.first_card):
@@ -288,7 +288,7 @@ def _cheapest_full_node(s: SearchArrays, item: int, node_list: int, start: int) 
         node = (
             random_node(s, node_list) if count > _MAX_SCANNED_NODES else listed_node(s, node_list, start + k)
         )
-        if n_compared < _MAX_FULL_NODES and is_allowed(s, item, node):
+        if n_compared < _MAX_FULL_NODES and passes_static_filters(s, item, node):
             n_compared += 1
             seed = s.scalars[SEED]
             price = ejected_price(s, checkpoint) if place_with_ejections(s, item, node) else FAILED

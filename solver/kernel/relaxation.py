@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 LOAD: Final = 0  # build the matrix from the columns' patterns, and the dual values from their weights
 SWEEP: Final = 1  # improve the solution of the master problem
-CHEAPEST: Final = 2  # compute the lowest reduced cost of each block, and that of each free variable
+REDUCED_COSTS: Final = 2  # compute the lowest reduced cost of each block, and that of each free variable
 PRICE_PODS: Final = 3  # find columns that place single pods
 PRICE_NODES: Final = 4  # find the best pattern of each node type, and a bound on its reduced cost
 IMPROVE_NODES: Final = 5  # find good patterns quickly, and give them weight at once
@@ -37,7 +37,7 @@ def run_task(
         add_activities(m)
     elif task == SWEEP:
         sweep(m, amount)
-    elif task == CHEAPEST:
+    elif task == REDUCED_COSTS:
         for block in range(len(m.block_start) - 1):
             update_block_cost(m, block)
         for k, variable in enumerate(m.free_variables):

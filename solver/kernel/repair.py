@@ -15,16 +15,16 @@ from __future__ import annotations
 from typing import Final
 
 from .assignment import (
-    admits,
     can_move_alone,
     clear_journal,
     commit_or_undo,
-    is_allowed,
     is_no_worse,
     limit_to_current_cost,
     move,
     node_list_index,
     overload_change,
+    passes_filters,
+    passes_static_filters,
     within_limit,
 )
 from .items import class_on, is_absent, is_victim, list_length, listed_node, random_below
@@ -32,8 +32,8 @@ from .repair_moves import draw_target, reduce_overload, repartition
 from .search_state import (
     ANY_CARDS,
     EXTRA_MOVES,
-    FOOTPRINT,
-    MAX_FOOTPRINT,
+    FOOTPRINT_CHANGE,
+    MAX_FOOTPRINT_CHANGE,
     MOVED_PODS,
     N_OVERLOADED,
     N_PENALISED,
@@ -42,7 +42,7 @@ from .search_state import (
     TOTAL_OVERLOAD,
     SearchArrays,
 )
-from .victims import enforce_all_preemptors, reprieve
+from .victims import reprieve, restore_victims_on_changed_nodes
 
 # The nodes that are compared for an insertion, and for a replacement.
 _INSERTION_NODES: Final = 64
@@ -68,7 +68,7 @@ _REPARTITION_ODDS: Final = 12
 def least_overloaded_node(s: SearchArrays, item: int) -> int:
     """Return the admitting node that an absent item overloads least, among a sample; or `NONE`."""
     if is_victim(s, item):
-        return int(s.initial_node[item]) if admits(s, item, s.initial_node[item], NONE) else NONE
+        return int(s.initial_node[item]) if passes_filters(s, item, s.initial_node[item], NONE) else NONE
     node_list = node_list_index(s, item)
     count = list_length(s, node_list)
     start = random_below(s, count)
@@ -78,11 +78,11 @@ def least_overloaded_node(s: SearchArrays, item: int) -> int:
         node = listed_node(s, node_list, start + k)
         if (k + 1) % _NODES_PER_STEP == 0:
             s.scalars[STEPS] += 1
-        if not is_allowed(s, item, node):
+        if not passes_static_filters(s, item, node):
             continue
         n_compared += 1
         change = overload_change(s, node, class_on(s, item, node), NONE)
-        if change < best_change and admits(s, item, node, NONE):
+        if change < best_change and passes_filters(s, item, node, NONE):
             best, best_change = node, change
         if best != NONE and (best_change == 0 or n_compared >= _INSERTION_NODES):
             break
@@ -101,7 +101,7 @@ def _cheapest_node(s: SearchArrays, item: int) -> int:
         price = _OVERLOAD_WEIGHT * overload_change(s, node, cls, NONE)
         for d in range(n_resources):
             price += s.dual_price[node, d] * s.demand[cls, d]
-        if price < best_price and admits(s, item, node, NONE):
+        if price < best_price and passes_filters(s, item, node, NONE):
             best, best_price = node, price
     return best
 
@@ -135,7 +135,7 @@ def repair(s: SearchArrays, tier: int, patience: int) -> bool:
     while True:
         if s.scalars[N_OVERLOADED] == 0:
             clear_journal(s)
-            enforce_all_preemptors(s)  # victims that return may overload their nodes
+            restore_victims_on_changed_nodes(s)  # victims that return may overload their nodes
         if s.scalars[N_OVERLOADED] == 0:
             return within_limit(s, tier)
         if steps_without_gain >= patience or s.scalars[STEPS] >= last_step:
@@ -184,11 +184,11 @@ def replace(s: SearchArrays, item: int, other: int, tier: int, patience: int) ->
     if is_absent(s, item) or (other != item and not is_absent(s, other)) or not can_move_alone(s, item):
         return False
     limit_to_current_cost(s)
-    s.totals[MAX_FOOTPRINT] = -_MIN_FOOTPRINT_GAIN  # for `is_no_worse`
+    s.totals[MAX_FOOTPRINT_CHANGE] = -_MIN_FOOTPRINT_GAIN  # for `is_no_worse`
     move(s, item, NONE, ANY_CARDS)
     node = _cheapest_node(s, other) if can_move_alone(s, other) else NONE
     if node == NONE:
         return commit_or_undo(s, False)
     move(s, other, node, ANY_CARDS)
-    promising = s.totals[FOOTPRINT] < 0 and within_limit(s, tier)
+    promising = s.totals[FOOTPRINT_CHANGE] < 0 and within_limit(s, tier)
     return commit_or_undo(s, promising and repair(s, tier, patience) and is_no_worse(s, tier))

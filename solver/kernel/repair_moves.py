@@ -18,13 +18,13 @@ from typing import Final
 
 from .assignment import (
     add_absence_cost,
-    admits,
     can_move_alone,
     clear_journal,
-    is_allowed,
     move,
     node_list_index,
     overload_change,
+    passes_filters,
+    passes_static_filters,
     undo,
     within_limit,
 )
@@ -173,8 +173,8 @@ def _may_swap(s: SearchArrays, item: int, other: int) -> bool:
     """Whether `other` may leave its node, and each of two items passes the filters of the other's node."""
     return (
         _may_leave_node(s, other)
-        and admits(s, other, s.node[item], item)
-        and admits(s, item, s.node[other], other)
+        and passes_filters(s, other, s.node[item], item)
+        and passes_filters(s, item, s.node[other], other)
     )
 
 
@@ -188,11 +188,11 @@ def _best_relocation(s: SearchArrays, item: int, d: int, removal_change: float) 
             best_change, best_node = change, source
     for _ in range(_TARGET_NODES):
         node = draw_target(s, node_list, min(d, s.first_card - 1))
-        if node == source or not is_allowed(s, item, node):
+        if node == source or not passes_static_filters(s, item, node):
             continue
         cls = class_on(s, item, node)
         change = removal_change + overload_change(s, node, cls, NONE)
-        if change < best_change and admits(s, item, node, NONE):
+        if change < best_change and passes_filters(s, item, node, NONE):
             best_change, best_node, best_other = change, node, NONE
         other = first_item(s, node, NEW_PODS)
         while is_item(s, other):
@@ -263,7 +263,7 @@ def _best_exchange(
         else:
             change = removal_change + overload_change(s, node, s.item_class[entering], NONE)
         better = change < best_change and _may_exchange(s, item, entering, tier)
-        if better and admits(s, entering, node, item if node == source else NONE):
+        if better and passes_filters(s, entering, node, item if node == source else NONE):
             best_change, best_entering, best_node = change, entering, node
     return best_entering, best_node
 
@@ -302,7 +302,7 @@ def _sample_items(s: SearchArrays, node: int, destination: int, first: int, end:
     item = first_item(s, node, NEW_PODS)
     while is_item(s, item):
         eligible = s.cards[item] == 0 and s.initial_node[item] != node and s.initial_node[item] != destination
-        if eligible and s.movable[item] and admits(s, item, destination, NONE):
+        if eligible and s.movable[item] and passes_filters(s, item, destination, NONE):
             position = first + n_candidates
             if position >= end:  # reservoir sampling
                 position = first + random_below(s, n_candidates + 1)

@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING, Final
 from .assignment import (
     can_move_alone,
     commit_or_undo,
-    is_allowed,
     limit_to_current_cost,
+    passes_static_filters,
     set_node,
     undo,
     within_limit,
@@ -27,7 +27,7 @@ from .pod_placement import try_node
 from .repair import insert, repair, replace
 from .search_state import (
     ANY_CARDS,
-    CHAIN,
+    CHAIN_NUMBER,
     HARD,
     JOURNAL_LENGTH,
     MOVED_PODS,
@@ -41,7 +41,7 @@ from .search_state import (
     TOTAL_OVERLOAD,
     SearchArrays,
 )
-from .victims import enforce_all_preemptors, remove, restore, restore_unjustified_victims
+from .victims import remove, restore, restore_unjustified_victims, restore_victims_on_changed_nodes
 
 if TYPE_CHECKING:
     from .tables import IntVector
@@ -103,7 +103,7 @@ def _park(s: SearchArrays, items: IntVector, tier: int) -> int:
 
 def _commit_insertion(s: SearchArrays, item: int, tier: int) -> bool:
     """Commit the logged changes if they are feasible and within the limit; return whether `item` entered."""
-    enforce_all_preemptors(s)
+    restore_victims_on_changed_nodes(s)
     committed = commit_or_undo(s, s.scalars[N_OVERLOADED] == 0 and within_limit(s, tier))
     return committed and not is_absent(s, item)
 
@@ -154,7 +154,7 @@ def _fill(s: SearchArrays, items: IntVector, tier: int) -> int:
         limit_to_current_cost(s)
         if tier <= last_tier:
             s.cost_limit[tier] -= 1  # demand a gain
-        s.scalars[CHAIN] += 1
+        s.scalars[CHAIN_NUMBER] += 1
         # First respect the soft constraints of all tiers, and then only the hard ones.
         if not place(s, item, eject, last_tier) and s.has_soft_counters:
             place(s, item, eject, HARD)
@@ -243,7 +243,7 @@ def _undo_eviction(s: SearchArrays, victim: int) -> bool:
 def _undo_placement(s: SearchArrays, item: int, if_overloaded: bool) -> bool:
     """Take a pod out if its placement is invalid or may cause a breach; return whether it is invalid."""
     node = s.node[item]
-    is_invalid = _is_in_partial_gang(s, item) or not is_allowed(s, item, node)
+    is_invalid = _is_in_partial_gang(s, item) or not passes_static_filters(s, item, node)
     if is_invalid or s.cost[HARD] > 0 or (if_overloaded and s.n_exceeded[node] > 0):
         remove(s, item)
     return is_invalid

@@ -56,22 +56,24 @@ STAYING_VICTIMS: Final = 1  # victims that are not evicted
 # Entries of `SearchArrays.scalars`.
 SEED: Final = 0  # the state of the random number generator
 STEPS: Final = 1  # the search steps so far, which limit a task's effort
-MOVES: Final = 2  # the changes of an item's node so far
+N_CHANGES: Final = 2  # the changes of an item's node so far
 N_OVERLOADED: Final = 3  # the number of entries in `overloaded`
 LOG_LENGTH: Final = 4
 JOURNAL_LENGTH: Final = 5
 OVERFLOW: Final = 6  # 1 if the journal was too short, so that the changes must be reverted
 N_PENALISED: Final = 7  # the number of entries in `penalised`
 CARDS: Final = 8  # the result of `choose_cards`
-CHAIN: Final = 9  # the number of the current chain
-EXPECTS_OTHER_NODES: Final = 10  # 1 if that chain expects to place the pending pods that it ejects elsewhere
+CHAIN_NUMBER: Final = 9  # the number of the current chain
+EJECTS_PENDING_FREELY: Final = (
+    10  # 1 if that chain expects to place the pending pods that it ejects elsewhere
+)
 EXTRA_MOVES: Final = 11  # the running pods that one insertion may take off their nodes
 N_SCALARS: Final = 12
 
 # Entries of `SearchArrays.totals`.
 TOTAL_OVERLOAD: Final = 0  # over all nodes, weighted by `initial_penalty`
-FOOTPRINT: Final = 1  # its change since `limit_to_current_cost`
-MAX_FOOTPRINT: Final = 2  # the largest such change that `is_no_worse` accepts
+FOOTPRINT_CHANGE: Final = 1  # its change since `limit_to_current_cost`
+MAX_FOOTPRINT_CHANGE: Final = 2  # the largest such change that `is_no_worse` accepts
 N_TOTALS: Final = 3
 
 # Columns of `SearchArrays.counters`. The last four change during the search.

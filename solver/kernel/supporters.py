@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from .assignment import can_move_alone, fits, is_allowed, node_list_index
+from .assignment import can_move_alone, fits, node_list_index, passes_static_filters
 from .counters import find_cell
 from .items import is_pending, list_length, listed_node, random_below
 from .search_state import AFFINITY, COUNTER, DOMAINS, KEY, MATCHES, MATCHING, NONE, RULE, SearchArrays
@@ -54,7 +54,7 @@ def choose_supporter(s: SearchArrays, counter: int) -> int:
 
 def node_for_supporter(s: SearchArrays, item: int, counter: int, node: int) -> int:
     """Return a node for a supporter in the domain of `node`, if possible one that it fits; else `NONE`."""
-    fallback = node if is_allowed(s, item, node) else NONE  # an allowed node, which may be full
+    fallback = node if passes_static_filters(s, item, node) else NONE  # an allowed node, which may be full
     n_nodes = len(s.free)
     if s.counters[counter, DOMAINS] >= n_nodes:  # each node is a domain
         return fallback
@@ -64,7 +64,7 @@ def node_for_supporter(s: SearchArrays, item: int, counter: int, node: int) -> i
     start = random_below(s, count)
     for k in range(min(count, _MAX_SCANNED)):
         other = listed_node(s, node_list, start + k)
-        if s.domain[key, other] == s.domain[key, node] and is_allowed(s, item, other):
+        if s.domain[key, other] == s.domain[key, node] and passes_static_filters(s, item, other):
             if fits(s, s.item_class[item], other):
                 return other
             fallback = other

@@ -49,7 +49,7 @@ def lists_of(lists: Sequence[Any], width: int = 0) -> Lists:
     return Lists(start, values.reshape(-1, width) if width else values)
 
 
-def ranges(starts: IntVector, lengths: IntVector) -> IntVector:
+def concatenated_ranges(starts: IntVector, lengths: IntVector) -> IntVector:
     """Concatenate the ranges with these starts and lengths."""
     offsets = np.repeat(starts - (np.cumsum(lengths) - lengths), lengths)
     return np.asarray(offsets + np.arange(len(offsets)), dtype=np.int64)

@@ -7,7 +7,7 @@ while tiers that do not count it are searched. `search_state` describes the arra
 
 from __future__ import annotations
 
-from .assignment import admits, can_move_alone, fits, move, undo
+from .assignment import can_move_alone, fits, move, passes_filters, undo
 from .items import first_item, gang_items, gang_of, is_absent, is_item
 from .search_state import (
     ANY_CARDS,
@@ -81,7 +81,7 @@ def restore(s: SearchArrays, victim: int) -> None:
 def try_restore(s: SearchArrays, victim: int) -> bool:
     """Put an absent victim back if that breaks nothing."""
     node, no_leaving_item = s.initial_node[victim], NONE
-    if not (fits(s, s.item_class[victim], node) and admits(s, victim, node, no_leaving_item)):
+    if not (fits(s, s.item_class[victim], node) and passes_filters(s, victim, node, no_leaving_item)):
         return False
     checkpoint, n_overloaded, breaches = s.scalars[JOURNAL_LENGTH], s.scalars[N_OVERLOADED], s.cost[HARD]
     restore(s, victim)
@@ -117,7 +117,7 @@ def restore_unjustified_victims(s: SearchArrays, node: int) -> None:
             restore(s, victim)
 
 
-def enforce_all_preemptors(s: SearchArrays) -> None:
+def restore_victims_on_changed_nodes(s: SearchArrays) -> None:
     """Call `restore_unjustified_victims` on every node that has changed since the last commit."""
     for k in range(s.scalars[LOG_LENGTH]):
         item, old_node = s.log[k, ITEM], s.log[k, OLD_NODE]

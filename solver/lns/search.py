@@ -121,7 +121,7 @@ class LargeNeighbourhoodSearch:
         )
         tie_break_tiers = _tie_break_tiers(searched_tiers, protected_tiers)
         self._tie_break_costs = [model.cost(name) for name in tie_break_tiers if name in model.goals]
-        if model.complete(counts, evictions, searched_tiers, seconds) is not Completion.COMPLETE:
+        if model.solve_auxiliaries(counts, evictions, searched_tiers, seconds) is not Completion.COMPLETE:
             return False
         self._submodels = model.submodels
         self._neighbourhoods.start(self.point)

@@ -70,7 +70,7 @@ class LocalSearch:
 
     def can_change_tier(self, tier: int) -> bool:
         """Whether any item that may move can change a tier's cost."""
-        return not self.pinned[self.model.item_class[self._items.candidates[tier]]].all()
+        return not self.pinned[self.model.item_class[self._items.affecting_tier[tier]]].all()
 
     def load(self, assignment: Assignment, deadline: Deadline) -> None:
         """Offer the assignment of a plan, or as much of it as the counters allow."""

@@ -16,11 +16,11 @@ import numpy as np
 
 from ...models.checkpoints import with_checkpoints
 from ..arrays.costs import FORBIDDEN_TIER, Allowance
-from ..arrays.model import OUT, Regions
+from ..arrays.model import OUT, MaskTable
 from ..kernel import search
 from ..kernel import search_state as columns
 from ..kernel.search_state import NO_PRIORITY, NONE, SearchArrays
-from ..kernel.tables import Lists, group_by, lists_of, ranges
+from ..kernel.tables import Lists, concatenated_ranges, group_by, lists_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -169,7 +169,9 @@ class _StateBuilder:
         """Replace each class in some lists by its items."""
         counts = self._counts[classes.values]
         start = np.concatenate(([0], np.cumsum(counts)))[classes.start].astype(np.int64)
-        return Lists(start, self._by_class.values[ranges(self._by_class.start[classes.values], counts)])
+        return Lists(
+            start, self._by_class.values[concatenated_ranges(self._by_class.start[classes.values], counts)]
+        )
 
     def _demand_and_capacity(self) -> tuple[FloatMatrix, FloatMatrix]:
         """Return each class's demand, and each node's capacity without the victims: resources, then cards."""
@@ -221,8 +223,8 @@ class _StateBuilder:
             **self._sorted_by_demand(resource_demand),
             "first_card": first_card,
             "demand": np.ascontiguousarray(np.vstack((demand, np.zeros(n_dimensions)))),
-            "share": np.concatenate((shares.size, no_shares)).astype(float),
-            "share_count": np.concatenate((shares.count, no_shares)),
+            "share": np.concatenate((shares.amount_per_card, no_shares)).astype(float),
+            "share_count": np.concatenate((shares.n_cards, no_shares)),
             "size": self._size,
             "initial_penalty": penalty,
             "free": free,
@@ -253,8 +255,8 @@ class _StateBuilder:
     def node_lists(self, masks: Sequence[Bools]) -> dict[str, Any]:
         """Return the regions, and the lists of nodes: all nodes, each small region, and each gang domain."""
         model = self._model
-        regions = Regions()
-        region = np.array([*map(regions.number, masks), *[0] * len(model.problem.victims)], dtype=np.int64)
+        regions = MaskTable()
+        region = np.array([*map(regions.index_of, masks), *[0] * len(model.problem.victims)], dtype=np.int64)
         all_nodes = np.arange(self._n_nodes)
         node_lists = [all_nodes]
         region_list = []
@@ -318,7 +320,7 @@ class _StateBuilder:
         """Return the costs of absence, the budgets, and each tier's cost while all items are absent."""
         costs = self._model.costs
         absence = lists_of(costs.absence_cost, width=2)
-        eviction_budgets = [*costs.budgets, *costs.limits]
+        eviction_budgets = [*costs.budgets, *costs.eviction_limits]
         quotas = list(_quota_allowances(self._model))
         budgets = [*eviction_budgets, *(allowance for allowance, _ in quotas)]
         excess_costs = [budget.excess_cost for budget in budgets]
@@ -376,7 +378,7 @@ class _StateBuilder:
         """Sort the victims by the first tier that counts them, then those under a PDB first, then by size."""
         costs = self._model.costs
         first_tier = [min((tier for tier, _ in cost), default=self._n_tiers) for cost in costs.absence_cost]
-        has_no_pdb = ~np.isin(np.arange(self._n_classes), list(costs.violation))
+        has_no_pdb = ~np.isin(np.arange(self._n_classes), list(costs.violation_cost))
         victims = np.flatnonzero(self._items.class_when_moved == NONE)
         classes = self._items.item_class[victims]
         return victims[np.lexsort((self._size[classes], has_no_pdb[classes], np.array(first_tier)[classes]))]

@@ -18,7 +18,7 @@ import numpy as np
 
 from ..arrays.model import Assignment
 from ..kernel import search
-from ..kernel.search_state import HARD, MOVES, NONE, STEPS, TARGET_CARDS, TARGET_NODE
+from ..kernel.search_state import HARD, N_CHANGES, NONE, STEPS, TARGET_CARDS, TARGET_NODE
 from ..work import STEP, charge
 from .state import copy_state
 
@@ -72,7 +72,7 @@ class TierItems:
 
     Attributes
     ----------
-    candidates : list of int64[K]
+    affecting_tier : list of int64[K]
         By tier: the items whose absence can cost in that tier, or whose node can.
     first_tier : int64[I]
         The first tier in which an item's absence can cost; one past the last if there is none.
@@ -81,7 +81,7 @@ class TierItems:
         pod on another node could come to depend on their eviction without being able to preempt them.
     """
 
-    candidates: list[Ints]
+    affecting_tier: list[Ints]
     first_tier: Ints
     parkable: Bools
 
@@ -94,7 +94,7 @@ class TierItems:
         for k, absence in enumerate(costs.absence_cost):
             for tier, _ in absence:
                 classes[tier].add(k)
-        for budget in (*costs.budgets, *costs.limits):
+        for budget in (*costs.budgets, *costs.eviction_limits):
             for tier, _ in budget.excess_cost:
                 classes[tier].update(budget.classes)
         for tier, members, _ in costs.gang_tiers:
@@ -172,7 +172,7 @@ class Walk:
     @property
     def moves(self) -> int:
         """How many changes to the assignment were made or tried."""
-        return int(self.state.scalars[MOVES])
+        return int(self.state.scalars[N_CHANGES])
 
     def pin(self, pinned: Bools) -> None:
         """Forbid moving some items; they keep the nodes of each starting assignment."""
@@ -255,7 +255,7 @@ class Walk:
             self._run(search.INSERT, absent, tier, patience, steps=_BATCH)
             if worse_tiers and worse_tiers[0] < tier:  # concentrate on that tier, with any of its items
                 absent = absent[self._items.first_tier[absent] <= worse_tiers[0]]
-                others = self._items.candidates[worse_tiers[0]]
+                others = self._items.affecting_tier[worse_tiers[0]]
                 others = self._random.permutation(others[(s.node[others] == NONE) & s.movable[others]])
                 self._run(search.INSERT, others, tier, patience, steps=8 * patience)
             absent = absent[s.node[absent] == NONE]
@@ -275,7 +275,7 @@ class Walk:
         self._park(tier)
         if not resumed:
             effort.patience = min(effort.patience, _QUICK_PATIENCE)
-            self._fill(tier, self._items.candidates[tier], deadline)
+            self._fill(tier, self._items.affecting_tier[tier], deadline)
         self._search(tier, deadline.fraction(0.8), effort, quick=False)
         effort.plateau = self._costs()[:tier], Assignment(s.node.copy(), s.cards.copy())
         return self._rebuild(tier, start.assignment, deadline) if self._costs()[:tier] < given else None
@@ -323,7 +323,7 @@ class Walk:
         """
         s, items = self.state, self._items
         for tier in range(above + 1, self._last_tier + 1):
-            candidates = items.candidates[tier]
+            candidates = items.affecting_tier[tier]
             entering = candidates[s.movable[candidates]]
             if not len(entering):
                 continue
@@ -373,7 +373,7 @@ class Walk:
 
         A `quick` search ends at `_QUICK_PATIENCE`. Otherwise it goes on until the deadline or the bound.
         """
-        s, candidates = self.state, self._items.candidates[tier]
+        s, candidates = self.state, self._items.affecting_tier[tier]
         candidates = candidates[s.movable[candidates]]
         while len(candidates):
             s.lower_bound[tier] = self._lower_bound(self._costs()[: tier - 1])

@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 # Weighted sums of tiers stay below this: every weight and every sum is exact in CP-SAT and in a float.
 WEIGHT_LIMIT = 2**40
 
-# The share of the time that `complete` may use. The variables that it solves for are few, or easy.
+# The share of the time that `solve_auxiliaries` may use. The variables that it solves for are few, or easy.
 COMPLETION_SHARE = 0.1
 
 
@@ -77,9 +77,9 @@ class SearchResult:
 class RoundModel:
     """The model of one round, including the constraints that the search has added.
 
-    `values` has the value of every variable in the plan that was last passed to `complete`. `reading_seconds`
-    is the time taken to convert the model to rows; callers use it to estimate steps that cannot be
-    interrupted.
+    `values` has the value of every variable in the plan that was last passed to `solve_auxiliaries`.
+    `reading_seconds` is the time taken to convert the model to rows; callers use it to estimate steps that
+    cannot be interrupted.
     """
 
     problem: Problem
@@ -192,14 +192,15 @@ class RoundModel:
     def submodels(self) -> Submodels:
         """The extractor of submodels, in which some variables are free and all others are fixed.
 
-        It holds a current value for every variable, in `x`. These are zero until `complete` sets them.
+        It holds a current value for every variable, in `x`. These are zero until `solve_auxiliaries` sets
+        them.
         """
         rows = self.rows
         if self._submodels is None or self._submodels.rows is not rows:
             self._submodels = Submodels(rows, np.zeros(rows.n_variables, dtype=np.int64))
         return self._submodels
 
-    def complete(
+    def solve_auxiliaries(
         self,
         counts: Mapping[tuple[int, int], int],
         evictions: Mapping[int, int],

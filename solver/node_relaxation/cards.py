@@ -46,21 +46,21 @@ def card_dimensions(model: ArrayModel) -> Iterator[tuple[Ints, Ints]]:
     released = shares.release * model.class_size[model.n_pod_classes :, None]
     np.add.at(capacities, model.victim_node[model.n_pod_classes :], released)
     # Round down to the grid. Shares that fit a card still do so afterwards, so this is a relaxation.
-    grid_step = max(int(np.gcd.reduce(shares.size)), math.ceil(int(capacities.max()) / _GRID))
+    grid_step = max(int(np.gcd.reduce(shares.amount_per_card)), math.ceil(int(capacities.max()) / _GRID))
     sizes, releases, capacities = (
-        shares.size // grid_step,
+        shares.amount_per_card // grid_step,
         shares.release // grid_step,
         capacities // grid_step,
     )
     priorities = np.array([cls.priority for cls in classes])
     # Values that suit the pods of one priority and above give the tightest bound for that priority's tier.
-    for priority in np.unique(priorities[shares.count > 0])[:_LEVELS]:
+    for priority in np.unique(priorities[shares.n_cards > 0])[:_LEVELS]:
         competing = np.flatnonzero((sizes > 0) & (sizes <= capacities.max()) & (priorities >= priority))
         f = _best_values(
-            sizes[competing], shares.count[competing], model.class_size[competing], capacities.ravel()
+            sizes[competing], shares.n_cards[competing], model.class_size[competing], capacities.ravel()
         )
         if f.any():
-            pod_demand = f[np.minimum(sizes, capacities.max())] * shares.count
+            pod_demand = f[np.minimum(sizes, capacities.max())] * shares.n_cards
             victim_demand = f[releases].sum(axis=1)
             yield np.append(pod_demand, victim_demand), f[capacities].sum(axis=1)
 

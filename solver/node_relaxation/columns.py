@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from ..kernel.tables import group_by, ranges
+from ..kernel.tables import concatenated_ranges, group_by
 
 if TYPE_CHECKING:
     from ...framework.definitions.arrays import Ints
@@ -57,7 +57,7 @@ class Columns(NamedTuple):
     def select(self, columns: Ints) -> Columns:
         """Return a copy of some columns, in the given order."""
         start = np.cumsum(self.length) - self.length
-        pattern = self.pattern[ranges(start[columns], self.length[columns])]
+        pattern = self.pattern[concatenated_ranges(start[columns], self.length[columns])]
         return Columns._make([*(field[columns] for field in self[:-1]), pattern])
 
     def joined(self, other: Columns) -> Columns:
@@ -69,7 +69,7 @@ class Columns(NamedTuple):
         variables, counts = self.pattern.T
         # Each variable of a pattern gives one entry for each of its terms in the program.
         n_terms = np.diff(program.terms.start)[variables]
-        terms = ranges(program.terms.start[variables], n_terms)
+        terms = concatenated_ranges(program.terms.start[variables], n_terms)
         column = np.arange(len(self.block)).repeat(self.length).repeat(n_terms)
         first_row, key = program.terms.values[terms].T
         # A term's row is its first row plus the node type's domain. Without a domain, it has no effect.
@@ -91,12 +91,14 @@ def node_patterns(program: Program, placements: Ints, evictions: Ints) -> Column
     victims = np.flatnonzero(evictions)
     victim_variables = len(program.classes) + victims
     # A node with victims is the only one of its type.
-    victim_nodes = program.nodes.values[program.nodes.start[program.node_type[victim_variables]]]
+    victim_nodes = program.nodes_by_type.values[
+        program.nodes_by_type.start[program.node_type[victim_variables]]
+    ]
     entries = np.column_stack((np.append(variables, victim_variables), np.append(counts, evictions[victims])))
-    by_node = group_by(np.append(nodes, victim_nodes), entries, len(program.type_of))
+    by_node = group_by(np.append(nodes, victim_nodes), entries, len(program.type_of_node))
     return Columns.of(
-        block=program.type_of,
-        node_type=program.type_of,
+        block=program.type_of_node,
+        node_type=program.type_of_node,
         weight=1,
         length=np.diff(by_node.start),
         pattern=by_node.values.astype(np.int64),
@@ -106,7 +108,9 @@ def node_patterns(program: Program, placements: Ints, evictions: Ints) -> Column
 def pod_columns(program: Program, placements: Ints, absent: Ints, optional: Ints) -> Columns:
     """Return a plan in the linear form; the `optional` variables also get a column for their absent pods."""
     placed_variables, placed_nodes = placements.T
-    blocks, types, counts = _count_pairs(placed_variables, program.type_of[placed_nodes], program.n_types)
+    blocks, types, counts = _count_pairs(
+        placed_variables, program.type_of_node[placed_nodes], program.n_types
+    )
     variables = np.append(blocks, program.first_absent + optional)
     ones = np.ones_like(variables)
     return Columns.of(

@@ -143,7 +143,7 @@ class IntegerForm:
         """Return a plan's column values, from rows of (variable, node) and the evictions by victim class."""
         program, types = self._program, self._program.n_types
         # Encode each pair of a variable and a node type as one number, and count each column's pods.
-        placed = np.sort(placements[:, 0] * types + program.type_of[placements[:, 1]])
+        placed = np.sort(placements[:, 0] * types + program.type_of_node[placements[:, 1]])
         keys = self._variable * types + self.node_type
         values = np.searchsorted(placed, keys, "right") - np.searchsorted(placed, keys)
         victims = self.on_node & (self._variable >= len(program.classes))
@@ -155,7 +155,7 @@ class IntegerForm:
         program, upper = self._program, self._tier_program.upper
         pending = len(program.classes)
         capacity, _ = self._tier_program.capacity_and_fixed_counts()
-        n_nodes = np.diff(program.nodes.start)  # by node type
+        n_nodes = np.diff(program.nodes_by_type.start)  # by node type
         pairs = []
         for variable in with_checkpoints(np.flatnonzero(upper[:pending]).tolist()):
             types = np.flatnonzero(program.allowed[program.region[variable]])  # its feasible node types

@@ -111,7 +111,7 @@ class Master:
         The latest dual values.
     free_values : float[J]
         The latest values of the free variables.
-    limit : float[R]
+    row_limits : float[R]
         The limit of each row.
     tier : int
         The tier that is minimised, counted from 1. Row t is the cost of tier t; `program` lists all rows.
@@ -145,14 +145,16 @@ class Master:
         self._arrays = allocate(tier_program, self._active, seed, patterns=patterns)
         self.prices, self.free_values = self._arrays.price, self._arrays.value  # shared with the kernel
         self.prices[self.tier] = 1  # the tier's row is the objective
-        self.multiplicity = np.diff(program.nodes.start) if patterns else self.upper[: self._n_pending].copy()
+        self.multiplicity = (
+            np.diff(program.nodes_by_type.start) if patterns else self.upper[: self._n_pending].copy()
+        )
         self.columns = Columns.none()
         self.rounds = 0
         self.violation = math.inf
         self.knapsack_gap = 0.0
         self._refining_work = 0
         self._free_cost = 0.0  # the free variables' part of the bound
-        self._slack = np.zeros(len(self.limit))
+        self._slack = np.zeros(len(self.row_limits))
 
     @property
     def block_costs(self) -> FloatVector:
@@ -167,7 +169,7 @@ class Master:
     def set_given(self, given: Sequence[int]) -> None:
         """Limit the tiers above; the `tight_tiers` must keep their costs."""
         self.given = tuple(given)
-        self.limit = self._tier_program.limits(given)
+        self.row_limits = self._tier_program.limits(given)
         self.objective = math.inf
 
     def patterns_of(self, placements: Ints, evictions: Ints) -> Columns:
@@ -217,7 +219,7 @@ class Master:
         )
         # The kernel needs `multiplier + penalty * (activity - limit)`. `LOAD` adds the part of the activity.
         m.multiplier[:] = self.prices
-        m.unclipped_dual[:] = self.prices - penalty * self.limit
+        m.unclipped_dual[:] = self.prices - penalty * self.row_limits
         self._run(tasks.LOAD)
         self._run(tasks.SWEEP, amount=_SWEEPS)
         self.prices[:] = m.multiplier
@@ -226,18 +228,18 @@ class Master:
         columns.age[:] = np.where((columns.weight > 0) | permanent, 0, columns.age + 1)
         self._evaluate()
         self.rounds += 1
-        charge(ROUND + _WORK_PER_ENTRY * OPERATION * (len(self.limit) + entries + len(tier_program.row)))
+        charge(ROUND + _WORK_PER_ENTRY * OPERATION * (len(self.row_limits) + entries + len(tier_program.row)))
 
     def _evaluate(self) -> None:
         """Compute the solution's `objective` and `violation`, from the free variables and the columns."""
         m, columns, program, tier_program = self._arrays, self.columns, self.program, self._tier_program
-        end, rows = m.entry_start[-1], len(self.limit)
+        end, rows = m.entry_start[-1], len(self.row_limits)
         weights = np.repeat(columns.weight, np.diff(m.entry_start))
         activity = np.bincount(
             tier_program.row, program.coefficients * self.free_values[tier_program.term_variable], rows
         )
         activity += np.bincount(m.entry_row[:end], m.entry_value[:end] * weights, rows)
-        self._slack = self.limit - activity
+        self._slack = self.row_limits - activity
         excess = np.maximum(-self._slack, 0) * self._active
         excess[self.tier] = 0
         self.objective = float(activity[self.tier] + program.unavoidable_cost[self.tier])
@@ -249,7 +251,7 @@ class Master:
         `effort` limits the work on one knapsack.
         """
         m = self._arrays
-        self._run(tasks.CHEAPEST)
+        self._run(tasks.REDUCED_COSTS)
         slopes = m.free_variable_cost[: len(m.free_variables)]
         self._free_cost = math.fsum((np.minimum(slopes, 0) * self.upper[m.free_variables]).tolist())
         types = np.flatnonzero(self.multiplicity) if self.patterns else np.arange(len(m.capacity))
@@ -270,7 +272,7 @@ class Master:
 
     def price_on(self, node_types: Ints) -> None:
         """Add the linear form's best columns on some node types. That gives no bound."""
-        self._run(tasks.CHEAPEST)
+        self._run(tasks.REDUCED_COSTS)
         self._generate(node_types, 0, NEVER)
 
     def refine(self, effort: int, deadline: Deadline) -> DualBound:
@@ -302,12 +304,12 @@ class Master:
         prices = np.zeros((len(by_type), dimensions))
         in_model = program.dimensions < dimensions  # the others are those of `cards`
         prices[:, program.dimensions[in_model]] = by_type[:, in_model]
-        return prices[program.type_of]
+        return prices[program.type_of_node]
 
     def copy_for_dive(self) -> Master:
         """Return a copy whose nodes may be fixed. It may then miss the tiers above, at a high price."""
         dive = copy(self)
-        for name in ("limit", "upper", "prices", "free_values", "multiplicity"):
+        for name in ("row_limits", "upper", "prices", "free_values", "multiplicity"):
             setattr(dive, name, np.copy(getattr(self, name)))
         dive.columns = self.columns.select(np.arange(len(self.columns.block)))
         cap = _DIVE_DUAL * (self.prices + self.prices[1 : self.tier + 1].max())
@@ -334,8 +336,8 @@ class Master:
         # Class rows count placed pods negatively.
         amounts = np.where(rows < classes.start, m.entry_value[:end], -m.entry_value[:end])
         taken = (amounts > 0) & (rows >= self._first_coupling_row)
-        available = np.bincount(rows[taken], (amounts * columns.weight[column])[taken], len(self.limit))
-        available = np.ceil(np.maximum(available + self._slack, self.limit) - _USAGE_TOLERANCE).astype(
+        available = np.bincount(rows[taken], (amounts * columns.weight[column])[taken], len(self.row_limits))
+        available = np.ceil(np.maximum(available + self._slack, self.row_limits) - _USAGE_TOLERANCE).astype(
             np.int64
         )
         available[classes] = self.upper[: self._n_pending]
@@ -345,7 +347,7 @@ class Master:
     def fix(self, fixed: Columns) -> None:
         """Give one node to each of some patterns, and take their pods out of the other columns."""
         _, rows, amounts = fixed.entries(self.program)
-        self.limit -= np.bincount(rows, amounts, len(self.limit))
+        self.row_limits -= np.bincount(rows, amounts, len(self.row_limits))
         self.multiplicity -= np.bincount(fixed.block, minlength=len(self.multiplicity))
         variables, counts = fixed.pattern[fixed.pattern[:, PATTERN_VARIABLE] < self._n_pending].T
         np.subtract.at(self.upper, variables, counts)
@@ -389,7 +391,7 @@ class Master:
         )
         class_sizes, nodes_by_type = (
             np.maximum(self.upper[: self._n_pending], 1),
-            np.diff(program.nodes.start),
+            np.diff(program.nodes_by_type.start),
         )
         penalty[program.first_class_row : program.first_capacity_row] /= np.sqrt(class_sizes)
         penalty[program.first_capacity_row :] /= np.tile(nodes_by_type, program.capacity.shape[1])
@@ -426,11 +428,13 @@ class Master:
         priced = np.flatnonzero(self.prices[self._first_coupling_row :]) + self._first_coupling_row
         terms = (
             m.block_cost[blocks] * self.multiplicity[blocks],
-            -self.prices[priced] * self.limit[priced],
+            -self.prices[priced] * self.row_limits[priced],
             self.prices[: self._first_coupling_row] * program.unavoidable_cost,
         )
         # An upper bound on the size of the terms, to which the rounding error is proportional.
-        magnitude = self.prices @ (np.abs(self.limit) + self._tier_program.norms * (self.upper.sum() + 1))
+        magnitude = self.prices @ (
+            np.abs(self.row_limits) + self._tier_program.norms * (self.upper.sum() + 1)
+        )
         constant = math.fsum([self._free_cost, *np.concatenate(terms).tolist()]) - _ROUNDING * magnitude
         prices = self.prices[: program.first_capacity_row].copy()
         if not self.patterns:

@@ -64,7 +64,7 @@ def allocate(tier_program: TierProgram, active_rows: Bools, seed: int, *, patter
     return MasterArrays(
         # The program.
         n_pending=len(program.classes),
-        tolerance=_TOLERANCE / len(program.type_of),
+        tolerance=_TOLERANCE / len(program.type_of_node),
         terms=terms,
         coefficients=coefficients,
         domain=program.domain,

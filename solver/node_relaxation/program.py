@@ -50,8 +50,8 @@ class Program:
     """
 
     # The nodes.
-    nodes: Lists  # by node type: its nodes
-    type_of: Ints  # [N]
+    nodes_by_type: Lists  # by node type: its nodes
+    type_of_node: Ints  # [N]
     domain: SmallMatrix  # [keys, B]: a node type's domain under each topology key; -1 if it has none
     capacity: FloatMatrix  # float[B, D]: of one node, once all victims have left
     dimensions: Ints  # [D]: the position of each in the array model; those of `cards` follow the model's
@@ -170,8 +170,8 @@ class _Packer:
         rule_links = [builder.rule_links[k] for k in on_nodes] + [[]] * (n_variables - len(on_nodes))
         counters = [ceiling.counter for ceiling in builder.node_rules]
         return Program(
-            nodes=nodes,
-            type_of=type_of,
+            nodes_by_type=nodes,
+            type_of_node=type_of,
             domain=np.ascontiguousarray(domains, np.int32),
             capacity=capacity,
             dimensions=builder.dimensions.original,
@@ -278,7 +278,7 @@ def _tier_granularity(model: ArrayModel) -> Ints:
         pods_at_once = int(model.class_size[k]) if k in all_or_none else 1
         for tier, amount in absence_cost:
             divisors[tier] = gcd(divisors[tier], amount * pods_at_once)
-    for cost in model.costs.violation.values():
+    for cost in model.costs.violation_cost.values():
         for tier, _ in cost:
             divisors[tier] = 1
     for tier, _, _ in model.costs.gang_tiers:

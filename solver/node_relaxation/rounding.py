@@ -93,7 +93,7 @@ def dive(
     while nodes := int(master.multiplicity.sum()):
         previous_reserve = reserve
         reserve = style.reserve if nodes > _LAST_NODES else 0.0
-        master.limit[with_slack] += previous_reserve - reserve
+        master.row_limits[with_slack] += previous_reserve - reserve
         is_first_step = fixed is unchanged
         rounds = 2 * _DIVE_ROUNDS if is_first_step else _DIVE_ROUNDS
         for round_ in range(0 if deadline.expired else rounds):
@@ -103,7 +103,7 @@ def dive(
             master.improve_patterns(_DIVE_EFFORT, random, deadline)
         master.solve_restricted()
         # `fix` has subtracted the cost of the fixed patterns from the limit of the tier's row.
-        if master.objective - master.limit[master.tier] - master.violation > cutoff:
+        if master.objective - master.row_limits[master.tier] - master.violation > cutoff:
             return None
         n_whole = int(np.floor(master.columns.weight + _WHOLE_TOLERANCE).sum())
         count = max(1 + int(step * nodes), min(n_whole, int(_WHOLE_STEP * step * nodes)))
@@ -114,9 +114,9 @@ def dive(
         fixed = fixed.joined(patterns)
         np.subtract.at(master.columns.weight, chosen, 1)
         master.fix(patterns)
-    master.limit[with_slack] += reserve
+    master.row_limits[with_slack] += reserve
     master.solve_restricted()
-    return DiveResult(fixed, master.objective - master.limit[master.tier], master.violation)
+    return DiveResult(fixed, master.objective - master.row_limits[master.tier], master.violation)
 
 
 def patterns_to_keep(master: Master, plan: Columns, free: int, random: np.random.Generator) -> Columns:
@@ -153,7 +153,7 @@ def from_patterns(model: ArrayModel, master: Master, columns: Columns, base: Ass
     program = master.program
     order = np.argsort(columns.block, kind="stable")
     nodes = np.empty(len(order), dtype=np.int64)
-    nodes[order] = program.nodes.values
+    nodes[order] = program.nodes_by_type.values
     rows = np.column_stack((columns.pattern[:, 0], nodes.repeat(columns.length)))
     return _assignment(
         model, program, master.absence_has_cost, rows.repeat(columns.pattern[:, 1], axis=0), base
@@ -171,12 +171,16 @@ def from_counts(
     variables, node_types, _ = counts.T
     shares = program.demand[variables] / np.maximum(program.capacity[node_types], 1)
     order = np.argsort(-shares.max(axis=1, initial=0), kind="stable")
-    free = np.ones((len(program.type_of), shares.shape[1]))  # by node and dimension, as shares of capacity
+    free = np.ones(
+        (len(program.type_of_node), shares.shape[1])
+    )  # by node and dimension, as shares of capacity
     rows = []
     for (variable, node_type, count), share in with_checkpoints(
         zip(counts[order].tolist(), shares[order], strict=True)
     ):
-        nodes = program.nodes.values[program.nodes.start[node_type] : program.nodes.start[node_type + 1]]
+        nodes = program.nodes_by_type.values[
+            program.nodes_by_type.start[node_type] : program.nodes_by_type.start[node_type + 1]
+        ]
         for _ in range(count):
             overload = -(free[nodes] - share).min(axis=1, initial=0)
             node = nodes[np.maximum(overload, 1e-9).argmin()]  # all nodes that fit tie, so the first one wins

@@ -19,7 +19,7 @@ import numpy as np
 from ...models.checkpoints import with_checkpoints
 from ..arrays.costs import FORBIDDEN_TIER
 from ..arrays.counters import CLUSTER_KEY
-from ..arrays.model import Regions
+from ..arrays.model import MaskTable
 from .dimensions import relevant_dimensions
 from .rules import ceilings, possible_nodes
 
@@ -89,8 +89,10 @@ class RowBuilder:
         self.ceilings = list(ceilings(model))
         self.node_rules = [each for each in self.ceilings if model.keys.is_per_node(each.counter.key)]
         self.masks = possible_nodes(model, self.ceilings)
-        self.regions = Regions()
-        self.region = np.array([self.regions.number(mask) for mask in with_checkpoints(self.masks)], np.int64)
+        self.regions = MaskTable()
+        self.region = np.array(
+            [self.regions.index_of(mask) for mask in with_checkpoints(self.masks)], np.int64
+        )
         self.dimensions = relevant_dimensions(model, self.region, np.array(self.regions.masks))
         self.rule_links = self._rule_links()
         self.enabling: set[int] = set()
@@ -160,7 +162,7 @@ def add_eviction_rows(builder: RowBuilder) -> None:
     model, costs = builder.model, builder.model.costs
     for k in range(model.n_pod_classes, len(model.class_size)):
         builder.terms[k] += cost_terms(costs.absence_cost[k])
-    for limit in costs.limits:
+    for limit in costs.eviction_limits:
         builder.label("maxEvictions")
         builder.add_row(min(limit.limit, MAX_LIMIT), (limit.classes, 1))
     pdb_rows: dict[int, list[int]] = defaultdict(list)  # by victim class
@@ -171,7 +173,7 @@ def add_eviction_rows(builder: RowBuilder) -> None:
             pdb_rows[k].append(row)
     # Victims with equal costs and PDBs share one variable for their violations.
     equivalent: dict[tuple[Cost, tuple[int, ...]], list[int]] = defaultdict(list)
-    for k, cost in costs.violation.items():
+    for k, cost in costs.violation_cost.items():
         equivalent[cost, tuple(pdb_rows[k])].append(k)
     violations = []
     for (cost, rows), classes in equivalent.items():
@@ -231,6 +233,6 @@ def add_gang_tier_rows(builder: RowBuilder) -> None:
 
 def add_planner_rows(builder: RowBuilder) -> None:
     """Add the rows that a planner has put into the model, such as a limit on new nodes or on moves."""
-    for coefficients, limit in builder.model.costs.rows:
+    for coefficients, limit in builder.model.costs.planner_rows:
         builder.add_row(limit, *(([k], amount) for k, amount in coefficients.items()))
         builder.enabling.update(k for k, amount in coefficients.items() if amount < 0)

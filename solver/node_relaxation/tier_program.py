@@ -16,7 +16,7 @@ import numpy as np
 
 from ..kernel.master_state import FIRST_ROW
 from ..kernel.search_state import NO_PRIORITY, NONE
-from ..kernel.tables import Lists, group_by, ranges
+from ..kernel.tables import Lists, concatenated_ranges, group_by
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -112,7 +112,7 @@ class TierProgram:
         np.subtract.at(capacity, types, program.demand[staying] * n_pods[:, None])
         # Each node rule of a staying victim adds a row (rule, matching pods) to its node type.
         n_rules = np.diff(program.rules.start)[staying]
-        rule, matches, _ = program.rules.values[ranges(program.rules.start[staying], n_rules)].T
+        rule, matches, _ = program.rules.values[concatenated_ranges(program.rules.start[staying], n_rules)].T
         new_rows = np.column_stack((rule, matches * n_pods.repeat(n_rules)))
         old_types = np.repeat(np.arange(program.n_types), np.diff(program.fixed_counts.start))
         rows = np.vstack((program.fixed_counts.values, new_rows))
@@ -147,7 +147,7 @@ class TierProgram:
         first_rows, keys = self.program.terms.values[terms].astype(np.int64).T
         distinct_rows, positions = np.unique(first_rows, return_index=True)
         n_domains_by_key = self.program.domain.max(axis=1, initial=-1).astype(np.int64) + 1
-        return ranges(distinct_rows, n_domains_by_key[keys[positions]])
+        return concatenated_ranges(distinct_rows, n_domains_by_key[keys[positions]])
 
     def _drop_irrelevant_pods(self) -> None:
         """Leave out the pods of lower tiers, unless placing them can let other pods be placed."""

@@ -147,7 +147,7 @@ def add_affinity_rows(builder: RowBuilder) -> None:
         n_carriers = int(model.class_size[list(counter.carriers)].sum())
         is_pair = len(classes) == 2 and n_carriers <= _MAX_BUNDLE and classes.isdisjoint(bundled)
         if model.keys.is_per_node(counter.key) and is_pair:
-            builder.supporters[counter.carriers[0]] = matching[0], builder.regions.number(has_running_match)
+            builder.supporters[counter.carriers[0]] = matching[0], builder.regions.index_of(has_running_match)
             bundled |= classes
         elif model.keys.sizes[counter.key] <= _MAX_DOMAINS:
             key = model.keys.number(np.where(has_running_match, -1, model.keys.domains[counter.key]))

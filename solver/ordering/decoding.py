@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...framework.cycle.equivalent_pods import kind_of
+from ...framework.cycle.equivalent_pods import equivalence_key
 from ...framework.planning.measures.group_rules import broken_groups, partly_evicted
 from ...framework.planning.packing import choose_node, first_node
 from ...framework.state.moves import Bind, Deallocate, bound_nodes, pods_leaving
@@ -84,7 +84,7 @@ def apply_and_fill(
     for i in cluster.pending if order is None else order:
         if i in already_bound:
             continue
-        kind = kind_of(cluster, state, i)
+        kind = equivalence_key(cluster, state, i)
         if kind in unschedulable:
             continue
         if deadline is not None and deadline.expired:

@@ -117,12 +117,14 @@ def _volume_claims(
             continue
         claims = []
         for key in dict.fromkeys(use.key for use in uses.of(move.pod).claims):
-            if key in listed or not (key in assumed.volume_of or key in assumed.node_of):
+            if key in listed or not (
+                key in assumed.volume_by_claim or key in assumed.provisioning_node_by_claim
+            ):
                 continue
             listed.add(key)
             uid = storage.claims[key].metadata.uid
-            if key in assumed.volume_of:
-                volume = storage.volumes[assumed.volume_of[key]]
+            if key in assumed.volume_by_claim:
+                volume = storage.volumes[assumed.volume_by_claim[key]]
                 claims.append(
                     TouchedVolumeClaim(
                         claim=key,
@@ -133,7 +135,7 @@ def _volume_claims(
                     )
                 )
             else:
-                node = cluster.node_names[assumed.node_of[key]]
+                node = cluster.node_names[assumed.provisioning_node_by_claim[key]]
                 claims.append(TouchedVolumeClaim(claim=key, uid=uid, node=node))
         if claims:
             by_pod[move.pod] = tuple(claims)

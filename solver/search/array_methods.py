@@ -36,7 +36,7 @@ class LocalSearchMethod(Method):
     """A turn of local search. The first one starts the engines."""
 
     name = "local search"
-    share = 2.0
+    time_weight = 2.0
     concurrent = True
 
     def __init__(self, state: SearchState, arrays: ArraySearch) -> None:
@@ -133,7 +133,7 @@ class RelaxedRound(RelaxedProblem):
         """Record a lower bound on a tier's cost in the array model."""
         state = self.state
         state.add_bound(
-            state.names[tier], self._local.model.costs.value(tier + 1, cost), state.values_above(tier)
+            state.names[tier], self._local.model.costs.value_of_cost(tier + 1, cost), state.values_above(tier)
         )
 
     def adopt(self, tier: int, hint: Assignment, deadline: Deadline) -> None:

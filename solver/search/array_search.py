@@ -96,11 +96,13 @@ def bound_open_tiers(problem: Problem, incumbent: Incumbent, seed: int, deadline
     relaxation = NodeRelaxation(model, kernel, seed)
     start = assignment_of(model, incumbent.best)
     names = model.costs.names[:-1]  # the relaxation does not describe `fallback`
-    costs = [model.costs.cost(tier, incumbent.value(name)) for tier, name in enumerate(names, start=1)]
+    costs = [
+        model.costs.cost_of_value(tier, incumbent.value(name)) for tier, name in enumerate(names, start=1)
+    ]
     open_tiers = [k for k, name in enumerate(names) if incumbent.bound(name) != incumbent.value(name)]
     for done, k in enumerate(open_tiers):
         relaxation.improve(costs[:k], costs[k], start, deadline.fraction(1 / (len(open_tiers) - done)))
-        bound = model.costs.value(k + 1, relaxation.bound(costs[:k]))
+        bound = model.costs.value_of_cost(k + 1, relaxation.bound(costs[:k]))
         incumbent.add_bound(names[k], bound, incumbent.valuation.costs[:k])
 
 
@@ -188,7 +190,7 @@ class ArraySearch:
         assert self.local is not None
         name, incumbent = self._state.names[len(given)], self._state.incumbent
         bound = incumbent.bound(name, self._plan_costs(given))
-        cost = 0 if bound is None else self.local.model.costs.cost(len(given) + 1, bound)
+        cost = 0 if bound is None else self.local.model.costs.cost_of_value(len(given) + 1, bound)
         return cost if self.relaxation is None else max(cost, self.relaxation.bound(given))
 
     # -- candidates --
@@ -236,7 +238,9 @@ class ArraySearch:
             for name, cost in zip(state.names, costs, strict=False)
         ]
         for k, name in enumerate(model.costs.names):
-            state.add_bound(name, model.costs.value(k + 1, self.relaxation.bound(given[:k])), above[:k])
+            state.add_bound(
+                name, model.costs.value_of_cost(k + 1, self.relaxation.bound(given[:k])), above[:k]
+            )
 
     def commit_candidate(self) -> None:
         """Decode the best solution, if it beats the incumbent. `refresh_costs` reserves the time for that."""

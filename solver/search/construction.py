@@ -58,7 +58,7 @@ class Construction(Method):
         state = self.state
         self._done = True
         state.offer(*apply_and_fill(state.problem, (), deadline=deadline))
-        if not all(state.closed(tiers.scheduled(level)) for level in state.problem.levels):
+        if not all(state.is_proven(tiers.scheduled(level)) for level in state.problem.levels):
             state.offer(*smallest_first(state.problem, deadline))
         return False
 

@@ -125,7 +125,7 @@ class DomainRelaxation:
         # A master merges equivalent groups into a type, so a cut also excludes the other groups of the same
         # types. Affinity and custom rules may treat those differently.
         rules = (f for f in ENCODERS if f.name == names.INTER_POD_AFFINITY or not f.built_in)
-        has_merged_groups = any(group_type.size > 1 for group_type in master.types)
+        has_merged_groups = any(group_type.n_groups > 1 for group_type in master.types)
         return not (has_merged_groups and any(family.applies(problem) for family in rules))
 
     @property
@@ -224,7 +224,7 @@ class DomainRelaxation:
                 with_cuts.expanded = chosen
                 return placed
             with_cuts.solutions.clear()
-            with_cuts.master.refine()  # tightens the capacity rows of overlapping domains
+            with_cuts.master.tighten_overlap_rows()  # tightens the capacity rows of overlapping domains
         return placed
 
     def _choose(self, with_cuts: _MasterWithCuts, deadline: Deadline) -> list[tuple[int, int]] | None:

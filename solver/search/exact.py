@@ -4,8 +4,8 @@
 solution gives only the final placement, so it must be *decoded*, that is, put in a valid order of steps.
 
 As for every `Method`, `run` returns whether another turn on the tier may gain. Which methods apply depends on
-`state.decisions`, the model's estimated size: above `small_model` it `is_large`, above `huge_model` it is not
-solved whole, and above `max_model` it is `too_large` to build (`params`).
+`state.estimated_variables`, the model's estimated size: above `small_model` it `is_large`, above `huge_model`
+it is not solved whole, and above `max_model` it is `too_large` to build (`params`).
 """
 
 from __future__ import annotations
@@ -59,12 +59,13 @@ class ModelMethod(Method):
         """Whether the model is small enough to build. The limit is lower if local search handles the tier."""
         state = self.state
         return not (
-            state.too_large or (state.decisions > state.params.huge_model and self._is_searched_locally(tier))
+            state.too_large
+            or (state.estimated_variables > state.params.huge_model and self._is_searched_locally(tier))
         )
 
     def first_budget(self, tier: int) -> float:
         """Return enough time to build the model."""
-        return 0.25 + _SECONDS_PER_DECISION * self.state.decisions
+        return 0.25 + _SECONDS_PER_DECISION * self.state.estimated_variables
 
     def _prepare(self, tier: int, deadline: Deadline) -> tuple[list[str], Deadline]:
         """Fix the tiers above at the plan's values; return the tiers to search together, and a deadline."""
@@ -89,7 +90,7 @@ class ModelMethod(Method):
         """Whether there is time, the tier has a gap, and the tiers above still have their values."""
         state = self.state
         unchanged = all(state.value(name) == value for name, value in above)
-        return unchanged and not (state.interrupted or deadline.expired or state.closed(state.names[tier]))
+        return unchanged and not (state.interrupted or deadline.expired or state.is_proven(state.names[tier]))
 
 
 class WholeModel(ModelMethod):
@@ -101,14 +102,14 @@ class WholeModel(ModelMethod):
         self, state: SearchState, is_searched_locally: Callable[[int], bool] = lambda _: False
     ) -> None:
         super().__init__(state, is_searched_locally)
-        self.share = 0.5 if state.is_large else 2.0
+        self.time_weight = 0.5 if state.is_large else 2.0
         self._searched_tiers: set[int] = set()
 
     def applies(self, tier: int) -> bool:
         """Whether the model is small enough for CP-SAT to solve it whole."""
         state = self.state
         n_variables, _ = state.size  # 0 until the model is built
-        return max(state.decisions, n_variables) <= state.params.huge_model
+        return max(state.estimated_variables, n_variables) <= state.params.huge_model
 
     def is_urgent(self, tier: int) -> bool:
         """Whether the model is small, and all tiers above are proven."""
@@ -135,7 +136,7 @@ class WholeModel(ModelMethod):
         while self._is_open(tier, above, deadline):
             # Extend the best plan to all variables of the model, as a hint.
             plan = count_by_class(state.problem, state.incumbent.best)
-            if model.complete(*plan, goals, state.deadline.remaining) is Completion.REFUSED:
+            if model.solve_auxiliaries(*plan, goals, state.deadline.remaining) is Completion.REFUSED:
                 raise state.incumbent.contradiction("the model refuses a plan that passes every filter")
             state.report(name, state.value(name), None)
             result = model.search(
@@ -184,7 +185,7 @@ class Neighbourhoods(ModelMethod):
             if not self._search.start(goals, *plan, deadline.remaining, state.names):
                 return deadline.expired
             if not self._follow(tier, state.names[: tier + len(group)], deadline):
-                return deadline.expired or state.closed(state.names[tier])
+                return deadline.expired or state.is_proven(state.names[tier])
         return True
 
     def _follow(self, tier: int, names: list[str], deadline: Deadline) -> bool:
@@ -212,7 +213,7 @@ class Neighbourhoods(ModelMethod):
                     state.report_best(name)
                     if decoded is not Decoded.ATTAINED or state.value(name) != solution.goals[name]:
                         return True
-                    if state.closed(name):
+                    if state.is_proven(name):
                         return False
             except KeyboardInterrupt:
                 state.interrupted = True

@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from ..deadline import Deadline
     from .state import SearchState
 
-# The method's weight in the scheduler (`Method.share`) if all pending pods are in groups and no pod can be
-# evicted. With victims, which the method ignores, the weight is 1.
+# The method's weight in the scheduler (`Method.time_weight`) if all pending pods are in groups and no pod can
+# be evicted. With victims, which the method ignores, the weight is 1.
 _WEIGHT_WITHOUT_VICTIMS: Final = 48
 # The first turn: a share of the time limit, and at least some seconds.
 _BUDGET_SHARE: Final = 0.2
@@ -37,7 +37,7 @@ class GroupDomains(Method):
         cluster = state.problem.cluster
         grouped_share = sum(len(group.pending) for group in groups(cluster)) / max(len(cluster.pending), 1)
         # The square leaves the method little time if only a few of the pods are in groups.
-        self.share = grouped_share**2 * (1 if state.problem.victims else _WEIGHT_WITHOUT_VICTIMS)
+        self.time_weight = grouped_share**2 * (1 if state.problem.victims else _WEIGHT_WITHOUT_VICTIMS)
 
     @cached_property
     def _relaxation(self) -> DomainRelaxation:
@@ -49,7 +49,7 @@ class GroupDomains(Method):
         placements = (
             k for k, gap in enumerate(state.gaps()) if gap and state.names[k].startswith("scheduled")
         )
-        return self.share > 0 and tier == next(placements, None) and self._relaxation.applies
+        return self.time_weight > 0 and tier == next(placements, None) and self._relaxation.applies
 
     def first_budget(self, tier: int) -> float:
         """Return a long first turn, because a turn that is cut short starts again."""
@@ -64,7 +64,7 @@ class GroupDomains(Method):
         if assignment is not None:
             state.offer(*order_and_complete(state.problem, state.sequencer, assignment, state.deadline))
         state.commit_candidate()
-        values, closed = state.incumbent.valuation.by_name(), set(filter(state.closed, state.names))
+        values, closed = state.incumbent.valuation.by_name(), set(filter(state.is_proven, state.names))
         for name, bound in self._relaxation.bounds(values, deadline, closed).items():
             state.add_bound(name, bound, state.values_above(state.names.index(name)))
         return is_cut_short or deadline.expired

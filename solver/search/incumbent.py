@@ -133,7 +133,7 @@ class Incumbent:
         """Return the best plan's value of a tier."""
         return self.valuation.tiers[self._position[name]].value
 
-    def cost(self, name: str, value: int) -> int:
+    def cost_of_value(self, name: str, value: int) -> int:
         """Convert a tier's value to its cost, of which less is better."""
         return self._signed(self._position[name], value)
 

@@ -48,7 +48,7 @@ class RelaxedMethod(Method):
 
     def __init__(self, problem: RelaxedProblem, share: float) -> None:
         super().__init__(problem.state)
-        self._problem, self.share = problem, share
+        self._problem, self.time_weight = problem, share
 
     def first_budget(self, tier: int) -> float:
         """Return a time that grows with the round."""

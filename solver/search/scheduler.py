@@ -41,7 +41,7 @@ class Method(ABC):
     ----------
     name : str
         As shown in the statistics.
-    share : float
+    time_weight : float
         Its weight in the division of time.
     concurrent : bool
         Whether it may run in any thread; it then computes in `search_lock_released` blocks. The other methods
@@ -49,7 +49,7 @@ class Method(ABC):
     """
 
     name: ClassVar[str]
-    share: float = 1.0
+    time_weight: float = 1.0
     concurrent: bool = False
 
     def __init__(self, state: SearchState) -> None:
@@ -190,8 +190,8 @@ class _Scheduler:
                     if is_free and method.applies(tier):
                         budget = method.first_budget(tier)
                         urgent = is_main and method.is_urgent(tier)
-                        debt = 0 if urgent else account.debt(budget, method.share * weight)
-                        bids.append(_Bid(debt, rank, tier, seconds=account.growth * budget))
+                        debt = 0 if urgent else account.debt(budget, method.time_weight * weight)
+                        bids.append(_Bid(debt, rank, tier, seconds=account.budget_multiplier * budget))
         # A method may have failed on a later tier than that of its bid.
         bids = [bid for bid in bids if self._methods[bid.rank] not in self._failed]
         if not bids:

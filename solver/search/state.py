@@ -123,7 +123,7 @@ class SearchState:
         Whether Ctrl-C was received.
     listener : ProgressListener
         Receives the progress of model building, and aborts it at the deadline.
-    decisions : int
+    estimated_variables : int
         An estimate of the model's placement and eviction variables, known before it is built. `params` has
         the sizes at which methods switch on and off.
     candidate_source : Candidates or None
@@ -139,7 +139,7 @@ class SearchState:
     interrupted: bool = False
     candidate_source: Candidates | None = None
     deadline: Deadline = field(init=False)
-    decisions: int = field(init=False)
+    estimated_variables: int = field(init=False)
     incumbent: Incumbent = field(init=False)
     names: list[str] = field(init=False)
     costs: tuple[int, ...] = field(init=False)
@@ -150,7 +150,7 @@ class SearchState:
     def __post_init__(self) -> None:
         self.deadline = Deadline(self.start + self.options.time_limit)
         self.listener = self.deadline.enforcing(self.listener)
-        self.decisions = decisions(self.problem)
+        self.estimated_variables = decisions(self.problem)
         nothing = Outcome()
         self.incumbent = Incumbent(self.problem.cluster, nothing, self.evaluate(nothing, self.problem.state))
         self.names = list(self.incumbent.valuation.by_name())
@@ -178,12 +178,12 @@ class SearchState:
     @property
     def is_large(self) -> bool:
         """Whether the round is too large for CP-SAT to go first."""
-        return self.decisions > self.params.small_model
+        return self.estimated_variables > self.params.small_model
 
     @property
     def too_large(self) -> bool:
         """Whether the model would cost more time and memory than it can repay."""
-        return self.decisions > self.params.max_model
+        return self.estimated_variables > self.params.max_model
 
     @property
     def sweep_seconds(self) -> float:
@@ -213,7 +213,7 @@ class SearchState:
         """Return each tier's distance from its bound, given the `costs` above; 0 if it is not optimised."""
         gaps = [0] * len(self.names)
         for tier, name in enumerate(self.names[: self.options.tiers]):
-            gaps[tier] = self.costs[tier] - self.incumbent.cost(name, self.bound(name, self.costs))
+            gaps[tier] = self.costs[tier] - self.incumbent.cost_of_value(name, self.bound(name, self.costs))
         return gaps
 
     def values_above(self, tier: int) -> list[tuple[str, int]]:
@@ -268,7 +268,7 @@ class SearchState:
             maxima |= placed_weight(self.problem.cluster, placeable)
         return maxima
 
-    def closed(self, name: str) -> bool:
+    def is_proven(self, name: str) -> bool:
         """Whether the best plan attains the bound of a tier."""
         return self.value(name) == self.bound(name)
 
@@ -302,8 +302,10 @@ class SearchState:
 
     def add_bound(self, name: str, bound: int, above: Sequence[tuple[str, int]]) -> None:
         """Record a bound for the plans that are no worse than some values of the first tiers."""
-        given = tuple(self.incumbent.cost(*pair) for pair in above)
-        if self.incumbent.cost(name, bound) > self.incumbent.cost(name, self.bound(name, given)):
+        given = tuple(self.incumbent.cost_of_value(*pair) for pair in above)
+        if self.incumbent.cost_of_value(name, bound) > self.incumbent.cost_of_value(
+            name, self.bound(name, given)
+        ):
             self.turn.bounds += 1
             self.incumbent.add_bound(name, bound, given)
 
@@ -324,7 +326,7 @@ class SearchState:
         value = self.offer(*apply_and_fill(self.problem, result.moves, chosen, deadline=self.deadline))
         costs = {t.name: t.cost for t in value.tiers}
         modelled = [n for n in names if n in solution.goals]
-        expected = [self.incumbent.cost(n, solution.goals[n]) for n in modelled]
+        expected = [self.incumbent.cost_of_value(n, solution.goals[n]) for n in modelled]
         attained = value.within_limits and [costs[n] for n in modelled] <= expected
         return Decoded.ATTAINED if attained else Decoded.FELL_SHORT
 

@@ -140,7 +140,7 @@ class RoundSearch:
             for bound in warm_start.bounds:
                 state.incumbent.add_bound(bound.tier, bound.value, bound.given)
             # Ask about every tier, since that also records its trivial bound.
-            open_tiers = [name for name in state.names if not state.closed(name)]
+            open_tiers = [name for name in state.names if not state.is_proven(name)]
             if open_tiers and warm_start.start is not None:
                 self._consider(warm_start.start)
             state.incumbent.report_to(self._record)

@@ -35,7 +35,7 @@ def judge_vector(
         Bounds on every plan of the round, including greedy's; see `recorded_and_new_bounds`.
     """
     difference = first_difference(recorded, current)
-    comparable_tiers = comparable(current, difference.name if difference else None)
+    comparable_tiers = tiers_down_to(current, difference.name if difference else None)
     contradictions = (
         *_contradictions(recorded, comparable_tiers, version),
         *_bound_violations(limits, scheduler, recorded, current, version),
@@ -125,7 +125,7 @@ def recorded_and_new_bounds(
     return limits
 
 
-def comparable(current: Sequence[Tier], differing_tier: str | None) -> list[Tier]:
+def tiers_down_to(current: Sequence[Tier], differing_tier: str | None) -> list[Tier]:
     """Return the tiers down to the first difference, whose bounds apply to both vectors."""
     tiers = []
     for tier in current:

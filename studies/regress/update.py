@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ...models.inputs.suite import KnownTier
-from .judge import comparable, first_difference, is_tighter
+from .judge import first_difference, is_tighter, tiers_down_to
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -48,7 +48,7 @@ def best_of(
     """
     difference = first_difference(recorded, current)
     differing_tier = difference.name if difference else None
-    comparable_tiers = {tier.name: tier for tier in comparable(current, differing_tier)}
+    comparable_tiers = {tier.name: tier for tier in tiers_down_to(current, differing_tier)}
     recorded_by_name = {tier.name: tier for tier in recorded}
     keep_recorded = difference is not None and difference.is_worse and not accept_worse
     merged = []

@@ -38,7 +38,7 @@ def contests(results: Sequence[Result], weights: Mapping[str, str] | None = None
     """
     runs: dict[str, dict[str, _VariantRuns]] = {}
     for result in results:
-        row = result.first
+        row = result.first_row
         variant_runs = runs.setdefault(row.scheduler, {}).setdefault(row.variant, {})
         variant_runs.setdefault(row.instance, {})[row.seed] = result
     return tuple(

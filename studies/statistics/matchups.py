@@ -36,7 +36,9 @@ def matchups(results: Sequence[Result]) -> tuple[Matchup, ...]:
     Users' schedulers come first, so that they are the subject of their rows.
     """
     sort_rank = {"greedy": 1, "optimal": 2}
-    names = sorted(dict.fromkeys(r.first.scheduler for r in results), key=lambda name: sort_rank.get(name, 0))
+    names = sorted(
+        dict.fromkeys(r.first_row.scheduler for r in results), key=lambda name: sort_rank.get(name, 0)
+    )
     overall: _Outcomes = {}
     by_family: _Outcomes = {}
     cases = best_runs(results)

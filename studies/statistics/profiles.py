@@ -29,7 +29,7 @@ def profiles(results: Sequence[Result]) -> tuple[Profile, ...]:
     """Return the profile of each variant; none if there are fewer than two."""
     costs: dict[str, dict[tuple[str, int | None], float]] = {}
     for result in results:
-        row = result.first
+        row = result.first_row
         if row.scheduler == "optimal":
             cost = max(row.seconds, _RESOLUTION) if result.proven else inf
             costs.setdefault(row.variant, {})[row.instance, row.seed] = cost

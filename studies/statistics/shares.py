@@ -86,5 +86,5 @@ def _summary(family: str | None, answers: Sequence[CaseResults], bootstrap: Boot
         gap=fmean(gaps),
         gap_low=low,
         gap_high=high,
-        seconds=median(answer.scored.first.seconds for answer in valid) if valid else None,
+        seconds=median(answer.scored.first_row.seconds for answer in valid) if valid else None,
     )

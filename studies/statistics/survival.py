@@ -27,9 +27,9 @@ def survival(results: Sequence[Result]) -> tuple[Survival, ...]:
     """Return the curve of each variant's runs of the optimal scheduler."""
     runs: dict[str, list[tuple[float, bool]]] = {}
     for result in results:
-        if result.first.scheduler == "optimal":
-            seconds = inf if result.failed else result.first.seconds  # a failed run is never proven
-            runs.setdefault(result.first.variant, []).append((seconds, result.proven))
+        if result.first_row.scheduler == "optimal":
+            seconds = inf if result.failed else result.first_row.seconds  # a failed run is never proven
+            runs.setdefault(result.first_row.variant, []).append((seconds, result.proven))
     return tuple(_curve(variant, times) for variant, times in runs.items())
 
 

@@ -218,7 +218,7 @@ def test_merging_equivalent_groups_keeps_bound(seed):
         patch.setattr(_Shapes, "of", lambda self, cls: cls.index)
         separate = [build_master() for build_master in domain_masters(problem)]
     require(merged or separate)
-    assert all(kind.size == 1 for master in separate for kind in master.types)
+    assert all(kind.n_groups == 1 for master in separate for kind in master.types)
     for merged_master, separate_master in zip(merged, separate, strict=True):
         placed, pairs = optimum(merged_master)
         assert placed == optimum(separate_master)[0]

@@ -212,7 +212,7 @@ def test_a_heuristic_never_returns_a_pod_to_its_node():
         problem,
         problem.state.copy(),
         pods=[problem.cluster.pod_index["shop/web-0"]],
-        within=~problem.mobility.has_unmovable_pod,  # all four nodes, including a
+        within=~problem.mobility.cannot_be_freed,  # all four nodes, including a
         choose=first_node,
     )
     assert steps[-1] == bind_replacement(problem, "web-0", "b")

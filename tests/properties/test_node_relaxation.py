@@ -52,7 +52,10 @@ def admissible_costs(model):
     names = model.costs.names
     return sorted(
         {
-            tuple(model.costs.cost(k + 1, tiers.get(name, (None, 0))[1]) for k, name in enumerate(names))
+            tuple(
+                model.costs.cost_of_value(k + 1, tiers.get(name, (None, 0))[1])
+                for k, name in enumerate(names)
+            )
             for tiers in exhaustive.all_tiers(model.problem.cluster)
         }
     )

@@ -80,4 +80,4 @@ def test_long_script_opens_with_counts_and_shortens_its_lists_of_nodes():
     lines = printed([report])
     assert lines[:2] == ["big: 100 operations", "By action: 99 evict, 1 cordon"]
     assert "1 cordon n0, n1, (496 more), n498, n499" in lines
-    assert cordon.about in " ".join(printed([report], Layout(show_all=True)))
+    assert cordon.description in " ".join(printed([report], Layout(show_all=True)))

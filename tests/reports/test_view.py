@@ -45,7 +45,7 @@ def test_groups_and_claims_have_namespace_and_no_labels():
 
 def test_narrow_table_has_no_extra_columns():
     narrow = view()
-    assert (narrow.pod_columns, narrow.pod_cells("shop/web"), narrow.numbers) == ((), (), ())
+    assert (narrow.pod_columns, narrow.pod_cells("shop/web"), narrow.numeric_columns) == ((), (), ())
     assert (narrow.node_columns, narrow.node_cells("n")) == ((), ())
 
 

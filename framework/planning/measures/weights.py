@@ -15,7 +15,7 @@ from ....models import tiers
 from ....models.errors import InputError, KubestowError
 from ...dra.extended import class_by_resource
 from ...dra.index import device_index
-from ...dra.pod_claims import ClaimProblem, PodClaims
+from ...dra.pod_claims import PodClaims, UnusableClaimError
 from ...index.caches import Dependency, cached
 from ...rules.groups import groups
 
@@ -117,7 +117,7 @@ def _by_device_class(cluster: Cluster, name: str) -> dict[int, int]:
     claims = PodClaims(index.claims, {g.key: g for g in cluster.snapshot.pod_groups if index.grouped})
     users = defaultdict(list)
     for i in cluster.pending:
-        with suppress(ClaimProblem):  # such a pod is never placed
+        with suppress(UnusableClaimError):  # such a pod is never placed
             for claim in claims.of(cluster.pods[i].pod):
                 users[claim.key].append(i)
     for key, pods in users.items():

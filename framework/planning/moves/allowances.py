@@ -54,7 +54,7 @@ class Allowances:
         The retry limits of Jobs, by the Job's key and by each of its movable pods and their replacements.
     unhealthy : set of int
         The movable pods that a budget covers but does not count as healthy.
-    restarts : dict
+    restarted_with : dict
         For a pod or replacement whose group restarts as a unit, all pods and replacements of that group.
     replicas : ReadyReplicas
         The ready and unready replicas of the workloads that have movable pods.
@@ -69,7 +69,7 @@ class Allowances:
         migrating: Container[int] = (),
     ) -> None:
         groups = ((*pods, *(replacement[i] for i in pods)) for pods in restarting)
-        self.restarts = {i: pods for pods in groups for i in pods}
+        self.restarted_with = {i: pods for pods in groups for i in pods}
         self.quotas = quotas
         self.replicas = ReadyReplicas(
             cluster, {i: new for i, new in replacement.items() if i not in migrating}
@@ -147,7 +147,7 @@ class Allowances:
 
     def evicted_with(self, state: State, pod: int) -> list[int]:
         """Return a pod and the running pods that its eviction restarts."""
-        others = (i for i in self.restarts.get(pod, ()) if i != pod)
+        others = (i for i in self.restarted_with.get(pod, ()) if i != pod)
         return [pod, *(i for i in others if state.node_of[i] >= 0 and not state.terminating[i])]
 
     def evictable_together(self, state: State, pods: Iterable[int]) -> list[int]:
@@ -158,7 +158,7 @@ class Allowances:
             is_limited = (
                 self.quotas
                 or pod in self.job_of
-                or pod in self.restarts
+                or pod in self.restarted_with
                 or self.replicas.covers(pod)
                 or budgets_covering(self._cluster, pod)
             )

@@ -91,7 +91,7 @@ class MoveRules:
 
     def may_return(self, pod: int) -> bool:
         """Whether a replacement may return to its node: for other devices, or because its group restarts."""
-        return pod in self.allowances.restarts or bool(self.cluster.pods[pod].pod.spec.resource_claims)
+        return pod in self.allowances.restarted_with or bool(self.cluster.pods[pod].pod.spec.resource_claims)
 
     def domains_of(self, pod: int) -> Ints:
         """Return each node's domain for the pod's cohort, which must stay within one domain; int64[N].

@@ -115,7 +115,7 @@ def _count(
 def _generate(variant: "V1_36", state: "State", info: PodGroupInfo) -> Sequence[Placement] | Status:
     """Return the placements in name order; a status if there is none."""
     placements: Sequence[Placement] = (Placement("", np.ones(variant.cluster.n_nodes, dtype=np.bool_)),)
-    if variant.by_placement:
+    if variant.generates_placements:
         for generator in variant.generators:
             parts = generator.generate_placements(state, info, placements)
             if isinstance(parts, Status):

@@ -15,7 +15,7 @@ from ...cycle.runtime import framework_for
 from ...definitions.arrays import Bools, Ints
 from ...dra.extended import device_backed_resources
 from ...dra.index import device_index
-from ...dra.pod_claims import ClaimProblem
+from ...dra.pod_claims import UnusableClaimError
 from ...dra.repeated_allocation import RepeatedAllocation
 from ...index.affinity import PodTerms
 from ...index.caches import Dependency, cached
@@ -180,7 +180,7 @@ def _equivalence_key(cluster: "Cluster", i: int) -> Hashable | None:
     if index is not None:
         try:
             claims = index.claims_of(i)
-        except ClaimProblem:
+        except UnusableClaimError:
             return None
         if any(claim.group for claim in claims):
             return None

@@ -24,6 +24,6 @@ NO_VICTIMS: Final = "No preemption victims found for incoming preemptor"
 
 def no_placement_message(variant: "V1_36", n_placements: int) -> str:
     """Report that no placement takes the group."""
-    if not variant.by_placement:
+    if not variant.generates_placements:
         return UNSCHEDULABLE
     return f"0/{n_placements} placements are available, first placement status: {UNSCHEDULABLE}"

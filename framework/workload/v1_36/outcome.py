@@ -17,7 +17,7 @@ from ...cycle.cycle import Cycle, fill_in_details
 from ...cycle.preemption import Preemption
 from ...cycle.runtime import framework_for
 from ...state.state import NO_ALLOCATIONS
-from ..outcome import GroupCycle, Member
+from ..outcome import GroupCycle, MemberOutcome
 from ..variants import Candidate
 from .attempt import (
     MemberAttempt,
@@ -89,7 +89,7 @@ class ExhaustiveCycle(GroupCycle):
 
     # -- the members --
 
-    def members(self, state: "State", pdb_tracker: "PdbTracker") -> Iterator[Member]:
+    def members(self, state: "State", pdb_tracker: "PdbTracker") -> Iterator[MemberOutcome]:
         """Yield the outcome for each pod, in the order in which they were tried."""
         n_tried = 0
         for attempt, message in self._replay(self.chosen, state, pdb_tracker):
@@ -200,7 +200,7 @@ class ExhaustiveCycle(GroupCycle):
         # Members that preempt one by one wait on nodes of the chosen placement. Group preemption has none.
         members_preempt = self.result is GroupResult.WAITING and self.preemption is None
         placed = self.result is GroupResult.SCHEDULED or members_preempt
-        by_placement = self.variant.by_placement
+        by_placement = self.variant.generates_placements
         document: dict[str, Any] = {
             "podGroup": self.info.group.key,
             "pods": [cluster.pods[i].key for i in self.info.pods],

@@ -41,7 +41,7 @@ class V1_36(WorkloadCycleVariant):
     def __init__(self, cluster: "Cluster", scorers: Sequence[PlacementScorer]) -> None:
         super().__init__(cluster, (_Generator(cluster),), (), scorers)
         # Whether placements are generated from topology keys, and whether the group preempts as a whole.
-        self.by_placement = cluster.gates.enabled("TopologyAwareWorkloadScheduling")
+        self.generates_placements = cluster.gates.enabled("TopologyAwareWorkloadScheduling")
         self.preempts_as_one = cluster.gates.enabled("WorkloadAwarePreemption")
 
     def applies(self, group: Group) -> bool:
@@ -65,7 +65,7 @@ class V1_36(WorkloadCycleVariant):
 
     def counts_placements(self, info: PodGroupInfo) -> bool:
         """Report the number whenever placements are generated, even one for the whole cluster."""
-        return self.by_placement
+        return self.generates_placements
 
     def why_members_cannot_preempt(self, info: PodGroupInfo) -> str:
         """Return why members may not look for victims one by one; empty if they may."""

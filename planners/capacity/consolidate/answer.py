@@ -219,7 +219,7 @@ def _protected(
     """Return the existing nodes that may not be removed, each with the reason."""
     reasons = dict(purchase_round.move_round.protected)
     returned = {item.node for item in plan.returned}
-    for group, members in request.members(purchase_round.expanded).items():
+    for group, members in request.nodes_by_group(purchase_round.expanded).items():
         remaining = [name for name in members if name not in returned]
         if len(remaining) <= request.min_group_size[group]:
             for name in remaining:

@@ -62,7 +62,7 @@ class ConsolidationRequest:
         """The total price of the existing nodes."""
         return sum(map(self.price_of, self.owned))
 
-    def members(self, expanded: ExpandedCluster) -> dict[str, list[str]]:
+    def nodes_by_group(self, expanded: ExpandedCluster) -> dict[str, list[str]]:
         """Return the existing and new nodes of each group."""
         offers = self.provisioning.catalogue.offers
         members: dict[str, list[str]] = {group: [] for group in self.min_group_size}
@@ -93,17 +93,17 @@ class ConsolidationRequest:
         # An existing node stays if it is protected or has no price. A new one stays if it is paid for.
         stays = [
             prepaid if name in new_prices else is_protected or name not in self.owned
-            for name, is_protected in zip(names, round_.mobility.has_unmovable_pod.tolist(), strict=True)
+            for name, is_protected in zip(names, round_.mobility.cannot_be_freed.tolist(), strict=True)
         ]
         max_emptied = []  # the nodes of each group with a minimum size, and how many of them may be removed
-        for group, members in self.members(expanded).items():
+        for group, members in self.nodes_by_group(expanded).items():
             if self.min_group_size[group]:
                 nodes = tuple(round_.cluster.node_index[name] for name in members)
                 max_emptied.append((nodes, max(len(members) - self.min_group_size[group], 0)))
         mobility = replace(
             round_.mobility,
             prices=np.array(prices, dtype=np.int64),
-            has_unmovable_pod=np.array(stays, dtype=np.bool_),
+            cannot_be_freed=np.array(stays, dtype=np.bool_),
             max_emptied_by_group=tuple(max_emptied),
         )
         return replace(round_, mobility=mobility)

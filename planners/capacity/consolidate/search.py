@@ -91,9 +91,11 @@ def search(
         request=request,
         best=min(unchanged, baseline, key=lambda plan: plan.costs),
         listener=listener,
-        starts={plan.purchase_round.counts: plan for plan in (unchanged, baseline)},
+        plan_by_purchase={plan.purchase_round.counts: plan for plan in (unchanged, baseline)},
     )
-    purchases_to_try = list(dict.fromkeys([autoscaler_purchase, *state.starts]))  # without duplicates
+    purchases_to_try = list(
+        dict.fromkeys([autoscaler_purchase, *state.plan_by_purchase])
+    )  # without duplicates
     try:
         schedule(state, methods(state, purchases_to_try))
     except BaseException as error:
@@ -129,7 +131,7 @@ class AggregateBounds(Method):
         # The problem has only a few nodes of each offer, so the first may be bought repeatedly. If an offer
         # has 3 nodes and 10 can be useful, they get 8, 1 and 1 copies.
         copies = {}
-        for (first, *others), max_nodes in zip(nodes_by_offer, state.useful_nodes(), strict=True):
+        for (first, *others), max_nodes in zip(nodes_by_offer, state.max_useful_nodes(), strict=True):
             copies[first] = max_nodes - len(others)
             copies.update(dict.fromkeys(others, 1))
         return MoveRelaxation(problem, state.names, copies), nodes_by_offer
@@ -227,7 +229,7 @@ class PurchaseMoves(Method):
         """Search the moves after one purchase."""
         state, setup_seconds = self.state, self.state.trial_seconds
         counts = self._purchases.pop(0) if self._purchases else state.best_purchase
-        is_round_built = counts in state.starts
+        is_round_built = counts in state.plan_by_purchase
         remaining = state.deadline.remaining - (0 if is_round_built else setup_seconds)
         # If no other purchase or method is left, this search gets all the time.
         is_last = (

@@ -76,7 +76,7 @@ class ConsolidationState(BuyingState):
         Receives the progress of building rounds.
     best : PurchasePlan
         The best plan, with its purchase.
-    starts : dict
+    plan_by_purchase : dict
         By purchase: the initial plans, and each later one that was the best when it was found. The rounds of
         other purchases are not kept.
     """
@@ -84,7 +84,7 @@ class ConsolidationState(BuyingState):
     request: ConsolidationRequest
     best: PurchasePlan
     listener: ProgressListener
-    starts: dict[Counts, PurchasePlan] = field(default_factory=dict)
+    plan_by_purchase: dict[Counts, PurchasePlan] = field(default_factory=dict)
     _searches: int = field(default=0, init=False)
 
     def evaluate(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
@@ -128,7 +128,7 @@ class ConsolidationState(BuyingState):
         one_node_per_offer = [offer_nodes[0] for offer_nodes in nodes]
         return nodes_for_daemons(problem, one_node_per_offer, sum(self.request.min_group_size.values()))
 
-    def useful_nodes(self) -> Counts:
+    def max_useful_nodes(self) -> Counts:
         """Return the most nodes of each offer that a plan as good as the best can use.
 
         Each new node needs a pod, or helps one through its DaemonSet pods. Once no more pods can be placed,
@@ -163,14 +163,14 @@ class ConsolidationState(BuyingState):
     def solve_purchase(self, counts: Counts, seconds: float) -> bool:
         """Search the moves after a purchase, and keep a better plan; return whether the result is proven.
 
-        Each search has another seed. It continues from the purchase's plan in `starts` if there is one, and
-        otherwise builds the round again and starts from kube-scheduler's bindings.
+        Each search has another seed. It continues from the purchase's plan in `plan_by_purchase` if there is
+        one, and otherwise builds the round again and starts from kube-scheduler's bindings.
         """
         if counts in self.solved_purchases:
             return True
         self.announce_step(f"moves with {sum(counts)} new nodes")
         with uninterrupted():
-            start = self.starts.get(counts)
+            start = self.plan_by_purchase.get(counts)
             round_ = (
                 PurchaseRound(self.request, counts, self.listener) if start is None else start.purchase_round
             )
@@ -187,9 +187,9 @@ class ConsolidationState(BuyingState):
         if plan.costs < self.best.costs:
             self.record_improvement(improved=True)
             self.best = plan
-            self.starts[counts] = plan
+            self.plan_by_purchase[counts] = plan
             placeholder = Outcome()  # see `evaluate`
             self.incumbent.offer(placeholder, self.evaluate(placeholder))
-        if all(map(search.state.closed, search.state.names)):
+        if all(map(search.state.is_proven, search.state.names)):
             self.solved_purchases.append(counts)
         return counts in self.solved_purchases

@@ -84,11 +84,15 @@ def provision(
     best = result.best
     heuristics = tuple(
         Heuristic(expander=name, purchase=_purchase(provisioning, trial))
-        for name, trial in result.heuristics.items()
+        for name, trial in result.autoscaler_purchases.items()
     )
     reported = tuple(_tiers(provisioning, result))
     # The prices of the autoscaler's purchases that place as many pods as the best.
-    as_good = [trial.price for trial in result.heuristics.values() if trial.placed >= best.placed]
+    as_good = [
+        trial.price
+        for trial in result.autoscaler_purchases.values()
+        if trial.placed_by_level >= best.placed_by_level
+    ]
     placed = best.plan.placed()
     unqueued = {item.pod for item in best.plan.unschedulable} - provisioning.pending.keys()
     gated = [pod.key for pod in snapshot.pods if pod.key in unqueued and pod.spec.scheduling_gates]
@@ -113,7 +117,7 @@ def provision(
         changes=catalogue.change_set(best.counts).document() if any(best.counts) else None,
         plan=best.plan,
         greedy_scheduled=sum(best.greedy_placed),
-        needs_steering=best.greedy_placed < best.placed,
+        needs_steering=best.greedy_placed < best.placed_by_level,
         unsteered=unsteered,
         methods=result.methods,
         assumptions=(
@@ -150,7 +154,7 @@ def _purchase(provisioning: ProvisioningProblem, trial: PurchaseEvaluation) -> P
         ),
         price=trial.price / PRICE_SCALE,
         nodes=sum(trial.counts),
-        scheduled=sum(trial.placed),
+        scheduled=sum(trial.placed_by_level),
     )
 
 
@@ -158,7 +162,10 @@ def _tiers(provisioning: ProvisioningProblem, result: PurchaseResult) -> Iterato
     """Yield the tiers for the document. Prices are converted from millionths."""
     best = result.best
     values = [
-        *((tiers.scheduled(level), n) for level, n in zip(provisioning.levels, best.placed, strict=True)),
+        *(
+            (tiers.scheduled(level), n)
+            for level, n in zip(provisioning.levels, best.placed_by_level, strict=True)
+        ),
         (PRICE, best.price),
         ("nodes", sum(best.counts)),
     ]

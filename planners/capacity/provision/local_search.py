@@ -200,7 +200,7 @@ class PurchaseSearch(NodeExchange):
             pod_class=supply.pod_class[is_placed],
             pod_position=best.nodes[is_placed],
             # One node for each pod is as good as unlimited. `permits` checks the real limits.
-            stock=np.where(is_offer, supply.n_pods, 0),
+            max_openable=np.where(is_offer, supply.n_pods, 0),
             tie_costs=np.ones_like(self.prices),  # at equal price, fewer nodes win
         )
 

@@ -78,7 +78,7 @@ class AggregateBounds(_PurchaseMethod):
     """
 
     name = "aggregate relaxation"
-    share = 0.5
+    time_weight = 0.5
 
     def __init__(self, state: PurchaseState, starts: list[Packing]) -> None:
         super().__init__(state)
@@ -185,7 +185,7 @@ class PurchaseLocalSearch(_PurchaseMethod):
     """Local search: pack the purchases in `starts`, and exchange the nodes of the best."""
 
     name = "local search"
-    share = 3.0
+    time_weight = 3.0
 
     def __init__(self, state: PurchaseState, starts: list[Packing]) -> None:
         super().__init__(state)

@@ -2,7 +2,7 @@
 
 An *offer* is a kind of node that can be bought, and a purchase (`Counts`) is a number of nodes for each
 offer. Every purchase must respect the user's `PurchaseLimits`. The autoscaler's estimator (`estimate`) builds
-one in steps: it sorts the pods with `decreasing`, and chooses one `ExpansionOption` in each step.
+one in steps: it sorts the pods with `sorted_for_first_fit`, and chooses one `ExpansionOption` in each step.
 """
 
 from __future__ import annotations
@@ -127,7 +127,7 @@ class PurchaseLimits:
         )
 
 
-def decreasing(pods: Ints, priorities: Ints, usage: Floats, total_capacity: Floats) -> Ints:
+def sorted_for_first_fit(pods: Ints, priorities: Ints, usage: Floats, total_capacity: Floats) -> Ints:
     """Sort pods by decreasing priority, then by decreasing sum of their requested resource shares.
 
     Parameters

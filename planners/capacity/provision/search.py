@@ -61,7 +61,7 @@ class PurchaseResult:
     ----------
     bounds : dict
         By tier, each given the best values above it; `price` is in millionths.
-    heuristics : dict
+    autoscaler_purchases : dict
         Each expander's purchase, with kube-scheduler's plan.
     unsteered : PurchaseEvaluation or None
         If kube-scheduler places fewer pods on the best purchase: one on which it places as many.
@@ -69,7 +69,7 @@ class PurchaseResult:
 
     best: PurchaseEvaluation
     bounds: dict[str, int] = field(default_factory=dict)
-    heuristics: dict[Expander, PurchaseEvaluation] = field(default_factory=dict)
+    autoscaler_purchases: dict[Expander, PurchaseEvaluation] = field(default_factory=dict)
     unsteered: PurchaseEvaluation | None = None
     methods: tuple[MethodStats, ...] = ()
     interrupted: bool = False
@@ -96,7 +96,7 @@ def search(
     if not provisioning.pending or not provisioning.catalogue.offers:
         best = provisioning.evaluate(limits.minimum, max(deadline.remaining, 1e-6))
         names = [*map(tiers.scheduled, provisioning.levels), PRICE, NEW_NODES_TIER]
-        bounds = dict(zip(names, (*best.placed, best.price, sum(best.counts)), strict=True))
+        bounds = dict(zip(names, (*best.placed_by_level, best.price, sum(best.counts)), strict=True))
         return PurchaseResult(best, bounds if best.proven else {})
     begin("one node of each group")
     supply = Supply(provisioning, sample_offers(provisioning), limits)
@@ -123,7 +123,7 @@ def search(
     unsteered = None
     try:
         _improve(state, starts)
-        if state.best.greedy_placed < state.best.placed and not state.interrupted:
+        if state.best.greedy_placed < state.best.placed_by_level and not state.interrupted:
             begin("a purchase for kube-scheduler")
             unsteered_deadline = max(
                 deadline.reserving(answer_seconds), Deadline.after(_MIN_UNSTEERED_SECONDS)

@@ -85,7 +85,8 @@ class PurchaseState(BuyingState):
         """
         best = self.best
         placed = (
-            TierValue(name, "max", n) for name, n in zip(self.supply.level_tiers, best.placed, strict=True)
+            TierValue(name, "max", n)
+            for name, n in zip(self.supply.level_tiers, best.placed_by_level, strict=True)
         )
         costs = TierValue(tiers.PRICE, "min", best.price), TierValue(NEW_NODES_TIER, "min", sum(best.counts))
         return ObjectiveVector((*placed, *costs), {}, within_limits=True)
@@ -131,9 +132,11 @@ class PurchaseState(BuyingState):
         pairs = zip(max_nodes, self.supply.prices.tolist(), strict=True)
         return tuple(min(n, price // node_price) if node_price else n for n, node_price in pairs)
 
-    def useful_nodes(self) -> Counts:
+    def max_useful_nodes(self) -> Counts:
         """Return `max_nodes`, limited by the best price once no more pods can be placed."""
-        return self.nodes_within(self.best.price if all(map(self.closed, self.supply.level_tiers)) else None)
+        return self.nodes_within(
+            self.best.price if all(map(self.is_proven, self.supply.level_tiers)) else None
+        )
 
     def master_size(self, max_nodes: Counts) -> int:
         """Return the pairs of a class and a feasible node in the master problem.
@@ -191,7 +194,7 @@ class PurchaseState(BuyingState):
     def top_up(self, evaluation: PurchaseEvaluation) -> None:
         """Buy nodes for the pods that a plan leaves pending, while the filters accept them on some offer."""
         supply = self.supply
-        while evaluation.placed != supply.provisioning.max_placed and not self.interrupted:
+        while evaluation.placed_by_level != supply.provisioning.max_placed and not self.interrupted:
             unplaced = supply.unplaced_by_class(self._packing_of(evaluation))
             # Check by capacity alone first, because `accepting_offers` runs the filters, which is slow.
             if not self.covering.additional_nodes(evaluation.counts, unplaced):
@@ -202,7 +205,7 @@ class PurchaseState(BuyingState):
                 return
             counts = supply.counts(np.append(offer_of_each_node(evaluation.counts), added_offers))
             larger = self.try_purchase(counts, hint=evaluation.plan.placed())
-            if larger.placed <= evaluation.placed:
+            if larger.placed_by_level <= evaluation.placed_by_level:
                 return
             evaluation = self._try_without_empty_nodes(larger)
 
@@ -214,7 +217,7 @@ class PurchaseState(BuyingState):
         if counts == evaluation.counts:
             return evaluation
         smaller = self.try_purchase(counts, hint=supply.node_name_by_pod(trimmed))
-        return smaller if smaller.placed >= evaluation.placed else evaluation
+        return smaller if smaller.placed_by_level >= evaluation.placed_by_level else evaluation
 
     def _candidate(self) -> Packing | None:
         """Return the best packing of local search if it beats `best` and has not been evaluated."""

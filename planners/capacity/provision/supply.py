@@ -169,7 +169,7 @@ class Supply:
     def _names(self, offers: Ints) -> list[str]:
         """Return the name of each existing and each new node."""
         existing = self.sample.problem.cluster.node_names
-        new = [iter(names) for names in self.provisioning.names(self.counts(offers))]
+        new = [iter(names) for names in self.provisioning.new_node_names(self.counts(offers))]
         return [*(existing[n] for n in self.existing.tolist()), *(next(new[k]) for k in offers.tolist())]
 
     # -- models --

@@ -27,7 +27,7 @@ from ....framework.runs.quota_causes import over_quota
 from ....models.kubernetes.node import HOSTNAME
 from ...packing.aggregate.dimensions import capacity_tables
 from ...packing.exclusion import conflicts
-from .order import ExpansionOption, decreasing
+from .order import ExpansionOption, sorted_for_first_fit
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence
@@ -157,7 +157,9 @@ class FirstFitPacker:
         """Place pods on the first node by name that takes them; return all placements, and the other pods."""
         cluster = self._sample.problem.cluster
         named = {cluster.node_names[n]: (n, 0) for n in self._existing.tolist()}
-        for n, new in zip(self._sample.nodes.tolist(), self._provisioning.names(counts), strict=True):
+        for n, new in zip(
+            self._sample.nodes.tolist(), self._provisioning.new_node_names(counts), strict=True
+        ):
             named.update((name, (n, copy)) for copy, name in enumerate(new))
         nodes = [named[name] for name in sorted(named)]
         position: dict[Hashable, int] = {node: k for k, node in enumerate(nodes)}
@@ -229,7 +231,7 @@ class FirstFitPacker:
     def node_names(self, counts: Counts, placed: Placed) -> dict[str, str]:
         """Return the name of each placed pod's node."""
         existing = self._sample.problem.cluster.node_names
-        new = dict(zip(self._sample.nodes.tolist(), self._provisioning.names(counts), strict=True))
+        new = dict(zip(self._sample.nodes.tolist(), self._provisioning.new_node_names(counts), strict=True))
         return {pod: new[n][copy] if n in new else existing[n] for pod, (n, copy) in placed.items()}
 
     def _add_node(self, node: Node) -> Ints:
@@ -265,5 +267,7 @@ class FirstFitPacker:
         cluster, chosen = self._sample.problem.cluster, np.array(pods, dtype=np.int64)
         size = cluster.allocatable.astype(float)
         total = size[:, self._existing].sum(axis=1) + size[:, self._sample.nodes] @ counts
-        ordered = decreasing(chosen, self._priorities[chosen], cluster.usage[chosen].astype(float), total)
+        ordered = sorted_for_first_fit(
+            chosen, self._priorities[chosen], cluster.usage[chosen].astype(float), total
+        )
         return groupby(ordered.tolist(), self._class_of.__getitem__)

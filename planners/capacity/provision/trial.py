@@ -52,7 +52,7 @@ class PurchaseEvaluation:
 
     Attributes
     ----------
-    placed : tuple of int
+    placed_by_level : tuple of int
         Pods of each level that the plan places.
     proven : bool
         Whether no plan of that cluster places more, level by level.
@@ -62,7 +62,7 @@ class PurchaseEvaluation:
 
     counts: Counts
     price: int
-    placed: Counts
+    placed_by_level: Counts
     proven: bool
     plan: Plan
     greedy: Plan
@@ -71,12 +71,12 @@ class PurchaseEvaluation:
     @property
     def with_greedy_plan(self) -> PurchaseEvaluation:
         """The same purchase, with kube-scheduler's plan."""
-        return replace(self, plan=self.greedy, placed=self.greedy_placed, proven=False)
+        return replace(self, plan=self.greedy, placed_by_level=self.greedy_placed, proven=False)
 
     @property
     def objective(self) -> Objective:
         """The objective value."""
-        return objective(self.placed, self.price, sum(self.counts))
+        return objective(self.placed_by_level, self.price, sum(self.counts))
 
 
 def objective(placed: Iterable[int], price: int, nodes: int) -> Objective:
@@ -205,7 +205,7 @@ class ProvisioningProblem:
         self._last = build_cluster(expanded.snapshot, self._listener, like=self._last)
         return self._last
 
-    def names(self, counts: Counts) -> tuple[tuple[str, ...], ...]:
+    def new_node_names(self, counts: Counts) -> tuple[tuple[str, ...], ...]:
         """Return the names of the new nodes of each offer, without placing their DaemonSet pods."""
         return _by_offer(self._change(self.snapshot, self.catalogue.change_set(counts)), counts)
 
@@ -248,7 +248,7 @@ class ProvisioningProblem:
         evaluation = PurchaseEvaluation(
             counts=counts,
             price=self.catalogue.price(counts),
-            placed=self._by_level(plan.placed()),
+            placed_by_level=self._by_level(plan.placed()),
             proven=self._proven(plan),
             plan=plan,
             greedy=greedy,

@@ -68,7 +68,9 @@ class UnsteeredSearch:
     def _cheapest(self) -> PurchaseEvaluation | None:
         """Return the cheapest purchase so far on which greedy places enough pods, if there is one."""
         trials = self._supply.provisioning.evaluations.values()
-        sufficient = (trial.with_greedy_plan for trial in trials if trial.greedy_placed >= self._best.placed)
+        sufficient = (
+            trial.with_greedy_plan for trial in trials if trial.greedy_placed >= self._best.placed_by_level
+        )
         return min(sufficient, key=lambda trial: (trial.price, sum(trial.counts)), default=None)
 
     def _has_time(self) -> bool:
@@ -101,7 +103,7 @@ class UnsteeredSearch:
                 return
             before = trial
             trial = self._greedy(supply.counts(np.append(offer_of_each_node(trial.counts), added)))
-            idle_steps = 0 if trial.placed > before.placed else idle_steps + 1
+            idle_steps = 0 if trial.placed_by_level > before.placed_by_level else idle_steps + 1
             allowed[:, added] = idle_steps == 0  # the next step avoids offers that did not help
 
     def _multiply_purchase(self) -> None:
@@ -136,7 +138,7 @@ class UnsteeredSearch:
             # Greedy is not expected to succeed for less than the best plan's price.
             price = supply.provisioning.catalogue.price(counts)
             is_worth_trying = supply.limits.permit(counts) and price >= best.price
-            if is_worth_trying and (trial := self._greedy(counts)).placed >= best.placed:
+            if is_worth_trying and (trial := self._greedy(counts)).placed_by_level >= best.placed_by_level:
                 cheapest = trial
             else:
                 steps[k] //= 2

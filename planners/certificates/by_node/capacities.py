@@ -75,14 +75,14 @@ def _local_volumes(cluster: Cluster) -> Iterator[Dimension]:
     # The volumes that satisfy each claim. Those of one group are accessible from the same nodes.
     volumes = {}
     for requirements in users:
-        by_group = unbound.groups(requirements).items()
+        by_group = unbound.matching_volumes_by_group(requirements).items()
         volumes[requirements] = frozenset(
             (group, volume) for group, members in by_group for volume in members
         )
     for available in dict.fromkeys(volumes.values()):
         free, amount = np.zeros(cluster.n_nodes, dtype=np.int64), np.zeros(len(cluster.pods), dtype=np.int64)
         for group, count in Counter(group for group, _ in available).items():
-            free[unbound.masks[group]] += count
+            free[unbound.nodes_of_group[group]] += count
         for requirements, pods in users.items():
             if volumes[requirements] <= available:
                 np.add.at(amount, pods, 1)

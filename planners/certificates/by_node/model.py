@@ -86,7 +86,7 @@ class NodeModel:
         self.limits = limits | {name: limit for name, limit in overall.items() if limit is not None}
         self._by_labels: dict[int, list[int]] = defaultdict(list)
         for pod in (*cluster.bound, *(pods[0] for pods in self.classes)):
-            self._by_labels[cluster.pods[pod].label_cls].append(pod)
+            self._by_labels[cluster.pods[pod].label_class].append(pod)
 
     def select(
         self,

@@ -113,7 +113,7 @@ class Prover:
         """Return the array model's costs of the plan's values above a tier, and of the tier's bound."""
         model = _array_model_of(relaxation)
         values = (*(other.value for other in self._above(tier)), tier.bound or 0)
-        return [model.costs.cost(position, value) for position, value in enumerate(values, start=1)]
+        return [model.costs.cost_of_value(position, value) for position, value in enumerate(values, start=1)]
 
     def _verified(self, tier: Tier, certificate: Certificate, deadline: Deadline) -> Certificate | None:
         """Return the certificate if the verifier accepts it before the deadline, otherwise None."""

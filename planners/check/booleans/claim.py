@@ -106,7 +106,7 @@ class ClaimVariables:
         return self._choices_by_device.get(id_, ())
 
     def _choices(self) -> Iterator[tuple[str, RequestChoice]]:
-        repeated = self._devices.release.repeated_shares
+        repeated = self._devices.release.allows_several_shares_per_request
         for request in self.spec.requests:
             if request.exactly is not None:
                 device_request = request.exactly

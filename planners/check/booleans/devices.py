@@ -20,7 +20,7 @@ from ....framework.dra.capacity import capacities
 from ....framework.dra.checker_view import NodeAccess, PublishedDevices
 from ....framework.dra.extended import claim_for, device_backed_resources, served_resources
 from ....framework.dra.index import device_index
-from ....framework.dra.pod_claims import ClaimProblem
+from ....framework.dra.pod_claims import UnusableClaimError
 from .claim import ClaimVariables
 
 if TYPE_CHECKING:
@@ -107,7 +107,7 @@ class _DeviceRows:
             try:
                 for reference in index.claims_of(i):
                     users.setdefault(reference.key, []).append(i)
-            except ClaimProblem:
+            except UnusableClaimError:
                 booleans.model.add(booleans.placed([i]) == 0)
         for key, pods in users.items():
             # These expressions are 0 or 1. A claim without an allocation counts as released.

@@ -61,7 +61,7 @@ class BooleanModel:
         For each (pod, node), whether the pod is bound there. Pairs that a filter always rejects are omitted.
     evicted : dict
         For each victim, whether it is evicted.
-    start, emptied : State
+    start, state_without_victims : State
         The initial state, and the state after evicting all victims and releasing all idle claims.
     """
 
@@ -70,7 +70,7 @@ class BooleanModel:
         self.model = cp_model.CpModel()
         self.start = State.initial(cluster)
         self.victims = _victims(cluster)
-        self.emptied = self._state_without_victims()
+        self.state_without_victims = self._state_without_victims()
         self.placement: dict[tuple[int, int], cp_model.IntVar] = {}
         for i in cluster.pending:
             choices = [self._new_placement_variable(f"{i} on {n}", (i, n)) for n in self._candidate_nodes(i)]
@@ -141,14 +141,17 @@ class BooleanModel:
     def _candidate_nodes(self, i: int) -> list[int]:
         """Return the nodes on which pod i passes the monotone filters once all victims are evicted."""
         skipped = self._non_monotone_filters(i)
-        cycle = framework_for(self.cluster, i).pre_filter(self.emptied, i)
+        cycle = framework_for(self.cluster, i).pre_filter(self.state_without_victims, i)
         all_nodes = list(range(self.cluster.n_nodes))
         if cycle.rejected is not None:
             return all_nodes if cycle.rejected.plugin in skipped else []
         passing = [n for n in all_nodes if cycle.excluded_nodes is None or not cycle.excluded_nodes[n]]
         for plugin, data in cycle.active_filters:
             if plugin.name not in skipped:
-                verdicts = {n: plugin.check_exactly(plugin.fork(data, self.emptied, i, n)) for n in passing}
+                verdicts = {
+                    n: plugin.check_exactly(plugin.fork(data, self.state_without_victims, i, n))
+                    for n in passing
+                }
                 passing = [n for n, rejection_reason in verdicts.items() if not rejection_reason]
         return passing
 

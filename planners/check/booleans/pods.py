@@ -67,7 +67,7 @@ def _capacity_rows(booleans: BooleanModel) -> None:
 
 def _quota_rows(booleans: BooleanModel) -> None:
     """Limit each quota's new charges to its available amount, plus what victims release in its tree."""
-    cluster, start, emptied = booleans.cluster, booleans.start.quotas, booleans.emptied.quotas
+    cluster, start, emptied = booleans.cluster, booleans.start.quotas, booleans.state_without_victims.quotas
     if start is None or emptied is None:
         return
 

@@ -161,7 +161,7 @@ def _shortage(requests: ResourceRequests, state: State, i: int, nodes: Bools) ->
     # Requests that devices serve are not checked against the node's allocatable amounts.
     checked = [
         (r, demand)
-        for r, demand, served in zip(requests.rows, requests.amounts, requests.served, strict=True)
+        for r, demand, served in zip(requests.rows, requests.amounts, requests.served_by_devices, strict=True)
         if not served
     ]
     oversized = [

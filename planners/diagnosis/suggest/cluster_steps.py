@@ -27,12 +27,12 @@ if TYPE_CHECKING:
     from ....models.kubernetes.policy import PodDisruptionBudget
     from ....models.kubernetes.resource_api import ResourceClaim
     from ....models.snapshot import Snapshot
-    from .step import MenuInputs
+    from .step import StepInputs
 
 _HOST = "kubernetes.io/hostname"
 
 
-def cluster_steps(inputs: MenuInputs) -> Iterator[Step]:
+def cluster_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield the steps that change nodes, other pods, claims and PodDisruptionBudgets."""
     yield from _uncordon_steps(inputs)
     yield from _force_delete_steps(inputs)
@@ -41,7 +41,7 @@ def cluster_steps(inputs: MenuInputs) -> Iterator[Step]:
     yield from _add_node_steps(inputs)
 
 
-def _uncordon_steps(inputs: MenuInputs) -> Iterator[Step]:
+def _uncordon_steps(inputs: StepInputs) -> Iterator[Step]:
     cost = inputs.costs.of(step_costs.UNCORDON)  # None if this kind of step is disabled
     # A cordoned node is tainted. Without the taint, it counts in spread constraints that honour taints, and
     # may lower their minimum.
@@ -62,7 +62,7 @@ def _uncordon_steps(inputs: MenuInputs) -> Iterator[Step]:
                 )
 
 
-def _force_delete_steps(inputs: MenuInputs) -> Iterator[Step]:
+def _force_delete_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield a step that force-deletes each terminating pod."""
     cost = inputs.costs.of(step_costs.TERMINATING)
     cluster = inputs.subject.cluster
@@ -86,7 +86,7 @@ def _force_delete_steps(inputs: MenuInputs) -> Iterator[Step]:
             )
 
 
-def _deallocate_steps(inputs: MenuInputs) -> Iterator[Step]:
+def _deallocate_steps(inputs: StepInputs) -> Iterator[Step]:
     cost = inputs.costs.of(step_costs.DEALLOCATE)
     if cost is not None:
         for claim in inputs.snapshot.resource_claims:
@@ -110,7 +110,7 @@ def _deallocated(key: str, snapshot: Snapshot) -> Snapshot:
     return replace(snapshot, resource_claims=tuple(map(freed, snapshot.resource_claims)))
 
 
-def _budget_steps(inputs: MenuInputs) -> Iterator[Step]:
+def _budget_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield steps that allow more disruptions in the PodDisruptionBudgets of evictable pods."""
     cost = inputs.costs.of(step_costs.BUDGET)
     cluster = inputs.subject.cluster
@@ -144,7 +144,7 @@ def _with_disruptions_allowed(key: str, allowed: int, snapshot: Snapshot) -> Sna
     return replace(snapshot, pod_disruption_budgets=tuple(map(changed, snapshot.pod_disruption_budgets)))
 
 
-def _add_node_steps(inputs: MenuInputs) -> Iterator[Step]:
+def _add_node_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield a step that adds one node, for each node group or else for each distinct existing node."""
     cost = inputs.costs.of(step_costs.ADD_NODE)
     if cost is None:

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ....framework.state.moves import Move
     from ....framework.state.state import State
     from ....solver.plans.outcome import SolvedRound
-    from .step import Menu, MenuInputs, Step
+    from .step import Menu, Step, StepInputs
 
 
 # The most sets of changes to the pod's own spec that are screened, and the most steps in one set.
@@ -58,7 +58,7 @@ class IncrementalTrials:
         self.seconds_left = trials.seconds_left
         self.unvalidated_round = trials.unvalidated_round
 
-    def candidates(self, inputs: MenuInputs, menu: Menu) -> list[tuple[Step, ...]]:
+    def candidates(self, inputs: StepInputs, menu: Menu) -> list[tuple[Step, ...]]:
         """Return the sets to try, cheapest first."""
         return candidates(inputs, menu, self._before)
 
@@ -132,7 +132,7 @@ def _first_admissible_extension(
 # -- choosing the sets to try --
 
 
-def candidates(inputs: MenuInputs, menu: Menu, before: SolvedRound) -> list[tuple[Step, ...]]:
+def candidates(inputs: StepInputs, menu: Menu, before: SolvedRound) -> list[tuple[Step, ...]]:
     """Return the sets of steps that are worth a trial, cheapest first.
 
     There are two sorts. The first are small sets of changes to the pod's own spec, if the changed pod fits
@@ -166,7 +166,7 @@ def candidates(inputs: MenuInputs, menu: Menu, before: SolvedRound) -> list[tupl
 
 
 def _sets_that_fit(
-    inputs: MenuInputs, i: int, sets: Sequence[tuple[Step, ...]], before: SolvedRound
+    inputs: StepInputs, i: int, sets: Sequence[tuple[Step, ...]], before: SolvedRound
 ) -> Iterator[tuple[Step, ...]]:
     """Yield the sets of steps with which pod i passes the filters after the best plan.
 

@@ -22,10 +22,10 @@ if TYPE_CHECKING:
     from ....models.kubernetes.pod import PodSpec
     from ....models.kubernetes.scheduling import GroupSpec
     from ....models.snapshot import Snapshot
-    from .step import MenuInputs
+    from .step import StepInputs
 
 
-def group_steps(inputs: MenuInputs) -> Iterator[Step]:
+def group_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield the steps of the groups whose rules apply to the subject."""
     for group in inputs.subject.groups:
         yield from _min_count_steps(inputs, group)
@@ -33,7 +33,7 @@ def group_steps(inputs: MenuInputs) -> Iterator[Step]:
             yield from _topology_steps(inputs, group, key)
 
 
-def _affects_only_subject(inputs: MenuInputs, group: Group) -> bool:
+def _affects_only_subject(inputs: StepInputs, group: Group) -> bool:
     """Whether a group's rules apply only to the subject's pods."""
     return inputs.subject.whole and not group.parent
 
@@ -41,7 +41,7 @@ def _affects_only_subject(inputs: MenuInputs, group: Group) -> bool:
 # -- minCount --
 
 
-def _min_count_steps(inputs: MenuInputs, group: Group) -> Iterator[Step]:
+def _min_count_steps(inputs: StepInputs, group: Group) -> Iterator[Step]:
     cost = inputs.costs.of(step_costs.MIN_COUNT)
     if cost is None or group.min_count is None:
         return
@@ -71,7 +71,7 @@ def _with_min_count(count: int, spec: GroupSpec) -> dict[str, Any]:
 # -- topology --
 
 
-def _topology_steps(inputs: MenuInputs, group: Group, key: str) -> Iterator[Step]:
+def _topology_steps(inputs: StepInputs, group: Group, key: str) -> Iterator[Step]:
     """Yield the steps that widen and drop a topology key, if they have a cost."""
     wider = _next_wider_key(inputs, key)
     drop_cost = inputs.costs.of(step_costs.TOPOLOGY_DROPPED)
@@ -105,7 +105,7 @@ def _with_topology_key(key: str, new_key: str | None, spec: GroupSpec) -> dict[s
     return {"scheduling_constraints": SchedulingConstraints(topology=tuple(constraints))}
 
 
-def _next_wider_key(inputs: MenuInputs, key: str) -> str | None:
+def _next_wider_key(inputs: StepInputs, key: str) -> str | None:
     """Return the node label of the next wider topology level, such as the zone for a rack.
 
     It is the label with the most domains among those whose domains are unions of this key's domains.
@@ -127,7 +127,7 @@ def _next_wider_key(inputs: MenuInputs, key: str) -> str | None:
 # -- priority --
 
 
-def priority_steps(inputs: MenuInputs) -> Iterator[Step]:
+def priority_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield one step for each higher priority that changes the subject's rank among the other pods.
 
     Among priorities with the same rank, a PriorityClass's value is preferred, then the lowest.

@@ -26,14 +26,14 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ....framework.index.cluster import Cluster
-    from .step import MenuInputs
+    from .step import StepInputs
 
 # The most moves that are offered, and the most running pods that are examined to find them.
 _MAX_STEPS: Final = 3
 _MAX_EXAMINED: Final = 64
 
 
-def move_steps(inputs: MenuInputs) -> Iterator[Step]:
+def move_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield a step for each of the smallest movable pods that free enough capacity and fit elsewhere.
 
     The steps share one series, so at most one of them is taken.

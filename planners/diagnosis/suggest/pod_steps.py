@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ....framework.rules.spread import SpreadConstraint
     from ....models.kubernetes.pod import PodSpec, TopologySpreadConstraint
     from ..why.reasons import Reason
-    from .step import MenuInputs
+    from .step import StepInputs
 
 _REVISION_LABEL: Final = "pod-template-hash"
 """The label that distinguishes the pods of a Deployment's revisions."""
@@ -39,7 +39,7 @@ _STEP_KIND_BY_REASON: Final = {
 """Maps each kind of reason that one step can remove to the kind of that step."""
 
 
-def pod_steps(inputs: MenuInputs) -> Iterator[Step]:
+def pod_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield the steps that change the subject's own spec. A rule that its pods share gives one step."""
     subject = inputs.subject
     for info in subject.representatives:  # one pod of each class
@@ -51,7 +51,7 @@ def pod_steps(inputs: MenuInputs) -> Iterator[Step]:
 
 
 def changes_spread_counts(
-    inputs: MenuInputs, pods: Iterable[int], honours: Callable[[SpreadConstraint], bool]
+    inputs: StepInputs, pods: Iterable[int], honours: Callable[[SpreadConstraint], bool]
 ) -> bool:
     """Whether one of `pods` has a hard spread constraint for which `honours` is true.
 
@@ -73,7 +73,7 @@ def _honours_affinity(constraint: SpreadConstraint) -> bool:
 # -- rules that are lifted --
 
 
-def _lifting_steps(inputs: MenuInputs, reason: Reason) -> Iterator[Step]:
+def _lifting_steps(inputs: StepInputs, reason: Reason) -> Iterator[Step]:
     """Yield the step that removes the rule of a reason, if there is such a step and it is enabled."""
     kind = _STEP_KIND_BY_REASON.get(reason.kind)
     cost = None if kind is None else inputs.costs.of(kind)
@@ -115,7 +115,7 @@ def _lifting_steps(inputs: MenuInputs, reason: Reason) -> Iterator[Step]:
     )
 
 
-def _selects_flavor(inputs: MenuInputs, reason: Reason) -> bool:
+def _selects_flavor(inputs: StepInputs, reason: Reason) -> bool:
     """Whether a rule keeps a pod on the nodes of its queue's flavors.
 
     Such a rule must stay, because on other nodes the pod would not be charged to any quota.
@@ -137,7 +137,7 @@ def _may_be_soft(info: PodInfo, index: int) -> bool:
     return not any(item.topology_key == key and not item.is_hard for item in constraints)
 
 
-def placeable_pods(inputs: MenuInputs) -> list[int]:
+def placeable_pods(inputs: StepInputs) -> list[int]:
     """Return the subject's pods that have a scheduler profile; the rules of the others are unknown."""
     profiles = inputs.subject.cluster.profiles
     return [info.index for info in inputs.subject.infos if info.scheduler in profiles]
@@ -154,7 +154,7 @@ _SPREAD_TEST_BY_REASON: Final = {
 # -- topology spread --
 
 
-def _max_skew_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
+def _max_skew_steps(inputs: StepInputs, info: PodInfo) -> Iterator[Step]:
     """Yield a series of steps for each hard spread constraint: maxSkew + 1, + 2, ..., at a growing cost."""
     cost = inputs.costs.of(step_costs.MAX_SKEW)
     constraints = info.pod.spec.topology_spread_constraints
@@ -179,7 +179,7 @@ def _max_skew_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
             )
 
 
-def _narrower_count_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
+def _narrower_count_steps(inputs: StepInputs, info: PodInfo) -> Iterator[Step]:
     """Yield the steps that keep a constraint hard, but count only this revision or only usable nodes."""
     cluster, spec = inputs.subject.cluster, info.pod.spec
     if info.scheduler not in cluster.profiles or not spec.topology_spread_constraints:

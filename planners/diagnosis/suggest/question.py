@@ -37,7 +37,7 @@ from .pod_steps import pod_steps
 from .quota_steps import quota_steps
 from .requests import request_steps
 from .search import StepSetSearch, SuggestResults
-from .step import Menu, MenuInputs
+from .step import Menu, StepInputs
 from .trial import TrialRunner
 
 if TYPE_CHECKING:
@@ -226,7 +226,7 @@ def question_of(
     on_nodes = (running - {item.pod for item in plan.evictions}) | plan.placed().keys()
     protected = frozenset[str]() if options.others_may_wait else on_nodes - subject.keys
     group_names = _group_names(options.node_groups)
-    inputs = MenuInputs(snapshot, subject, options.costs, group_names, movable=running - protected)
+    inputs = StepInputs(snapshot, subject, options.costs, group_names, movable=running - protected)
     menu = choose(menu_of(inputs))
     deadline = min(Deadline.after(seconds), cutoff)
     trials = TrialRunner(
@@ -280,7 +280,7 @@ class SuggestQuestion:
     """
 
     before: Plan
-    inputs: MenuInputs
+    inputs: StepInputs
     equivalent_pods: tuple[str, ...]
     menu: Menu
     trials: TrialRunner
@@ -335,12 +335,12 @@ class SuggestQuestion:
             useful = (steps for steps in sets if needed is None or not set(steps).isdisjoint(needed))
             quick_search = StepSetSearch(inputs, menu, self.quick_trials, seed, results, report_tried)
             quick_search.run_among(useful, self.alternatives)
-        if not results.trials:  # no set has helped yet
+        if not results.helpful_trials:  # no set has helped yet
             StepSetSearch(inputs, menu, self.trials, seed, results, report_tried).run(self.alternatives)
 
     def answer(self) -> Suggestions:
         """Return the results so far."""
-        needs_no_change = self.is_placed or any(not trial.steps for trial in self.results.trials)
+        needs_no_change = self.is_placed or any(not trial.steps for trial in self.results.helpful_trials)
         suggestions = () if needs_no_change else tuple(self._suggestions())
         answer: SuggestAnswer = "nothing" if self.results.complete else "open"
         if suggestions:
@@ -362,7 +362,7 @@ class SuggestQuestion:
         )
 
     def _suggestions(self) -> Iterator[Suggestion]:
-        pairs = zip(self.results.trials, self.results.cheapest, strict=True)
+        pairs = zip(self.results.helpful_trials, self.results.is_proven_cheapest, strict=True)
         for number, (trial, cheapest) in enumerate(pairs, start=1):
             yield self._suggestion(trial, cheapest, f"suggestion-{number}")
 
@@ -387,7 +387,7 @@ class SuggestQuestion:
         )
 
 
-def menu_of(inputs: MenuInputs) -> Menu:
+def menu_of(inputs: StepInputs) -> Menu:
     """Return all steps, grouped by series."""
     return Menu(
         (

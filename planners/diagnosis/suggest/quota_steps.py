@@ -24,10 +24,10 @@ if TYPE_CHECKING:
 
     from ....instances.gangs.quota_edits import Increase
     from ....models.quota_tree import Quota, QuotaUsage
-    from .step import MenuInputs
+    from .step import StepInputs
 
 
-def quota_steps(inputs: MenuInputs) -> Iterator[Step]:
+def quota_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield a series of up to two steps for each flavor that the subject could use.
 
     The first raises the quotas enough for the subject, and the second enough for all pending pods that
@@ -92,7 +92,7 @@ def with_quota_increases(step: Step, increases: Iterable[Increase]) -> Step:
     )
 
 
-def charge_unit(inputs: MenuInputs, quota: Quota) -> int:
+def charge_unit(inputs: StepInputs, quota: Quota) -> int:
     """Return the largest amount that divides every pod's charge of a quota's resource."""
     names = {item.name for item in inputs.snapshot.quotas if item.resource == quota.resource}
     queueings = (pod.spec.queueing for pod in inputs.snapshot.pods)

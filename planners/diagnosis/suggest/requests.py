@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ....framework.index.podinfo import PodInfo
     from ....models.kubernetes.pod import Container, PodSpec, ResourceRequirements
     from ....models.snapshot import Snapshot
-    from .step import MenuInputs
+    from .step import StepInputs
 
 
 class _Measure(NamedTuple):
@@ -56,13 +56,13 @@ _MEASURES: Final = {
 """The resources whose requests may be lowered."""
 
 
-def request_steps(inputs: MenuInputs) -> Iterator[Step]:
+def request_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield one step for each resource that the pods of a class request."""
     for info in inputs.subject.representatives:
         yield from _lowering_steps(inputs, info)
 
 
-def _lowering_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
+def _lowering_steps(inputs: StepInputs, info: PodInfo) -> Iterator[Step]:
     cost = inputs.costs.of(step_costs.REQUEST)
     if cost is None:
         return
@@ -89,7 +89,7 @@ def _lowering_steps(inputs: MenuInputs, info: PodInfo) -> Iterator[Step]:
             yield with_amount(inputs, template, request.min_units)
 
 
-def _amounts(inputs: MenuInputs, info: PodInfo, resource: str) -> tuple[Fraction, Fraction]:
+def _amounts(inputs: StepInputs, info: PodInfo, resource: str) -> tuple[Fraction, Fraction]:
     """Return a pod's request for a resource, and its fixed part: overhead and injected sidecars."""
     row = inputs.subject.cluster.resources.index(resource)
     requested = Fraction(int(info.request[row]), _MEASURES[resource].scale)
@@ -99,7 +99,7 @@ def _amounts(inputs: MenuInputs, info: PodInfo, resource: str) -> tuple[Fraction
     return requested, spec.overhead.get(resource, Fraction(0)) + sidecars
 
 
-def with_amount(inputs: MenuInputs, step: Step, n_units: int) -> Step:
+def with_amount(inputs: StepInputs, step: Step, n_units: int) -> Step:
     """Return a copy of a step that lowers the request to `n_units` times `step.request.unit`."""
     assert step.request is not None
     resource = step.request.resource
@@ -149,7 +149,7 @@ def _lowered(resource: str, factor: Fraction, injected: frozenset[str], spec: Po
 # -- estimate --
 
 
-def estimate_largest_request(inputs: MenuInputs, request: RequestRange, snapshot: Snapshot) -> int:
+def estimate_largest_request(inputs: StepInputs, request: RequestRange, snapshot: Snapshot) -> int:
     """Return the largest request, in multiples of `request.unit`, with which the pods fit in free capacity.
 
     Parameters

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ....instances.gangs.quota_edits import Increase
     from ..why.reasons import Reason
     from .extensions import IncrementalTrials
-    from .step import Menu, MenuInputs, RequestRange, Step
+    from .step import Menu, RequestRange, Step, StepInputs
     from .trial import StepTrial, TrialRunner
 
 
@@ -38,10 +38,10 @@ class SuggestResults:
 
     Attributes
     ----------
-    trials : list of StepTrial
+    helpful_trials : list of StepTrial
         The helpful trials in the order of discovery, cheapest first.
-    cheapest : list of bool
-        For each of `trials`, whether all sets proposed before it were ruled out by a proof.
+    is_proven_cheapest : list of bool
+        For each of `helpful_trials`, whether all sets proposed before it were ruled out by a proof.
     complete : bool
         Whether every set is ruled out, or no better than one that was found.
     n_tried : int
@@ -50,8 +50,8 @@ class SuggestResults:
         Rules that together keep the subject pending. The caller finds them before the search.
     """
 
-    trials: list[StepTrial] = field(default_factory=list)
-    cheapest: list[bool] = field(default_factory=list)
+    helpful_trials: list[StepTrial] = field(default_factory=list)
+    is_proven_cheapest: list[bool] = field(default_factory=list)
     complete: bool = False
     n_tried: int = 0
     core: tuple[Reason, ...] = ()
@@ -76,7 +76,7 @@ class StepSetSearch:
 
     def __init__(
         self,
-        inputs: MenuInputs,
+        inputs: StepInputs,
         menu: Menu,
         runner: TrialRunner | IncrementalTrials,
         seed: int,
@@ -99,7 +99,7 @@ class StepSetSearch:
         Each must be cheaper than every earlier one in some kind of step.
         """
         results = self._results
-        while len(results.trials) < alternatives:
+        while len(results.helpful_trials) < alternatives:
             steps = self._master.cheapest()
             if steps is None:
                 results.complete = self._all_cuts_proven
@@ -110,8 +110,8 @@ class StepSetSearch:
             self._on_progress(results.n_tried)
             trial = self._runner.run(steps)
             if trial.outcome is TrialOutcome.HELPS:
-                results.trials.append(self._with_minimal_amounts(trial))
-                results.cheapest.append(self._all_cuts_proven)
+                results.helpful_trials.append(self._with_minimal_amounts(trial))
+                results.is_proven_cheapest.append(self._all_cuts_proven)
                 if not steps:  # no change is needed, and nothing is cheaper
                     results.complete = True
                     break
@@ -129,17 +129,17 @@ class StepSetSearch:
         results = self._results
         for steps in sets:
             kinds = {step.kind for step in steps}
-            if any(kinds >= {step.kind for step in trial.steps} for trial in results.trials):
+            if any(kinds >= {step.kind for step in trial.steps} for trial in results.helpful_trials):
                 continue
-            if len(results.trials) == alternatives:
+            if len(results.helpful_trials) == alternatives:
                 return
             if results.n_tried > 0 and self._runner.seconds_left() <= 0:  # the first set is always tried
                 return
             results.n_tried += 1
             self._on_progress(results.n_tried)
             if (trial := self._runner.run(steps)).outcome is TrialOutcome.HELPS:
-                results.trials.append(self._with_minimal_amounts(trial))
-                results.cheapest.append(False)
+                results.helpful_trials.append(self._with_minimal_amounts(trial))
+                results.is_proven_cheapest.append(False)
 
     # -- strengthening cuts --
 

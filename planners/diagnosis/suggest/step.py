@@ -143,7 +143,7 @@ class Menu:
 
 
 @dataclass(frozen=True, eq=False)
-class MenuInputs:
+class StepInputs:
     """The inputs from which a menu is built.
 
     Attributes

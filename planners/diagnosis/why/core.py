@@ -85,7 +85,7 @@ def find_core(
     like : Cluster, optional
         The index of the round, whose cached data is reused.
     """
-    return CoreSearch(snapshot, reasons, options, like).first(start)
+    return CoreSearch(snapshot, reasons, options, like).find_core(start)
 
 
 class CoreSearch:
@@ -116,7 +116,7 @@ class CoreSearch:
         """Whether time is left."""
         return not self._deadline.expired
 
-    def first(self, start: Collection[Reason] | None) -> Core:
+    def find_core(self, start: Collection[Reason] | None) -> Core:
         """Find one minimal core, starting from the proven core `start` or else from all reasons."""
         if start is None:
             return self.run(list(self.reasons))

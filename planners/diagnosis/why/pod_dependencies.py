@@ -73,7 +73,7 @@ class _PodDependencies:
         # Pods of one label class have the same namespace, and labels that no selector distinguishes.
         self._by_label_class: dict[int, list[int]] = {}
         for i in cluster.pending:
-            self._by_label_class.setdefault(self._pods[i].label_cls, []).append(i)
+            self._by_label_class.setdefault(self._pods[i].label_class, []).append(i)
 
     def of(self, i: int) -> frozenset[int]:
         """Return the pending pods on which pod i may depend."""

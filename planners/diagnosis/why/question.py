@@ -104,7 +104,7 @@ def why(
             return {**document, **_without_other_pending(query, subject, options, deadline)}
     # No plan places it. A core found by counting still needs to be minimised, and to get its witnesses.
     search = CoreSearch(query, reasons, options_for_step(options, deadline), cluster)
-    core = search.first(counting_core)
+    core = search.find_core(counting_core)
     document |= _impossible(subject, core)
     if cores > 1 and core.proven:
         further = other_cores(search, core, cores - 1)

@@ -97,17 +97,17 @@ def _blocking_predecessors(snapshot: Snapshot, moving: MoveCluster) -> set[str]:
     return {predecessors[key] for key in blocked if key in predecessors}
 
 
-def of_drain(snapshot: Snapshot, task: DrainTask, *, possible: bool) -> Iterator[str]:
+def drain_assumptions(snapshot: Snapshot, task: DrainTask, *, possible: bool) -> Iterator[str]:
     """Yield the assumptions of a drain's verdict; `possible` is whether an order of moves was found."""
     if not possible:
         yield "no node is added, no eviction is forced, and pods on other nodes stay where they are"
-    yield from move_assumptions(snapshot, task.moving, drain=True)
-    names, pods = list(map(task.name, task.nodes)), task.moving.cluster.pods
+    yield from move_assumptions(snapshot, task.move_cluster, drain=True)
+    names, pods = list(map(task.name, task.nodes)), task.move_cluster.cluster.pods
     protected = protected_nodes(snapshot, task.options.moves)
     yield from assumption_about(
         "these nodes may be drained, though not removed", filter(protected.__contains__, names)
     )
-    restarted = task.moving.rules.allowances.restarts
+    restarted = task.move_cluster.rules.allowances.restarted_with
     elsewhere = [i for i in task.pods if pods[i].initial_node not in task.nodes]
     names_by_assumption = {
         "gang members on other nodes are evicted too": (pods[i].key for i in elsewhere if i not in restarted),

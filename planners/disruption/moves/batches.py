@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from .moving import MoveCluster
 
 
-class Batches:
+class BatchMover:
     """Decides moves batch by batch, and applies them to a state.
 
     Parameters
@@ -129,7 +129,9 @@ class Batches:
         bound: dict[int, int] = {}
         original_of = {moving.replacement_of(pod): pod for pod in batch}
         # A replacement avoids the node that its pod left, unless its whole group restarts (-1).
-        avoided = {pod: -1 if pod in self._allowances.restarts else source for pod, source in sources.items()}
+        avoided = {
+            pod: -1 if pod in self._allowances.restarted_with else source for pod, source in sources.items()
+        }
         while pending := {new: avoided[pod] for new, pod in original_of.items() if pod not in bound}:
             binds = place_replacements(moving.rules, state, pending, self._choose, self._uncordoned)
             if not binds:

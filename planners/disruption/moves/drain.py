@@ -33,7 +33,7 @@ from ....solver.backends.interrupts import run_to_the_end
 from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
 from . import in_name_order
-from .assumptions import of_drain
+from .assumptions import drain_assumptions
 from .drain_steps import check_drained, drain_errors, stages_of
 from .emptying import EmptyingResult, NodeEmptier
 from .proofs import certain_obstacles, search_all_orders, searched_obstacles
@@ -136,7 +136,7 @@ def drain(
         moves=len(moves),
         waits=sum(move.waits for move in moves),
         stages=stages,
-        steps=steps_of(task.moving.cluster, changes),
+        steps=steps_of(task.move_cluster.cluster, changes),
         staying=staying,
         obstacles=drain_search.obstacles,
         once_open=once_open,
@@ -146,7 +146,7 @@ def drain(
         in_name_order=_baseline_document(
             baseline_task, baseline, baseline_run, [each for each in _staying(baseline_task) if each.blocks]
         ),
-        assumptions=tuple(of_drain(snapshot, task, possible=drain_search.changes is not None)),
+        assumptions=tuple(drain_assumptions(snapshot, task, possible=drain_search.changes is not None)),
         stats=DrainStats(
             wall_seconds=round(waited + monotonic() - start, 3),
             verified=drain_search.changes is not None,
@@ -236,7 +236,7 @@ class _DrainSearch:
             self._move_whole_gangs()
         if self.changes is not None:
             # A workload has an outage while none of its replicas is ready.
-            replicas = self.task.moving.rules.allowances.replicas
+            replicas = self.task.move_cluster.rules.allowances.replicas
             self.changes = replicas.with_fewest_outages(self.changes, self._reorder)
 
     def _reorder(self) -> Sequence[Change] | None:
@@ -256,7 +256,9 @@ class _DrainSearch:
     def _move_whole_gangs(self) -> None:
         """Retry with the gang members on other nodes moving too: first one gang at a time, then all."""
         task = self.task
-        gangs = [frozenset(task.moving.cluster.pods[i].key for i in pods) for pods in task.gangs_elsewhere()]
+        gangs = [
+            frozenset(task.move_cluster.cluster.pods[i].key for i in pods) for pods in task.gangs_elsewhere()
+        ]
         # Moving more pods cannot cure a `shortage` of total capacity, nor an exhausted PDB.
         if not gangs or any(each.shortage or each.kind == "budget" for each in self.obstacles):
             return
@@ -306,14 +308,14 @@ class _DrainSearch:
 
         A rolling drain can evict a Job's pod twice. The searches do not count that, so it takes a replay.
         """
-        may_evict_job_twice = self.task.is_rolling and self.task.moving.rules.allowances.jobs
+        may_evict_job_twice = self.task.is_rolling and self.task.move_cluster.rules.allowances.jobs
         return not may_evict_job_twice or self._is_valid(changes)
 
     def _is_valid(self, changes: Sequence[Change]) -> bool:
         """Whether some steps are a drain in the sense of docs/model.md."""
         task = self.task
         error = replay_changes(
-            task.moving, (*task.terminating_pod_steps, *changes), task.initially_cordoned
+            task.move_cluster, (*task.terminating_pod_steps, *changes), task.initially_cordoned
         ).fault
         return not error and not any(drain_errors(task, changes))
 
@@ -331,7 +333,7 @@ class _DrainSearch:
         search = self._remaining_options()
         if search is None:
             return {}
-        return find_targets(task.moving, state, pods, closed, search, self._progress)
+        return find_targets(task.move_cluster, state, pods, closed, search, self._progress)
 
     def _max_placeable(self, state: State, pods: Collection[int], closed: Collection[int]) -> int:
         """Return an upper bound on how many of the pods fit outside the `closed` nodes."""
@@ -343,14 +345,14 @@ class _DrainSearch:
         # If several nodes roll together, the pods of the other ones may be evicted before these are placed.
         others_stay = not self.task.is_rolling or self.task.nodes_at_a_time == 1
         return max_placeable(
-            self.task.moving, state, pods, closed, search, self._progress, others_stay=others_stay
+            self.task.move_cluster, state, pods, closed, search, self._progress, others_stay=others_stay
         )
 
 
 def _staying(task: DrainTask) -> Iterator[UnmovedPod]:
     """Yield the pods on the drained nodes that do not move, with the reasons."""
-    cluster, nodes = task.moving.cluster, frozenset(task.nodes)
-    for i, reason in task.moving.movable.unmovable_reasons.items():
+    cluster, nodes = task.move_cluster.cluster, frozenset(task.nodes)
+    for i, reason in task.move_cluster.movable.unmovable_reasons.items():
         info = cluster.pods[i]
         if info.initial_node in nodes:
             yield UnmovedPod(
@@ -370,7 +372,7 @@ def _baseline_document(
 ) -> DrainBaseline:
     """Describe the outcome of the baseline, which drains the nodes in name order."""
     blocked_nodes = {each.node for each in blocking}
-    keys = [info.key for info in task.moving.cluster.pods]
+    keys = [info.key for info in task.move_cluster.cluster.pods]
     return DrainBaseline(
         finished=run.finished and not blocking,
         emptied=tuple(name for name in map(task.name, run.emptied) if name not in blocked_nodes),

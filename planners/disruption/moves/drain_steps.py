@@ -31,7 +31,7 @@ def check_drained(task: DrainTask, changes: Sequence[Change], watch: ProgressLis
     ReplayFailure
         Naming the first invalid step or node.
     """
-    run = replay_changes(task.moving, changes, task.initially_cordoned, watch)
+    run = replay_changes(task.move_cluster, changes, task.initially_cordoned, watch)
     error = run.fault or next(drain_errors(task, changes), "")
     if error:
         raise ReplayFailure(f"the drain fails its replay: {error}")
@@ -39,7 +39,7 @@ def check_drained(task: DrainTask, changes: Sequence[Change], watch: ProgressLis
 
 def drain_errors(task: DrainTask, changes: Sequence[Change]) -> Iterator[str]:
     """Yield the reasons why individually valid steps do not drain the task's nodes."""
-    moving = task.moving
+    moving = task.move_cluster
     node_of = {i: moving.cluster.pods[i].initial_node for i in moving.replacement_by_pod}
     pod_counts = Counter(node_of.values())
     cordoned = set(task.initially_cordoned)
@@ -60,7 +60,7 @@ def drain_errors(task: DrainTask, changes: Sequence[Change]) -> Iterator[str]:
                 pod_counts[source] -= 1
                 # When one member of a restarting group is evicted, its controller deletes the others
                 # wherever they run. So such a departure neither needs a cordon nor starts a node's drain.
-                if pod in moving.rules.allowances.restarts:
+                if pod in moving.rules.allowances.restarted_with:
                     continue
                 started.add(source)
                 if source not in cordoned and pod not in gang_members_elsewhere:
@@ -101,7 +101,9 @@ class _StageBuilder:
 
     def __init__(self, task: DrainTask) -> None:
         self._task = task
-        self._node_of = {i: task.moving.cluster.pods[i].initial_node for i in task.moving.replacement_by_pod}
+        self._node_of = {
+            i: task.move_cluster.cluster.pods[i].initial_node for i in task.move_cluster.replacement_by_pod
+        }
         # Moves are numbered by their position in this list of (pod, source node, replacement).
         self._moves: list[tuple[int, int, int]] = []
         self._target: dict[int, int] = {}  # move -> the node of its replacement
@@ -119,7 +121,7 @@ class _StageBuilder:
             case Cordon(node):
                 self._start_draining(node)
             case Leave(pod) if pod in self._node_of:
-                restarted = pod in self._task.moving.rules.allowances.restarts
+                restarted = pod in self._task.move_cluster.rules.allowances.restarted_with
                 if self._node_of[pod] in self._task.nodes and not restarted:
                     self._start_draining(self._node_of[pod])
                 self._leave(pod)
@@ -158,14 +160,14 @@ class _StageBuilder:
         if not self._in_evictions:
             self._batches.append([])
         self._in_evictions = True
-        new = self._task.moving.replacement_of(pod)
+        new = self._task.move_cluster.replacement_of(pod)
         number = self._in_transit[new] = len(self._moves)
         self._moves.append((pod, self._node_of[pod], new))
         self._batches[-1].append(number)
 
     def _move(self, number: int) -> Move:
         old, source, new = self._moves[number]
-        pods, name = self._task.moving.cluster.pods, self._task.name
+        pods, name = self._task.move_cluster.cluster.pods, self._task.name
         return Move(
             pod=pods[old].key,
             source=name(source),

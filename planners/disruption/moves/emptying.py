@@ -22,7 +22,7 @@ import numpy as np
 
 from ....framework.planning.moves.placement import place_replacements
 from ....framework.state.moves import Cordon, Uncordon
-from .batches import Batches, remove_pod
+from .batches import BatchMover, remove_pod
 from .obstacles import capacity_shortage, slot_shortage
 from .placing import by_best_fit, by_scores, largest_first, preferring_nodes
 from .sequence import sequence
@@ -77,7 +77,7 @@ class NodeEmptier:
     def __init__(
         self, task: DrainTask, placing: Placing, deadline: Deadline, watch: ProgressListener
     ) -> None:
-        moving = task.moving
+        moving = task.move_cluster
         self._task = task
         self._moving = moving
         self._state = task.start()
@@ -218,7 +218,7 @@ class NodeEmptier:
         was_uncordoned = self._uncordoned[list(nodes)].copy()
         self._uncordoned[list(nodes)] = False
         for choose in self._node_choosers if thoroughly else self._node_choosers[:1]:
-            batches = Batches(self._moving, self._state, choose, self._uncordoned)
+            batches = BatchMover(self._moving, self._state, choose, self._uncordoned)
             order = largest_first(self._moving.cluster, pods)
             if thoroughly:
                 unmoved = batches.run(order, stop_if_stuck=True)
@@ -259,7 +259,7 @@ class NodeEmptier:
         was_uncordoned = bool(self._uncordoned[node])
         self._uncordoned[node] = False
         highest_score, best_fit = self._node_choosers
-        batches = Batches(self._moving, self._state, best_fit, self._uncordoned)
+        batches = BatchMover(self._moving, self._state, best_fit, self._uncordoned)
         rules = self._moving.rules
         order = largest_first(self._moving.cluster, pods)
         # Virtual machines that migrate live cannot stay pending, so they get the free capacity first.

@@ -88,7 +88,7 @@ class EveryOrder:
 
     def successors(self, position: _Position) -> Iterator[tuple[Sequence[Change], _Position]]:
         """Try to bind, uncordon, evict and cordon, in that order."""
-        task, moving = self._task, self._task.moving
+        task, moving = self._task, self._task.move_cluster
         unschedulable = position.draining | (position.todo & task.initially_cordoned)
         uncordoned = moving.nodes_except(unschedulable)
         for new, node in product(sorted(position.pending), range(moving.cluster.n_nodes)):

@@ -59,16 +59,16 @@ class InNameOrder:
     """Simulates the drain in name order."""
 
     def __init__(self, task: DrainTask) -> None:
-        self._moving = task.moving
+        self._moving = task.move_cluster
         self._task = task
         self._state = task.start()
-        self._uncordoned = np.ones(task.moving.cluster.n_nodes, dtype=np.bool_)
+        self._uncordoned = np.ones(task.move_cluster.cluster.n_nodes, dtype=np.bool_)
         self._uncordoned[list(task.initially_cordoned)] = False
         # The baseline has no preferred nodes.
         self._choose = preferring_nodes(by_scores, self._uncordoned)
         # For each replacement that is not bound yet: the evicted pod, and the node that it left.
         self._in_transit: dict[int, tuple[int, int]] = {}
-        self._rules = task.moving.rules
+        self._rules = task.move_cluster.rules
         self._result = NameOrderResult()
 
     def run(self) -> NameOrderResult:

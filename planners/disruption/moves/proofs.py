@@ -48,7 +48,7 @@ class PlacementNeed(NamedTuple):
 
 def certain_obstacles(task: DrainTask) -> tuple[Obstacle, ...]:
     """Return the obstacles that counting alone proves: unmovable pods, budgets, total capacity."""
-    moving = task.moving
+    moving = task.move_cluster
     obstacles: list[Obstacle] = []
     if not task.options.leave_unmovable:
         obstacles += unmovable(moving, task.nodes)
@@ -102,7 +102,7 @@ def search_all_orders(task: DrainTask) -> tuple[tuple[Change, ...] | None, tuple
     is_incomplete = _terminating_pods_may_help(task) or _slow_evictions_may_help(task)
     if result.verdict is Verdict.LIMIT_REACHED or is_incomplete:
         return None, ()
-    pods = task.moving.cluster.pods
+    pods = task.move_cluster.cluster.pods
     return None, (
         Obstacle(
             kind="order",
@@ -119,10 +119,10 @@ def _terminating_pods_may_help(task: DrainTask) -> bool:
     no longer counts for spread, so its absence can only hurt a pod with affinity to it. If it has a group or
     devices, it is assumed to matter.
     """
-    cluster = task.moving.cluster
+    cluster = task.move_cluster.cluster
     terms = [
         term
-        for new in task.moving.replacement_by_pod.values()
+        for new in task.move_cluster.replacement_by_pod.values()
         for term in cluster.pods[new].terms.required_affinity
     ]
     return any(
@@ -139,12 +139,12 @@ def _slow_evictions_may_help(task: DrainTask) -> bool:
     The exhaustive search removes each evicted pod at once. A terminating pod can help more than a running or
     an absent one only if it satisfies an affinity while a spread constraint no longer counts it.
     """
-    cluster = task.moving.cluster
-    replacements = task.moving.replacement_by_pod.values()
+    cluster = task.move_cluster.cluster
+    replacements = task.move_cluster.replacement_by_pod.values()
     terms = [term for new in replacements for term in cluster.pods[new].terms.required_affinity]
     evictable = (cluster.pods[i] for i in (*task.pods, *replacements))
     # The spread constraints that a drain affects are checked by `rules.spread`, and the others by the filter.
-    has_spread = task.moving.rules.spread.original_pods or any(
+    has_spread = task.move_cluster.rules.spread.original_pods or any(
         hard_constraints(cluster, i) for i in replacements
     )
     return bool(has_spread) and any(
@@ -156,7 +156,7 @@ def _for_every_first_node(task: DrainTask, prove: Proof) -> Iterator[Obstacle]:
     """Yield a proof for each set of nodes that could be emptied first, if every set has one."""
     state = task.start()
     # By PDB, the disruptions that it may gain when unhealthy pods are replaced.
-    gains = possible_gains(task.moving.cluster, task.pods)
+    gains = possible_gains(task.move_cluster.cluster, task.pods)
     obstacles: list[Obstacle] = []
     for nodes in [(n,) for n in task.nodes] if task.is_rolling else [task.nodes]:
         pods = [i for n in nodes for i in task.movable_on(state, n)]
@@ -178,13 +178,13 @@ def _needs(task: DrainTask, pods: list[int], gains: Counter[int]) -> Iterator[Pl
         if pods:
             yield PlacementNeed(pods, len(pods))
         return
-    if migrating := [i for i in pods if i in task.moving.rules.migrating]:
+    if migrating := [i for i in pods if i in task.move_cluster.rules.migrating]:
         yield PlacementNeed(migrating, len(migrating))
     covered: dict[str, list[int]] = defaultdict(list)
     allowed: dict[str, int] = {}
     for i in pods:
-        for budget in budgets_charged_for(task.moving.cluster, i):
-            if budget.is_healthy(task.moving.cluster, i):
+        for budget in budgets_charged_for(task.move_cluster.cluster, i):
+            if budget.is_healthy(task.move_cluster.cluster, i):
                 covered[budget.key].append(i)
                 allowed[budget.key] = disruptions_allowed(budget.source, gains[budget.index])
     for key, members in covered.items():
@@ -195,7 +195,7 @@ def _needs(task: DrainTask, pods: list[int], gains: Counter[int]) -> Iterator[Pl
 def _capacity_obstacle(task: DrainTask, nodes: tuple[int, ...], need: PlacementNeed) -> Obstacle:
     return Obstacle(
         kind="room",
-        pods=tuple(task.moving.cluster.pods[i].key for i in need.pods),
+        pods=tuple(task.move_cluster.cluster.pods[i].key for i in need.pods),
         nodes=tuple(map(task.name, nodes)),
         budget=need.budget,
         needed=need.number,

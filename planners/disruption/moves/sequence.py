@@ -14,7 +14,7 @@ from ....framework.rules.eviction_budgets import never_evictable
 from ....framework.state.moves import Bind, Leave, Mark
 from ....solver.ordering.depth_first import Verdict, depth_first
 from ....solver.plans.apply import apply_moves
-from .batches import Batches, remove_pod
+from .batches import BatchMover, remove_pod
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
@@ -81,11 +81,13 @@ def sequence(
         node = target_of[new]
         return node if allowed[node] and fits(moving, current, new, node, uncordoned) else -1
 
-    batches = Batches(moving, state.copy(), target, uncordoned)
+    batches = BatchMover(moving, state.copy(), target, uncordoned)
     unmoved = batches.run(targets)
     if not unmoved:
         return MoveOrder(tuple(batches.changes), batches.state)
-    if len(targets) > _MAX_SEARCHED or moving.rules.allowances.restarts:  # the search evicts single pods
+    if (
+        len(targets) > _MAX_SEARCHED or moving.rules.allowances.restarted_with
+    ):  # the search evicts single pods
         return MoveOrder(None, state)
     result = depth_first(
         _FixedTargets(moving, targets, uncordoned), _Position(state, frozenset(), frozenset(targets)), effort

@@ -47,7 +47,7 @@ class DrainTask:
 
     Attributes
     ----------
-    moving : MoveCluster
+    move_cluster : MoveCluster
         The cluster with a replacement for each pod to move. In a rolling drain, the drained nodes are
         uncordoned in it.
     nodes : tuple of int
@@ -57,7 +57,7 @@ class DrainTask:
     options : DrainOptions
     """
 
-    moving: MoveCluster
+    move_cluster: MoveCluster
     nodes: tuple[int, ...]
     initially_cordoned: frozenset[int]
     options: DrainOptions
@@ -75,25 +75,25 @@ class DrainTask:
     @property
     def pods(self) -> tuple[int, ...]:
         """The running pods that have to move."""
-        return tuple(self.moving.replacement_by_pod)
+        return tuple(self.move_cluster.replacement_by_pod)
 
     @property
     def restarts_groups(self) -> bool:
         """Whether evictions restart other pods, which the proofs and the exhaustive search do not model."""
-        return bool(self.moving.rules.allowances.restarts)
+        return bool(self.move_cluster.rules.allowances.restarted_with)
 
     @property
     def terminating_pod_steps(self) -> tuple[Leave, ...]:
         """The initial steps, which remove the pods that are already terminating in the input."""
-        cluster = self.moving.cluster
+        cluster = self.move_cluster.cluster
         return tuple(Leave(i) for i in cluster.bound if cluster.pods[i].terminating)
 
     def gangs_elsewhere(self) -> list[list[int]]:
         """Return the running members on other nodes, for each gang that has members on the drained ones."""
-        cluster, nodes = self.moving.cluster, set(self.nodes)
+        cluster, nodes = self.move_cluster.cluster, set(self.nodes)
         drained_gangs: set[int] = set()
         elsewhere: dict[int, list[int]] = defaultdict(list)
-        for i, gang in self.moving.rules.cohort.items():
+        for i, gang in self.move_cluster.rules.cohort.items():
             node = cluster.pods[i].initial_node
             if node < 0 or cluster.pods[i].terminating:
                 continue
@@ -105,14 +105,14 @@ class DrainTask:
 
     def start(self) -> State:
         """Return the state of the input, once its terminating pods have left."""
-        state = State.initial(self.moving.cluster)
+        state = State.initial(self.move_cluster.cluster)
         for step in self.terminating_pod_steps:
             state.remove(step.pod)
         return state
 
     def movable_on(self, state: State, node: int) -> list[int]:
         """Return the pods on a node that have to leave it, including replacements that were bound there."""
-        moving = self.moving
+        moving = self.move_cluster
         return [
             i
             for i in state.pods_on(node)
@@ -121,7 +121,7 @@ class DrainTask:
 
     def name(self, node: int) -> str:
         """Return the name of a node."""
-        return self.moving.cluster.node_names[node]
+        return self.move_cluster.cluster.node_names[node]
 
 
 def task_of(

@@ -196,13 +196,13 @@ def _conflict(problem: Problem, solution: Solution) -> tuple[Component, Componen
             classes |= component.classes
     # The victims in conflict belong to those classes, share a PDB with them, or count for their filters.
     charged_pdbs = {
-        b for index in classes for v in movable_by_class(problem).get(index, ()) for b in v.charges
+        b for index in classes for v in movable_by_class(problem).get(index, ()) for b in v.pdb_indices
     }
     victims = {
         v.index
         for index, movable in movable_by_class(problem).items()
         for v in movable
-        if index in classes or not charged_pdbs.isdisjoint(v.charges)
+        if index in classes or not charged_pdbs.isdisjoint(v.pdb_indices)
     }
     victims |= {v for c in relations.components if not classes.isdisjoint(c.classes) for v in c.victims}
     target_nodes = {n for _, n in solution.counts}

@@ -72,7 +72,7 @@ class ExhaustiveOrder:
         self._counted_victims = relations_of(problem).component_of_victim.keys()
         # Whether, in each pod class, all pods to evict count against the same PodDisruptionBudgets.
         self._has_uniform_pdbs = all(
-            len({victims.charges for victims in replaced if victims.index in self._to_evict}) <= 1
+            len({victims.pdb_indices for victims in replaced if victims.index in self._to_evict}) <= 1
             for replaced in movable.values()
         )
 

@@ -55,7 +55,7 @@ class LocalMoves(Method):
     """Improves a placement and offers its plan. It continues from any better plan of another method."""
 
     name = "local search"
-    share = 3.0
+    time_weight = 3.0
     state: MoveState
 
     def __init__(self, state: MoveState) -> None:

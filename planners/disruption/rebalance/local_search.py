@@ -142,7 +142,7 @@ class MoveLocalSearch(NodeExchange):
             "pack": n_in_use,
             tiers.MOVES: placement.n_moves,
         }
-        placed = np.bincount(placement.rank[placement.node != OUT], minlength=len(placement.absent))
+        placed = np.bincount(placement.rank[placement.node != OUT], minlength=len(placement.n_absent_by_rank))
         costs.update(zip(placement.scheduled_tiers, (-placed[1:]).tolist(), strict=True))
         return tuple(costs.get(name, 0) for name in self.names)
 
@@ -220,7 +220,7 @@ class MoveLocalSearch(NodeExchange):
         placement = self.placement
         if effort is None:
             effort = self._next_effort()
-        for rank in range(1, len(placement.absent)):
+        for rank in range(1, len(placement.n_absent_by_rank)):
             for patience, extra_moves in _escalation(effort):
                 absent = self._absent_pods(rank)
                 failed: set[int] = set()  # classes of equivalent pods, which are not tried again
@@ -243,7 +243,10 @@ class MoveLocalSearch(NodeExchange):
                     )
                     placement.may_receive_pods[:] = before.in_use
                     placement.may_receive_pods[placement.node[placement.node != OUT]] = True
-                    if not self._keep_or_restore(before) or placement.absent[rank] == before.absent[rank]:
+                    if (
+                        not self._keep_or_restore(before)
+                        or placement.n_absent_by_rank[rank] == before.absent[rank]
+                    ):
                         failed.add(placement.pod_class[position])
         return bool(((placement.node == OUT) & placement.kernel_may_move).any())
 
@@ -278,7 +281,9 @@ class MoveLocalSearch(NodeExchange):
             closable=closable[nodes],
             pod_class=placement.pod_class[is_placed],
             pod_position=np.searchsorted(nodes, placement.node[is_placed]),
-            stock=(~placement.may_receive_pods).astype(np.int64),  # each closed node can be opened once
+            max_openable=(~placement.may_receive_pods).astype(
+                np.int64
+            ),  # each closed node can be opened once
             tie_costs=tie_costs,
         )
 
@@ -375,7 +380,7 @@ class MoveLocalSearch(NodeExchange):
         settings = list(_escalation(effort))
         for rank, n_absent_before in enumerate(before.absent):
             attempt = 0  # the position in `settings`; it rises after each failure
-            while (n_absent := placement.absent[rank]) > n_absent_before:
+            while (n_absent := placement.n_absent_by_rank[rank]) > n_absent_before:
                 pods = self._absent_pods(rank)
                 spare_moves = max_moves - placement.n_moves
                 if attempt == len(settings) or spare_moves < 0 or not len(pods) or deadline.expired:
@@ -392,18 +397,18 @@ class MoveLocalSearch(NodeExchange):
                     extra_moves=min(extra_moves, spare_moves),
                     deadline=deadline,
                 )
-                attempt = 0 if placement.absent[rank] < n_absent else attempt + 1
+                attempt = 0 if placement.n_absent_by_rank[rank] < n_absent else attempt + 1
 
     def _checkpoint(self) -> _Checkpoint:
         placement = self.placement
         nodes, in_use = placement.node.copy(), placement.may_receive_pods.copy()
-        return _Checkpoint(nodes, in_use, self.costs, placement.absent, placement.breaches)
+        return _Checkpoint(nodes, in_use, self.costs, placement.n_absent_by_rank, placement.breaches)
 
     def _keep_or_restore(self, before: _Checkpoint) -> bool:
         """Keep the placement if it is valid and no worse than a checkpoint; otherwise restore that."""
         placement = self.placement
         # Rank 0 has the running pods, which must all have a node.
-        is_valid = not placement.absent[0] and placement.breaches <= before.breaches
+        is_valid = not placement.n_absent_by_rank[0] and placement.breaches <= before.breaches
         if (
             is_valid
             and self.costs <= before.costs

@@ -61,7 +61,7 @@ def _kept_nodes(problem: Problem) -> Bools:
     if mobility.goal == "pack":
         return np.bincount(problem.state.node_of[list(problem.fixed_pods)], minlength=count) > 0
     return (
-        mobility.has_unmovable_pod
+        mobility.cannot_be_freed
         if mobility.goal in ("free-nodes", "cheapest")
         else np.ones(count, dtype=np.bool_)
     )

@@ -139,7 +139,7 @@ class Placement:
         return int(self._state.cost[-1] + self._state.cost[_RUNNING_TIER])
 
     @property
-    def absent(self) -> tuple[int, ...]:
+    def n_absent_by_rank(self) -> tuple[int, ...]:
         """The number of pods of each rank that have no node."""
         return tuple(self._state.cost[_RUNNING_TIER:-1].tolist())
 

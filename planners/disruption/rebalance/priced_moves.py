@@ -45,7 +45,7 @@ class PricedMoves(PricedSearch):
         """Whether the relaxation should work on a tier.
 
         It must model the tier, and the round must be too large for CP-SAT to go first (`state.is_large`), but
-        have at most `_LARGEST_MODEL` placement and eviction variables (`state.decisions`).
+        have at most `_LARGEST_MODEL` placement and eviction variables (`state.estimated_variables`).
         """
         state, mobility = self.state, self.state.problem.mobility
         assert mobility is not None
@@ -55,7 +55,7 @@ class PricedMoves(PricedSearch):
             and is_modelled(name)
             and tier <= state.names.index(tiers.MOVES)
             and state.is_large
-            and state.decisions <= _LARGEST_MODEL
+            and state.estimated_variables <= _LARGEST_MODEL
             and has_array_model(state.problem)
         )
 

@@ -150,11 +150,11 @@ def move_round(
     mobility = Mobility(
         goal=request.goal,
         replacement_by_pod=moving.replacement_by_pod,
-        charges={
+        pdbs_by_pod={
             i: tuple(b.index for b in budgets_covering(input_cluster, i)) for i in moving.replacement_by_pod
         },
         rules=moving.rules,
-        has_unmovable_pod=_kept_nodes(input_cluster, unmovable, protected),
+        cannot_be_freed=_kept_nodes(input_cluster, unmovable, protected),
         prices=prices,
         requested_max_moves=request.max_moves,
         minimises_moved_memory=request.memory,

@@ -159,7 +159,7 @@ def candidates(problem: Problem) -> Iterator[tuple[int, list[int]]]:
         share = float((used / size[:, node])[:2].max())  # of CPU or memory
         return share if mobility.prices is None else share / max(float(mobility.prices[node]), 1e-9)
 
-    for node in sorted((n for n in on_node if not mobility.has_unmovable_pod[n]), key=lambda n: (load(n), n)):
+    for node in sorted((n for n in on_node if not mobility.cannot_be_freed[n]), key=lambda n: (load(n), n)):
         yield (
             node,
             sorted(on_node[node], key=lambda i: (-cluster.pods[i].priority, -int(cluster.usage[i][0]), i)),

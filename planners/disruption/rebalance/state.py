@@ -62,10 +62,10 @@ class MoveState(SearchState):
     def too_large(self) -> bool:
         """Whether a CP-SAT model of all nodes would cost more time and memory than it can repay.
 
-        `decisions` estimates its variables. The limit is half of that for a round without moves; the factor
-        is a tuning choice.
+        `estimated_variables` estimates its variables. The limit is half of that for a round without moves;
+        the factor is a tuning choice.
         """
-        return self.decisions > self.params.max_model // 2
+        return self.estimated_variables > self.params.max_model // 2
 
     def trivial_bound(self, name: str) -> int:
         """Return the end of a tier's range, which bounds every plan."""
@@ -81,7 +81,7 @@ class MoveState(SearchState):
         cluster, mobility = self.problem.cluster, self.problem.mobility
         assert mobility is not None
         if name == tiers.FREE_NODES:
-            return int((~mobility.has_unmovable_pod).sum())
+            return int((~mobility.cannot_be_freed).sum())
         levels = pending_by_priority(cluster, mobility).items()
         max_placed = {tiers.scheduled(level): number for level, number in levels}
         return max_placed.get(name, max_points(cluster) if name == tiers.SCORES else 0)
@@ -114,7 +114,7 @@ class MoveState(SearchState):
             return Decoded.EXCLUDED
         costs = {t.name: t.cost for t in value.tiers}
         modelled = [n for n in names if n in solution.goals]
-        expected = [self.incumbent.cost(n, solution.goals[n]) for n in modelled]
+        expected = [self.incumbent.cost_of_value(n, solution.goals[n]) for n in modelled]
         attained = value.within_limits and [costs[n] for n in modelled] <= expected
         return Decoded.ATTAINED if attained else Decoded.FELL_SHORT
 

@@ -61,7 +61,7 @@ def freed_nodes(cluster: Cluster, mobility: Mobility, end: State) -> Bools:
     if mobility.schedules_pending:
         movers.update(cluster.pending)
     occupied = {int(end.node_of[i]) for i in movers} - {-1}
-    free = ~mobility.has_unmovable_pod
+    free = ~mobility.cannot_be_freed
     free[list(occupied)] = False
     prices = np.zeros(len(free)) if mobility.prices is None else mobility.prices
     # The cheapest empty nodes make up a group's minimum.

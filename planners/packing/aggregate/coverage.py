@@ -22,7 +22,7 @@ from ....encoders.moves import movable_by_class
 from ....framework.rules.spread import hard_constraints
 from ....models.checkpoints import with_checkpoints
 from ....models.kubernetes.node import HOSTNAME
-from ....solver.arrays.model import Regions
+from ....solver.arrays.model import MaskTable
 from .spread import spread_floors
 
 if TYPE_CHECKING:
@@ -68,13 +68,13 @@ class Coverage:
 
     def __init__(self, problem: Problem, variables: Variables, *, within_domains: bool = False) -> None:
         self._variables = variables
-        regions = Regions()
+        regions = MaskTable()
         self._pending = np.flatnonzero(variables.max_placed)
         running = list(_running_groups(problem, variables.existing, within_domains=within_domains))
         masks = [problem.classes[c].mask for c in self._pending.tolist()]
         masks += [group.region for group in running]
         # The region number of each group, and the nodes of each region as a mask and as packed bits.
-        self._region = np.array([regions.number(mask) for mask in with_checkpoints(masks)], dtype=np.int64)
+        self._region = np.array([regions.index_of(mask) for mask in with_checkpoints(masks)], dtype=np.int64)
         self._masks = np.array(regions.masks, dtype=np.bool_).reshape(-1, problem.cluster.n_nodes)
         self._masks &= variables.copies > 0
         self._bits = np.packbits(self._masks, axis=1)

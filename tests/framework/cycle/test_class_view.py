@@ -163,7 +163,7 @@ def test_class_views_respect_memory_limit():
     for i in cluster_index.pending:
         cycle_state = framework_for(cluster_index, i).pre_filter(state, i)
         view = views.of(cluster_index.pods[i].cls, cycle_state, state)
-        [node_is_feasible] = view.open
+        [node_is_feasible] = view.passing_mask
         assert node_is_feasible
     assert len(views) == 8
 

@@ -5,7 +5,7 @@ from support.builders.core import cluster, node
 from support.builders.devices import claim, device_class, gpu, pod_with_claims, request, slice_on
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.cycle.equivalent_pods import kind_of
+from kubestow.framework.cycle.equivalent_pods import equivalence_key
 from kubestow.framework.runs.diagnosis import diagnose
 from kubestow.framework.runs.greedy import run_to_quiescence
 from kubestow.framework.state.state import State
@@ -32,7 +32,7 @@ def index_with(objects):
 def test_pod_equivalence_depends_on_spec_and_claims(objects, equivalent, title):
     cluster_index = index_with(objects)
     state = State.initial(cluster_index)
-    kinds = {kind_of(cluster_index, state, i) for i in (0, 1)}
+    kinds = {equivalence_key(cluster_index, state, i) for i in (0, 1)}
     assert (len(kinds) == 1) == equivalent
 
 
@@ -42,8 +42,10 @@ def test_allocating_claim_changes_pod_kind():
     state = run_to_quiescence(cluster_index).state
     placed, unscheduled = sorted((0, 1), key=lambda i: state.node_of[i] < 0)
     assert state.node_of[unscheduled] < 0
-    assert kind_of(cluster_index, state, unscheduled) == kind_of(cluster_index, before, unscheduled)
-    assert kind_of(cluster_index, state, placed) != kind_of(cluster_index, before, placed)
+    assert equivalence_key(cluster_index, state, unscheduled) == equivalence_key(
+        cluster_index, before, unscheduled
+    )
+    assert equivalence_key(cluster_index, state, placed) != equivalence_key(cluster_index, before, placed)
 
 
 def test_diagnosis_names_each_pods_own_claim():

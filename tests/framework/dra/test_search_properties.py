@@ -212,7 +212,9 @@ def test_allocator_returns_first_valid_allocation(snapshot):
         return
     index = device_index(cluster_index)
     keys = [item.key for item in index.claims_of(i)]
-    allocator_options = AllocatorOptions(cluster_index.release.repeated_shares, leaks_counters=False)
+    allocator_options = AllocatorOptions(
+        cluster_index.release.allows_several_shares_per_request, leaks_counters=False
+    )
     specs, inventory = [index.spec(key) for key in keys], index.inventory
     picks_by_claim = allocate(inventory.view(0), specs, state.claims, inventory.counters, allocator_options)
     without_leak = {
@@ -226,7 +228,7 @@ def test_allocator_returns_first_valid_allocation(snapshot):
     existing = {key: result for key, result in index.initial_allocations.items() if key not in keys}
     pairs = [(index.claims[key], result) for key, result in reserved.items()]
     assert list(checker_errors(snapshot, pairs, existing)) == []
-    if not cluster_index.release.lost_counters:  # the release does not leak
+    if not cluster_index.release.allocator_leaks_counters:  # the release does not leak
         assert reserved == without_leak
 
 

@@ -341,7 +341,7 @@ def test_binding_fails_if_earlier_extension_point_is_disabled(configuration, obj
 def test_volume_is_assumed_only_with_filter_and_reserve(configuration, assumed):
     probe = PodProbe(*VOLUME_OBJECTS, pod("p").claim("x"), configuration=configuration)
     probe.state.place(probe.pod, 0)
-    assert bool(probe.state.volumes.assumed.claim_of) == assumed
+    assert bool(probe.state.volumes.assumed.claim_by_volume) == assumed
 
 
 DEVICES = [node("a"), device_class(), slice_on("a", gpu("d0")), claim("c", request("r"))]

@@ -20,9 +20,9 @@ def volume_state(state):
         dict(volumes.disks),
         {key: dict(nodes) for key, nodes in volumes.attached.items() if nodes},
         {driver: counts.tolist() for driver, counts in volumes.counts.items()},
-        dict(volumes.assumed.volume_of),
-        dict(volumes.assumed.claim_of),
-        dict(volumes.assumed.node_of),
+        dict(volumes.assumed.volume_by_claim),
+        dict(volumes.assumed.claim_by_volume),
+        dict(volumes.assumed.provisioning_node_by_claim),
     )
 
 
@@ -56,8 +56,8 @@ def test_placing_pod_binds_its_claims(round_):
     state = State.initial(round_)
     before = state.bindings()
     state.place(POD_P, NODE_B)
-    assert state.volumes.assumed.volume_of == {"default/x": SMALL_VOLUME}
-    assert state.volumes.assumed.node_of == {"default/y": NODE_B}
+    assert state.volumes.assumed.volume_by_claim == {"default/x": SMALL_VOLUME}
+    assert state.volumes.assumed.provisioning_node_by_claim == {"default/y": NODE_B}
     assert state.bindings() != before
 
 
@@ -93,7 +93,7 @@ def test_volume_state_copy_is_independent(round_):
 
 def test_a_pod_that_runs_binds_nothing():
     snapshot = cluster(node("a"), WAIT, volume("v"), claim("x"), pod("r").claim("x").on("a"))
-    assert State.initial(build_cluster(snapshot)).volumes.assumed.claim_of == {}
+    assert State.initial(build_cluster(snapshot)).volumes.assumed.claim_by_volume == {}
 
 
 def test_without_reserve_nothing_is_bound():
@@ -103,7 +103,7 @@ def test_without_reserve_nothing_is_bound():
     )
     state = State.initial(build_cluster(snapshot))
     state.place(0, 0)
-    assert state.volumes.assumed.claim_of == {}
+    assert state.volumes.assumed.claim_by_volume == {}
 
 
 def test_cluster_without_volumes_has_no_volume_state():

@@ -66,7 +66,7 @@ def test_the_moves_that_free_a_rack_are_applied(steering):
     operations = operations_of(moves_in("plan", answer, steering, {}))
     action_names = actions(operations)
     assert action_names.count("evict") == action_names.count("place") == len(answer["optimal"]["moves"]) > 0
-    assert "until Kueue or Volcano admits the job" in operations[-1].about
+    assert "until Kueue or Volcano admits the job" in operations[-1].description
 
 
 @pytest.mark.parametrize("relies, n_bindings", [(False, 1), (True, 0)])

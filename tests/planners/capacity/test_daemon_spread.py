@@ -101,6 +101,6 @@ def test_bound_holds_for_two_topology_keys_and_unlimited_groups():
     snapshot = cluster(AGENT, *objects)
     catalogue = read_catalogue("groups.yaml", {"kind": "NodeGroups", "nodeGroups": node_groups})
     problem = ProvisioningProblem(snapshot, catalogue, OPTIONS, apply_changes)
-    assert problem.evaluate(purchase, seconds=0).placed == (1,)
+    assert problem.evaluate(purchase, seconds=0).placed_by_level == (1,)
     scheduled, *_ = consolidate(snapshot, catalogue, apply_changes, options=OPTIONS).optimal.tiers
     assert scheduled.bound == 1

@@ -1,8 +1,9 @@
 """Provisioning is optimal, compared with hand calculations and exhaustive search.
 
 An *offer* is a node group in one zone, and `counts` holds the nodes that a purchase buys of each offer.
-`placed` holds the number of placed pods for each priority, highest first. An `objective` is (the negated
-`placed`, price, nodes), so the lower one is better. The search counts prices in units of 1 / `PRICE_SCALE`.
+`placed_by_level` holds the number of placed pods for each priority, highest first. An `objective` is (the
+negated `placed_by_level`, price, nodes), so the lower one is better. The search counts prices in units of 1 /
+`PRICE_SCALE`.
 """
 
 from typing import NamedTuple
@@ -204,9 +205,13 @@ def assert_matches_exhaustive_search(seed):
         return
     answer, problem = run_search(round_)
     assert answer.best.objective == best
-    assert list(answer.bounds.values()) == [*answer.best.placed, answer.best.price, sum(answer.best.counts)]
+    assert list(answer.bounds.values()) == [
+        *answer.best.placed_by_level,
+        answer.best.price,
+        sum(answer.best.counts),
+    ]
     replay(build_cluster(problem.expanded(answer.best.counts).snapshot), answer.best.plan)
-    assert all(trial.objective >= answer.best.objective for trial in answer.heuristics.values())
+    assert all(trial.objective >= answer.best.objective for trial in answer.autoscaler_purchases.values())
 
 
 # Chosen from 600 seeds to cover gangs, devices, minDomains, counted daemons and price limits.
@@ -265,7 +270,7 @@ def test_each_method_alone_respects_the_exhaustive_optimum(seed, names, monkeypa
     answer, problem = run_search(round_)
     assert answer.best.objective >= best
     assert bounds_admit(answer.bounds, problem, best)
-    assert all(trial.objective >= answer.best.objective for trial in answer.heuristics.values())
+    assert all(trial.objective >= answer.best.objective for trial in answer.autoscaler_purchases.values())
     assert PurchaseLimits(problem.catalogue, round_.budget).permit(answer.best.counts)
     replay(build_cluster(problem.expanded(answer.best.counts).snapshot), answer.best.plan)
 
@@ -366,7 +371,7 @@ def test_without_time_second_expander_runs_only_if_first_was_quick(
     monkeypatch.setattr(search_module, "_SLOW_EXPANDER_SECONDS", slow_after_seconds)
     problem = ProvisioningProblem(cluster(HALF.times(104)), groups(SMALL, LARGE), OPTIONS, apply_changes)
     answer = search(problem, None, Deadline.after(0), lambda message: None)
-    assert [trial.placed for trial in answer.heuristics.values()] == [(104,)] * n_baselines
+    assert [trial.placed_by_level for trial in answer.autoscaler_purchases.values()] == [(104,)] * n_baselines
 
 
 def test_counter_estimate_respects_pod_affinity(monkeypatch):
@@ -419,8 +424,8 @@ SPLIT_BY_GREEDY = [ONE.named("a").times(2), ONE.named("b").req(cpu="2")]
 def test_without_time_every_pod_still_gets_a_node():
     problem = ProvisioningProblem(cluster(*SPLIT_BY_GREEDY), groups(SMALL), OPTIONS, apply_changes)
     answer = search(problem, None, Deadline.after(0), lambda message: None)
-    assert answer.heuristics["price"].placed == (2,)
-    assert answer.best.placed == (3,)
+    assert answer.autoscaler_purchases["price"].placed_by_level == (2,)
+    assert answer.best.placed_by_level == (3,)
     assert answer.best.counts == (2,)
 
 

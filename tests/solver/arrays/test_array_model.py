@@ -74,7 +74,9 @@ def random_solutions(model, seed):
 def framework_costs(model, outcome):
     """Return the framework's tier values of an outcome, as costs. The array model counts tiers from 1."""
     values = evaluate_outcome(model.problem.cluster, outcome).by_name()
-    return tuple(model.costs.cost(tier, values[name]) for tier, name in enumerate(model.costs.names, start=1))
+    return tuple(
+        model.costs.cost_of_value(tier, values[name]) for tier, name in enumerate(model.costs.names, start=1)
+    )
 
 
 def up_to_order_within_classes(model, assignment):
@@ -85,7 +87,7 @@ def up_to_order_within_classes(model, assignment):
 def has_separable_budgets(costs):
     """Whether each victim is under at most one binding PDB, whose violations all cost the same."""
     members = [k for budget in costs.budgets for k in budget.classes]
-    uniform = all(len({costs.violation.get(k) for k in budget.classes}) == 1 for budget in costs.budgets)
+    uniform = all(len({costs.violation_cost.get(k) for k in budget.classes}) == 1 for budget in costs.budgets)
     return uniform and len(members) == len(set(members))
 
 

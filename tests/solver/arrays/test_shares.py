@@ -30,7 +30,11 @@ def test_a_running_pod_reduces_the_free_capacity_of_its_card_only():
         gpu_node("a", "1000", "1000"), running_share("old", "a", "g1", "300"), pod_with_share("new", "600")
     )
     shares = model_of(snapshot).shares
-    assert (shares.free.tolist(), shares.size.tolist(), shares.count.tolist()) == ([[1000, 700]], [600], [1])
+    assert (shares.free.tolist(), shares.amount_per_card.tolist(), shares.n_cards.tolist()) == (
+        [[1000, 700]],
+        [600],
+        [1],
+    )
 
 
 def test_a_share_is_not_split_over_two_devices():

@@ -23,7 +23,7 @@ def bound(*objects):
     unreachable_cost = 1_000  # `improve` would stop early if the bound reached it
     with metering():
         relaxation.improve(costs_above, unreachable_cost, assignment_of(model, Outcome()), Deadline.after(1))
-    return model.costs.value(tier=1, cost=relaxation.bound(costs_above))
+    return model.costs.value_of_cost(tier=1, cost=relaxation.bound(costs_above))
 
 
 def test_spare_memory_does_not_offset_spare_cpu_on_other_nodes():

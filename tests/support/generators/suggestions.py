@@ -125,7 +125,7 @@ def answer_errors(question):
         errors.append("the answer is open")
     if suggested_cost != cheapest:
         errors.append(f"{answer.answer} costs {suggested_cost}, the cheapest of all sets {cheapest}")
-    for trial in question.results.trials:
+    for trial in question.results.helpful_trials:
         if not helps(question, trial.steps):
             errors.append(f"does not help: {[step.text for step in trial.steps]}")
     return errors, answer.answer

@@ -6,7 +6,7 @@ which devices.
 """
 
 from kubestow.framework.dra.index import device_index
-from kubestow.framework.dra.pod_claims import ClaimProblem
+from kubestow.framework.dra.pod_claims import UnusableClaimError
 from kubestow.framework.index.signature import signature
 from kubestow.framework.volumes.signature import VolumeSignatures
 from support.oracle.allotments import extended_claim_key
@@ -53,7 +53,7 @@ class Devices:
         """Return the claims of pod i, or none if the pod has to wait for one, such as a missing claim."""
         try:
             return self.index.claims_of(i)
-        except ClaimProblem:
+        except UnusableClaimError:
             return ()
 
     def equivalence_key(self, i):

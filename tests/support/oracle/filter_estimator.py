@@ -4,7 +4,7 @@ import numpy as np
 
 from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.state.state import State
-from kubestow.planners.capacity.provision.order import ExpansionOption, decreasing
+from kubestow.planners.capacity.provision.order import ExpansionOption, sorted_for_first_fit
 from kubestow.simulation.autoscaler import first_fit, waste
 
 
@@ -43,7 +43,7 @@ class Filters:
             next_counts = self._limits.with_one_node([offer], accepted_counts)
             if next_counts == accepted_counts:  # the limits allow no further node
                 return option
-            added_nodes = self._provisioning.names(next_counts)[offer][counts[offer] :]
+            added_nodes = self._provisioning.new_node_names(next_counts)[offer][counts[offer] :]
             cluster, state = self._cluster(next_counts, {**placed, **new_placements})
             unplaced = _decreasing(cluster, [i for i in cluster.pending if state.node_of[i] < 0])
             newest_node = cluster.node_index[added_nodes[-1]]
@@ -78,7 +78,7 @@ def _decreasing(cluster, pods):
     total = np.asarray(cluster.allocatable, dtype=float).sum(axis=1)
     usage = np.array([cluster.usage[i] for i in pods], dtype=float).reshape(len(pods), len(total))
     priorities = np.array([cluster.pods[i].priority for i in pods], dtype=np.int64)
-    return decreasing(np.array(pods, dtype=np.int64), priorities, usage, total).tolist()
+    return sorted_for_first_fit(np.array(pods, dtype=np.int64), priorities, usage, total).tolist()
 
 
 def _placed(cluster, state):

@@ -168,7 +168,7 @@ def listed(names: Sequence[str], max_names: int = 4) -> str:
     return f"{', '.join(names[: max_names - 1])} and {len(names) - max_names + 1} more"
 
 
-def filters(subject: Subject, info: PodInfo, plugin: str) -> bool:
+def is_filtered_by(subject: Subject, info: PodInfo, plugin: str) -> bool:
     """Whether a plugin filters a pod; the first profile applies if none has its schedulerName."""
     profiles = subject.cluster.profiles
     profile = profiles.get(info.scheduler) or next(iter(profiles.values()))

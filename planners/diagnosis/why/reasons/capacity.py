@@ -15,7 +15,7 @@ from .....framework.definitions import names
 from .....framework.index.ports import ANY_ADDRESS
 from .....framework.index.shortfalls import format_amount, format_rounded_amount
 from .....framework.plugins.node_resources_fit import resource_demand
-from .base import Reason, filters, on_specs
+from .base import Reason, is_filtered_by, on_specs
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 def reasons(subject: Subject) -> Iterator[Reason]:
     """Yield the capacity rules."""
-    if any(filters(subject, info, names.NODE_RESOURCES_FIT) for info in subject.representatives):
+    if any(is_filtered_by(subject, info, names.NODE_RESOURCES_FIT) for info in subject.representatives):
         yield _slots(subject)
     for info in subject.representatives:
         yield from _ports(subject, info)
@@ -40,7 +40,7 @@ def reasons(subject: Subject) -> Iterator[Reason]:
 
 
 def _ports(subject: Subject, info: PodInfo) -> Iterator[Reason]:
-    if not filters(subject, info, names.NODE_PORTS):
+    if not is_filtered_by(subject, info, names.NODE_PORTS):
         return
     for port in sorted(info.ports, key=lambda item: (item.port, item.protocol, item.ip)):
         yield Reason(
@@ -80,7 +80,7 @@ def _each_container(spec: PodSpec, change: Callable[[Container], Container]) -> 
 
 
 def _requests(subject: Subject, info: PodInfo) -> Iterator[Reason]:
-    if not filters(subject, info, names.NODE_RESOURCES_FIT):
+    if not is_filtered_by(subject, info, names.NODE_RESOURCES_FIT):
         return
     has_profile = info.scheduler in subject.cluster.profiles
     request = resource_demand(subject.cluster, info.index) if has_profile else info.request

@@ -13,9 +13,9 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from .....framework.definitions import names
-from .....framework.dra.pod_claims import ClaimProblem, PodClaims
+from .....framework.dra.pod_claims import PodClaims, UnusableClaimError
 from .....models.kubernetes.resource_api import DeviceToleration
-from .base import Reason, filters, on_specs
+from .base import Reason, is_filtered_by, on_specs
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -43,11 +43,11 @@ def reasons(subject: Subject) -> Iterator[Reason]:
     pod_claims = PodClaims(claims, groups if shared else {})
     used_claims: dict[str, ResourceClaim] = {}
     for info in subject.infos:
-        if not info.pod.spec.resource_claims or not filters(subject, info, names.DYNAMIC_RESOURCES):
+        if not info.pod.spec.resource_claims or not is_filtered_by(subject, info, names.DYNAMIC_RESOURCES):
             continue
         try:
             used_claims.update((claim.key, claims[claim.key]) for claim in pod_claims.of(info.pod))
-        except ClaimProblem as problem:
+        except UnusableClaimError as problem:
             yield from _unusable_claim_reasons(subject, info, str(problem))
     tainted = _has_taints(cluster.snapshot)
     for claim in used_claims.values():

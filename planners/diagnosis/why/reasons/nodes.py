@@ -15,7 +15,7 @@ from .....framework.index.taints import HARD_EFFECTS, tolerates
 from .....models.kubernetes.label_selectors import requirement
 from .....models.kubernetes.node import Taint
 from .....models.kubernetes.pod import Toleration
-from .base import Reason, filters, listed, on_specs
+from .base import Reason, is_filtered_by, listed, on_specs
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -30,9 +30,9 @@ UNSCHEDULABLE = "node.kubernetes.io/unschedulable"
 
 def reasons(subject: Subject) -> Iterator[Reason]:
     """Yield each taint, cordon, selector label and affinity requirement that may exclude a node."""
-    if any(filters(subject, info, names.TAINT_TOLERATION) for info in subject.representatives):
+    if any(is_filtered_by(subject, info, names.TAINT_TOLERATION) for info in subject.representatives):
         yield from _taints(subject)
-    if any(filters(subject, info, names.NODE_UNSCHEDULABLE) for info in subject.representatives):
+    if any(is_filtered_by(subject, info, names.NODE_UNSCHEDULABLE) for info in subject.representatives):
         yield from _cordons(subject)
     for info in subject.representatives:
         yield from _selectors(subject, info)
@@ -101,7 +101,7 @@ def _selectors(subject: Subject, info: PodInfo) -> Iterator[Reason]:
 
     An affinity with several terms is a disjunction, so it is a single reason.
     """
-    if not filters(subject, info, names.NODE_AFFINITY):
+    if not is_filtered_by(subject, info, names.NODE_AFFINITY):
         return
     spec, owner = info.pod.spec, f"Pod {info.key}"
     for key, value in spec.node_selector.items():

@@ -14,7 +14,7 @@ from .....framework.index.affinity import parse_term
 from .....framework.index.shortfalls import describe_selector
 from .....framework.rules.spread import constraints_of, hard_constraints
 from .....models.kubernetes.pod import TopologySpreadConstraint
-from .base import Reason, filters, listed, on_pods, on_specs
+from .base import Reason, is_filtered_by, listed, on_pods, on_specs
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -34,11 +34,11 @@ _SOFT = TopologySpreadConstraint(
 def reasons(subject: Subject) -> Iterator[Reason]:
     """Yield the rules between the pods and others."""
     for info in subject.representatives:
-        if filters(subject, info, names.POD_TOPOLOGY_SPREAD):
+        if is_filtered_by(subject, info, names.POD_TOPOLOGY_SPREAD):
             yield from _spread(subject, info)
-        if filters(subject, info, names.INTER_POD_AFFINITY):
+        if is_filtered_by(subject, info, names.INTER_POD_AFFINITY):
             yield from _own_terms(subject, info)
-    if any(filters(subject, info, names.INTER_POD_AFFINITY) for info in subject.representatives):
+    if any(is_filtered_by(subject, info, names.INTER_POD_AFFINITY) for info in subject.representatives):
         yield from _terms_of_others(subject)
 
 

@@ -129,7 +129,7 @@ def _waits_for_more_groups(subject: Subject, group: Group) -> bool:
         return False
     # The cause is known only from the scheduler's message, which is the same if an ancestor does not exist.
     has_no_quorum_message = (group.waiting_reason or "").endswith(NO_QUORUM_SUFFIX)
-    ancestors = tree.path(group.key)
+    ancestors = tree.ancestors_of_pod_group(group.key)
     all_ancestors_exist = bool(ancestors) and tree.complete(ancestors)
     return has_no_quorum_message and all_ancestors_exist
 
@@ -144,7 +144,7 @@ def _parents(subject: Subject, group: Group) -> Iterator[Reason]:
     if tree is None or not group.parent:
         return
     composites = {item.key: item for item in subject.cluster.snapshot.composite_pod_groups}
-    for key in tree.path(group.key):
+    for key in tree.ancestors_of_pod_group(group.key):
         item = composites.get(key)
         if item is None:
             continue

@@ -16,7 +16,7 @@ from .....framework.definitions import names
 from .....framework.volumes.storage import is_bound
 from .....framework.volumes.zones import LABELS
 from ...volume_locations import location_of
-from .base import Reason, filters, on_specs
+from .base import Reason, is_filtered_by, on_specs
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -38,7 +38,7 @@ def reasons(subject: Subject) -> Iterator[Reason]:
     claims = {item.key: item for item in snapshot.persistent_volume_claims}
     volumes = {item.name: item for item in snapshot.persistent_volumes}
     for info in subject.infos:
-        if not any(filters(subject, info, name) for name in _PLUGINS):
+        if not any(is_filtered_by(subject, info, name) for name in _PLUGINS):
             continue
         for volume in info.pod.spec.volumes:
             if volume.persistent_volume_claim is not None:

@@ -341,7 +341,7 @@ def test_hopeless_pod_is_answered_before_a_trial_uses_up_the_time():
 def test_core_search_starts_no_query_after_the_cutoff():
     snapshot = replace(cluster(BIG.taint("dedicated"), P), asked=("default/p",))
     with use_clock(lambda: 1.0), pytest.raises(OutOfTime):
-        core.CoreSearch(snapshot, [], OPTIONS, None, Deadline(1.0)).first(None)
+        core.CoreSearch(snapshot, [], OPTIONS, None, Deadline(1.0)).find_core(None)
 
 
 def test_missing_claim_is_answered_without_a_trial():

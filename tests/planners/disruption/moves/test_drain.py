@@ -344,7 +344,7 @@ def test_drain_check_reports_invalid_steps(rolling, steps, error):
     task = task_of(
         cluster(node("a"), node("b"), node("c"), V), nodes, DrainOptions(rolling=rolling), ignore_progress
     )
-    changes = changes_of(task.moving, parse_steps(steps)) if steps else []
+    changes = changes_of(task.move_cluster, parse_steps(steps)) if steps else []
     if error is None:
         check_drained(task, changes, ignore_progress)
         return
@@ -357,7 +357,7 @@ def test_only_pods_of_the_drain_are_numbered_as_moving():
     task = task_of(
         cluster(node("a"), node("b"), V, W.on("b")), ["a"], DrainOptions(moves=MoveOptions()), ignore_progress
     )
-    assert [task.moving.cluster.pods[i].pod.name for i in task.pods] == ["v"]
+    assert [task.move_cluster.cluster.pods[i].pod.name for i in task.pods] == ["v"]
     assert len(move_cluster_of(node("a"), node("b"), V, W.on("b")).replacement_by_pod) == 2
 
 
@@ -370,7 +370,7 @@ def test_drain_that_needs_an_evicted_pod_still_terminating_is_not_impossible():
     task = task_of(snapshot, ["a"], DrainOptions(), ignore_progress)
     order = parse_steps("cordon a, mark leader, mark follower, leave follower, bind follower' b")
     order += parse_steps("leave leader, bind leader' c")
-    check_drained(task, changes_of(task.moving, order), ignore_progress)
+    check_drained(task, changes_of(task.move_cluster, order), ignore_progress)
     assert drain(snapshot, ["a"], DrainOptions(), SEARCH).verdict != "impossible"
 
 
@@ -380,7 +380,7 @@ def test_solver_proves_no_obstacle_if_pods_are_repelled_by_a_pod_that_leaves_too
     snapshot, options = cluster(*nodes, V, W, rival, ONE_WEB), DrainOptions(rolling=1)
     assert drain(snapshot, ["a"], options, SEARCH).verdict == "possible"
     task = task_of(snapshot, ["a"], options, ignore_progress)
-    assert not searched_obstacles(task, partial(max_placeable, task.moving, options=SEARCH))
+    assert not searched_obstacles(task, partial(max_placeable, task.move_cluster, options=SEARCH))
 
 
 def test_interrupt_while_computing_once_open_keeps_the_verdict():

@@ -91,8 +91,9 @@ def test_the_front_of_a_large_round_is_bounded(goal, seed):
     problem = build_problem(round_.cluster, mobility=round_.mobility)
     search = MoveSearch(problem, OPTIONS)
     search.run()
-    # Pretend that the round is large: `decisions` is its number of variables, and `small_model` the limit.
-    search.state.decisions = search.state.params.small_model + 1
+    # Pretend that the round is large: `estimated_variables` is its number of variables, and `small_model` the
+    # limit.
+    search.state.estimated_variables = search.state.params.small_model + 1
     points = search_frontier(problem, search, [search.state.incumbent.best], OPTIONS, Deadline.after(60))
     for point in points:
         first, best = point.tiers[0], optimal_costs(snapshot, request, point.max_moves)[0]
@@ -196,4 +197,4 @@ def test_no_bound_excludes_a_plan_with_devices_or_gangs(seed, small_model):
     assert state.incumbent.valuation.costs >= best
     for name, optimal_cost in zip(state.names, best, strict=True):
         bound = state.bound(name, given=best)  # for plans that are optimal in the tiers above
-        assert state.incumbent.cost(name, bound) <= optimal_cost
+        assert state.incumbent.cost_of_value(name, bound) <= optimal_cost

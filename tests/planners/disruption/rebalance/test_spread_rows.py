@@ -90,4 +90,7 @@ def test_model_accepts_random_valid_plans(seed):
         outcome, _ = outcome_of(problem, plan_steps)
         placed, evicted = count_by_class(problem, outcome)
         # `complete` fixes these counts, and looks for values of the model's other variables.
-        assert search.state.model.complete(placed, evicted, ["freeNodes"], seconds=60) is Completion.COMPLETE
+        assert (
+            search.state.model.solve_auxiliaries(placed, evicted, ["freeNodes"], seconds=60)
+            is Completion.COMPLETE
+        )
