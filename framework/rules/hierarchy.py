@@ -67,7 +67,7 @@ class Hierarchy:
         return self.composite_and_ancestors(parent_of(group)) if group is not None else []
 
     def composite_and_ancestors(self, above: str) -> list[str]:
-        """Return a CompositePodGroup and its ancestors, as `ancestors_of_pod_group` does; empty if the name is empty."""
+        """Return a CompositePodGroup and its ancestors, the root last; empty if the name is empty."""
         ancestors: list[str] = []
         while above and above not in ancestors:
             ancestors.append(above)

@@ -1,6 +1,6 @@
 """Build the common kinds of `Request`: patching an object or its status, and waiting for a condition.
 
-The parameters are the fields of `Request`: `description` is a one-line description, and `place` the object's
+The parameters are the fields of `Request`: `description` is one line of text, and `place` the object's
 address in the API.
 """
 

@@ -42,7 +42,10 @@ def requests_with_text(text):
         Request(**common, action="check", verb="get", path="/p", place=pod_place,
                 expect={"metadata": {"uid": text}}),
         Request(**common, **create, action="evict", may_refuse=True, place=pod_place),
-        Request(**common, **{**create, "verb": "delete"}, action="delete", only_if_eviction_refused=True, place=pod_place,),
+        Request(
+            **common, **{**create, "verb": "delete"}, action="delete",
+            only_if_eviction_refused=True, place=pod_place,
+        ),
         Request(**common, **{**create, "body": binding}, action="bind", place=pod_place),
         Request(**common, action="allocate", verb="patch", path="/c", body={"a": text}, place=claim,
                 content_type="application/json-patch+json", subresource="status"),
