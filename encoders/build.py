@@ -4,10 +4,7 @@ Equivalent pods form a class, so that the model counts them instead of having va
 are equivalent if they have the same *class key*. A pod's *static mask* holds the nodes that pass those
 filters that do not depend on other pods. In array shapes, N is the number of nodes and P of pods.
 
-A *victim class* holds the running pods of one node whose eviction costs and frees the same. Job queues have a
-separate notion of that name (`queue_preemption.queue_class_of`), here called a pod's *queue class*: only the
-queues that list it may preempt the pod. `PodInfo.cls` is equal for pods that no filter or score can
-distinguish, and `PodInfo.count_class` for pods with equivalent labels, affinity terms and host ports.
+A *victim class* holds the running pods of one node whose eviction costs and frees the same.
 """
 
 from __future__ import annotations
@@ -61,10 +58,13 @@ class _VictimKey(NamedTuple):
 
 
 class _PreemptorReach(NamedTuple):
-    """The running pods that the pending pods could preempt, in terms of priorities and queue classes."""
+    """The running pods that the pending pods could preempt, in terms of priorities and queue classes.
 
-    max_priority: Ints  # int64[N]: each node's preemptors may evict pods below this priority
-    queue_limited: Bools  # bool[N]: the nodes with a preemptor whose queue lowers that priority
+    A running pod with a *queue class* may be preempted only from the job queues that list this class.
+    """
+
+    evicts_below: Ints  # int64[N]: each node's preemptors may evict pods below this priority
+    queue_limited: Bools  # bool[N]: the nodes with a preemptor whose job queue lowers `evicts_below`
     queue_classes: set[str]  # the queue classes that some pending pod may preempt
 
 
@@ -121,10 +121,9 @@ def _refined_class_key(
     """Extend a class key so that pods stay apart if the objective or the move rules distinguish them."""
     move_keys = {} if mobility is None else mobility.class_key_by_pod
     weights = weights_of(cluster).of_pod
-    queried, protected = (
-        cluster.queried_pods,
-        cluster.protected_pods,
-    )  # each set of pods has a tier (`encoders.scheduled`)
+    # Each of these two sets has its own tier (`encoders.scheduled`).
+    queried = cluster.queried_pods
+    protected = cluster.protected_pods
     if not (queried or protected or move_keys or weights):
         return class_key
     return lambda i: (i in queried, i in protected, move_keys.get(i), weights.get(i), class_key(i))
@@ -137,7 +136,7 @@ def _class_key(cluster: Cluster, devices: DeviceProblem | None) -> Callable[[int
     counting them together is still exact (`may_merge`).
     """
     if devices is None or devices.distinct_devices:
-        return lambda i: cluster.pods[i].cls
+        return lambda i: cluster.pods[i].cls  # equal for pods that no filter or score can distinguish
     volumes = VolumeSignatures(cluster)
 
     def key(i: int) -> Hashable:
@@ -199,10 +198,10 @@ def _preemptor_reach(
             nodes_by_priority[priority] = nodes_by_priority.get(priority, mask) | mask
             if priority < info.priority:
                 queue_limited |= mask
-    max_priority = np.full(cluster.n_nodes, np.iinfo(np.int64).min, dtype=np.int64)
+    evicts_below = np.full(cluster.n_nodes, np.iinfo(np.int64).min, dtype=np.int64)
     for priority, nodes in nodes_by_priority.items():
-        max_priority[nodes] = np.maximum(max_priority[nodes], priority)
-    return _PreemptorReach(max_priority, queue_limited, queue_classes)
+        evicts_below[nodes] = np.maximum(evicts_below[nodes], priority)
+    return _PreemptorReach(evicts_below, queue_limited, queue_classes)
 
 
 def _preemptible_classes(
@@ -223,16 +222,16 @@ def _preemptible_classes(
         info = cluster.pods[i]
         node = int(state.node_of[i])
         group = unit_group(cluster, i)
-        min_priority = min_preemptor_priority(cluster, i)
+        min_evictor_priority = min_preemptor_priority(cluster, i)
         if group is not None:
             is_evictable = group.index not in unevictable_groups
         elif queue_class := queue_class_of(cluster, i):
             is_evictable = queue_class in reach.queue_classes
         else:
-            # A queue's limit on priorities does not apply to terminating pods.
-            is_evictable = min_priority <= reach.max_priority[node] or (
-                info.terminating and reach.queue_limited[node]
-            )
+            # A job queue limits only whom its pods evict, not which terminating pods they wait for. So
+            # `evicts_below` may be too low for a terminating pod, which stays a candidate to be safe.
+            may_be_awaited = info.terminating and reach.queue_limited[node]
+            is_evictable = min_evictor_priority <= reach.evicts_below[node] or may_be_awaited
         if not is_evictable or (protected is not None and protected[i]):
             continue
         charged_pdbs = () if info.terminating else tuple(charged_budgets(cluster, i))
@@ -242,7 +241,7 @@ def _preemptible_classes(
             info.usage,
             info.min_priority_to_violate_pdb,
             info.terminating,
-            min_priority,
+            min_evictor_priority,
             claims.get(i, ()),
         )
         pods_by_key.setdefault(_VictimKey(node, atomic_group, charged_pdbs, traits), []).append(i)
@@ -255,9 +254,9 @@ def _moving_classes(
     """Return the movable pods, grouped by the resources they free and their replacement's class."""
     claims = _reserved_claims(state)
     pods_by_key: dict[_VictimKey, list[int]] = {}
-    for i, successor in mobility.replacement_by_pod.items():
+    for i, replacement in mobility.replacement_by_pod.items():
         info = cluster.pods[i]
-        traits = (class_key(successor), info.count_class, info.usage, claims.get(i, ()))
+        traits = (class_key(replacement), info.count_class, info.usage, claims.get(i, ()))
         key = _VictimKey(int(state.node_of[i]), None, mobility.pdbs_by_pod[i], traits)
         pods_by_key.setdefault(key, []).append(i)
     return _victim_classes(cluster, pods_by_key)
@@ -274,7 +273,7 @@ def _unevictable_groups(cluster: Cluster, reach: _PreemptorReach, protected: Boo
             return True
         if queue_class := queue_class_of(cluster, i):
             return queue_class not in reach.queue_classes
-        return bool(cluster.pods[i].priority >= reach.max_priority[list(preemptor_nodes(cluster, i))].max())
+        return bool(cluster.pods[i].priority >= reach.evicts_below[list(preemptor_nodes(cluster, i))].max())
 
     # `Group.evicted_together` lists the running pods that are evicted together.
     return frozenset(

@@ -101,9 +101,10 @@ def _limit_by_free_capacity(ctx: Context, template: PodClass, node: int, room: T
     demand = resource_demand(problem.cluster, template.pod)
     if demand is None:
         return
-    used = ctx.model.new_bool_var(f"roomUsed[{node},{problem.cluster.pods[template.pod].key}]")
+    # The rows apply only if room[g,n] > 0, because the node may be overcommitted already.
+    has_room = ctx.model.new_bool_var(f"roomUsed[{node},{problem.cluster.pods[template.pod].key}]")
     [variable], [upper] = room.variables, room.uppers
-    ctx.model.add(variable <= upper * used)
+    ctx.model.add(variable <= upper * has_room)
     victims = problem.victims_on.get(node, ())
     classes = ctx.classes_on(node)
     usage = problem.cluster.usage
@@ -115,10 +116,10 @@ def _limit_by_free_capacity(ctx: Context, template: PodClass, node: int, room: T
             for v in victims:
                 terms.extend(ctx.evicted([v]), -int(v.usage[r]))
             free = int(problem.initial_free[r, node])
-            add_at_most(ctx.model, terms.coefficients, terms.variables, terms.uppers, free, when=used)
+            add_at_most(ctx.model, terms.coefficients, terms.variables, terms.uppers, free, when=has_room)
     slots = Terms().extend(room).extend(ctx.placed(classes, [node])).extend(ctx.evicted(victims), -1)
     free = int(problem.initial_slots[node])
-    add_at_most(ctx.model, slots.coefficients, slots.variables, slots.uppers, free, when=used)
+    add_at_most(ctx.model, slots.coefficients, slots.variables, slots.uppers, free, when=has_room)
 
 
 FAMILY = Family(name, applies, encode)

@@ -245,12 +245,13 @@ class DeviceProblem:
         # Neither `adminAccess` nor a share uses up a device.
         if alternative.admin or any(kind.shared and self.may_be_free(kind) for kind, _ in options):
             return UNBOUNDED if options else 0
-        if alternative.all_devices:
-            exclusive, _ = self.all_devices(alternative, node)
-            if not all(self.usable(alternative, device) for device in exclusive):
-                return 0
         available = sum(len(devices) for kind, devices in options if self.may_be_free(kind))
-        return min(available, 1) if alternative.all_devices else available // alternative.count
+        if not alternative.all_devices:
+            return available // alternative.count
+        # A single request for all devices takes every one of them, and must be able to use each.
+        exclusive, _ = self.all_devices(alternative, node)
+        all_usable = all(self.usable(alternative, device) for device in exclusive)
+        return 1 if available and all_usable else 0
 
     def may_be_free(self, kind: DeviceKind) -> bool:
         """Whether the devices are free, or the claim that holds them may be deallocated in this round."""
@@ -265,8 +266,8 @@ class DeviceProblem:
     def can_be_deallocated_when_unused(self, key: str) -> bool:
         """Whether anything would deallocate an allocated claim once its consumers are gone.
 
-        The scheduler's PostFilter does, unless the profiles disable that. Independently of the scheduler, a
-        claim is deallocated when the last running pod that has reserved it is evicted.
+        Normally the scheduler's PostFilter does. If no profile runs it for this claim, only the claim
+        controller is left, which deallocates a claim when its last running pod is evicted.
         """
         if key not in self.index.claims_spared_by_post_filter:
             return True

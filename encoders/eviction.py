@@ -20,8 +20,7 @@ Terminating pods cost nothing, and need a preemptor of higher priority only if t
 
     Σ evicted[v] <= evictions,    Σ violating[v] <= violations
 
-In a `VictimClass`, `terminating` means terminating, and `pdb_indices` lists the PDBs. A job queue may reserve
-the right to evict its pods for certain queues; `queue_class_of` then names the pod's *queue class*.
+A pod with a *queue class* may be evicted only by pods of the job queues that list this class.
 
 Source: docs/model.md, "The objective"; KEP-4664; kube-scheduler 1.34.1 defaultpreemption;
 `framework.rules.budgets`.
@@ -76,15 +75,16 @@ class _Preemptors:
         self._queues_limit_preemption = not all(
             preempts_by_priority(cluster, c.pod) for c in ctx.problem.classes
         )
-        # By (nodes, the lowest priority among the possible preemptors), which identifies these preemptors.
-        self._literals: dict[tuple[tuple[int, ...], int], cp_model.IntVar] = {}
-        # The same literals by (nodes, the requested minimum priority).
-        self._by_priority: dict[tuple[tuple[int, ...], int], cp_model.IntVar] = {}
+        # If the preemptors have priorities 10 and 20, "at least 11" and "at least 15" both mean "at least
+        # 20", and share a literal. It is stored under (nodes, 20), and for quick lookup under each request.
+        self._by_lowest_priority: dict[tuple[tuple[int, ...], int], cp_model.IntVar] = {}
+        self._by_requested_priority: dict[tuple[tuple[int, ...], int], cp_model.IntVar] = {}
 
     def of_victim(self, v: VictimClass) -> cp_model.IntVar:
         """Return a literal that implies that a pod which may evict the victim is placed, given job queues."""
         ctx, cluster = self._ctx, self._ctx.problem.cluster
-        if not (self._queues_limit_preemption or queue_class_of(cluster, v.pod)):
+        queue_class = queue_class_of(cluster, v.pod)  # empty if it has none
+        if not self._queues_limit_preemption and not queue_class:
             return self.of_priority(v, v.min_preemptor_priority)
         nodes = preemptor_nodes(cluster, v.pod)
         everywhere = len(nodes) == cluster.n_nodes
@@ -98,7 +98,7 @@ class _Preemptors:
             ctx.at_most(Terms().add(literal, 1).extend(placed, -1), 0)
             return literal
 
-        victim_traits = (queue_class_of(cluster, v.pod), v.terminating, v.min_preemptor_priority)
+        victim_traits = (queue_class, v.terminating, v.min_preemptor_priority)
         return ctx.memo(("queued preemptor", None if everywhere else nodes, victim_traits), new_literal)
 
     def of_priority(self, v: VictimClass, priority: int) -> cp_model.IntVar:
@@ -108,7 +108,7 @@ class _Preemptors:
         """
         ctx = self._ctx
         nodes = preemptor_nodes(ctx.problem.cluster, v.pod)
-        cached_literal = self._by_priority.get((nodes, priority))
+        cached_literal = self._by_requested_priority.get((nodes, priority))
         if cached_literal is not None:
             return cached_literal
         classes = {
@@ -116,13 +116,13 @@ class _Preemptors:
         }
         lowest_priority = min((c.priority for c in classes.values()), default=priority)
         key = (nodes, lowest_priority)
-        if key not in self._literals:
+        if key not in self._by_lowest_priority:
             node_names = ",".join(ctx.problem.cluster.node_names[n] for n in nodes)
             literal = ctx.model.new_bool_var(f"preemptor[{node_names},{lowest_priority}]")
             ctx.at_most(Terms().add(literal, 1).extend(ctx.placed(classes.values(), nodes), -1), 0)
-            self._literals[key] = literal
-        self._by_priority[nodes, priority] = self._literals[key]
-        return self._literals[key]
+            self._by_lowest_priority[key] = literal
+        self._by_requested_priority[nodes, priority] = self._by_lowest_priority[key]
+        return self._by_lowest_priority[key]
 
 
 def _preemptors_of(problem: Problem, v: VictimClass, classes: Iterable[PodClass]) -> list[PodClass]:

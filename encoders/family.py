@@ -65,7 +65,7 @@ def no_relations(problem: Problem) -> Iterable[Relation]:
     return ()
 
 
-def never(problem: Problem, cls: PodClass) -> bool:
+def needs_no_extra_steps(problem: Problem, cls: PodClass) -> bool:
     """Return False: the class needs no steps other than bindings and evictions."""
     return False
 
@@ -88,14 +88,15 @@ class Family:
     encode : function
         Add its variables, constraints and tiers.
     limit : function
-        An upper bound on the pods of a class on each node, int64[N], or None. The class carries the limits of
-        earlier families; the problem has no classes yet.
+        An upper bound on the pods of a class on each node, int64[N], or None. It is called while the classes
+        are built: `cls.limit` holds the limits of earlier families, and `problem.classes` is still empty.
     ties : function
         The classes and victims that the family couples. Those that share a node are already coupled.
     order_sensitive : function
         Relations that can make an order invalid although its final state is valid.
     heedless : function
-        Whether a class uses a resource that only other profiles check. Such a class is bound last.
+        Whether a class must be bound after some other classes (the third argument). That is so if it uses a
+        resource without checking it, while they do check it: it could block them, but they cannot block it.
     own_moves : function
         Whether the class may need steps that move no pod, such as deallocating claims.
     """
@@ -107,7 +108,7 @@ class Family:
     ties: Callable[[Problem], Iterable[Tie]] = no_ties
     order_sensitive: Callable[[Problem], Iterable[Relation]] = no_relations
     heedless: Callable[[Problem, PodClass, Sequence[PodClass]], bool] = never_bound_last
-    own_moves: Callable[[Problem, PodClass], bool] = never
+    own_moves: Callable[[Problem, PodClass], bool] = needs_no_extra_steps
 
     @property
     def built_in(self) -> bool:

@@ -237,20 +237,22 @@ def _add_affinity_terms(ctx: Context, terms: tuple[AffinityTerm, ...], classes: 
     cluster = problem.cluster
     matches_terms = problem.by_labels(lambda j: all(incoming_term_matches(cluster, t, j) for t in terms))
     matching = _matching(problem, *terms)
-    starters = [c for c in classes if matches_terms(c.pod)]
+    # The classes that match their own terms, one of which may supply the starter.
+    starter_classes = [c for c in classes if matches_terms(c.pod)]
     has_topology_key = np.zeros(cluster.n_nodes, bool)
     for term in terms:
         has_topology_key |= cluster.domains(term.topology_key).ids >= 0
     matching_victims = [v for v in matching.victims if has_topology_key[v.node]]
     # The first-pod rule can apply only if every running match can be evicted.
     starter_on: dict[int, Terms] = {}
-    if starters and not matching.fixed[has_topology_key].any():
-        starter_on = _add_starter_literals(ctx, starters, matching_victims)
+    if starter_classes and not matching.fixed[has_topology_key].any():
+        starter_on = _add_starter_literals(ctx, starter_classes, matching_victims)
     for cls in classes:
-        # Possible starters cannot be each other's first match.
+        # Classes that match their own terms cannot be each other's first match. They may rely on the starter
+        # instead. Any other class that needs the starter already has it among its `supporting_classes`.
         supporting_classes = list(matching.classes)
-        if cls in starters:
-            supporting_classes = [c for c in supporting_classes if c not in starters]
+        if cls in starter_classes:
+            supporting_classes = [c for c in supporting_classes if c not in starter_classes]
         for term in terms:
             ids = cluster.domains(term.topology_key).ids
             _forbid(ctx, cls, ids < 0)
@@ -259,7 +261,7 @@ def _add_affinity_terms(ctx: Context, terms: tuple[AffinityTerm, ...], classes: 
                     continue  # the domain has a running match
                 node_list = np.flatnonzero(nodes).tolist()
                 n_supporters = ctx.placed(supporting_classes, node_list)
-                if cls in starters:
+                if cls in starter_classes:
                     for node in node_list:
                         n_supporters.extend(starter_on.get(node, Terms()))
                 is_placed = ctx.placement_literal(cls, nodes)
@@ -268,13 +270,13 @@ def _add_affinity_terms(ctx: Context, terms: tuple[AffinityTerm, ...], classes: 
 
 
 def _add_starter_literals(
-    ctx: Context, starters: list[PodClass], matching_victims: list[VictimClass]
+    ctx: Context, starter_classes: list[PodClass], matching_victims: list[VictimClass]
 ) -> dict[int, Terms]:
     """Return, by node, a literal that the starter is placed there; at most one of them is true."""
     literals: dict[int, Terms] = {}
     total = Terms()
     for node in range(ctx.problem.cluster.n_nodes):
-        placed = ctx.placed(starters, [node])
+        placed = ctx.placed(starter_classes, [node])
         if not placed.variables:
             continue
         literal = ctx.model.new_bool_var(
@@ -290,7 +292,10 @@ def _add_starter_literals(
 
 
 def couplings(problem: Problem) -> Iterator[Tie]:
-    """Couple the carriers of required terms, pending or evictable, to the pods that the terms match."""
+    """Couple the carriers of required terms, pending or evictable, to the pods that the terms match.
+
+    A `Tie` lists classes and victims that must be solved together.
+    """
     attracted: dict[tuple[AffinityTerm, ...], list[PodClass]] = {}
     for cls in problem.classes:
         if terms := required_affinity(problem.cluster, cls.pod):
@@ -300,6 +305,7 @@ def couplings(problem: Problem) -> Iterator[Tie]:
         if matching.classes or matching.victims:
             yield Tie([*matching.classes, *classes], matching.victims)
         else:
+            # Without a match that can be placed or evicted, the classes are independent of each other.
             yield from (Tie([cls], ()) for cls in classes)
     yield from couplings_of(problem, required_anti_affinity)
     for term, victims in _repelling_victims(problem).items():
@@ -343,6 +349,7 @@ def order_sensitive(problem: Problem) -> Iterator[Relation]:
         terms = required_affinity(cluster, cls.pod)
         if terms and problem.classes_filtered_by(name, [cls]):
             matching = _matching(problem, *terms)
+            # `supporting`: the class may have to be bound before a matching victim is evicted.
             yield Relation(cls, matching.classes, matching.victims, supporting=True)
         if cls in one_way:
             yield Relation(cls, list(one_way[cls]))

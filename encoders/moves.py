@@ -66,13 +66,14 @@ def encode_move_rules(ctx: Context, mobility: Mobility) -> None:
     for limit in mobility.retry_limits:
         victims = {victim_of[i].index: victim_of[i] for i in limit.pods}
         ctx.at_most(ctx.evicted(victims.values()), limit.retries, name=f"retries[{limit.job}]")
-    for quota, growth, headroom in rules.allowances.quotas:
+    for quota_limit in rules.allowances.quotas:
+        growth = quota_limit.growth
         # `growth` is the additional quota that each pod's replacement uses. One pod represents its class.
         representatives = {victim_of[i].index: i for i in growth}.values()
         added = ctx.evicted([victim_of[i] for i in representatives]).weighted(
             [growth[i] for i in representatives]
         )
-        ctx.at_most(added, headroom, name=f"quota[{quota}]")
+        ctx.at_most(added, quota_limit.free, name=f"quota[{quota_limit.quota}]")
     for pods in rules.evicted_together:  # all of these pods move, or none
         all_move = ctx.model.new_bool_var(f"all_move[{pods[0]}]")
         for i in pods:
@@ -94,7 +95,11 @@ def encode_move_rules(ctx: Context, mobility: Mobility) -> None:
 def _reserve_for_nominees(ctx: Context, mobility: Mobility, node: int, priority: int) -> None:
     """Reserve capacity on a node for its nominated pods of at least this priority.
 
-    As in kube-scheduler, the reservation applies only to pods of at most this priority.
+    As in kube-scheduler, the reservation applies only to pods of at most this priority. For each resource:
+
+        requests of such pods placed here − usage of the pods that move away <= max(free − reserved, 0)
+
+    The bound is never negative, so that nominees that do not fit now force no pod to move.
     """
     problem, cluster = ctx.problem, ctx.problem.cluster
     nominees = [
@@ -106,7 +111,7 @@ def _reserve_for_nominees(ctx: Context, mobility: Mobility, node: int, priority:
         if c.priority <= priority and c.checks_resources and not c.served_by_devices
     ]
     victims = problem.victims_on.get(node, ())
-    terms = ctx.placed(classes, [node]).extend(ctx.evicted(victims))
+    terms = ctx.placed(classes, [node]).extend(ctx.evicted(victims))  # the classes, then the victims
     for r, free in enumerate(problem.initial_free[:, node] - cluster.usage[nominees].sum(axis=0)):
         amounts = [*(int(c.request[r]) for c in classes), *(-int(v.usage[r]) for v in victims)]
         add_at_most(ctx.model, amounts, terms.variables, terms.uppers, max(int(free), 0))
@@ -272,8 +277,8 @@ def couplings(problem: Problem) -> Iterator[Tie]:
         *(limit.pods for limit in problem.mobility.retry_limits),
     ):
         yield Tie((), [victim_of[i] for i in pods])
-    for quota in problem.mobility.rules.allowances.quotas:
-        yield Tie((), [victim_of[i] for i in quota.growth])
+    for quota_limit in problem.mobility.rules.allowances.quotas:
+        yield Tie((), [victim_of[i] for i in quota_limit.growth])
     if problem.mobility.requested_max_moves is not None:
         yield Tie((), problem.victims)
 

@@ -8,15 +8,16 @@ the final state. y[c,n] counts the pods of class c placed on n, and is_placed(c,
     is_placed(c,n) -> attached[s,n]         for a class c that uses s
     attached[s,n] or all of v are evicted   for victims v that use s; "attached now" then excludes s
 
-Only pods whose profile has the filter count, because the others may be bound later. Those may also be bound
-first, and so attach shared volumes in advance:
+A class is *unfiltered* if its profile lacks this filter. The model gives such pods whichever order helps, so
+that it excludes no valid plan. They do not count towards the limit, since they could be bound last. They
+may also supply a shared volume, since they could be bound first:
 
     is_placed(c,n) -> attached[s,n] or is_placed(d,n)  for classes d that use s and lack the filter
 
 A node already over its limit rejects only pods that need a new attachment, so its row is enforced only if
 such a pod is placed there.
 
-A volume's *identity* is its driver and handle. An *unfiltered* class is one whose profile lacks this filter.
+A volume's *identity* is its driver and handle.
 
 Source: kube-scheduler 1.34.1 plugins/nodevolumelimits/csi.go.
 """
@@ -78,8 +79,8 @@ class _DriverLimit:
         """Add the row that keeps the volumes of the classes and of the running pods within `limit`."""
         problem = self.ctx.problem
         assert problem.state.volumes is not None
-        n_attached = int(problem.state.volumes.counts[self.driver][self.node])
-        over_limit = n_attached > limit
+        free = limit - int(problem.state.volumes.counts[self.driver][self.node])
+        over_limit = free < 0
         terms = Terms()
         pending_users: dict[tuple[str, str], list[PodClass]] = {}
         attaching: list[PodClass] = []  # the classes whose placement certainly needs a new attachment
@@ -99,17 +100,18 @@ class _DriverLimit:
                 evictable_users.setdefault(volume.identity, []).append(victim)
         always_attached = self._always_attached()
         for identity in dict.fromkeys((*pending_users, *evictable_users)):
-            if identity in always_attached:  # `n_attached` counts it, in every plan
+            if identity in always_attached:  # `free` already allows for it
                 continue
             users, victims = pending_users.get(identity, []), evictable_users.get(identity, [])
             terms.add(self._attached(identity, users, victims), upper=1)
-            if victims:
-                n_attached -= 1  # attached now, but counted by its literal instead of the constant
+            is_attached_now = bool(victims)
+            if is_attached_now:
+                free += 1  # its literal counts it instead
             # If a victim or an unfiltered pod has the volume, it may be attached when a user is bound.
-            may_be_attached_already = bool(victims or self._unfiltered_users(identity))
+            may_be_attached_already = is_attached_now or bool(self._unfiltered_users(identity))
             if not may_be_attached_already:
                 attaching += users
-        self._add_row(terms, limit - n_attached, over_limit=over_limit, attaching=attaching)
+        self._add_row(terms, free, over_limit=over_limit, attaching=attaching)
 
     def _volumes_of(self, pod: int) -> tuple[int, list[Attached]]:
         """Return the number of a pod's exclusive volumes of this driver, and its shared ones.

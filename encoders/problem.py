@@ -143,10 +143,15 @@ def by_node(victims: Iterable[VictimClass]) -> dict[int, tuple[VictimClass, ...]
 class Problem:
     """The encoders' input: `cluster`, its initial `state`, the classes and the budgets.
 
-    With `mobility`, the `victims` are the movable pods, and the classes include their replacements.
-
     Attributes
     ----------
+    devices : DeviceProblem or None
+        The devices and ResourceClaims, if the round needs any.
+    mobility : Mobility or None
+        The rules of a round that moves pods instead of preempting them. The `victims` are then the movable
+        pods, and the classes include their replacements.
+    victims_on : dict
+        The victim classes by node.
     levels : tuple of int
         The distinct priorities of the pending pods. Each has its own tiers in the objective.
     optional : frozenset of int
@@ -305,8 +310,10 @@ class Problem:
             because it is evaluated once for each distinct set of those.
         terminating : bool
             Whether to include pods that are terminating in the input; topology spread does not.
-        among, namespaces : optional
-            A selector that all the wanted pods match, and their namespaces. They only save scanning the rest.
+        among : CompiledSelector, optional
+            A hint for speed: a selector that matches every pod for which `ask` is true.
+        namespaces : frozenset of str, optional
+            A further hint, used only with `among`: the namespaces of all those pods.
         """
         groups = self._by_label_class
         # A label class (`PodInfo.label_class`) holds the pods whose labels no selector can distinguish.

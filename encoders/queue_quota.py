@@ -7,15 +7,13 @@ for its parent. With y[c,n] pods of class c placed on node n:
     E[k] >= U[k] − retained[k],  E[k] >= 0,  U[q] <= limit[q]
 
 A quota that is already exceeded in the input forces no eviction: either its row holds, or no placement raises
-its usage. The filter is stricter in that case, because the excess reduces retained amounts, so the replay
-decides. Otherwise checking the final state is enough: placements only add usage, and victims may be evicted
-first.
+its usage. The filter may reject more than that, so the replay decides. For any other quota, checking the
+final state is enough: placements only add usage, and victims may be evicted first.
 
 Source: docs/quotas.md; kueue pkg/cache/scheduler/resource_node.go.
 
-A `QuotaNode` is a node of the quota tree, not of the cluster. Its `lent` is the initial value of E. Its
-`placed` and `released` list the pod classes and victim classes that are charged to it directly, with the
-amount for each pod.
+A `QuotaNode` is a node of the quota tree, not of the cluster. Its `placed` and `released` list the pod
+classes and victim classes that are charged to it directly, with the amount for each pod.
 """
 
 from __future__ import annotations
@@ -73,37 +71,35 @@ def _at_most(
 
 def _usage(ctx: Context, node: QuotaNode) -> Terms:
     """Return U for a quota: an expression that is at least its final usage, and may equal it."""
-    terms = Terms(constant=node.usage - sum(child.lent for child in node.children))
+    terms = Terms(constant=node.usage - sum(child.initial_excess for child in node.children))
     for cls, nodes, amount in node.placed:
         terms.extend(ctx.placed([cls], np.flatnonzero(nodes & cls.mask).tolist()), amount)
     for victim, amount in node.released:
         terms.extend(ctx.evicted([victim]), -amount)
     for child in node.children:
-        terms.extend(_parent_usage(ctx, child) if child.quota.retained else _usage(ctx, child))
+        terms.extend(_excess(ctx, child) if child.quota.retained else _usage(ctx, child))
     return terms
 
 
-def _parent_usage(ctx: Context, node: QuotaNode) -> Terms:
+def _excess(ctx: Context, node: QuotaNode) -> Terms:
     """Return E, the part of a quota's usage that counts for its parent."""
 
     def build() -> Terms:
         usage = _usage(ctx, node)
         if not usage.variables:
-            return Terms(constant=node.lent)
-        parent_usage = Terms()
+            return Terms(constant=node.initial_excess)
+        excess = Terms()
         # E is a multiple of the gcd. It gets one variable per digit, and `unit` is that digit's place value.
         unit = gcd(usage.constant - node.quota.retained, *usage.coefficients)
         highest = usage.high - node.quota.retained
         while unit <= highest:
             upper = min(highest // unit, _DIGIT - 1)
-            parent_usage.add(
-                ctx.model.new_int_var(0, upper, f"borrowed[{node.quota.name},{unit}]"), upper, unit
-            )
+            excess.add(ctx.model.new_int_var(0, upper, f"borrowed[{node.quota.name},{unit}]"), upper, unit)
             unit *= _DIGIT
-        _at_most(ctx, node, usage.extend(parent_usage, -1), node.quota.retained)
-        return parent_usage
+        _at_most(ctx, node, usage.extend(excess, -1), node.quota.retained)  # U − E <= retained
+        return excess
 
-    return ctx.memo(("borrowed", node), build)
+    return ctx.memo(("quota excess", node), build)
 
 
 def _within_limit_or_not_raised(

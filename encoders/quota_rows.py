@@ -46,7 +46,7 @@ class QuotaNode:
             yield from child.subtree()
 
     @property
-    def lent(self) -> int:
+    def initial_excess(self) -> int:
         """The initial usage that its parent counts."""
         return max(self.usage - self.quota.retained, 0)
 
@@ -120,13 +120,13 @@ def _lower_bounds(node: QuotaNode) -> list[tuple[Placed, Released, int]]:
     for child in node.children:
         if not any(descendant.placed or descendant.released for descendant in child.subtree()):
             continue  # its usage cannot change
-        # Subtracting `lent`, which the child adds initially, turns each argument into a change.
-        shift = child.usage - child.quota.retained - child.lent
+        # Subtracting `initial_excess`, which the child adds initially, turns each argument into a change.
+        shift = child.usage - child.quota.retained - child.initial_excess
         child_bounds = [
             (placed, released, offset + shift) for placed, released, offset in _lower_bounds(child)
         ]
         if child.quota.retained:
-            child_bounds.append(([], [], -child.lent))  # the argument 0
+            child_bounds.append(([], [], -child.initial_excess))  # the argument 0
         cases.append(child_bounds)
     bounds = []
     for chosen in islice(product(*cases), _MAX_ROWS_PER_QUOTA):

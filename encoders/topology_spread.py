@@ -9,7 +9,7 @@ key, effective selector, maxSkew, minDomains and eligible nodes. For each group:
 
 All counts cover matching, non-terminating pods on eligible nodes. `running` are those in the input, and
 `remaining` those that are not evicted. `bound_by(d)` are the new ones whose own filter enforces K's limit:
-the carriers of K, and those of any group that counts the same pods and is at least as strict (`covers`).
+the carriers of K, and of any group whose constraint implies that of K (`is_implied_by`).
 
 The left side excludes other new pods and evicted victims, while `lowest` includes both, because a matching
 pod without the constraint may be bound later, and a victim may be evicted later.
@@ -17,12 +17,8 @@ pod without the constraint may be bound later, and a victim may be evicted later
 To see that every valid order satisfies the row, take the last pod of `bound_by(d)` to be bound. Its filter
 counted at least the left side in d, and a minimum of at most `lowest`. Its maxSkew is at most K's.
 
-Special cases:
-
-- If the running pods in d are within maxSkew by themselves, the row needs no enforcement literal.
-- A carrier on a node that the inclusion policies exclude is checked against its domain's count alone.
-- A domain whose nodes all have to be bought counts towards the minimum and minDomains only if one is.
-  (When planning purchases, the solver decides which of the nodes in `Problem.optional` exist.)
+When planning purchases, the solver decides which of the nodes in `Problem.optional` exist. A domain that has
+only such nodes counts towards `lowest` and minDomains only if one of them is bought.
 
 Source: KEP-895, KEP-3022, KEP-3094; kube-scheduler 1.34.1 podtopologyspread/filtering.go.
 """
@@ -72,7 +68,7 @@ class SpreadGroup:
     eligible : bool[nodes]
         The nodes whose pods are counted under the constraint's inclusion policies.
     domains : tuple of int
-        The domains with eligible nodes. The first `n_existing` exist even if no node is bought.
+        The domains with eligible nodes. The first `n_existing_domains` exist even if no node is bought.
     """
 
     constraint: SpreadConstraint
@@ -90,18 +86,21 @@ class SpreadGroup:
         return len(self.domains) < self.constraint.min_domains
 
     @property
-    def may_count_from_zero(self) -> bool:
+    def minimum_may_be_zero(self) -> bool:
         """Whether there are fewer domains than minDomains if none is bought."""
         return self.n_existing_domains < self.constraint.min_domains
 
-    def covers(self, other: SpreadGroup) -> bool:
+    def is_implied_by(self, other: SpreadGroup) -> bool:
         """Whether the other constraint counts the same pods and is at least as strict as this one.
 
         Its carriers then satisfy this constraint too, and belong to this group's `bound_by`.
         """
         own, stricter = self.constraint, other.constraint
+        # A constraint is stricter while its minimum is 0. So whenever ours is 0, the other's must be too.
         minimum_is_no_higher = (
-            other.minimum_is_zero or not self.may_count_from_zero or stricter.min_domains >= own.min_domains
+            other.minimum_is_zero
+            or not self.minimum_may_be_zero
+            or stricter.min_domains >= own.min_domains  # too few domains for us are too few for the other
         )
         return (
             stricter.namespace == own.namespace
@@ -197,12 +196,12 @@ def spread_groups(
 
 @dataclass
 class _Carriers:
-    """The carriers of one constraint, while they are collected; the fields are those of `SpreadGroup`."""
+    """The carriers of one constraint, while they are collected for a `SpreadGroup`."""
 
     constraint: SpreadConstraint
     eligible: Bools
     classes: list[PodClass] = field(default_factory=list)
-    counting: set[int] = field(default_factory=set)
+    self_matching_indices: set[int] = field(default_factory=set)
 
 
 def _collect_carriers(
@@ -219,10 +218,9 @@ def _collect_carriers(
             carriers = by_key[key]
             if not carriers.classes or carriers.classes[-1] is not cls:  # a pod may repeat a constraint
                 carriers.classes.append(cls)
-            # Upstream, a pod with an empty selector counts itself in its own filter, but no pod that is
-            # already bound. So that carrier does not count as matching.
+            # This is false for an empty selector, for which upstream counts no bound pod.
             if spread_matches(cluster, constraint, cls.pod, cls.pod):
-                carriers.counting.add(cls.index)
+                carriers.self_matching_indices.add(cls.index)
     return list(by_key.values())
 
 
@@ -245,12 +243,14 @@ def _build_groups(
             SpreadGroup(
                 constraint=constraint,
                 carriers=tuple(carriers.classes),
-                self_matching_indices=frozenset(carriers.counting),
+                self_matching_indices=frozenset(carriers.self_matching_indices),
                 domain_of=domain_of,
                 eligible=eligible,
                 domains=domains,
                 n_existing_domains=n_existing,
-                matching=_matching_pods(problem, constraint, carriers.classes[0].pod, terminating=False),
+                matching=_matching_pods(
+                    problem, constraint, carriers.classes[0].pod, include_terminating=False
+                ),
             )
         )
     return tuple(groups)
@@ -267,14 +267,14 @@ def _eligible_domains(
 
 
 def _matching_pods(
-    problem: Problem, constraint: SpreadConstraint, pod: int, *, terminating: bool
+    problem: Problem, constraint: SpreadConstraint, pod: int, *, include_terminating: bool
 ) -> Matching:
     """Return the pods that a pod's constraint counts; shared by equal selectors."""
     return problem.memo(
-        ("counted by spread", constraint.namespace, constraint.selector, terminating),
+        ("counted by spread", constraint.namespace, constraint.selector, include_terminating),
         lambda: problem.select(
             partial(spread_matches, problem.cluster, constraint, pod),
-            terminating=terminating,
+            terminating=include_terminating,
             among=constraint.selector,
             namespaces=frozenset((constraint.namespace,)),
         ),
@@ -300,7 +300,9 @@ def add_skews(ctx: Context, constraints_of: Callable[[Cluster, int], Sequence[Sp
         by_selector.setdefault((group.constraint.namespace, group.constraint.selector), []).append(group)
     for number, group in enumerate(groups):
         same_selector = by_selector[group.constraint.namespace, group.constraint.selector]
-        covering = [other for other in same_selector if other is not group and group.covers(other)]
+        stricter_groups = [
+            other for other in same_selector if other is not group and group.is_implied_by(other)
+        ]
         label = f"{problem.cluster.pods[group.carriers[0].pod].key}/{group.constraint.topology_key}/{number}"
         unlabelled = np.flatnonzero(group.domain_of < 0).tolist()
         for variable in ctx.placed(group.carriers, unlabelled).variables:
@@ -308,8 +310,8 @@ def add_skews(ctx: Context, constraints_of: Callable[[Cluster, int], Sequence[Sp
         min_count = Terms() if group.minimum_is_zero else _add_min_count(ctx, group, label)
         reachable = {int(d) for c in group.carriers for d in np.unique(group.domain_of[c.mask]) if d >= 0}
         for domain in sorted(reachable):
-            new_carriers = group.carriers_in(ctx, domain, covering)
-            _skew_rows(ctx, group, domain, new_carriers, min_count, f"skew[{label}/{domain}]")
+            bound_by = group.carriers_in(ctx, domain, stricter_groups)
+            _skew_rows(ctx, group, domain, bound_by, min_count, f"skew[{label}/{domain}]")
 
 
 def _add_min_count(ctx: Context, group: SpreadGroup, label: str) -> Terms:
@@ -328,7 +330,7 @@ def _add_min_count(ctx: Context, group: SpreadGroup, label: str) -> Terms:
     for total, is_bought in zip(totals, conditions, strict=True):
         if total.low < upper:
             ctx.at_most(Terms().extend(min_count).extend(total, -1), 0, when=is_bought)
-    if group.may_count_from_zero:  # `lowest` is 0 unless enough domains are bought to reach minDomains
+    if group.minimum_may_be_zero:  # `lowest` is 0 unless enough domains are bought to reach minDomains
         enough = ctx.model.new_bool_var(f"enough[{label}]")
         ctx.at_most(Terms().extend(min_count).add(enough, upper=1, coefficient=-upper), 0)
         missing = Terms(constant=group.constraint.min_domains - group.n_existing_domains)
@@ -340,29 +342,31 @@ def _add_min_count(ctx: Context, group: SpreadGroup, label: str) -> Terms:
 
 
 def _skew_rows(
-    ctx: Context, group: SpreadGroup, domain: int, carriers: Terms, min_count: Terms, label: str
+    ctx: Context, group: SpreadGroup, domain: int, bound_by: Terms, min_count: Terms, label: str
 ) -> None:
     """Keep one domain within maxSkew of `min_count` whenever it receives a carrier."""
-    limit = group.constraint.max_skew
-    running = group.running_in(ctx, domain, after_evictions=True)
-    running_skew = Terms().extend(running).extend(min_count, -1)
-    final_skew = Terms().extend(running_skew).extend(carriers)
-    eligible = group.members(domain)
-    excluded = group.excluded_nodes(domain)
-    # If the running pods are within the limit, the row holds automatically while no carrier is placed.
-    needs_no_literal = running.high <= limit
-    if needs_no_literal:
-        ctx.at_most(final_skew, limit, name=label)
+    max_skew = group.constraint.max_skew
+    remaining = group.running_in(ctx, domain, after_evictions=True)
+    running_skew = Terms().extend(remaining).extend(min_count, -1)
+    final_skew = Terms().extend(running_skew).extend(bound_by)
+
+    def limit_if_placed(cls: PodClass, nodes: Sequence[int], skew: Terms, limit: int, name: str = "") -> None:
+        if skew.high > limit:
+            is_placed = ctx.placement_literal(cls, nodes)
+            if is_placed is not None:
+                ctx.at_most(skew, limit, when=is_placed, name=name)
+
+    # The running pods alone may exceed maxSkew, which is allowed as long as no carrier joins them.
+    may_be_skewed_already = remaining.high > max_skew
+    if not may_be_skewed_already:
+        ctx.at_most(final_skew, max_skew, name=label)
     for cls in group.carriers:
-        if not needs_no_literal and final_skew.high > limit:
-            is_placed = ctx.placement_literal(cls, eligible)
-            if is_placed is not None:
-                ctx.at_most(final_skew, limit, when=is_placed, name=label)
-        self_match = int(cls.index in group.self_matching_indices)
-        if excluded and running_skew.high + self_match > limit:
-            is_placed = ctx.placement_literal(cls, excluded)
-            if is_placed is not None:
-                ctx.at_most(running_skew, limit - self_match, when=is_placed)
+        if may_be_skewed_already:
+            limit_if_placed(cls, group.members(domain), final_skew, max_skew, label)
+        if excluded_nodes := group.excluded_nodes(domain):
+            # A carrier on such a node is not in `bound_by`, but its own filter still checks the domain.
+            own_count = 1 if cls.index in group.self_matching_indices else 0
+            limit_if_placed(cls, excluded_nodes, running_skew, max_skew - own_count)
 
 
 def couplings_of(
@@ -382,7 +386,8 @@ def order_sensitive(problem: Problem) -> Iterator[Relation]:
     """Relate each carrier of a hard constraint to the pods that it counts."""
     for cls in problem.classes:
         for constraint in hard_constraints(problem.cluster, cls.pod):
-            counted = _matching_pods(problem, constraint, cls.pod, terminating=True)
+            # The filter ignores terminating pods. Including them is safe: a relation may list too many.
+            counted = _matching_pods(problem, constraint, cls.pod, include_terminating=True)
             yield Relation(cls, counted.classes, counted.victims)
 
 

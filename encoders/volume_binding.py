@@ -57,11 +57,14 @@ def applies(problem: Problem) -> bool:
 
 def open_claims(problem: Problem, cls: PodClass) -> list[Unbound]:
     """Return the claims of one member that will be bound to a volume or provisioned."""
-    return unbound_claims(problem, cls) if problem.cluster.profile(cls.pod).binds_volumes else []
+    return _filtered_claims(problem, cls) if problem.cluster.profile(cls.pod).binds_volumes else []
 
 
-def unbound_claims(problem: Problem, cls: PodClass) -> list[Unbound]:
-    """Return the claims of one member that the filter matches to volumes, even if it binds none."""
+def _filtered_claims(problem: Problem, cls: PodClass) -> list[Unbound]:
+    """Return the claims of one member for which the filter looks for a volume.
+
+    These are the `open_claims`, unless the profile runs the filter but does not bind volumes.
+    """
     claims = claims_of(problem.cluster).of(cls.pod)
     if claims is None or claims.rejection_reason or not problem.cluster.profile(cls.pod).filters(name):
         return []
@@ -98,9 +101,8 @@ def encode(ctx: Context) -> None:
 
 def _provisionable_nodes(problem: Problem, requirements: VolumeRequirements) -> Bools:
     """Return the mask of the nodes for which a new volume can be provisioned."""
-    return np.asarray(
-        provisioning_verdicts(problem.cluster, requirements) == 0
-    )  # other values are failure reasons
+    failure_reasons = provisioning_verdicts(problem.cluster, requirements)  # 0 for none
+    return np.asarray(failure_reasons == 0)
 
 
 @dataclass(frozen=True)
@@ -205,7 +207,7 @@ class _VolumeCells:
 
 
 def couplings(problem: Problem) -> Iterator[Tie]:
-    """Couple the users of each shared claim; claims that may be bound are order-sensitive."""
+    """Couple the pods that use the same claim. `order_sensitive` relates those that compete for a volume."""
     class_of = {p: c for c in problem.classes for p in c.pods}
     victim_of = {p: v for v in problem.victims for p in v.pods}
     for users in uses_of(problem.cluster).users.values():
@@ -232,7 +234,7 @@ def _competing_classes(problem: Problem) -> list[list[PodClass]]:
     sets = DisjointSets(len(problem.classes))
     first: dict[object, int] = {}  # volume or shared claim -> the first class that may take it
     for cls in problem.classes:
-        for claim in unbound_claims(problem, cls):
+        for claim in _filtered_claims(problem, cls):
             volumes = (
                 v
                 for members in unbound.matching_volumes_by_group(claim.requirements).values()
@@ -256,8 +258,9 @@ def _is_order_independent(problem: Problem, classes: list[PodClass]) -> bool:
     """
     unbound = unbound_volumes_of(problem.cluster)
     claims = [claim for cls in classes for claim in open_claims(problem, cls)]
-    if len(claims) < sum(len(unbound_claims(problem, cls)) for cls in classes):
-        return False  # a class that binds no volume must precede those that do
+    for cls in classes:
+        if _filtered_claims(problem, cls) and not problem.cluster.profile(cls.pod).binds_volumes:
+            return False  # it needs a free volume but takes none, so it may pass only before the others
     if any(claim.shared or _provisionable_nodes(problem, claim.requirements).any() for claim in claims):
         return False
     compatible: dict[int, list[tuple[int, ...]]] = {}

@@ -107,7 +107,7 @@ def _encode_claim(ctx: Context, key: str, users: list[PodClass], uses: VolumeUse
     if holders & problem.staying_pods:
         ctx.model.add(placed.expression() == 0).with_name(f"claim[{key}]")
         return
-    if placed.high > 1:
+    if placed.high > 1:  # more than one user could be placed
         ctx.model.add(placed.expression() <= 1).with_name(f"claim[{key}]")
     everywhere = np.ones(problem.cluster.n_nodes, dtype=np.bool_)
     for victim in problem.victims_among(holders):
@@ -118,9 +118,13 @@ def _encode_claim(ctx: Context, key: str, users: list[PodClass], uses: VolumeUse
 
 
 def must_bind_last(problem: Problem, cls: PodClass, others: Sequence[PodClass]) -> bool:
-    """Whether a class takes disks or claims that only other profiles check."""
+    """Whether a class has disks or claims and lacks this filter, while one of `others` has the filter.
+
+    Bound first, it could block the others. Bound last, it still passes, because nothing checks it.
+    """
     uses = uses_of(problem.cluster).of(cls.pod)
     return bool(uses.disks or uses.claims) and lacks_filter(problem, name, cls, others)
 
 
+# `heedless` is the hook for classes that must be bound last.
 FAMILY = Family(name, applies, encode, heedless=must_bind_last)

@@ -19,8 +19,10 @@ This is sufficient, because each device's shares can be distributed round-robin 
 A claim of a single pod (active <= 1) may also request all devices, pairwise distinct values, or several
 matching attributes. has[j,w] means that constraint j uses the value w:
 
-    Σ_{κ with value w} devices <= active                         distinctAttribute
+    Σ_{κ with value w} devices <= 1                              distinctAttribute
     devices[r,a,κ] <= count·Σ_{w of κ} has[j,w],  Σ_w has[j,w] <= 1      matchAttribute, constraint j
+
+In the model, active[v] is named `sharing`, and taken is named `alternative`.
 
 A kind whose attribute is a list (KEP-5491) can serve each of its values.
 
@@ -70,13 +72,13 @@ class DeviceCount:
 class SkippableDevice:
     """A shared device that a request for all devices may skip while the device is full.
 
-    `pods` is 1 if the request is allocated, and `count` is 1 if it gets the device.
+    The claim belongs to a single pod, so `is_allocated` (the request) and `gets_device` are both 0 or 1.
     """
 
     alternative: Alternative
     kind: DeviceKind
-    pods: Terms
-    count: Terms
+    is_allocated: Terms
+    gets_device: Terms
 
 
 @dataclass(frozen=True, eq=False)
@@ -302,7 +304,9 @@ def forbid_admin_reuse(ctx: Context, assignments: list[ClaimAssignment]) -> None
     """Prevent a pod from getting one device twice through `adminAccess`; claims are allocated in order.
 
     `adminAccess` ignores the allocations of other claims, but not its own, and a device allocated for it is
-    not free for the claims that follow.
+    not free for the claims that follow. So if a claim may get an exclusive kind with `adminAccess`:
+
+        its devices of that kind + those of later claims without `adminAccess` <= the size of the kind
     """
     for k, assignment in with_checkpoints(enumerate(assignments)):
         by_kind: dict[int, list[DeviceCount]] = {}

@@ -21,7 +21,7 @@ Source: KEP-4815, KEP-5075; k8s.io/dynamic-resource-allocation/structured.
 A *kind* is a set of equivalent devices (`DeviceKind`). Its *holder* is the claim that has them exclusively in
 the input, if any. An allocation of the input is *retained* if the plan does not deallocate its claim. A
 device's `identity` is the number that the inventory gives its ID. `key` is a claim's key, and `name` the name
-of a capacity.
+of a capacity. `Terms.high` is the largest value that an expression can have.
 """
 
 from __future__ import annotations
@@ -127,15 +127,18 @@ class _CapacityRows:
                     _amounts(counts, name), self._allocated_capacity(kind_index, name), value, label
                 )
         for assignments in self._assignments_by_pod:
-            own_share_ids = {
-                id(device_count) for assignment in assignments for device_count in assignment.device_counts
-            }
-            for assignment in assignments:
-                for skippable in assignment.skippable_devices:
-                    shares = shares_by_kind.get(skippable.kind.index, ())
-                    of_other_pods = [share for share in shares if id(share) not in own_share_ids]
-                    self._skip_only_if_full(skippable, of_other_pods)
+            self._limit_skipping(assignments, shares_by_kind)
             self._capacity_for_admin(assignments)
+
+    def _limit_skipping(
+        self, assignments: Sequence[ClaimAssignment], shares_by_kind: dict[int, list[DeviceCount]]
+    ) -> None:
+        """Let one pod's requests for all devices skip only the shared devices that other pods fill."""
+        own_shares = {share for assignment in assignments for share in assignment.device_counts}
+        for assignment in assignments:
+            for skippable in assignment.skippable_devices:
+                shares = shares_by_kind.get(skippable.kind.index, ())
+                self._skip_only_if_full(skippable, [share for share in shares if share not in own_shares])
 
     def _capacities(self, kind_index: int) -> dict[str, Fraction]:
         device = self._devices.kinds[kind_index].device
@@ -156,8 +159,7 @@ class _CapacityRows:
         `others` are the shares of the device that other pods may newly get.
         """
         kind = skippable.kind
-        is_allocated, gets_device = skippable.pods, skippable.count  # both are 0 or 1
-        gets_device_or_full = Terms().extend(gets_device)
+        gets_device_or_full = Terms().extend(skippable.gets_device)
         for name, value in self._capacities(kind.index).items():
             # This includes allocations that are not retained: they may still exist at the request's step.
             held_before = sum(
@@ -175,7 +177,7 @@ class _CapacityRows:
             bound = -(int(max_usage * scale) + 1) - terms.constant
             add_at_most(self._ctx.model, terms.coefficients, terms.variables, terms.uppers, bound, when=full)
             gets_device_or_full.add(full, upper=1)
-        self._ctx.model.add(gets_device_or_full.expression() >= is_allocated.expression())
+        self._ctx.model.add(gets_device_or_full.expression() >= skippable.is_allocated.expression())
 
     def _capacity_for_admin(self, assignments: Sequence[ClaimAssignment]) -> None:
         """Allow an `adminAccess` share only if the retained allocations leave enough of the device."""

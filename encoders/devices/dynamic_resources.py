@@ -7,8 +7,8 @@ pods of a class on a node together. Any other claim C is *common*, and has these
 - A user can be placed on node m only if C's new devices, or the old ones that it keeps, are accessible from
   m.
 - It may be deallocated at no cost (released[C]), but only if every running consumer is evicted and it has at
-  most one pending consumer. If the scheduler profiles disable deallocation, it must have running consumers
-  only, whose eviction then releases it.
+  most one pending consumer: PostFilter frees a claim for a pod only if no other pod has reserved it. If the
+  profiles disable that PostFilter, all consumers must be running pods, whose eviction then releases it.
 
 A *user* is a pending pod that needs the claim. A *consumer* is an entry of the claim's `status.reservedFor`.
 `devices.capacity` limits the total consumption of devices, capacities and counters.
@@ -172,11 +172,10 @@ class _ClaimEncoder:
                     continue
                 # The other nodes whose allocation could also serve a user on this node.
                 remote = [n for n in multi_node if n != node and self._may_be_accessible(key, n, node)]
-                serving = {node, *remote}
                 # First, a user needs an allocation: one for this node, a remote one, or the old one.
                 n_usable = Terms()
-                for allocated_for in {node, *multi_node} & allocated.keys():
-                    if allocated_for in serving:
+                for allocated_for in (node, *remote):
+                    if allocated_for in allocated:
                         n_usable.add(allocated[allocated_for], upper=1)
                 if old is not None and (old_nodes is None or old_nodes[node]):
                     if released is None:  # the claim keeps its old allocation in every plan

@@ -62,10 +62,8 @@ class DomainCapacity:
         # The first row is for pod slots, which only pods with a resource filter (`checks_resources`) need.
         rows = [([int(pods.cls.checks_resources) for pods in placed], int(slots[nodes].sum()))]
         for r in range(len(problem.cluster.resources)):
-            if any(
-                r in pods.cls.served_by_devices for pods in placed
-            ):  # DRA devices may provide the resource
-                continue
+            if any(r in pods.cls.served_by_devices for pods in placed):
+                continue  # DRA devices may provide the resource
             requests = [int(pods.cls.request[r]) for pods in placed]
             rows.append((requests, int(free[r].sum())))
             # Rounding cuts: a pod cannot be split, so each node holds only whole multiples of a size.
@@ -101,9 +99,9 @@ class DomainCapacity:
     def _limit_devices(
         self, devices: DeviceProblem, nodes: Bools, placed: Sequence[PlacedPods], label: str
     ) -> None:
-        """For each request's set of candidate devices, bound the demand of all requests within that set.
+        """Add Hall's condition: requests that can only use a set of devices need at most that many.
 
-        Devices are given by number, and a *demand* is a pair of pods and the devices that each requests.
+        There is one such set of device numbers for each request. A *demand* is (placed pods, devices each).
         """
         demands_by_candidates: dict[frozenset[int], list[tuple[PlacedPods, int]]] = defaultdict(list)
         devices_on: dict[int, set[int]] = defaultdict(set)
@@ -142,13 +140,13 @@ def _exact_requests(
             alternative = request.alternatives[0]
             if len(request.alternatives) > 1 or alternative.admin or alternative.all_devices:
                 continue
-            options = {node: devices.options(alternative, node) for node in node_list}
-            if any(kind.shared for node_options in options.values() for kind, _ in node_options):
+            candidates: dict[int, list[int]] = {node: [] for node in node_list}
+            may_share = False
+            for node in node_list:
+                for kind, usable_devices in devices.options(alternative, node):
+                    may_share |= kind.shared
+                    if devices.may_be_free(kind):
+                        candidates[node] += [device.number for device in usable_devices]
+            if may_share:
                 continue
-            candidates = {
-                node: [
-                    d.number for kind, of_kind in node_options if devices.may_be_free(kind) for d in of_kind
-                ]
-                for node, node_options in options.items()
-            }
             yield candidates, alternative.count

@@ -184,7 +184,9 @@ class DomainMaster:
 
 
 def domain_masters(problem: Problem) -> list[Callable[[], DomainMaster]]:
-    """Return builders of the domain models, which are alternatives; none if no group has a constraint.
+    """Return builders of the domain models, which are alternatives.
+
+    There are none unless a gang, a group with a topology key or a group in a tree has pods to place.
 
     If all groups are below one that must be in a single domain, each of its domains gets its own model, which
     is quicker to search than one combined model. Each is built on demand, those with the most free cpu first,
@@ -219,32 +221,39 @@ def _alternative_regions(problem: Problem) -> list[Bools]:
     return [np.asarray(ids == domain) for domain in np.unique(ids[reachable & (ids >= 0)])] or [everywhere]
 
 
+@dataclass(eq=False)
+class _Region:
+    """The nodes of a domain, the pods placed in it, and the CompositePodGroups' options to choose it."""
+
+    nodes: Bools
+    placed: list[PlacedPods] = field(default_factory=list)
+    options: list[DomainOption] = field(default_factory=list)
+
+
 def domain_master(problem: Problem, within: Bools) -> DomainMaster:
     """Build the domain-level model for the nodes in `within`, bool[N]."""
     from ortools.sat.python import cp_model
 
     choices = domains_to_choose(problem, within)  # CompositePodGroup index -> its candidate domains
     master = DomainMaster(problem, cp_model.CpModel(), within, group_types(problem, choices.keys(), within))
-    # These dictionaries identify a region by the bytes of its node mask.
-    placed_by_region: dict[bytes, list[PlacedPods]] = {}
-    regions: dict[bytes, Bools] = {}
+    regions: dict[bytes, _Region] = {}
+
+    def region_of(nodes: Bools) -> _Region:
+        return regions.setdefault(nodes.tobytes(), _Region(nodes))
+
     for t in range(len(master.types)):
         for nodes, placed_pods in _add_group_type(master, t):
-            placed_by_region.setdefault(nodes.tobytes(), []).extend(placed_pods)
-            regions.setdefault(nodes.tobytes(), nodes)
-    master.placed_by_region = [
-        (regions[region_key], placed_pods) for region_key, placed_pods in placed_by_region.items()
-    ]
-    # The domains that CompositePodGroups may choose are regions too.
-    options: dict[bytes, list[DomainOption]] = {}
+            region_of(nodes).placed.extend(placed_pods)
+    master.placed_by_region = [(region.nodes, region.placed) for region in regions.values()]
     for option in _add_trees(master, choices):
-        regions.setdefault(option.nodes.tobytes(), option.nodes)
-        options.setdefault(option.nodes.tobytes(), []).append(option)
+        region_of(option.nodes).options.append(option)
     capacity = DomainCapacity(problem, master.model)
-    for number, (region_key, region) in enumerate(regions.items()):
-        subregions = [key for key in placed_by_region if not (regions[key] & ~region).any()]
-        placed = [pods for key in subregions for pods in placed_by_region[key]]
-        capacity.add(region, placed, f"region-{number}", options.get(region_key, ()))
+    for number, region in enumerate(regions.values()):
+        placed_inside: list[PlacedPods] = []
+        for nodes, placed_pods in master.placed_by_region:
+            if not (nodes & ~region.nodes).any():
+                placed_inside += placed_pods
+        capacity.add(region.nodes, placed_inside, f"region-{number}", region.options)
     master.max_ungrouped_pods = _max_ungrouped_pods(problem)
     return master
 
@@ -285,10 +294,10 @@ def _add_group_type(master: DomainMaster, t: int) -> Iterator[tuple[Bools, list[
     placed_by_class = [Terms() for _ in group_type.classes]
     for domain, nodes in _domains(problem, group_type, master.within):
         max_pods = [min(cls.size, int(cls.limit[nodes].sum())) for cls in group_type.classes]
-        if sum(max_pods) < group_type.n_missing_members or not may_use_domain(
-            problem, group_type.first, nodes
-        ):
-            continue
+        if sum(max_pods) < group_type.n_missing_members:
+            continue  # too small for the quorum
+        if not may_use_domain(problem, group_type.first, nodes):
+            continue  # a member that cannot be evicted runs elsewhere
         count = DomainCount(
             model.new_int_var(0, group_type.n_groups, f"count[{key},{domain}]"), group_type.n_groups, nodes
         )

@@ -5,7 +5,9 @@ With y[c,n] pods of class c placed on node n:
     scores = Σ static points(c, n)·y[c,n]
            + Σ weight·(pods of c in domains with another match of a preferred affinity term)
            − Σ weight·(pods of c in domains with another match of a preferred anti-affinity term)
-           − 100·Σ excess over maxSkew of ScheduleAnyway constraints
+           − 100·Σ weight·(pods beyond the maxSkew of ScheduleAnyway constraints)
+
+Each weight includes that of the plugin in the pod's profile.
 
 A pod is not its own match, so a class that matches its own term needs two pods in the domain.
 `framework.planning.measures.preferences` defines the static points, and measures a finished plan.
@@ -28,9 +30,9 @@ from ...framework.planning.measures.preferences import (
 from ...framework.rules.affinity import incoming_term_matches, preferred_affinity, preferred_anti_affinity
 from ...models.checkpoints import with_checkpoints
 from ..excess import excess
-from ..inter_pod_affinity import couplings_of as affinity_ties
+from ..inter_pod_affinity import couplings_of as affinity_couplings
 from ..terms import Terms
-from ..topology_spread import couplings_of as spread_ties
+from ..topology_spread import couplings_of as spread_couplings
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -42,6 +44,10 @@ if TYPE_CHECKING:
     from ..context import Context
     from ..family import Tie
     from ..problem import Matching, PodClass, Problem
+
+
+_MAX_NODE_SCORE = 100
+"""The most points that a score plugin gives. A pod beyond maxSkew loses all of them."""
 
 
 def encode(ctx: Context) -> None:
@@ -60,7 +66,7 @@ def encode(ctx: Context) -> None:
     weights = {plugin_weight(cluster, c.pod, names.POD_TOPOLOGY_SPREAD) for c in problem.classes} - {0}
     for weight in sorted(weights):
         skew_excess = excess(ctx, partial(_constraints_with_weight, weight), f"anyway[{weight}]")
-        total.extend(skew_excess, -100 * weight)
+        total.extend(skew_excess, -_MAX_NODE_SCORE * weight)
     ctx.goal("scores", "max", total)
 
 
@@ -82,13 +88,14 @@ def _pods_meeting_term(ctx: Context, cls: PodClass, term: AffinityTerm, sign: in
     matching = problem.select(problem.by_labels(partial(incoming_term_matches, cluster, term)))
     self_match = int(incoming_term_matches(cluster, term, cls.pod))
     met = Terms()
-    for domain in with_checkpoints(sorted({int(d) for d in ids[cls.mask] if d >= 0})):
+    domains = sorted({int(d) for d in ids[cls.mask] if d >= 0})
+    for number, domain in with_checkpoints(enumerate(domains)):
         nodes = np.asarray(ids == domain)
         matches = _matches(ctx, matching, nodes)
         in_domain = ctx.placed([cls], np.flatnonzero(nodes).tolist())
         upper = min(in_domain.high, cls.size)
-        n_meeting = ctx.model.new_int_var(0, upper, f"met[{cluster.pods[cls.pod].key},{len(met.uppers)}]")
-        has_other_match = ctx.model.new_bool_var(f"another[{cluster.pods[cls.pod].key},{len(met.uppers)}]")
+        n_meeting = ctx.model.new_int_var(0, upper, f"met[{cluster.pods[cls.pod].key},{number}]")
+        has_other_match = ctx.model.new_bool_var(f"another[{cluster.pods[cls.pod].key},{number}]")
         if sign > 0:
             # a bonus: only with another match, and at most the pods in the domain
             ctx.model.add(n_meeting <= in_domain.expression())
@@ -112,6 +119,6 @@ def _matches(ctx: Context, matching: Matching, nodes: Bools) -> Terms:
 
 def couplings(problem: Problem) -> Iterator[Tie]:
     """Couple the pods of soft spread constraints and affinity terms in the same way as for hard ones."""
-    yield from spread_ties(problem, soft_spread_constraints)
-    yield from affinity_ties(problem, preferred_affinity)
-    yield from affinity_ties(problem, preferred_anti_affinity)
+    yield from spread_couplings(problem, soft_spread_constraints)
+    yield from affinity_couplings(problem, preferred_affinity)
+    yield from affinity_couplings(problem, preferred_anti_affinity)
