@@ -171,7 +171,7 @@ class World:
         if pod.spec.node_name or pod.is_terminal:
             self._change_pod(None, pod)
             return
-        self._handlers.came(pod)
+        self._handlers.pod_added(pod)
         self.index.record_pod_change(key, PodChange.CREATED)
         self.record.pod_created(pod)
         for listener in self.listeners.of_pod(pod, WAITING):
@@ -230,7 +230,7 @@ class World:
         if changes:
             update["status"] = before.model_copy(update=changes)
         new = pod.model_copy(update=update)
-        self._handlers.bound(pod, new)
+        self._handlers.pod_bound(pod, new)
         self.index.record_pod_change(new.metadata.key, PodChange.BOUND)
         self.record.pod_bound(pod, new)
         for listener in self.listeners.of_pod(new, ON_NODE):
@@ -246,7 +246,7 @@ class World:
             changes["start_time"] = self.now
         if changes:
             new = pod.model_copy(update={"status": before.model_copy(update=changes)})
-            self._handlers.ran(pod, new)
+            self._handlers.pod_updated(pod, new)
             self.index.record_pod_change(new.metadata.key, PodChange.STATUS_UPDATED)
             self.record.pod_status_changed(pod, new)
             for listener in self.listeners.of_pod(new, ON_NODE):
@@ -258,7 +258,7 @@ class World:
             self.remove_pod(self.edit(pod, phase="Succeeded"))
             return
         # No component reacts to the phase of other pods, so one change is enough.
-        self._handlers.gone(pod)
+        self._handlers.pod_removed(pod)
         self.index.record_pod_change(pod.metadata.key, PodChange.DELETED)
         self.record.pod_finished(pod)
         for listener in self.listeners.of_pod(pod, GONE):

@@ -57,7 +57,11 @@ class Binding:
         )
 
     def _never_allocates(self, i: int) -> bool:
-        """Whether pod i has an unallocated claim for which no plugin will choose devices."""
+        """Whether pod i has an unallocated claim for which no plugin will choose devices.
+
+        Even if its own profile allocates nothing, a pod of another profile may allocate a claim that both
+        use. `allocatable_claims` are the claims for which that can happen.
+        """
         index = device_index(self._cluster)
         if not (self._devices_not_chosen or self._devices_not_reserved) or index is None:
             return False

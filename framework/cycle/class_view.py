@@ -5,11 +5,14 @@ pods are usually scheduled consecutively, and each cycle changes only one node. 
 only on the node and its own pods are therefore rerun only on changed nodes. Plugins that depend on other
 nodes run in every cycle, at the cost of a few array operations.
 
-A plugin is *static* if it ignores other pods (`Scope.NODE`), and *node-local* if it reads at most the pods of
-the node itself. A node is *open* if it passes all node-local filters. Its *points* are the weighted sum of
-its node-local scores, and its *load* is its allocatable and requested resources (`load_cache`). A scorer is
-*relative* if its score for a node depends on other nodes, for example through normalisation. Such scores
-cannot be cached by node.
+There are three kinds of plugins:
+
+- *Static* ones ignore other pods (`Scope.NODE`). They run once.
+- *Local* ones also read the pods of the node itself. They run again when these pods change.
+- The others read other nodes too, and are not cached. Among them are the *relative* scorers, such as those
+  that normalise their scores over the feasible nodes.
+
+A node's *points* are the weighted sum of its static and local scores.
 
 `ClassViews` keeps the `ClassView` of each class, which starts from the static scores in `StaticScores`.
 
@@ -127,7 +130,7 @@ class ClassView:
     Attributes
     ----------
     ranks : int64[N]
-        Each node's rank: the higher the better. A node that is not open has the lowest, `_INFEASIBLE`.
+        Each node's rank: the higher the better. `_INFEASIBLE` if a static or local filter rejects it.
     relative_scorers : list of ScorePlugin
         The relative scorers, in profile order. Their scores are not part of `ranks`.
     error : Status or None
@@ -178,7 +181,7 @@ class ClassView:
             *((scorer.plugin, scorer.data) for scorer in self._local_scorers),
         ]
         self._depends_only_on_load = all(plugin.depends_only_on_load(data) for plugin, data in local_plugins)
-        self.key = self._sharing_key(cycle_state, static_ranking, local_plugins)
+        self.key = self._sharing_key(cycle_state, static_ranking)
         self.ranks: Ints = self._static_ranks.copy()
         # For a few nodes, Python integers read through memory views are faster than array operations.
         self._static_mask_view = self._static_mask.data
@@ -187,25 +190,19 @@ class ClassView:
 
     @property
     def passing_mask(self) -> Bools:
-        """The nodes that pass every node-local filter; bool[N]."""
+        """The nodes that pass every static and local filter; bool[N]."""
         mask: Bools = self.ranks != _INFEASIBLE
         return mask
 
-    def _sharing_key(
-        self,
-        cycle_state: "CycleState",
-        static_ranking: StaticRanking,
-        local_plugins: list[tuple[Plugin, Any]],
-    ) -> Hashable | None:
+    def _sharing_key(self, cycle_state: "CycleState", static_ranking: StaticRanking) -> Hashable | None:
         """Return a key made of everything that the view's results depend on; None if that is unknown."""
-        # Built-in plugins keep their node-local data for the framework's lifetime, and use one object for
+        # Built-in plugins keep their local data for the framework's lifetime, and use one object for
         # equal data. Its id therefore identifies it. A custom plugin makes no such promise.
-        inputs = [
-            (plugin, id(data))
-            for plugin, data in (*cycle_state.active_filters, *local_plugins)
-            if plugin.scope is not Scope.CLUSTER
-        ]
-        all_built_in = all(plugin.name in names.BUILT_IN for plugin, _ in (*inputs, *local_plugins))
+        filters = tuple(
+            (p, id(data)) for p, data in cycle_state.active_filters if p.scope is not Scope.CLUSTER
+        )
+        scorers = tuple((scorer.plugin, id(scorer.data)) for scorer in self._local_scorers)
+        all_built_in = all(plugin.name in names.BUILT_IN for plugin, _ in (*filters, *scorers))
         if not (self._depends_only_on_load and all_built_in):
             return None
         return (
@@ -213,16 +210,18 @@ class ClassView:
             id(cycle_state.excluded_nodes),
             self.error,
             *self.relative_scorers,
-            *inputs,
+            filters,
+            scorers,
         )
 
     def _classify_scorer(self, plugin: ScorePlugin, weight: int, i: int, all_nodes: Ints) -> None:
-        """File a scorer that depends on other pods under the relative or the node-local scorers."""
+        """File a scorer that depends on other pods under the relative or the local scorers."""
         if plugin.is_relative:
             if plugin.may_prefer(i):
                 self.relative_scorers.append(plugin)
             return
-        data = plugin.pre_score(cast("State", None), i, all_nodes)  # nothing outside CLUSTER reads the state
+        # A local scorer reads the state in Score only, so its PreScore needs none.
+        data = plugin.pre_score(cast("State", None), i, all_nodes)
         if isinstance(data, Status):
             self.error = self.error or data
         elif data is not None:
@@ -248,14 +247,19 @@ class ClassView:
             self.ranks[n] = _INFEASIBLE
 
     def refresh(
-        self, cls: int, cycle_state: "CycleState", state: "State", changed_nodes: DirtyNodes, loads: LoadCache
+        self,
+        view_number: int,
+        cycle_state: "CycleState",
+        state: "State",
+        changed_nodes: DirtyNodes,
+        loads: LoadCache,
     ) -> None:
         """Re-evaluate the nodes that have changed since the last call.
 
         Parameters
         ----------
-        cls : int
-            The view's number, under which `loads` stores its results.
+        view_number : int
+            The key under which `loads` stores this view's results.
         cycle_state : CycleState
             The PreFilter results of a pod of the class.
         state : State
@@ -275,7 +279,7 @@ class ClassView:
                 return
             if len(stale) <= _MAX_SINGLE_NODES and self._depends_only_on_load:
                 results = loads.points(
-                    cls, state, stale, lambda nodes: self._evaluate(cycle_state, state, nodes)
+                    view_number, state, stale, lambda nodes: self._evaluate(cycle_state, state, nodes)
                 )
                 self._record(stale, results)
                 return
@@ -301,7 +305,7 @@ class ClassView:
         return None if pods_changed is None else [*pods_changed, *fields_changed]
 
     def _evaluate(self, cycle_state: "CycleState", state: "State", nodes: Ints) -> NodeResults:
-        """Run the node-local filters, and score the nodes that pass."""
+        """Run the local filters, and the local scorers on the nodes that pass."""
         passes = np.ones(len(nodes), dtype=np.bool_)
         if len(nodes):
             for plugin, data in _local_filters(cycle_state):
@@ -323,12 +327,12 @@ class ClassView:
             ranks[n] = _INFEASIBLE if points is None else static_ranks[n] + points * n_nodes
 
     def local_scores(self, nodes: Ints) -> Ints:
-        """Return the points of the given open nodes; int64[K]."""
+        """Return the points of some nodes of `passing_mask`; int64[K]."""
         totals: Ints = self.ranks[nodes] // self._n_nodes
         return totals
 
     def best_node(self) -> int | None:
-        """Return the open node with the highest rank, or None if no node is open."""
+        """Return the node of `passing_mask` with the highest rank, or None if there is none."""
         n = int(self.ranks.argmax())
         return n if self._ranks_view[n] != _INFEASIBLE else None
 

@@ -129,7 +129,7 @@ class DryRuns:
     Attributes
     ----------
     decided_in_batch : bool[K]
-        The nodes that are plain or hopeless.
+        The nodes that need no `preemption.dry_run`: the hopeless ones, and normally all plain ones.
     helps : bool[K]
         The plain nodes on which evictions make the preemptor fit.
     violations : int64[K]
@@ -159,14 +159,17 @@ class DryRuns:
         plain = ~(is_hopeless | special)
         if requests is None or not plain.any():
             return
-        attempt = DryRunInputs(
+        inputs = DryRunInputs(
             state, i, pdb_tracker, requests, framework.potential_victims.of(state, i, pdb_tracker), capacities
         )
-        runs = framework.capacity_dry_runs.of(attempt, forcing=bool((forced >= 0).any()))
-        self._runs = runs
-        runs.update(attempt, nodes[plain], forced[plain])
+        # `runs` is a cache that similar preemptors share. Its arrays are indexed by node, not by position.
+        has_forced_victims = bool((forced >= 0).any())
+        runs = framework.capacity_dry_runs.of(inputs, forcing=has_forced_victims)
+        self._runs = runs  # only `cheapest` reads it, which needs a node in `helps`
+        runs.update(inputs, nodes[plain], forced[plain])
         fits = runs.fits[nodes] & plain
-        self.helps = fits & runs.evicts[nodes]
+        has_victims = runs.evicts[nodes]
+        self.helps = fits & has_victims
         # Fitting without a victim contradicts Filter. Leave such a node undecided, so `dry_run` reports it.
         self.decided_in_batch = is_hopeless | (plain & ~fits) | self.helps
         self.violations = np.where(self.helps, runs.costs[0].take(nodes), 0)  # row 0 holds the violations
@@ -229,7 +232,8 @@ def _by_other_filters(
     if has_atomic_group is not None:
         special |= has_atomic_group[nodes]
         # A relevant pod may stay because of its group's priority, and then satisfy the preemptor's affinity.
-        is_hopeless &= ~has_atomic_group[nodes] | (n_relevant == 0)
+        may_keep_relevant_pod = has_atomic_group[nodes] & (n_relevant > 0)
+        is_hopeless &= ~may_keep_relevant_pod
     forced = np.full(len(nodes), -1, dtype=np.int64)
     is_only_relevant_pod = ~(is_hopeless | special)[positions]
     if is_only_relevant_pod.any():

@@ -71,9 +71,9 @@ def failure_keys(
     """
     keys: Ints = ~nodes  # negative and unique, until a node's reason is known
     requests = requests_of(result)
-    if requests is None or len(requests.rows) > _MAX_RESOURCES:
+    if requests is None or len(requests.rows) > _MAX_RESOURCES:  # None: capacity cannot be checked in bulk
         return keys
-    attempt = DryRunInputs(
+    inputs = DryRunInputs(
         state, i, pdb_tracker, requests, framework.potential_victims.of(state, i, pdb_tracker)
     )
     # If a group's pods can only be evicted together, their nodes keep their unique keys.
@@ -81,7 +81,8 @@ def failure_keys(
     undecided: Bools = (
         np.ones(len(nodes), dtype=np.bool_) if has_atomic_group is None else ~has_atomic_group[nodes]
     )
-    no_victims = undecided & (attempt.victims.usage[_POD_SLOTS, nodes] == 0)
+    n_victims = inputs.victims.usage[_POD_SLOTS, nodes]  # each victim uses one pod slot
+    no_victims = undecided & (n_victims == 0)
     keys[no_victims] = _NO_VICTIMS_KEY
     undecided &= ~no_victims
     relevant = framework.relevant_pods(result.cycle_state)
@@ -99,30 +100,33 @@ def failure_keys(
             if not undecided.any():
                 return keys
             if isinstance(plugin, NodeResourcesFit):
-                reasons = _shortages(attempt, nodes, nominated=nominated)
+                reasons = _shortages(inputs, nodes, nominated=nominated)
             else:
                 is_affected = relevant is not None and plugin.name in relevant.filters
-                reasons = _reasons(attempt, plugin, data, nodes, changes if is_affected else _NO_CHANGES)
+                reasons = _reasons(inputs, plugin, data, nodes, changes if is_affected else _NO_CHANGES)
             failed = undecided & (reasons > 0)
             keys[failed] = reasons[failed] * _BYTE + filter_number
             undecided &= reasons == 0  # a node with an unknown reason keeps its unique key
     return keys
 
 
-def _shortages(attempt: DryRunInputs, nodes: Ints, *, nominated: bool) -> Ints:
+def _shortages(inputs: DryRunInputs, nodes: Ints, *, nominated: bool) -> Ints:
     """Return a bit mask of each node's shortages without its lower-priority pods; 0 if there are none."""
-    requests = attempt.requests
-    short = spare_capacity(attempt, attempt.victims.usage, nodes, nominated=nominated) < 0
-    allocatable = attempt.state.cluster.allocatable[requests.row_index][:, nodes]
-    oversized = (short[:_POD_SLOTS] & (requests.demand > allocatable)).any(axis=0)
-    # Bit 0: a request exceeds the node's allocatable. The other bits: each resource, then the pod slots.
+    requests = inputs.requests
+    short = spare_capacity(inputs, inputs.victims.usage, nodes, nominated=nominated) < 0
+    # The allocatable amounts of the requested resources only.
+    allocatable = inputs.state.cluster.allocatable[requests.row_index][:, nodes]
+    short_of_resource = short[:-1]  # without the row of pod slots
+    # A request above the node's whole allocatable changes the status to UnschedulableAndUnresolvable.
+    oversized = (short_of_resource & (requests.demand > allocatable)).any(axis=0)
+    # Bit 0 is `oversized`, and bit r + 1 is row r of `short`.
     bit_of_row = 2 << np.arange(len(short))  # 2, 4, 8, ...
     bits: Ints = bit_of_row @ short + oversized
     return bits
 
 
 def _reasons(
-    attempt: DryRunInputs, plugin: "FilterPlugin", data: Any, nodes: Ints, changes: _PodChanges
+    inputs: DryRunInputs, plugin: "FilterPlugin", data: Any, nodes: Ints, changes: _PodChanges
 ) -> Ints:
     """Return a key for one filter's status on each node after the changes: 0 if it passes, or `_UNKNOWN`."""
     unknown_positions = _NONE
@@ -130,11 +134,11 @@ def _reasons(
     if verdicts is None:
         # Nothing changes, or the filter cannot evaluate changes in bulk. Its current verdicts then hold for
         # the nodes without a change.
-        verdicts = plugin.filter_all(data, attempt.state, attempt.i)[nodes]
+        verdicts = plugin.filter_all(data, inputs.state, inputs.i)[nodes]
         unknown_positions = changes.positions
     reasons: Ints = verdicts.astype(np.int64)
     failed = reasons.nonzero()[0]
     if failed.size:  # the lowest byte is the verdict, and the rest distinguishes its messages
-        reasons[failed] += plugin.reason_keys(data, attempt.state, nodes[failed]) * _BYTE
+        reasons[failed] += plugin.reason_keys(data, inputs.state, nodes[failed]) * _BYTE
     reasons[unknown_positions] = _UNKNOWN
     return reasons

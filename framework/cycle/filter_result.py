@@ -185,10 +185,10 @@ class FilterResult:
         needs_own_key = rejected_by == _OVERRIDDEN
         if self._nominated_pods is not None:
             needs_own_key |= self._nominated_pods.any_on(nodes)
-        reason_keys[needs_own_key] = ~nodes[needs_own_key]
-        # Three digits in base `_BYTE`. A negative marker in `rejected_by` still gives a distinct key, because
-        # there are far fewer than `_BYTE` markers and filters.
-        keys: Ints = (reason_keys * _BYTE + rejected_by) * _BYTE + self._verdicts[nodes].astype(np.int64)
+        reason_keys[needs_own_key] = -1 - nodes[needs_own_key]
+        # The two lowest bytes hold the filter and the verdict, and the rest the reason key.
+        filter_byte = rejected_by.astype(np.int64) - _OVERRIDDEN  # shifted so that no marker is negative
+        keys: Ints = (reason_keys * _BYTE + filter_byte) * _BYTE + self._verdicts[nodes].astype(np.int64)
         return keys
 
     def status(self, n: int) -> Status:

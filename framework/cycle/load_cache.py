@@ -38,7 +38,7 @@ class LoadCache:
         self._numbers: dict[tuple[int, ...], int] = {}  # load -> its number
         self._of_node: dict[int, int] = {}  # node -> the number of its current load
         self._allocatable: dict[int, tuple[int, ...]] = {}
-        self._moment = NEVER
+        self._moment = NEVER  # how far the state's log of changed nodes has been read; not at all yet
 
     def __len__(self) -> int:
         return self._size
@@ -84,7 +84,7 @@ class LoadCache:
         """Forget the loads of the nodes that have changed since the last call."""
         log = state.dirty_nodes
         dirty = log.since(self._moment)
-        if dirty is None:
+        if dirty is None:  # the log does not reach back that far, so any node may have changed
             self._of_node.clear()
         else:
             for n in dirty:
@@ -101,7 +101,7 @@ class LoadCache:
         load = (
             *allocatable,
             *state.requested[:, n].tolist(),
-            *state.nonzero[:, n].tolist(),
+            *state.nonzero[:, n].tolist(),  # the requests as scored, with defaults for cpu and memory
             state.pod_count.item(n),
         )
         number = self._of_node[n] = self._numbers.setdefault(load, len(self._numbers))

@@ -48,22 +48,22 @@ class RelevantPods(NamedTuple):
     @classmethod
     def of(cls, cycle: "CycleState", without: tuple[str, ...] = ()) -> "RelevantPods | None":
         """Return the pods relevant to the filters not in `without`; None if none of them depends on pods."""
-        concerned: dict[str, Ints] = {}
+        pods_by_filter: dict[str, Ints] = {}
         for plugin, data in cycle.active_filters:
             if isinstance(plugin, NodeResourcesFit) or plugin.name in without:
                 continue
             pods = plugin.concerned(data)  # a mask, a list of pods, or None
             if pods is not None:
                 is_mask = pods.dtype == np.bool_
-                concerned[plugin.name] = (
+                pods_by_filter[plugin.name] = (
                     np.flatnonzero(pods) if is_mask else pods.astype(np.int64, copy=False)
                 )
-        if not concerned:
+        if not pods_by_filter:
             return None
-        # Masks and the pods of one matcher are sorted runs, which a stable sort merges in linear time.
-        merged = np.sort(np.concatenate(list(concerned.values())), kind="stable")
+        # The arrays consist of long sorted runs, which a stable sort merges quickly.
+        merged = np.sort(np.concatenate(list(pods_by_filter.values())), kind="stable")
         distinct = merged[np.diff(merged, prepend=-1) > 0]
-        return cls(distinct, frozenset(concerned))
+        return cls(distinct, frozenset(pods_by_filter))
 
 
 class NodeVerdicts(NamedTuple):
@@ -121,6 +121,8 @@ class NominatedPods:
         self._cycle = cycle
         self._relevant = relevant
         self._nominated_usage = state.nominations.competing_usage(i)
+        # The nominees of each mixed node that rejected the pod because of them; no pods for other nodes.
+        # It stays None unless `update_verdicts` has filtered the mixed nodes in bulk.
         self._nominees_on: Callable[[int], Nominees] | None = None
         self.capacity_only: Bools = self._nominated_usage.count > 0
         # The nominated pods that are relevant, and the index of each one's node in `mixed_nodes`.
@@ -154,6 +156,8 @@ class NominatedPods:
     ) -> Ints:
         """Update a result that was computed without the nominated pods.
 
+        Also save the current nominations, from which `add_to_fork` later builds the messages.
+
         Parameters
         ----------
         state : State
@@ -174,7 +178,7 @@ class NominatedPods:
         full = new_verdicts != 0
         rejected_by[nodes[full]] = self._fit_index
         verdicts[nodes[full]] = new_verdicts[full]
-        # Keep a copy for `add_to_fork`, which builds messages later, when the nominations may have changed.
+        # Keep a copy for `add_to_fork`, because the nominations may change before it is called.
         self._nominated_usage = NominatedUsage(
             self._nominated_usage.usage.copy(), self._nominated_usage.count.copy()
         )

@@ -74,9 +74,10 @@ def rejected_after_removal(
     failed = np.zeros(len(nodes), dtype=np.bool_)
     exact = True
     for plugin, data in result.cycle_state.active_filters:
-        if plugin.name not in affected_filters:
-            if not isinstance(plugin, NodeResourcesFit) and plugin.name not in ignored_filters:
-                failed |= ~plugin.passing(data, state, i)[nodes]
+        if isinstance(plugin, NodeResourcesFit) or plugin.name in ignored_filters:
+            continue
+        if plugin.name not in affected_filters:  # the changes cannot alter its verdicts
+            failed |= ~plugin.passing(data, state, i)[nodes]
             continue
         results = [plugin.filter_after_changes(data, nodes, *change) for change in changes]
         for verdicts in results:
@@ -95,7 +96,7 @@ def rejected_after_removal(
 
 
 def _rejects_with_nominees(plugin: "FilterPlugin", data: Any, state: "State", i: int, n: int) -> bool:
-    """Whether a filter rejects pod i with the nominated pods present."""
+    """Whether a filter rejects pod i once the nominees of equal or higher priority are on node n."""
     fork = plugin.fork(data, state, i, n)
     for j in state.nominations.competitors_on(i, n).pods:
         plugin.add(fork, j)

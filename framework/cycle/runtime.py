@@ -81,7 +81,8 @@ class Framework:
             return [plugins[name] for name in profile.points[point]]
 
         self._pre_filters = [p for p in plugins_at(PRE_FILTER) if isinstance(p, FilterPlugin)]
-        # Plugins whose PreFilter or PreScore is disabled although they need it are replaced by failing ones.
+        # A profile may disable the PreFilter or PreScore of a plugin that needs its state. As upstream, such
+        # a plugin then fails (`lost_state`). Other filters without PreFilter keep working.
         without_filter_state = profile.missing_state(FILTER, PRE_FILTER)
         without_score_state = profile.missing_state(SCORE, PRE_SCORE)
         filters = (
@@ -96,12 +97,18 @@ class Framework:
         self._filters = [p for p in filters if isinstance(p, FilterPlugin)]
         self._scores = [p for p in scorers if isinstance(p, ScorePlugin) and p.scores]
         self._binding = Binding(cluster, profile)
-        # A plugin without PreFilter (NodeName, ...) still prepares its verdicts, after all that have one.
-        self._order = [*self._pre_filters, *(p for p in self._filters if p not in self._pre_filters)]
+        # The plugins whose `pre_filter` method is called, in order. That includes the filters that have no
+        # PreFilter in the profile (NodeName, ...), because this method also prepares their data.
+        self._pre_filter_order = [
+            *self._pre_filters,
+            *(p for p in self._filters if p not in self._pre_filters),
+        ]
         # The plugins that override `update_taints`.
-        self._taint_readers = [p for p in self._order if type(p).update_taints is not Plugin.update_taints]
+        self._taint_readers = [
+            p for p in self._pre_filter_order if type(p).update_taints is not Plugin.update_taints
+        ]
         self._static_masks = StaticMasks(
-            cluster, self._binding, self._order, self._filters, self._pre_filters
+            cluster, self._binding, self._pre_filter_order, self._filters, self._pre_filters
         )
         self._cached_pre_filters: dict[int, CachedPreFilter | None] = {}
         self._last: _LatestPreFilter | None = None
@@ -128,7 +135,7 @@ class Framework:
             cached_part = self._cached_pre_filters[claimless_class]
         else:
             cached_part = self._cache_pre_filters(state, i)
-        plugins_to_run = self._order
+        plugins_to_run = self._pre_filter_order
         if cached_part is not None:
             cycle.excluded_nodes = cached_part.excluded_nodes
             plugins_to_run = cached_part.stateful
@@ -163,13 +170,13 @@ class Framework:
         (`PodInfo.cls_ignoring_claims`) share an entry.
         """
         cls = self.cluster.pods[i].cls_ignoring_claims
-        stateless = [plugin for plugin in self._order if plugin.is_state_independent(i)]
+        stateless = [plugin for plugin in self._pre_filter_order if plugin.is_state_independent(i)]
         results = {plugin.name: plugin.pre_filter(state, i) for plugin in stateless}
         if any(isinstance(data, Status) for data in results.values()):
             self._cached_pre_filters[cls] = None
         else:
             data_by_plugin = {name: data for name, data in results.items() if data is not None}
-            stateful = [plugin for plugin in self._order if plugin not in stateless]
+            stateful = [plugin for plugin in self._pre_filter_order if plugin not in stateless]
             excluded_nodes = self._excluded_nodes(i, data_by_plugin)
             self._cached_pre_filters[cls] = CachedPreFilter(
                 self._filters, excluded_nodes, data_by_plugin, stateful
@@ -321,6 +328,7 @@ class Framework:
         """
         cycle = self.pre_filter(state, i)
         passed = view.passing_mask if within is None else view.passing_mask & within
+        # The view covers all filters except those that read other nodes.
         for plugin, data in cycle.active_filters:
             if plugin.scope is Scope.CLUSTER:
                 passed = passed & plugin.passing(data, state, i)
@@ -435,11 +443,12 @@ class Framework:
         int64[len(nodes)]
             Zeros if the profile does not score with the plugin, or if it skips.
         """
+        no_state = cast("State", None)  # such a plugin never reads it
         for plugin in self._scores:
             if plugin.name == name:
-                data = plugin.pre_score(cast("State", None), i, nodes)
+                data = plugin.pre_score(no_state, i, nodes)
                 if data is not None and not isinstance(data, Status):
-                    return plugin.score(data, cast("State", None), i, nodes)
+                    return plugin.score(data, no_state, i, nodes)
         return np.zeros(len(nodes), dtype=np.int64)
 
 

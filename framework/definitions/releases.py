@@ -67,10 +67,11 @@ class Release:
         Whether an allocatable of 0 for an extended resource counts as the node offering it, so that its
         devices are not used for it.
     workload_cycle : WorkloadCycle
-        The workload cycle of profiles that do not choose one.
+        The default, for profiles that do not choose a workload cycle. Before 1.36, kube-scheduler has none,
+        so it is `PROPOSAL`: the algorithm of KEP-5732 as first proposed.
     current_cycle : WorkloadCycle
-        The variant that a profile selects with the value `Current`. It is the release's own cycle from 1.36
-        on. Earlier releases have none, so they use the newest one.
+        The cycle of profiles that choose `Current` instead, meaning one that Kubernetes has released. It is
+        the release's own from 1.36 on, and the newest one for earlier releases.
     gang_jobs : bool
         Whether an indexed Job that runs all its completions at once is implicitly a gang. Later
         releases require it to declare that.
@@ -85,9 +86,8 @@ class Release:
     absent_points : mapping
         Plugin to the extension points that it gained in later releases.
     gates : mapping
-        The default values of upstream's feature gates. They do not decide which fields of the input are
-        honoured: `Cluster.gates` does. In this class, StorageCapacityScoring gives VolumeBinding its score
-        weight, and `enabling` accepts only the gates that are listed.
+        The default values of upstream's feature gates. `plugins` reads StorageCapacityScoring from them, and
+        `enabling` ignores gates that are not listed. A round itself follows `Cluster.gates`.
     """
 
     version: KubeVersion

@@ -44,6 +44,7 @@ class Counters:
         """Return a copy in which one counter is large enough for all devices that consume it."""
         freed = copy(self)
         freed.values = list(self.values)
+        # A device that one claim holds consumes the counter again if another gets it with `adminAccess`.
         freed.values[number] += 2 * sum(self.consumers[number].values(), Fraction(0))
         return freed
 

@@ -79,18 +79,21 @@ class DeviceIndex:
     @cached_property
     def queued(self) -> frozenset[int]:
         """The pending pods of the whole round, even if this cluster's queue holds only a part of them."""
+        # The `untried` pods are those whose schedulerName has no profile.
         not_queued = frozenset((*self.cluster.gated, *self.cluster.untried, *self.cluster.bound))
         pods = self.cluster.pods
         return frozenset(info.index for info in pods if info.index not in not_queued and not info.terminating)
 
     @cached_property
     def inventory(self) -> Inventory:
-        """The devices of the cluster."""
+        """The devices of the cluster. They lack the taints of DeviceTaintRules until `selections` is read."""
         return Inventory(self.cluster)
 
     @cached_property
     def selections(self) -> Selections:
         """The device selections. The first access compiles every selector in the input.
+
+        It also adds the taints of DeviceTaintRules, which need selectors, to the devices in `inventory`.
 
         Raises
         ------
@@ -144,7 +147,7 @@ class DeviceIndex:
 
         Raises
         ------
-        ClaimProblem
+        UnusableClaimError
             Why the pod has to wait for them.
         """
         claims = self._of_pod.get(i)
@@ -213,15 +216,18 @@ class DeviceIndex:
         A claim that queued pods use can be deallocated only if the profile of one of them does so. Any other
         claim can be deallocated if any profile does so.
         """
-        freed: dict[str, bool] = {}
+        used: set[str] = set()
+        may_be_freed: set[str] = set()
         for i in self.queued:
             profile = self._profile(i)
-            frees = profile is not None and profile.frees_claims
             with suppress(UnusableClaimError):
-                for claim in self.claims_of(i):
-                    freed[claim.key] = freed.get(claim.key, False) or frees
-        any_profile_frees = any(profile.frees_claims for profile in self.cluster.profiles.values())
-        return frozenset(key for key in self.claims if not freed.get(key, any_profile_frees))
+                keys = [claim.key for claim in self.claims_of(i)]
+                used.update(keys)
+                if profile is not None and profile.frees_claims:
+                    may_be_freed.update(keys)
+        if any(profile.frees_claims for profile in self.cluster.profiles.values()):
+            may_be_freed |= self.claims.keys() - used
+        return frozenset(self.claims.keys() - may_be_freed)
 
     def consumer(self, namespace: str, reference: api.ResourceClaimConsumerReference) -> Consumer:
         """Return a reservation's holder: a pod of the cluster by index, any other consumer by name."""

@@ -12,8 +12,8 @@
 Some releases leak counters: a device that passes the counter check but fails a taint or a constraint keeps
 its counters consumed for the rest of the search. `PartialAllocation` reproduces this if `leaks_counters`.
 
-An `Alternative` is an exact request, or one entry of a `firstAvailable` list. A device's `identity` is the
-number of its ID, and it is `needs_disabled_gate` if it needs a disabled feature gate.
+An `Alternative` is an exact request, or one entry of a `firstAvailable` list. A device's `number` is unique.
+Its `identity` is shared by all entries with its ID, in whichever slice or generation.
 
 Source: k8s.io/dynamic-resource-allocation/structured at 1.34.1 (allocateDevice, checkAvailableCounters,
 matchAttributeConstraint).
@@ -167,7 +167,7 @@ class PartialAllocation:
         return len(self._chosen[c])
 
     def available(self, c: int, alternative: Alternative, device: Device) -> bool:
-        """Whether no other claim holds the device exclusively."""
+        """Whether no claim, not even c, holds the device exclusively; for `adminAccess`, only c matters."""
         claims = self._holders.get(device.identity, ())
         if alternative.admin:
             return c not in claims

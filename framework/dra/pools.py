@@ -69,7 +69,7 @@ class VisiblePools:
         self._partitions = partitions
 
     def has_private_view(self, node: str) -> bool:
-        """Whether slices without devices give a node a view that no other node has."""
+        """Return False: counter slices never keep a node from sharing its cached view with other nodes."""
         return False
 
     def of(self, slices: Sequence[Slice], node: str) -> tuple[Pool, ...]:
@@ -145,7 +145,7 @@ class WholePools:
             self._counter_slices.setdefault(spec.node_name or "", []).append(spec)
 
     def has_private_view(self, node: str) -> bool:
-        """Whether slices without devices give a node a view that no other node has."""
+        """Whether the node has its own counter slices, and so cannot share a cached view with others."""
         return node in self._counter_slices
 
     def of(self, slices: Sequence[Slice], node: str) -> tuple[Pool, ...]:
@@ -202,7 +202,7 @@ class WholePools:
         device_slices = [spec for spec in (*(s.spec for s in current), *elsewhere) if spec.devices]
         # A slice that declares counters of its own may consume only those.
         device_errors = (counter_error(spec.shared_counters or sets, spec.devices) for spec in device_slices)
-        duplicate_set = counter_error(sets, ())
+        duplicate_set = counter_error(sets, devices=())  # without devices, it only checks the sets' names
         return duplicate_set or next(filter(None, device_errors), "")
 
 

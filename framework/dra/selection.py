@@ -65,6 +65,7 @@ class Selection:
         return match
 
     def _evaluate(self, values: DeviceValues) -> Match:
+        # An error names its source: the class, or else the claim, which `AllocatorError.message` prefixes.
         for programs, where, of_claim in (
             (self._class_programs, f"class {self._class_name}", False),
             (self._request_programs, "", True),
@@ -99,6 +100,7 @@ def _values(device: Device) -> DeviceValues:
         domain, _, key = name.partition("/")
         attributes.setdefault(domain, {})[key] = _packed(kind, value)
     capacity: dict[str, dict[str, Any]] = {}
+    # "memory" and "<driver>/memory" are the same capacity. The qualified name comes last, so that it wins.
     for name, amount in sorted(device.spec.capacity.items(), key=lambda item: "/" in item[0]):
         domain, _, key = qualified(name, driver).partition("/")
         capacity.setdefault(domain, {})[key] = pack_quantity(amount.value)
@@ -106,7 +108,7 @@ def _values(device: Device) -> DeviceValues:
 
 
 def _packed(kind: str, value: Any) -> Any:
-    if isinstance(value, tuple):
+    if isinstance(value, tuple):  # a list attribute, whose kind is a plural such as "versions"
         return [_packed(kind.removesuffix("s"), item) for item in value]
     return pack_version(parse_version(value)) if kind == "version" else value
 

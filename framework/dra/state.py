@@ -51,7 +51,8 @@ class ClaimState:
     reserved : dict
         Claim key to consumers.
     left_over : frozenset of str
-        Claims that were made for extended resources before the round.
+        The claims for extended resources that earlier scheduling attempts left in the input. Such a claim
+        blocks its pending pod until PostFilter deletes it, which `deallocate` stands for.
     pool_versions : int64[pools + 1]
         A version for each pool that increases when its usage changes. The last entry stays 0: it is the
         version of the padding index -1 in `Inventory.pools_of_nodes`.
@@ -146,18 +147,16 @@ class ClaimState:
         self.left_over -= {key}
 
     def is_idle(self, key: str) -> bool:
-        """Whether a claim is unreserved, or reserved only for one pending pod.
+        """Whether PostFilter may deallocate a claim now.
 
-        Then the scheduler may deallocate it (PostFilter).
+        Some profile must do so for this claim, and at most one pod, still pending, may have reserved it.
         """
         consumers = self.reserved.get(key, frozenset())
-        return (
-            len(consumers) <= 1
-            and key not in self._index.claims_spared_by_post_filter
-            and all(
-                isinstance(i, int) and i in self._index.queued and i not in self._added_by_pod
-                for i in consumers
-            )
+        if len(consumers) > 1 or key in self._index.claims_spared_by_post_filter:
+            return False
+        # A consumer is a pod's index, or the name of something else, such as a pod group.
+        return all(
+            isinstance(i, int) and i in self._index.queued and i not in self._added_by_pod for i in consumers
         )
 
     def bindings(self) -> Hashable:

@@ -44,7 +44,7 @@ class GroupTrees:
 
     def unit_of_group(self, name: GroupName) -> UnitName:
         """Return the tree of a group, or the group itself if it has no tree or the tree's root is missing."""
-        if not self.is_part(name):
+        if not self.names_a_parent(name):
             return name
         path = self._parents.ancestors_of_pod_group(name.key)
         return self._tree(path) if path and self._parents.complete(path) else name
@@ -64,9 +64,11 @@ class GroupTrees:
         namespace, _, name = path[-1].partition("/")
         return TreeName(namespace, name)
 
-    def is_part(self, name: GroupName) -> bool:
-        """Whether a group is, or will be, part of a tree."""
-        group = self._objects.get(PodGroup, name.key) if not name.workload else None
+    def names_a_parent(self, name: GroupName) -> bool:
+        """Whether a group names a parent that the scheduler honours; the parent may not exist yet."""
+        if name.workload:  # a v1alpha1 group has no PodGroup object, and so no parent
+            return False
+        group = self._objects.get(PodGroup, name.key)
         return group is not None and bool((self.enabled or group.spec.translated_from) and parent_of(group))
 
     def waiting_reason(self, name: GroupName) -> str:

@@ -138,7 +138,7 @@ class Requests:
 class RequestsIndex:
     """Pod requests, computed once for pods that share the relevant objects.
 
-    The cache is keyed by identity, so it keeps one pod of each kind alive.
+    The keys are `id`s of objects. Each entry holds on to its pod, so that Python cannot reuse those ids.
     """
 
     def __init__(self, gates: FeatureGates) -> None:
@@ -179,8 +179,9 @@ def _requests_of(pod: Pod, *, on_node: bool, gates: FeatureGates) -> Requests:
         return Requests(request, held_requests(pod, gates), scored, score_usage)
     if pod.spec.resources is None and not on_node:
         return Requests(request, request, scored, scored)
-    # Otherwise the usage is scored by the rule for running pods, which also reads pod-level requests and
-    # the status. A resize must not count here, so the amounts in the status are removed.
+    # Two cases remain: a pending pod with pod-level requests, and a running pod with resizing disabled.
+    # `score_usage` is what a pod counts for once it is on a node, so the rule for running pods applies to
+    # both. That rule also reads the amounts in the status, which must not count here.
     spec_only = pod.model_copy(
         update={
             "status": pod.status.model_copy(

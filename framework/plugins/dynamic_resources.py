@@ -8,9 +8,11 @@ device.
 passes, and otherwise selects a reason. A *fork* is the filter's data for one node.
 
 An *extended resource*, such as `example.com/gpu`, comes from a device plugin on the nodes that *offer* it. On
-other nodes, the scheduler makes an extra claim for it. The allocator has two modes: kube-scheduler's own
-search, and *permitted*, which also finds the allocations that this search misses although the rules allow
-them.
+other nodes, the scheduler makes an extra claim for it.
+
+Some releases have a *counter leak*: if the allocator's search rejects a partition of a device for a taint or
+a constraint, it does not give back the partition's shared counters, and so may miss a valid allocation.
+Filter reproduces this. `check_exactly` does not.
 
 Source: kube-scheduler plugins/dynamicresources (dynamicresources.go, extendeddynamicresources.go).
 """
@@ -59,7 +61,7 @@ if TYPE_CHECKING:
 REASON_ALLOCATE: Final = "cannot allocate all claims"
 REASON_ELSEWHERE: Final = "resourceclaim not available on the node"
 REASON_TIMEOUT: Final = "timed out trying to allocate devices"
-REASON_FAULTY: Final = "invalid resource pools were encountered"
+REASON_INVALID_POOL: Final = "invalid resource pools were encountered"
 REASON_IN_USE: Final = "resourceclaim in use"
 REASON_STALE: Final = "cannot schedule extended resource claim"
 NOTHING_HELPS: Final = "still not schedulable"
@@ -82,7 +84,7 @@ _REASONS: Final = {
     NO_FIT: REASON_ALLOCATE,
     _ELSEWHERE: REASON_ELSEWHERE,
     TIMEOUT: REASON_TIMEOUT,
-    INVALID_POOL: REASON_FAULTY,
+    INVALID_POOL: REASON_INVALID_POOL,
 }
 
 
@@ -108,7 +110,7 @@ class _PodClaimsState:
         The allocated claims, each with the nodes that can access its devices; None if all nodes can.
     extended : tuple of str
         The pod's extended resources that need DRA devices on nodes without a device plugin for them.
-    stale : str
+    leftover_claim : str
         The claim that an earlier attempt created for the extended resources; empty for none.
     node_groups : list of _NodeGroup
         Every node is in exactly one of them.
@@ -118,7 +120,7 @@ class _PodClaimsState:
     unallocated: tuple[str, ...]
     allocated: list[tuple[str, Bools | None]]
     extended: tuple[str, ...]
-    stale: str
+    leftover_claim: str
     node_groups: list[_NodeGroup]
 
     def cache_of(self, n: int) -> AllocationCache | None:
@@ -157,7 +159,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         Code.UNRESOLVABLE,  # 2: _ELSEWHERE
         Code.UNRESOLVABLE,  # 3: TIMEOUT
         Code.ERROR,  # 4: ERROR
-        Code.UNRESOLVABLE,  # 5: FAULTY
+        Code.UNRESOLVABLE,  # 5: INVALID_POOL
     )
 
     def __init__(self, cluster: "Cluster", args: PluginArgs) -> None:
@@ -198,9 +200,9 @@ class DynamicResources(FilterPlugin, ScorePlugin):
                 unallocated_keys.append(key)
             else:
                 allocated_claims.append((key, index.accessible_nodes(allocation)))
-        stale = self._leftover_claim(state.claims, i, extended)
+        leftover_claim = self._leftover_claim(state.claims, i, extended)
         groups = self._split_by_offered(index, i, [index.spec(key) for key in unallocated_keys], extended)
-        return _PodClaimsState(i, tuple(unallocated_keys), allocated_claims, extended, stale, groups)
+        return _PodClaimsState(i, tuple(unallocated_keys), allocated_claims, extended, leftover_claim, groups)
 
     def always_rejects(self, i: int) -> bool:
         """Whether the pod waits for claims that do not exist."""
@@ -257,7 +259,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
     def filter_passed(self, data: _PodClaimsState, state: "State", i: int, passed: Bools) -> Verdicts:
         """Filter the nodes that passed all other plugins; the allocator skips the rest."""
         assert state.claims is not None
-        if data.stale:
+        if data.leftover_claim:
             return np.full(self.cluster.n_nodes, NO_FIT, dtype=np.uint8)
         verdicts = np.zeros(self.cluster.n_nodes, dtype=np.uint8)
         for _, accessible in data.allocated:
@@ -279,18 +281,18 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         return verdict or (_ELSEWHERE if self._unreachable(fork.pod, fork.node) else 0)
 
     def check_exactly(self, fork: _Fork) -> int:
-        """Check whether the claims can be allocated on the node, even if the search would miss it."""
-        verdict = self._result(fork.pod, fork.state, fork.node, permitted=True).verdict
+        """Check whether the claims can be allocated on the node, even if the counter leak would hide it."""
+        verdict = self._result(fork.pod, fork.state, fork.node, without_leak=True).verdict
         return verdict or (_ELSEWHERE if self._unreachable(fork.pod, fork.node) else 0)
 
     def reasons(self, fork: _Fork, verdict: int) -> tuple[str, ...]:
         """Return the reason for a verdict."""
         if verdict == ERROR:
             result = self._result(fork.pod, fork.state, fork.node)
-            if result.verdict != ERROR:
-                result = self._result(fork.pod, fork.state, fork.node, permitted=True)
+            if result.verdict != ERROR:  # the verdict came from `check_exactly`
+                result = self._result(fork.pod, fork.state, fork.node, without_leak=True)
             return (self._error(fork.pod, result),)
-        if verdict == NO_FIT and fork.pod.stale:
+        if verdict == NO_FIT and fork.pod.leftover_claim:
             return (REASON_STALE,)
         return (_REASONS[verdict],)
 
@@ -304,7 +306,7 @@ class DynamicResources(FilterPlugin, ScorePlugin):
                 for key in self._unreachable(fork.pod, fork.node)
             )
         unallocated = [*fork.pod.unallocated, *fork.pod.extended]
-        if verdict != NO_FIT or fork.pod.stale or not unallocated:
+        if verdict != NO_FIT or fork.pod.leftover_claim or not unallocated:
             return ()
         text = f"not enough free devices on this node for {', '.join(unallocated)}"
         return (Shortfall("devices", text, facts={"claims": unallocated}), *self._exhausted(fork))
@@ -325,16 +327,16 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         return [key for key, nodes in data.allocated if nodes is not None and not nodes[n]]
 
     def _result(
-        self, data: _PodClaimsState, state: "State", n: int, *, permitted: bool = False
+        self, data: _PodClaimsState, state: "State", n: int, *, without_leak: bool = False
     ) -> AllocatorResult:
-        """Return the allocator's result for node n, or the result that its rules permit."""
-        if data.stale:
+        """Return the allocator's result for node n, optionally without the release's counter leak."""
+        if data.leftover_claim:
             return AllocatorResult(NO_FIT)
         assert state.claims is not None
         cache = data.cache_of(n)
         if cache is None:
             return AllocatorResult(FITS)
-        return (cache.without_counter_leak if permitted else cache).on_node(state.claims, n)
+        return (cache.without_counter_leak if without_leak else cache).on_node(state.claims, n)
 
     def _error(self, data: _PodClaimsState, result: AllocatorResult) -> str:
         """Return the error for an allocator result."""
@@ -433,12 +435,12 @@ class DynamicResources(FilterPlugin, ScorePlugin):
     def reserve(self, data: _PodClaimsState, state: "State", i: int, n: int) -> dict[str, Allocation]:
         """Return the allocations for placing pod i on node n, by claim key.
 
-        If the release's search finds none, which can happen on a node that a planner chose, return an
-        allocation that the documented rules permit.
+        A planner may choose a node on which the counter leak hides the allocation. The search is then
+        repeated without the leak.
         """
         result = self._result(data, state, n)
         if result.verdict:
-            result = self._result(data, state, n, permitted=True)
+            result = self._result(data, state, n, without_leak=True)
         name = self.cluster.node_names[n]
         keys = list(data.unallocated)
         if len(result.picks) > len(keys):  # this node needs the extra claim for extended resources
@@ -464,8 +466,8 @@ class DynamicResources(FilterPlugin, ScorePlugin):
         rejected : sequence of int
             The nodes that this plugin rejected.
         """
-        if data.stale:
-            return FreedClaim(DELETED, data.stale)
+        if data.leftover_claim:
+            return FreedClaim(DELETED, data.leftover_claim)
         if not data.allocated:
             return FreedClaim(NOTHING_HELPS)
         assert state.claims is not None

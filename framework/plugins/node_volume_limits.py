@@ -5,9 +5,9 @@ not use yet:
 
     volumes attached + volumes that the pod brings <= limit
 
-Each volume counts once, and one named by a VolumeAttachment counts as attached. As upstream, it counts in
-both terms if the pod needs it and no pod on the node uses it. The code calls a volume *exclusive* if only one
-pod uses it and no VolumeAttachment names it, and *shared* otherwise.
+Pods that share a volume attach it once. A volume that a VolumeAttachment names counts as attached even if no
+pod on the node uses it. If the incoming pod needs such an unused volume, upstream counts it twice, and so
+does this. A volume is *exclusive* if only one pod uses it and no VolumeAttachment names it, else *shared*.
 
 A driver with `preventPodSchedulingIfMissing` must be installed on the node (KEP-5030). If several are
 missing, the first by name is reported.
@@ -167,9 +167,13 @@ class NodeVolumeLimits(FilterPlugin):
         return with_volumes(self.cluster)
 
     def as_capacity(self, data: _Incoming, state: "State", i: int) -> NodeCapacity:
-        """Describe the limit as a resource on nodes that stay below it, or have only exclusive volumes."""
+        """Describe the limit as a resource on nodes that stay below it, or have only exclusive volumes.
+
+        On the result's `nodes`, the filter passes exactly if `spare`, plus the `usage` of the pods that are
+        removed, is not negative.
+        """
         cluster = self.cluster
-        exclusive, has_irregular = attachments_of(cluster).volume_kinds
+        n_exclusive_by_driver, has_irregular = attachments_of(cluster).volume_kinds
         nominees, nominee_nodes = state.nominations.competitors_among(i, with_volumes(cluster).nonzero()[0])
 
         def arriving(amounts: "Ints") -> "Ints":
@@ -195,7 +199,8 @@ class NodeVolumeLimits(FilterPlugin):
         hosts = state.node_of[has_irregular]
         regular[hosts[hosts >= 0]] = False
         driver, _, _ = data.volumes.exclusive[0]
-        usage = exclusive[driver]
+        usage = n_exclusive_by_driver[driver]
+        # On a node that stays below the limit, an inexact sum does no harm: `spare` is never negative there.
         return NodeCapacity(nodes=stays_below_limit | regular, usage=usage, spare=headroom - arriving(usage))
 
     def _headroom(self, data: _Incoming) -> "Ints":
@@ -215,38 +220,40 @@ class NodeVolumeLimits(FilterPlugin):
         return headroom
 
     def filter_after_changes(
-        self, data: _Incoming, nodes: "Ints", pods: "Ints", at: "Ints", by: "Ints"
+        self, data: _Incoming, nodes: "Ints", pods: "Ints", positions: "Ints", signs: "Ints"
     ) -> Verdicts:
         """Return the verdicts of `nodes` after adding and removing pods.
 
-        `pods[m]` is added to node `nodes[at[m]]` if `by[m]` is 1, and removed from it if `by[m]` is -1.
+        `pods[m]` is added to node `nodes[positions[m]]` if `signs[m]` is 1, and removed if that is -1.
         """
         state, attachments = data.state, attachments_of(self.cluster)
         assert state.volumes is not None
-        exclusive, has_irregular = attachments.volume_kinds
+        n_exclusive_by_driver, has_irregular = attachments.volume_kinds
 
         def by_node(amounts: "Ints") -> "Ints":
-            return np.bincount(at, weights=amounts, minlength=len(nodes)).astype(np.int64)
+            return np.bincount(positions, weights=amounts, minlength=len(nodes)).astype(np.int64)
 
         verdicts: Verdicts = np.zeros(len(nodes), dtype=np.uint8)
         for driver, _, count in data.volumes.exclusive:
-            attached = state.volumes.counts[driver][nodes] + by_node(by * exclusive[driver][pods])
+            attached = state.volumes.counts[driver][nodes] + by_node(
+                signs * n_exclusive_by_driver[driver][pods]
+            )
             verdicts[attached + count > attachments.limits[driver][nodes]] = _FULL
         verdicts[self._lacks_driver(data.volumes)[nodes]] = _ABSENT
         # These sums are exact except on nodes where an irregular volume is involved.
         inexact: Bools = np.full(len(nodes), has_irregular[data.pod])
-        inexact[at[has_irregular[pods]]] = True
+        inexact[positions[has_irregular[pods]]] = True
         if not inexact.any():
             return verdicts
 
         # Such a node passes if it could attach all arriving volumes. Otherwise, replay its changes on a fork.
         verdicts[inexact] = 0
-        arriving = by_node(volume_counts(self.cluster)[pods] * (by > 0))
+        arriving = by_node(volume_counts(self.cluster)[pods] * (signs > 0))
         near_limit = inexact & (self._headroom(data)[nodes] < arriving)
         forks = {k: self.fork(data, state, data.pod, int(nodes[k])) for k in near_limit.nonzero()[0].tolist()}
-        replayed = near_limit[at]
+        replayed = near_limit[positions]
         for j, k, sign in zip(
-            pods[replayed].tolist(), at[replayed].tolist(), by[replayed].tolist(), strict=True
+            pods[replayed].tolist(), positions[replayed].tolist(), signs[replayed].tolist(), strict=True
         ):
             if sign > 0:
                 self.add(forks[k], j)

@@ -50,7 +50,7 @@ class Gangs:
         name = group_name(pod)
         if not self.enabled or name is None:
             return ""
-        if self.trees.is_part(name):
+        if self.trees.names_a_parent(name):
             return self.trees.waiting_reason(name)
         spec = self._spec(name)
         has_workload = self._objects.get(Workload, f"{name.namespace}/{name.workload}") is not None

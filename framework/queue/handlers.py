@@ -58,7 +58,7 @@ class EventHandlers:
         updated = False
         for occurrence in emitted:
             event, audience = occurrence.event, occurrence.audience
-            if audience is Audience.OWN:
+            if audience is Audience.OWN:  # the event concerns only the changed pod itself
                 # One update may be several events; the queue derives them itself.
                 if not updated:
                     self._update(occurrence)
@@ -72,7 +72,7 @@ class EventHandlers:
 
     # Shortcuts of `change` for callers that already know the kind of pod change.
 
-    def came(self, pod: Pod) -> None:
+    def pod_added(self, pod: Pod) -> None:
         """Handle the addition of a pending pod."""
         queue = self._queue
         queue.objects.put_pod(pod)
@@ -81,7 +81,7 @@ class EventHandlers:
         if group_name(pod) is not None:
             self._notify(events.POD_ADD, None, pod)
 
-    def bound(self, old: Pod, new: Pod) -> None:
+    def pod_bound(self, old: Pod, new: Pod) -> None:
         """Handle the binding of a pending pod."""
         queue = self._queue
         queue.objects.put_pod(new)
@@ -89,28 +89,23 @@ class EventHandlers:
         if queue.responsible_for(old):
             queue.delete(old)
         if old.status.nominated_node_name:
+            # Its reservation ends. For pods of at most its priority, that is like the deletion of a pod.
             self._requeue_affected(Occurrence(events.ASSIGNED_POD_DELETE, old, None, Audience.LOWER_OR_EQUAL))
 
-    def ran(self, old: Pod, new: Pod) -> None:
+    def pod_updated(self, old: Pod, new: Pod) -> None:
         """Handle an update of an assigned pod that raises no more specific event."""
         self._queue.objects.put_pod(new)
         self._notify(events.ASSIGNED_POD_UPDATE, old, new)
 
-    def gone(self, pod: Pod) -> None:
+    def pod_removed(self, pod: Pod) -> None:
         """Handle the completion or deletion of an assigned pod."""
         self._queue.objects.remove(pod)
         self._notify(events.ASSIGNED_POD_DELETE, pod, None)
 
     def _notify(self, event: ClusterEvent, old: Pod | None, new: Pod | None) -> None:
-        """Pass a pod event to the queue, unless no waiting pod can be affected."""
-        queue = self._queue
-        if not queue.can_requeue_any_pod(event):
-            return
-        occurrence = Occurrence(event, old, new)
-        if queue.hints_enabled:
-            queue.move_all(occurrence)
-        else:
-            self._requeue_affected(occurrence)
+        """Call `_requeue_affected` for a pod event, unless no pod is unschedulable or in flight."""
+        if self._queue.can_requeue_any_pod(event):
+            self._requeue_affected(Occurrence(event, old, new))
 
     def _update(self, occurrence: Occurrence) -> None:
         old, new = occurrence.old, occurrence.new
@@ -128,7 +123,7 @@ class EventHandlers:
 
     def _requeue_affected(self, occurrence: Occurrence) -> None:
         """Let the queue retry the unschedulable pods that an event may help."""
-        if not self._queue.is_of_interest(occurrence.event):
+        if not self._queue.is_of_interest(occurrence.event):  # no plugin is registered for it
             return
         # This audience means that a pod lost its nomination, which matters only for this scheduler's pods.
         if occurrence.audience is Audience.LOWER_OR_EQUAL and not (

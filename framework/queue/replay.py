@@ -84,7 +84,8 @@ class _Replay:
             version=version,
             start=timeline.start,
         )
-        # The `Proposal` variant pops only groups with a topology together, which a script does not cover.
+        # From 1.36 on, popping a pod also pops the rest of its group. Earlier releases, whose workload cycle
+        # is `PROPOSAL`, pop one pod at a time.
         cycle = RELEASES[version].workload_cycle
         self._pops_whole_groups = gates.enabled("GenericWorkload") and cycle is not PROPOSAL
         self._handlers = EventHandlers(self._queue)
@@ -142,7 +143,7 @@ class _Replay:
         return item
 
     def _fail(self, step: Step) -> dict[str, Any]:
-        self._queue.fail(self._take_popped(step), step.plugins, step.pending)
+        self._queue.fail(self._take_popped(step), step.plugins, step.pending)  # both are plugin names
         return {}
 
     def _bound(self, step: Step) -> dict[str, Any]:

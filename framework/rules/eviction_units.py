@@ -27,8 +27,10 @@ if TYPE_CHECKING:
 
 def eviction_unit_of(cluster: Cluster, group: Group) -> Group | None:
     """Return the eviction unit of a PodGroup's members: the group, an ancestor, or None if individual."""
-    atomic = [item for item in (group, *ancestors_of(cluster, group)) if item.evicted_whole]
-    return atomic[-1] if atomic else None
+    for item in reversed((group, *ancestors_of(cluster, group))):  # from the root down
+        if item.evicted_whole:  # its disruptionMode is `all`
+            return item
+    return None
 
 
 @cached(Dependency.STRUCTURE)
@@ -36,9 +38,8 @@ def eviction_units(cluster: Cluster) -> tuple[Group, ...]:
     """Return the groups and composite groups whose running pods are evicted all together or not at all."""
     topmost = [eviction_unit_of(cluster, group) for group in groups(cluster)]
     distinct = {group.index: group for group in topmost if group is not None}
-    return tuple(
-        group for group in distinct.values() if group.evicted_together
-    )  # `evicted_together` lists its running pods
+    # A group without running pods has nothing to evict.
+    return tuple(group for group in distinct.values() if group.evicted_together)
 
 
 def unit_group(cluster: Cluster, i: int) -> Group | None:

@@ -215,6 +215,7 @@ class _GroupBuilder:
         running = tuple(i for i in pods if cluster.pods[i].initial_node >= 0)
         queued = sorted((i for i in pods if i in self._queue_position), key=self._queue_position.__getitem__)
         cycle = _cycle_of(cluster, queued or pods)
+        # In some variants, a member that is being deleted stays in the queue and can start the cycle.
         deleted = _deleted(cluster, pods) if cycle.deleted_member_can_lead else []
         counted_members = (
             [i for i in pods if _is_schedulable(cluster, i)]
@@ -353,6 +354,8 @@ class _Trees:
             specs = map(self._hierarchy.spec, self._hierarchy.below(root))
             # `_inconsistency` reads only these two fields of a spec.
             distinct = {(spec.priority, spec.translated_from): _Definition(spec, version) for spec in specs}
+            # Trees exist only in the cycle of 1.37. The result holds for the whole tree: `_inconsistency`
+            # only checks that `reference` is no v1alpha1 group, which no group of a tree is.
             messages = (
                 _inconsistency(reference, each, self._queued[root], V1_37) for each in distinct.values()
             )

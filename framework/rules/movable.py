@@ -164,9 +164,10 @@ def movable(
     # Pods that must move together all stay if one of them does.
     for pods in merged_sets((*sharers, *atomic, *restarting)):
         if not moving.issuperset(pods):
-            make_unmovable(
-                (i for members in restarting if members[0] in pods for i in members), "restarts-group"
-            )
+            # A pod keeps its first reason, so these calls go from the most to the least specific one.
+            for restart_set in restarting:
+                if restart_set[0] in pods:  # then all of its pods are
+                    make_unmovable(restart_set, "restarts-group")
             make_unmovable(in_atomic.intersection(pods), "evicted-whole")
             make_unmovable(pods, "shared-volume")
     return Movable(
@@ -231,7 +232,8 @@ def why_not(cluster: Cluster, i: int, options: MoveOptions) -> UnmovableReason |
     factory = _factory(cluster)
     template = factory.owners.template(pod)
     owner = factory.owners.of(pod)
-    # Both the pod's scheduler and any non-default one in its template must have a profile.
+    # The pod's scheduler and that of its template must both have a profile. The default name in a template
+    # is ignored: if the pod has another, it was set at admission, and so will that of the replacement be.
     schedulers = {info.scheduler} | ({(template or pod).spec.scheduler_name} - {"default-scheduler"})
     use_annotations = not options.ignore_annotations
     matches_never_move = any(each.matches(info.namespace, info.labels) for each in options.never_move)

@@ -1,9 +1,8 @@
 """kube-scheduler's message for an unscheduled pod in a given state.
 
 Results report this message for each pod that a plan leaves pending. Computing it takes a scheduling cycle, so
-the latest one is cached, together with the version of the state. Its key is the pod's *kind*: a value that
-is equal for pods that fit on the same nodes (`equivalence_key`), or else the pod's narrower class
-(`PodInfo.cls`).
+the latest one is cached, together with the version of the state. Pods that fit on the same nodes
+(`equivalence_key`) share it. If it names a pod's claims, only the pods of its class (`PodInfo.cls`) do.
 """
 
 from dataclasses import dataclass
@@ -76,14 +75,14 @@ def diagnose(cluster: "Cluster", state: "State", i: int) -> Diagnosis:
     # In one state, equivalent pods get the same diagnosis if they are nominated to the same node.
     latest = _latest_diagnoses(cluster)
     nominated = state.nominated.get(i)
-    # `equivalence_key` returns either `info.cls` itself or a tuple, so the keys of different classes never
-    # collide.
-    for kind in (equivalence_key(cluster, state, i), info.cls):
-        version, diagnosis = latest.get((kind, nominated), (None, None))
+    # A diagnosis is stored under one of these two keys (`_diagnose_with_cache_key`), so try both. They cannot
+    # be confused: `equivalence_key` returns either `info.cls` itself or a tuple.
+    for cache_key in (equivalence_key(cluster, state, i), info.cls):
+        version, diagnosis = latest.get((cache_key, nominated), (None, None))
         if diagnosis is not None and version == _version_of(state):
             return diagnosis
-    kind, diagnosis = _diagnose_with_cache_key(cluster, state, i)
-    latest[kind, nominated] = _version_of(state), diagnosis
+    cache_key, diagnosis = _diagnose_with_cache_key(cluster, state, i)
+    latest[cache_key, nominated] = _version_of(state), diagnosis
     return diagnosis
 
 
@@ -123,8 +122,8 @@ def _diagnose_with_cache_key(cluster: "Cluster", state: "State", i: int) -> "tup
     result = framework.filter_all(state, i, nominated=True)
     # Errors and PreFilter rejections name the pod's claims, so only pods of its class can share them.
     mentions_claims = result.pre_filter is not None or bool(result.error())
-    kind = cluster.pods[i].cls if mentions_claims else equivalence_key(cluster, state, i)
-    return kind, _diagnosis_of(framework, state, i, result)
+    cache_key = cluster.pods[i].cls if mentions_claims else equivalence_key(cluster, state, i)
+    return cache_key, _diagnosis_of(framework, state, i, result)
 
 
 def _diagnosis_of(framework: "Framework", state: "State", i: int, result: "FilterResult") -> Diagnosis:
@@ -133,9 +132,9 @@ def _diagnosis_of(framework: "Framework", state: "State", i: int, result: "Filte
     rejection = result.pre_filter
     rejectors = {rejection.plugin} if rejection is not None else set(result.plugins)
     blocked_by = tuple(name for name in framework.profile.rejectors if name in rejectors)
-    failed = None if result.error() else framework.binding_error(state, i)
-    if len(result.feasible) and failed is not None:
-        return Diagnosis(failed.message, (*blocked_by, failed.plugin))
+    binding_error = None if result.error() else framework.binding_error(state, i)
+    if len(result.feasible) and binding_error is not None:  # the filters pass, but Reserve or PreBind fails
+        return Diagnosis(binding_error.message, (*blocked_by, binding_error.plugin))
     if len(result.feasible) and not result.error():
         # The pod fits on some node in the final state, so the message starts with their number instead of 0.
         text = fit_error(cluster.n_nodes, result.status_counts())

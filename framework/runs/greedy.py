@@ -87,9 +87,9 @@ class _GreedyRun:
         self._pdb_tracker = PdbTracker(cluster)
         self._state = initial_state(cluster)
         self._pending = list(cluster.pending)
-        # A nomination of the input has no victims of its own.
+        # Nominated pod -> its victims. A pod that is already nominated in the input has no entry.
         self._victims_of: dict[int, tuple[int, ...]] = {}
-        # The attempts that failed: (kind of pod, or group; version of the state; version of its nominations).
+        # The attempts that failed: (equivalence key or group, state version, nominations version).
         self._failed_attempts: set[tuple[Hashable, int, int]] = set()
         # The pods that, in the current pass, wait for a terminating pod on their nominated node.
         self._awaiting_victims: set[int] = set()
@@ -107,7 +107,7 @@ class _GreedyRun:
         n_tried = 0
         phase = f"greedy, pass {self.outcome.passes}: pods"
         for number, unit in enumerate(
-            scheduling_units(self._cluster, self._pending, first=self.outcome.passes == 1), 1
+            scheduling_units(self._cluster, self._pending, is_first_pass=self.outcome.passes == 1), 1
         ):
             if number % _CYCLES_PER_COLLECTION == 0:
                 collect_young()
@@ -152,7 +152,7 @@ class _GreedyRun:
     def _try_group(self, group: Group, victims: dict[int, int]) -> None:
         """Run a group's cycle, unless it has just failed and nothing has changed since."""
         state = self._state
-        key = (~group.index, state.version, state.nominations_version)  # negative, unlike a pod's kind
+        key = (~group.index, state.version, state.nominations_version)  # negative, unlike a pod's key
         if key in self._failed_attempts:
             return
         cycle = schedule_group(self._cluster, state, group, self._pdb_tracker, self._evicted)
@@ -213,7 +213,7 @@ class _GreedyRun:
         lost = False
         nominated = {i for i in self._pending if i in self._state.nominated}
         for unit in scheduling_units(
-            self._cluster, [i for i in self._pending if i in nominated], first=False
+            self._cluster, [i for i in self._pending if i in nominated], is_first_pass=False
         ):
             if isinstance(unit, Group) and unit.cycle.binds_in_cycle:
                 continue
@@ -242,7 +242,7 @@ class _GreedyRun:
     def _settle_unit(self, pods: Sequence[int], group: Group | None) -> bool:
         """Bind a unit's nominated pods that pass, if enough do; return whether any lost its nomination."""
         state = self._state
-        waiting = 0  # the pods that keep their nomination until their victims are gone
+        n_waiting = 0  # the pods that keep their nomination until their victims are gone; never group members
         bound: list[tuple[int, int]] = []
         nodes = {i: state.nominated[i] for i in pods}
         if group is not None:  # members are scheduled together, so they ignore each other's nominations
@@ -252,7 +252,7 @@ class _GreedyRun:
             framework = framework_for(self._cluster, i)
             passes = framework.filter_nominated(state, i, node).ok and not framework.binding_error(state, i)
             if not passes and i in self._awaiting_victims and self._fits_after_waiting(i, node):
-                waiting += 1
+                n_waiting += 1
                 continue
             if group is None:
                 state.withdraw_nomination(i)
@@ -262,8 +262,9 @@ class _GreedyRun:
         if not self._has_quorum([i for i, _ in bound], group):
             for i, _ in reversed(bound):
                 state.take_back(i)
-            return waiting < len(pods)
+            bound = []
         for i, node in bound:
             self._record_binding(i, node)
             self.outcome.nominations[i] = (node, self._victims_of.get(i, ()))
-        return len(bound) + waiting < len(pods)
+        n_lost = len(pods) - len(bound) - n_waiting
+        return n_lost > 0

@@ -192,6 +192,7 @@ class State:
         nonzero += cluster.nonzero[i]
         self.pod_count[n] += 1
         count_class = cluster.pods[i].count_class
+        # There are two sets of counters: one of all pods, and one without the terminating pods.
         self._counters.change(count_class, n, 1, excludes_terminating=False)
         if not self.terminating[i]:
             self._counters.change(count_class, n, 1, excludes_terminating=True)
@@ -328,7 +329,8 @@ class State:
         int64[N]
             Read-only, and valid until the state changes.
         """
-        return self._counters.get(matcher, None, self.node_of, self.terminating if alive else None)
+        excluded_pods = self.terminating if alive else None
+        return self._counters.get(matcher, None, self.node_of, excluded_pods)
 
     def tally(self, matcher: Matcher, bins: Bins, *, alive: bool = False) -> Ints:
         """Return how much the pods of each domain count for a matcher.
@@ -346,8 +348,9 @@ class State:
         int64[bins.size]
             A copy of the current counts.
         """
-        terminating = self.terminating if alive else None
-        return self._counters.get(matcher, bins, self.node_of, terminating)[:-1].copy()
+        excluded_pods = self.terminating if alive else None
+        counts = self._counters.get(matcher, bins, self.node_of, excluded_pods)
+        return counts[: bins.size].copy()  # one more entry follows, for the nodes that `bins` excludes
 
     def copy(self) -> State:
         """Return an independent copy."""

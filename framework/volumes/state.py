@@ -26,7 +26,7 @@ class VolumeState:
     users : dict
         Claim's key to how many pods on nodes name it (not as an ephemeral volume).
     disks : dict
-        Pod with disks to its node.
+        Pod to its node, for pods with *disks*: inline volumes that can conflict with those of other pods.
     attached : dict
         For each attached volume (driver and handle), the number of pods that use it on each node.
     counts : dict
@@ -91,15 +91,20 @@ class VolumeState:
                 del self.assumed.provisioning_node_by_claim[key]
 
     def bindings(self) -> Hashable:
-        """Return the round's bindings so far that can affect later pods."""
+        """Return a key that is equal for states whose bindings so far affect later pods equally.
+
+        Later pods care which volumes are taken. Which volume or node a claim has matters only if they can use
+        that claim too.
+        """
         assumed = self.assumed
-        return (
-            frozenset(assumed.claim_by_volume),
-            frozenset(item for item in assumed.volume_by_claim.items() if self._is_shared(item[0])),
-            frozenset(
-                item for item in assumed.provisioning_node_by_claim.items() if self._is_shared(item[0])
-            ),
+        taken_volumes = frozenset(assumed.claim_by_volume)
+        shared_bound = frozenset(
+            (key, v) for key, v in assumed.volume_by_claim.items() if self._is_shared(key)
         )
+        shared_provisioned = frozenset(
+            (key, n) for key, n in assumed.provisioning_node_by_claim.items() if self._is_shared(key)
+        )
+        return taken_volumes, shared_bound, shared_provisioned
 
     def copy(self) -> "VolumeState":
         """Return an independent copy."""

@@ -40,7 +40,8 @@ class TreeCycle(PlacedCycle):
     Attributes
     ----------
     trial : SubtreeOutcome or None
-        The result of trying the root, with its subtree; None if nothing was tried.
+        The result of trying the root, with its subtree, whether or not it fits; None if nothing was tried.
+        The inherited `attempt` is set only if it fits, and is a flat list of the accepted members' cycles.
     """
 
     trial: SubtreeOutcome | None = None
@@ -169,7 +170,11 @@ class _MemberOutcomes:
     def _pod_group(
         self, state: "State", node: SubtreeOutcome, rejection_reason: str
     ) -> Iterator[MemberOutcome]:
-        """Yield the members of a PodGroup by repeating their cycles, then those that were not tried."""
+        """Yield the members of a PodGroup by repeating their cycles, then those that were not tried.
+
+        A pod's reasons can only be read from the state at its turn, hence the repetition. The devices are
+        copied from the first run, because those are the ones that the tree's result binds.
+        """
         cycle, key = self._cycle, node.info.group.key
         reported = 0
         if node.placement is not None:
@@ -193,16 +198,17 @@ def _member_outcome(
     """Adjust a member's own cycle to the tree's outcome.
 
     `message` is from the member's own cycle, and `rejection_reason` says why its group or an ancestor failed;
-    either may be empty. `group` and `placement` are the names to report.
+    either may be empty. `group` and `placement` are the names to report. `has_group_message` is set if
+    the message reported is that of a group or the tree, not the member's own.
     """
-    if tree.error:
+    if tree.error:  # an error fails every member
         text = member_cycle.error or tree.rejection_reason
         failed = replace(member_cycle, outcome="unschedulable", node=-1, error=text)
         return MemberOutcome(failed, text, group, placement, has_group_message=not member_cycle.error)
-    if tree.placed and not rejection_reason:
+    if tree.placed and not rejection_reason:  # its group is placed, so its own outcome stands
         return MemberOutcome(member_cycle, message, group, placement)
     preemption = tree.preemption
-    if preemption is not None and member_cycle.pod in preemption.assignment:
+    if preemption is not None and member_cycle.pod in preemption.assignment:  # it waits for victims
         return MemberOutcome(
             nominated_member(preemption, member_cycle),
             tree.rejection_reason,
@@ -210,6 +216,7 @@ def _member_outcome(
             placement,
             has_group_message=True,
         )
+    # Its group failed, so it stays pending even if it found a node.
     unscheduled = replace(member_cycle, outcome="unschedulable", node=-1)
     return MemberOutcome(
         unscheduled,

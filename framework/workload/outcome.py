@@ -88,9 +88,13 @@ class GroupCycle(ABC):
         ran, and is not changed.
         """
 
-    def member_outcome(self, member_cycle: Cycle, message: str, *, of_group: bool = False) -> MemberOutcome:
+    def member_outcome(
+        self, member_cycle: Cycle, message: str, *, has_group_message: bool = False
+    ) -> MemberOutcome:
         """Return the outcome for a member of the group itself."""
-        return MemberOutcome(member_cycle, message, self.info.group.key, self.placement or "", of_group)
+        return MemberOutcome(
+            member_cycle, message, self.info.group.key, self.placement or "", has_group_message
+        )
 
     @abstractmethod
     def outcomes(self) -> Sequence[Cycle]:

@@ -68,7 +68,8 @@ class PlacedCycle(GroupCycle):
 
         The attempt is replayed, because a pod's reasons can only be read from the state at its turn:
         `assume_on_plugins` reserves the placement, `place_members` schedules the members one by one, and
-        `fill_in_details` adds the verdict and score of every node to a member's cycle.
+        `fill_in_details` adds the verdict and score of every node to a member's cycle. Each member is
+        yielded before it is placed in `trial`.
         """
         n_tried = 0
         if self.attempt is not None:
@@ -82,9 +83,9 @@ class PlacedCycle(GroupCycle):
                         framework_for(self.variant.cluster, member_cycle.pod), trial, member_cycle
                     )
                     message = member_cycle.message(self.variant.cluster.n_nodes)
-                    with_devices = replace(
-                        member_cycle, allocations=self.attempt.cycles[n_tried - 1].allocations
-                    )
+                    # Report the devices of the original attempt, which are the ones that get bound.
+                    original = self.attempt.cycles[n_tried - 1]
+                    with_devices = replace(member_cycle, allocations=original.allocations)
                     yield self._adjust_to_group_outcome(with_devices, message)
         for i in self.info.pods[n_tried:]:
             yield self._adjust_to_group_outcome(Cycle(i), "")
@@ -102,11 +103,12 @@ class PlacedCycle(GroupCycle):
     def document(self, state: "State", pdb_tracker: "PdbTracker") -> dict[str, Any] | None:
         """Return the cycle as a JSON object, with the details of the one placement in `attempt`.
 
-        Return None for a group that no cluster state admits, if its cycle failed before trying a placement.
+        Return None if the cycle ended at once with an error in the group itself, such as members that differ
+        in priority. There is then no attempt to describe.
         """
         cluster, chosen = self.variant.cluster, self.attempt
-        is_never_schedulable = self.info.group.waiting_reason is not None
-        if self.error and chosen is None and is_never_schedulable:
+        is_invalid_group = self.info.group.waiting_reason is not None
+        if self.error and chosen is None and is_invalid_group:
             return None
         document: dict[str, Any] = {
             "podGroup": self.info.group.key,
@@ -153,16 +155,18 @@ class PlacedCycle(GroupCycle):
         if self.error:
             text = member_cycle.error or self.rejection_reason
             failed = replace(member_cycle, outcome="unschedulable", node=-1, error=text)
-            return self.member_outcome(failed, text, of_group=not member_cycle.error)
+            return self.member_outcome(failed, text, has_group_message=not member_cycle.error)
         if self.placed:
             return self.member_outcome(member_cycle, message)
         preemption = self.preemption
         if preemption is not None and member_cycle.pod in preemption.assignment:
             return self.member_outcome(
-                nominated_member(preemption, member_cycle), self.rejection_reason, of_group=True
+                nominated_member(preemption, member_cycle), self.rejection_reason, has_group_message=True
             )
         unscheduled = replace(member_cycle, outcome="unschedulable", node=-1)
-        return self.member_outcome(unscheduled, message or self.rejection_reason, of_group=not message)
+        return self.member_outcome(
+            unscheduled, message or self.rejection_reason, has_group_message=not message
+        )
 
 
 def place_group(

@@ -19,9 +19,9 @@ if TYPE_CHECKING:
 class Proposal(WorkloadCycleVariant):
     """KEP-5732 as first proposed.
 
-    A placement that fits every member beats any partial one, which needs `minCount` to be feasible. Further
-    criteria are the most pods of `desiredCount`, the highest total score, then the smallest name. Groups do
-    not preempt.
+    A placement that fits every member beats any partial one, which needs `minCount` to be feasible. Next, a
+    placement is better if it has capacity for more of the members that the group expects in the end
+    (`desiredCount`). Then the highest total score wins, and then the smallest name. Groups do not preempt.
     """
 
     preempts: ClassVar[bool] = False
@@ -39,7 +39,7 @@ class Proposal(WorkloadCycleVariant):
         return len(placements)
 
     def why_infeasible(self, info: PodGroupInfo, scheduled: int, remaining: int) -> str:
-        """Return why a placement is infeasible; a gang gets the message of 1.37."""
+        """Return why a placement is infeasible; empty if it is feasible. A gang follows the base class."""
         if info.group.min_count is None:
             return "" if scheduled == self.needed(info) else NOT_WHOLE
         return super().why_infeasible(info, scheduled, remaining)

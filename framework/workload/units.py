@@ -42,7 +42,9 @@ def group_in_cycle(cluster: "Cluster", i: int) -> Group | None:
     return group if is_blocked or variant_for(cluster, i).applies(group) else None
 
 
-def scheduling_units(cluster: "Cluster", pods: Iterable[int], *, first: bool = True) -> Iterator[int | Group]:
+def scheduling_units(
+    cluster: "Cluster", pods: Iterable[int], *, is_first_pass: bool = True
+) -> Iterator[int | Group]:
     """Return the scheduling units in order, given pending pods in queue order.
 
     A group is skipped if PreEnqueue keeps it out of the active queue: its PodGroup object does not exist yet,
@@ -52,7 +54,7 @@ def scheduling_units(cluster: "Cluster", pods: Iterable[int], *, first: bool = T
     ----------
     cluster : Cluster
     pods : iterable of int
-    first : bool
+    is_first_pass : bool
         Whether this is the first pass over the queue. Members that are being deleted are then still in it,
         and can determine their group's position.
     """
@@ -60,7 +62,7 @@ def scheduling_units(cluster: "Cluster", pods: Iterable[int], *, first: bool = T
     if not all_groups:
         yield from pods
         return
-    deleted = [i for group in all_groups for i in group.deleted] if first else []
+    deleted = [i for group in all_groups for i in group.deleted] if is_first_pass else []
     queue = sorted((*pods, *deleted), key=lambda i: (*queue_key(cluster.pods[i]), i)) if deleted else pods
     done: set[int] = set()
     for i in queue:

@@ -130,7 +130,10 @@ def _compile_message(error: Exception) -> str:
     deep = _TOO_DEEP.search(first)
     if deep is not None:
         return f"nested deeper than the CEL runtime's limit of {deep[1]} levels (docs/reference/dra.md)"
-    return _STATUS_CODE.sub("", _STATUS_CODE.sub("", _ERROR_POSITION.sub(r"column \1:", first)))
+    message = _ERROR_POSITION.sub(r"column \1:", first)
+    for _ in range(2):  # a pass strips one code from each end, and "A: B: text [B] [A]" has two
+        message = _STATUS_CODE.sub("", message)
+    return message
 
 
 def _error_of_original(environment: Any, expression: str, otherwise: Exception) -> Exception:

@@ -2,8 +2,9 @@
 
 This applies whether or not the workload has a PodDisruptionBudget.
 
-A moved pod is evicted, and `replacement` maps it to the new pod that takes its place. A workload is *kept* if
-the eviction of its last ready replica is refused.
+A moved pod is evicted, and `replacement` maps it to the new pod that takes its place. While
+`with_fewest_outages` searches for an order, some workloads are *protected*: the search asks `refuses` before
+each eviction, and so cannot evict their last ready replica.
 """
 
 from __future__ import annotations
@@ -43,6 +44,7 @@ def workload_name(pod: Pod) -> str:
         kind_spec, workload_key, _replica_number = operator_workload
         if kind_spec.units:  # the kind has replicas, each of which is a group of pods
             return f"{kind_spec.kind} {workload_key}"
+    # Any other pod belongs to its controller, or to the Deployment or Rollout that owns its ReplicaSet.
     if owner.kind == "ReplicaSet":
         for kind, label in _REVISION_LABELS.items():
             if owner.name.endswith(suffix := "-" + pod.metadata.labels.get(label, "")):
@@ -81,7 +83,7 @@ class ReadyReplicas:
     ----------
     unready : list of int
         The unready pods of workloads that have a movable pod.
-    kept : frozenset of str
+    protected : frozenset of str
         The workloads whose last ready replica may not be evicted; empty outside `with_fewest_outages`.
     """
 
@@ -108,14 +110,14 @@ class ReadyReplicas:
         self._ready = {key: pods for key, pods in ready.items() if all(i in replacement for i in pods)}
         self._members = {key: [*pods, *(replacement[i] for i in pods)] for key, pods in self._ready.items()}
         self._workload = {i: key for key, pods in self._members.items() for i in pods}
-        self.kept: frozenset[str] = frozenset()
+        self.protected: frozenset[str] = frozenset()
 
     def covers(self, pod: int) -> bool:
-        """Whether a pod is a ready replica of a kept workload."""
-        return self._workload.get(pod) in self.kept
+        """Whether a pod is a ready replica of a protected workload."""
+        return self._workload.get(pod) in self.protected
 
     def refuses(self, state: State, pod: int) -> bool:
-        """Whether a pod is the last ready replica of a kept workload."""
+        """Whether a pod is the last ready replica of a protected workload."""
         return self.covers(pod) and not any(
             i != pod and state.node_of[i] >= 0 and not state.terminating[i]
             for i in self._members[self._workload[pod]]
@@ -137,18 +139,18 @@ class ReadyReplicas:
     ) -> Sequence[T]:
         """Improve an order so that workloads with several ready replicas keep one.
 
-        `reorder` searches again, with evictions limited by `kept`, and returns None if it finds no order. All
-        workloads are kept if possible, and otherwise as many as can be added one by one.
+        `reorder` searches again, obeying `refuses`, and returns None if it finds no order. All workloads are
+        protected if possible, and otherwise as many as can be added one by one.
         """
         replicated = frozenset(key for key, pods in self._ready.items() if len(pods) > 1)
 
-        def attempt(kept: frozenset[str]) -> Sequence[T] | None:
-            self.kept = kept
+        def attempt(protected: frozenset[str]) -> Sequence[T] | None:
+            self.protected = protected  # `reorder` sees it through `refuses`
             try:
                 result = reorder()
             finally:
-                self.kept = frozenset()
-            return None if result is None or kept & self.outages(result) else result
+                self.protected = frozenset()
+            return None if result is None or protected & self.outages(result) else result
 
         with_outage = self.outages(order) & replicated
         if not with_outage:
@@ -160,7 +162,7 @@ class ReadyReplicas:
             for workload in sorted(with_outage)[:_MAX_RETRIES]:
                 if (better := attempt(replicated - {workload})) is not None:
                     return better
-        # Otherwise keep the workloads that have no outage, and try to add one more at a time.
+        # Otherwise protect the workloads that have no outage, and try to add one more at a time.
         if len(with_outage) > 2:  # with two, the loop above has tried both cases
             to_try = sorted(with_outage)[:_MAX_RETRIES]
             for workload in to_try:

@@ -44,7 +44,8 @@ class MoveRules:
     evicted_together : list of tuple
         Sets of running pods that belong to a group that can only be evicted as a whole.
     cohort : dict
-        For each replacement, an ID that it shares with the other pods of its gang or its volumes.
+        Pod to an ID that it shares with the other members of its group's tree and the other users of its
+        volumes. It covers running pods as well as replacements.
     migrating : frozenset of int
         Pods that run until they are replaced, and their replacements. They never wait for a node.
     nominees : dict
@@ -55,7 +56,7 @@ class MoveRules:
         self,
         cluster: Cluster,
         replacement: Mapping[int, int],
-        wholes: Iterable[tuple[int, ...]] = (),
+        evicted_together: Iterable[tuple[int, ...]] = (),
         spread: DrainSpread | None = None,
         quotas: Sequence[QuotaLimit] = (),
         restarting: Iterable[tuple[int, ...]] = (),
@@ -67,13 +68,17 @@ class MoveRules:
         self.allowances = Allowances(cluster, replacement, quotas, restarting, self.migrating)
         self.spread = spread or DrainSpread(cluster)
         self.volume_sharers = [pods for pods in volume_sharers(cluster) if pods[0] in replacement]
-        self.evicted_together = [pods for pods in wholes if pods[0] in replacement]
+        self.evicted_together = [pods for pods in evicted_together if pods[0] in replacement]
         # Each set of sharers with its replacements: they may never be on different nodes.
         shared = [[*pods, *(replacement[i] for i in pods)] for pods in self.volume_sharers]
         self._same_node = {i: pods for pods in shared for i in pods}
         self._must_leave_first = {replacement[i]: list(pods) for pods in self.evicted_together for i in pods}
-        # The members of each group's topmost ancestor, or of the group itself if it has none.
-        trees = ((group, *ancestors_of(cluster, group))[-1].members for group in groups(cluster))
+        trees = []
+        for group in groups(cluster):
+            ancestors = ancestors_of(cluster, group)  # nearest first
+            root = ancestors[-1] if ancestors else group
+            trees.append(root.members)
+        # Overlapping sets form one cohort, whose ID is its first pod.
         self.cohort = {i: pods[0] for pods in merged_sets((*shared, *trees)) for i in pods}
         self.nominees = {
             info.index: cluster.node_index[name]
@@ -97,8 +102,8 @@ class MoveRules:
         """Return each node's domain for the pod's cohort, which must stay within one domain; int64[N].
 
         Each node is its own domain for pods that share a volume, and for pods with ResourceClaims but no
-        topology key. Otherwise the groups' finest topology key decides; without one, there is a single
-        domain.
+        topology key, since a claim's devices are usually on one node. Otherwise the groups' finest topology
+        key decides; without one, there is a single domain.
         """
         keys = [key for group in self.groups_of(pod) for key in group.topology_keys]
         if pod in self._same_node or (not keys and self.cluster.pods[pod].pod.spec.resource_claims):

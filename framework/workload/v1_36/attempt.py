@@ -176,7 +176,7 @@ def place_members(
         n_scheduled += 1
         pdb_tracker.count_evictions(cycle.victims)
         yield MemberAttempt(cycle, Permit.SUCCESS if n_scheduled >= info.group.quorum else Permit.WAIT)
-        for j in cleared_by(trial, cycle):
+        for j in nominees_displaced_by(trial, cycle):
             trial.withdraw_nomination(j)
         trial.place(i, cycle.node, cycle.allocations)
 
@@ -203,7 +203,7 @@ def _find(
     return cycle
 
 
-def cleared_by(state: "State", cycle: Cycle, in_flight: Collection[int] = ()) -> list[int]:
+def nominees_displaced_by(state: "State", cycle: Cycle, in_flight: Collection[int] = ()) -> list[int]:
     """Return the lower-priority pods that lose their nomination to a preempting member's node.
 
     Parameters
@@ -212,7 +212,8 @@ def cleared_by(state: "State", cycle: Cycle, in_flight: Collection[int] = ()) ->
     cycle : Cycle
         The cycle of the preempting member.
     in_flight : collection of int
-        The group's members, whose nominations count as priority 0.
+        The members, if `state` does not mark them as in flight, as in `GroupCycleResult.apply_to`. A pod in
+        flight has left the queue, and upstream then sees its nomination as one of priority 0.
     """
     if all(state.terminating[j] for j in cycle.victims):
         return []
@@ -282,7 +283,7 @@ def group_fits(
     return permitted
 
 
-def is_error_free(variant: "V1_36", trial: "State", info: PodGroupInfo) -> bool:
+def group_cannot_end_in_error(variant: "V1_36", trial: "State", info: PodGroupInfo) -> bool:
     """Whether no member's cycle can end in an error, wherever pods are."""
     return trial.claims is None and all(
         cannot_end_in_error(variant, trial, pods[0]) for pods in info.pod_sets
@@ -290,7 +291,11 @@ def is_error_free(variant: "V1_36", trial: "State", info: PodGroupInfo) -> bool:
 
 
 def cannot_end_in_error(variant: "V1_36", trial: "State", i: int) -> bool:
-    """Whether no cycle of pod i can end in an error in any state, apart from device errors."""
+    """Whether no cycle of pod i can end in an error in any state, apart from device errors.
+
+    The other sources of errors are a node affinity that does not parse, a plugin whose PreFilter or PreScore
+    is disabled although it needs that state, and Reserve or PreBind.
+    """
     framework, affinity = framework_for(variant.cluster, i), variant.cluster.pods[i].pod.spec.affinity
     profile = framework.profile
     return (

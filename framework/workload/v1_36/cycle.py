@@ -31,7 +31,7 @@ from .attempt import (
 )
 from .equivalent_members import EquivalentMembers
 from .messages import WAITING, no_placement_message
-from .outcome import ExhaustiveCycle, GroupResult
+from .outcome import GroupCycleResult, GroupResult
 from .preemption import find_victims
 
 if TYPE_CHECKING:
@@ -42,12 +42,12 @@ if TYPE_CHECKING:
 
 def try_group(
     variant: "V1_36", state: "State", info: PodGroupInfo, pdb_tracker: "PdbTracker"
-) -> ExhaustiveCycle:
+) -> GroupCycleResult:
     """Try to place a group of which at least one member is to be placed; changes nothing."""
     placements = _generate(variant, state, info)
     if isinstance(placements, Status):
         if placements.code is Code.ERROR:
-            return ExhaustiveCycle(
+            return GroupCycleResult(
                 variant=variant,
                 info=info,
                 rejection_reason=placements.message,
@@ -69,7 +69,7 @@ def try_group(
         )
         outcomes.append(outcome)
         if isinstance(outcome, SimulatedOutcome) and outcome.verdict is Verdict.ERROR:
-            return ExhaustiveCycle(
+            return GroupCycleResult(
                 variant=variant,
                 info=info,
                 rejection_reason=outcome.error,
@@ -79,18 +79,21 @@ def try_group(
                 chosen=outcome,
             )
     feasible = [outcome for outcome in outcomes if outcome.feasible]
-    best = outcomes[0]
-    if feasible:
-        candidates = [Candidate(outcome.placement, outcome.assignment) for outcome in feasible]
-        best = feasible[candidates.index(variant.choose(state, info, candidates))]
-    chosen = best
-    if not isinstance(chosen, SimulatedOutcome):
-        chosen = try_placement(variant, trial, info, best.placement, pdb_tracker, post_filter=True)
+
+    def simulated(outcome: PlacementOutcome) -> SimulatedOutcome:
+        if isinstance(outcome, SimulatedOutcome):
+            return outcome
+        return try_placement(variant, trial, info, outcome.placement, pdb_tracker, post_filter=True)
+
     if not feasible:
+        first = simulated(outcomes[0])  # the members report why they failed in the first placement
         rejection_reason = no_placement_message(variant, len(placements))
-        return _preempt(variant, state, info, pdb_tracker, rejection_reason, tuple(outcomes), chosen)
+        return _preempt(variant, state, info, pdb_tracker, rejection_reason, tuple(outcomes), first)
+    candidates = [Candidate(outcome.placement, outcome.assignment) for outcome in feasible]
+    best = variant.choose(state, info, candidates)
+    chosen = simulated(feasible[candidates.index(best)])
     awaits_victims = chosen.verdict is Verdict.WAITING
-    return ExhaustiveCycle(
+    return GroupCycleResult(
         variant=variant,
         info=info,
         rejection_reason=WAITING if awaits_victims else "",
@@ -132,7 +135,7 @@ def _preempt(
     rejection_reason: str,
     outcomes: tuple[PlacementOutcome, ...],
     chosen: SimulatedOutcome | None,
-) -> ExhaustiveCycle:
+) -> GroupCycleResult:
     """Return the outcome of a group that fits no placement, after group preemption if that is enabled."""
     preemption = find_victims(variant, state, info, pdb_tracker) if variant.preempts_as_one else None
     result = GroupResult.UNSCHEDULABLE
@@ -143,7 +146,7 @@ def _preempt(
         rejection_reason = preemption.message
     elif preemption is not None:
         rejection_reason = f"{rejection_reason}, {preemption.message}"
-    return ExhaustiveCycle(
+    return GroupCycleResult(
         variant=variant,
         info=info,
         rejection_reason=rejection_reason,

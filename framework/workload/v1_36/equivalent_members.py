@@ -119,7 +119,7 @@ class EquivalentMembers:
         """Evaluate every node; None if the filters cannot be evaluated independently."""
         i, framework = self._info.pods[0], self._framework
         members = np.zeros(framework.cluster.n_nodes, dtype=np.int64)
-        # Cached filter results, which allow for nominated pods; None if the pod is rejected or needs devices.
+        # The cached filter results of the pod's class, which allow for nominated pods.
         view = framework.class_view(state, i)
         if view is not None:
             nodes = framework.feasible_nodes(view, state, i, None)
@@ -128,12 +128,14 @@ class EquivalentMembers:
         pre_filter = framework.pre_filter(state, i)
         if pre_filter.rejected is not None:
             return None
+        # There is no view because a filter, such as the device allocator, is too expensive to cache.
         devices: RepeatedAllocation | None = None
         passed = np.ones(len(members), dtype=np.bool_)
         if pre_filter.excluded_nodes is not None:
             passed &= ~pre_filter.excluded_nodes
         for plugin, data in pre_filter.active_filters:
-            if not plugin.skips_rejected_nodes:  # a cheap filter, which runs on all nodes at once
+            is_expensive = plugin.skips_rejected_nodes
+            if not is_expensive:
                 passed &= plugin.filter_all(data, state, i) == 0
                 continue
             # Of the expensive filters, only the one for devices can count how often a pod fits.
@@ -171,8 +173,11 @@ class EquivalentMembers:
 @cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].cls)
 def _equivalence_key(cluster: "Cluster", i: int) -> Hashable | None:
     """Return a key that is equal for equivalent members; None if members interact in other ways."""
-    info, index = cluster.pods[i], device_index(cluster)
-    if info.ports or info.terms != PodTerms() or info.usage != info.request:
+    pod_info = cluster.pods[i]
+    index = device_index(cluster)
+    if pod_info.ports or pod_info.terms != PodTerms():
+        return None
+    if pod_info.usage != pod_info.request:  # the count divides the free capacity by a single amount
         return None
     if i in uses_of(cluster).pods or device_backed_resources(cluster, i):
         return None
@@ -182,13 +187,13 @@ def _equivalence_key(cluster: "Cluster", i: int) -> Hashable | None:
             claims = index.claims_of(i)
         except UnusableClaimError:
             return None
-        if any(claim.group for claim in claims):
+        if any(claim.group for claim in claims):  # the members share a claim of their group
             return None
         specs = tuple(index.spec(claim.key).number for claim in claims)
     # Labels matter only if another pod's anti-affinity can match them.
     is_repelled = bool(matching_term_groups(cluster, "required_anti_affinity", i))
-    count_class = info.count_class if is_repelled else None
-    return signature(info, volumes=(), claims=()), count_class, specs
+    count_class = pod_info.count_class if is_repelled else None
+    return signature(pod_info, volumes=(), claims=()), count_class, specs
 
 
 def _claims_are_free(cluster: "Cluster", state: "State", info: PodGroupInfo) -> bool:

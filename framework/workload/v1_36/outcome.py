@@ -23,7 +23,7 @@ from .attempt import (
     MemberAttempt,
     PlacementOutcome,
     SimulatedOutcome,
-    cleared_by,
+    nominees_displaced_by,
     place_members,
     with_members_in_flight,
 )
@@ -47,8 +47,10 @@ class GroupResult(Enum):
 
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
-class ExhaustiveCycle(GroupCycle):
-    """The outcome of a group's cycle.
+class GroupCycleResult(GroupCycle):
+    """The outcome of a group's cycle in 1.36.
+
+    `GroupCycle` provides `info`, `error`, `rejection_reason` and `member_outcome`.
 
     Attributes
     ----------
@@ -95,10 +97,10 @@ class ExhaustiveCycle(GroupCycle):
         for attempt, message in self._replay(self.chosen, state, pdb_tracker):
             n_tried += 1
             final, group_message = self._final_outcome(attempt)
-            yield self.member_outcome(final, group_message or message, of_group=bool(group_message))
+            yield self.member_outcome(final, group_message or message, has_group_message=bool(group_message))
         for i in self.info.pods[n_tried:]:
             final = self._untried(i)
-            yield self.member_outcome(final, self.rejection_reason, of_group=True)
+            yield self.member_outcome(final, self.rejection_reason, has_group_message=True)
 
     def outcomes(self) -> Sequence[Cycle]:
         """Return each member's outcome, in the order in which they were tried."""
@@ -130,15 +132,17 @@ class ExhaustiveCycle(GroupCycle):
             yield attempt, messages[result]
 
     def _final_outcome(self, attempt: MemberAttempt) -> tuple[Cycle, str]:
-        """Return a member's final outcome, and the group's message if that replaces the member's."""
+        """Return a member's final outcome, and the group's message; empty if the member keeps its own."""
         member_cycle = attempt.cycle
         if self.result is GroupResult.ERROR:
             text = member_cycle.error or self.rejection_reason
             failed = replace(
                 member_cycle, outcome="unschedulable", node=-1, error=text, keeps_nomination=False
             )
-            return failed, "" if member_cycle.error else self.rejection_reason
-        found_no_node = attempt.permit is None
+            if member_cycle.error:  # this member caused the error
+                return failed, ""
+            return failed, self.rejection_reason
+        found_no_node = attempt.permit is None  # only a member with a node reaches Permit
         if found_no_node or self.result is GroupResult.SCHEDULED:
             return member_cycle, ""
         if self.result is GroupResult.UNSCHEDULABLE:
@@ -165,7 +169,7 @@ class ExhaustiveCycle(GroupCycle):
         cleared: dict[int, Sequence[int]] = {}
         for attempt in self._attempts:
             if attempt.preempts:
-                lost = cleared_by(state, attempt.cycle, self.info.pods)
+                lost = nominees_displaced_by(state, attempt.cycle, self.info.pods)
                 cleared[attempt.cycle.pod] = lost
                 for j in lost:
                     state.withdraw_nomination(j)
@@ -200,12 +204,12 @@ class ExhaustiveCycle(GroupCycle):
         # Members that preempt one by one wait on nodes of the chosen placement. Group preemption has none.
         members_preempt = self.result is GroupResult.WAITING and self.preemption is None
         placed = self.result is GroupResult.SCHEDULED or members_preempt
-        by_placement = self.variant.generates_placements
+        has_placements = self.variant.generates_placements
         document: dict[str, Any] = {
             "podGroup": self.info.group.key,
             "pods": [cluster.pods[i].key for i in self.info.pods],
-            "placements": self._placements(state, pdb_tracker) if by_placement else [],
-            "placement": self.placement if placed and by_placement else None,
+            "placements": self._placements(state, pdb_tracker) if has_placements else [],
+            "placement": self.placement if placed and has_placements else None,
             "result": self.result.value,
         }
         if self.result is not GroupResult.SCHEDULED:

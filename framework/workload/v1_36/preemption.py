@@ -30,7 +30,7 @@ from ...definitions.status import Code
 from ...rules.groups import Group, group_of
 from ..placement import Placement, PodGroupInfo
 from ..preemption import remove_for_trial, why_evictions_are_ruled_out
-from .attempt import group_fits, is_error_free, try_placement, with_members_in_flight
+from .attempt import group_cannot_end_in_error, group_fits, try_placement, with_members_in_flight
 from .equivalent_members import EquivalentMembers
 from .messages import NO_VICTIMS, NOT_REGISTERED, NOT_WITH_CONSTRAINTS, no_placement_message
 
@@ -180,7 +180,7 @@ def _reprieve_in_order(
     """Put each unit back into `trial` if the group still fits, and return the pods of the other units."""
     everywhere = Placement("", np.ones(variant.cluster.n_nodes, dtype=np.bool_))
     violating_positions = breaking(units, pdb_tracker)
-    error_free = is_error_free(variant, trial, info)
+    error_free = group_cannot_end_in_error(variant, trial, info)
     equivalent = EquivalentMembers.of(variant, trial, info)  # if not None, counting can replace the algorithm
     evicted: set[int] = set()
     other_positions = [k for k in range(len(units)) if k not in violating_positions]

@@ -39,7 +39,7 @@ class V1_36(WorkloadCycleVariant):
     preempts: ClassVar[bool] = True
 
     def __init__(self, cluster: "Cluster", scorers: Sequence[PlacementScorer]) -> None:
-        super().__init__(cluster, (_Generator(cluster),), (), scorers)
+        super().__init__(cluster, generators=(_Generator(cluster),), states=(), scorers=scorers)
         # Whether placements are generated from topology keys, and whether the group preempts as a whole.
         self.generates_placements = cluster.gates.enabled("TopologyAwareWorkloadScheduling")
         self.preempts_as_one = cluster.gates.enabled("WorkloadAwarePreemption")
@@ -57,14 +57,14 @@ class V1_36(WorkloadCycleVariant):
         return len(placements)
 
     def choose(self, state: "State", info: PodGroupInfo, candidates: Sequence[Candidate]) -> Candidate:
-        """Choose the highest total; a single candidate is not scored."""
+        """Choose the first candidate with the highest total score; they are sorted by name."""
         if len(candidates) == 1:
             return candidates[0]
         totals = self.totals(state, info, candidates)
         return candidates[totals.index(max(totals))]
 
     def counts_placements(self, info: PodGroupInfo) -> bool:
-        """Report the number whenever placements are generated, even one for the whole cluster."""
+        """Whether a failure's message starts with "0/N placements are available", even if N is 1."""
         return self.generates_placements
 
     def why_members_cannot_preempt(self, info: PodGroupInfo) -> str:

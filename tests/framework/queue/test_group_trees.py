@@ -108,8 +108,8 @@ def test_updated_store_has_same_trees_as_fresh_store(changes):
         unit = trees.unit_of_group(group_name)  # what the queue pops together: the tree, or the group alone
         assert unit == fresh.unit_of_group(group_name)
         assert sorted(trees.groups(unit)) == sorted(fresh.groups(unit))
-        has_parent = trees.is_part(group_name)
-        assert has_parent == fresh.is_part(group_name)
+        has_parent = trees.names_a_parent(group_name)
+        assert has_parent == fresh.names_a_parent(group_name)
         if has_parent:
             assert trees.waiting_reason(group_name) == fresh.waiting_reason(group_name)
             if not isinstance(unit, TreeName):  # its parents lead to no root, so it must wait

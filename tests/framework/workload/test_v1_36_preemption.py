@@ -17,8 +17,8 @@ from kubestow.framework.rules.groups import groups
 from kubestow.framework.workload.placement import Placement, current_group_info
 from kubestow.framework.workload.units import initial_state
 from kubestow.framework.workload.v1_36.attempt import (
+    group_cannot_end_in_error,
     group_fits,
-    is_error_free,
     try_placement,
     with_members_in_flight,
 )
@@ -490,7 +490,7 @@ def test_early_exit_fit_check_matches_full_attempt(seed):
     trial = with_members_in_flight(state, info)  # a copy; the second pass goes on with the pods left in it
     before = trial.node_of.copy()
     require((before >= 0).any())
-    for error_free in (False, is_error_free(variant, trial, info)):
+    for error_free in (False, group_cannot_end_in_error(variant, trial, info)):
         for j in np.flatnonzero(trial.node_of >= 0).tolist():
             if rng.random() < 0.5:
                 trial.remove(j, devices=False)
