@@ -145,7 +145,10 @@ def _check_cores(
 ) -> Iterator[Finding]:
     yield from _check_core(snapshot, query, subject, document)
     for other in document.get("otherCores", ()):
-        yield from _check_core(snapshot, query, subject, {**document, **other, "domains": None})
+        # Another core brings only its rules and its proof, and must not replace the subject. The `domains`
+        # were counted under the main core's rules, so they do not apply to it.
+        with_other_core = {**document, "core": other["core"], "proof": other["proof"], "domains": None}
+        yield from _check_core(snapshot, query, subject, with_other_core)
 
 
 def _check_core(

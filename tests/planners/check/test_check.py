@@ -552,3 +552,17 @@ def test_recount_reads_each_pod_a_few_times(running, pending):
         return len(lines)
 
     assert count_lines(40) < 2.2 * count_lines(20)
+
+
+def test_other_core_cannot_be_proven_for_another_pod():
+    objects = [node("n", cpu="1"), P, P.named("q").req(cpu="3")]
+    answer = why_document(objects)
+    proof_for_q = why_document(objects, "q")["proof"]
+    answer["otherCores"] = [{"core": answer["core"], "proof": proof_for_q, "pods": ["default/q"]}]
+    assert failed_claims(objects, answer) == ["no plan places it while all of them apply"]
+
+
+def test_core_cannot_cite_a_host_port_that_the_pod_does_not_request():
+    holder = pod("v").host_port(80).priority(10).on("n")
+    answer = why_document([node("n"), holder, P.host_port(80)])
+    assert "Pod default/p: hostPort 80/TCP" in failed_claims([node("n"), holder, P], answer)
