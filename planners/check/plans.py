@@ -124,12 +124,11 @@ def _check_bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding
     }
     # Each version of the certificate format has its own relaxation, and so its own verifier.
     versions = {each.relaxation for each in certificates.values()}
-    supported = any(certifiable(cluster, tier) for tier in plan.tiers)
-    verifiers = {
-        version: NodeVerifier(cluster) if version == NODE_RELAXATION else Verifier(cluster, version)
-        for version in versions
-        if supported
-    }
+    verifiers: dict[int, Verifier | NodeVerifier] = {}
+    if any(certifiable(cluster, tier) for tier in plan.tiers):
+        for version in versions:
+            is_by_node = version == NODE_RELAXATION
+            verifiers[version] = NodeVerifier(cluster) if is_by_node else Verifier(cluster, version)
     for position, tier in enumerate(plan.tiers):
         claim = f"{tier.name} is {'at most' if tier.sense == 'max' else 'at least'} {tier.bound}"
         greedy_value = greedy_better.get(tier.name)
@@ -137,11 +136,10 @@ def _check_bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding
             pass
         elif greedy_value is not None and signed_cost(tier, greedy_value) < signed_cost(tier, tier.bound):
             yield Finding(claim, False, f"refuted: greedy reaches {greedy_value}")
-        elif verifiers and tier.name in certificates:
+        elif tier.name in certificates:
             certificate = certificates.pop(tier.name)
-            yield _check_certificate(
-                claim, tier, certificate, plan.tiers[:position], verifiers[certificate.relaxation]
-            )
+            verifier = verifiers.get(certificate.relaxation)
+            yield _check_certificate(claim, tier, certificate, plan.tiers[:position], verifier)
         elif _is_proven_by_counting(cluster, plan, tier):
             yield Finding(claim, True, "by counting")
         else:
@@ -155,12 +153,14 @@ def _check_bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding
 
 
 def _check_certificate(
-    claim: str, tier: Tier, certificate: Certificate, above: Sequence[Tier], verifier: Verifier | NodeVerifier
+    claim: str, tier: Tier, certificate: Certificate, above: Sequence[Tier], verifier: Verifier | NodeVerifier | None
 ) -> Finding:
-    """Verify a certificate, given the tiers `above`.
+    """Verify a certificate, given the tiers `above`. There is no `verifier` if no tier can be certified.
 
     An earlier version of the format may omit some victims. The finding then states that condition.
     """
+    if verifier is None:
+        return Finding(claim, False, "invalid certificate: the tier has no bound that a certificate can prove")
     try:
         if isinstance(verifier, NodeVerifier):
             verifier.verify(tier, certificate, above)

@@ -6,6 +6,7 @@ import pytest
 from support.assertions.plans import OPTIONS
 from support.builders.core import cluster, node, pod
 
+from kubestow.models.certificate import Case, Certificate
 from kubestow.planners.check.plans import check_plan
 from kubestow.solver.api import solve
 
@@ -65,3 +66,13 @@ def test_step_that_a_filter_rejects_is_blamed_on_the_filters():
     plan = solve(cluster(ONE_NODE, POD.times(2)), OPTIONS)
     steps, *_ = check_plan(cluster(node("a", cpu="1"), POD.times(2)), plan)
     assert (steps.claim, steps.holds) == ("every step passes every filter", False)
+
+
+def test_certificate_for_a_round_without_nodes_is_invalid():
+    snapshot = cluster(POD)
+    plan = solve(snapshot, OPTIONS)
+    certificate = Certificate(tier=plan.tiers[0].name, cases=(Case(multipliers={}),))
+    findings = check_plan(snapshot, plan.model_copy(update={"certificates": (certificate,)}))
+    assert [each.explanation for each in findings if each.holds is False] == [
+        "invalid certificate: the tier has no bound that a certificate can prove"
+    ]
