@@ -7,7 +7,7 @@ where no existing allocation can be released.
 
 from __future__ import annotations
 
-from itertools import combinations, islice, product
+from itertools import chain, combinations, islice, product
 from typing import TYPE_CHECKING
 
 from ...framework.dra.allocation import Allocation, allocation_from_document
@@ -117,20 +117,19 @@ class AllocationEnumerator:
         assert self._index is not None
         device_of = {device.id: device for device in self._index.inventory.devices}
         accessible = self._checker.devices.accessible(self._cluster.snapshot.nodes[node])
-        choices = []
-        for item in claim.requests:
-            exact = item.exactly
+
+        def options_of(request: api.DeviceRequest) -> Iterator[tuple[dict[str, str], ...]]:
+            """Return each set of devices that can serve a request, as rows of an allocation's document."""
+            exact = request.exactly
             assert exact is not None
             matching = [
-                id_ for id_, served in accessible.items() if self._checker.devices.matches(exact, served)
+                {"request": request.name, "driver": driver, "pool": pool, "device": name}
+                for (driver, pool, name), device in accessible.items()
+                if self._checker.devices.matches(exact, device)
             ]
-            choices.append(
-                [[(item.name, *id_) for id_ in ids] for ids in combinations(matching, exact.count)]
-            )
-        for chosen in product(*choices):
-            rows = [
-                {"request": request, "driver": driver, "pool": pool, "device": device}
-                for each in chosen
-                for request, driver, pool, device in each
-            ]
+            # `product` reads its arguments completely, and 8 of 64 devices make billions of sets.
+            return islice(combinations(matching, exact.count), MAX_ALLOCATIONS + 1)
+
+        for option_of_each_request in product(*map(options_of, claim.requests)):
+            rows = list(chain.from_iterable(option_of_each_request))
             yield allocation_from_document(rows, device_of.__getitem__, self._cluster.node_names[node])
