@@ -109,8 +109,8 @@ class GivenOrder:
                 disruptions_left.setdefault(budget.index, budget.allowed)
                 if budget.charges(self._cluster, v):
                     disruptions_left[budget.index] -= 1
-                if disruptions_left[budget.index] < 0:
-                    violating.add(v)
+                    if disruptions_left[budget.index] < 0:
+                        violating.add(v)
         return violating
 
     def _evicted_with(self, victim: int) -> set[int]:

@@ -2,6 +2,7 @@
 
 import json
 import re
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -159,3 +160,21 @@ def test_documented_score_plugin_runs():
     page, names = (Path(ks.__file__).parent / "docs/schedulers.md").read_text(), {}
     exec("".join(re.findall(r"```python\n(.*?)```", page, re.S)), names)
     assert len(ks.greedy(names["cluster"]).placed) == 2  # unregistered after the block
+
+
+def test_pod_that_a_pdb_lists_as_disrupted_is_not_reprieved_as_violating():
+    running = ks.pod("v").req(cpu="1").on("n")
+    snapshot = ks.cluster(
+        ks.node("n", cpu="3"),
+        running.named("covered").label(app="v").priority(3),
+        running.named("uncovered").priority(2),
+        running.named("disrupted").label(app="v").priority(1),
+        ks.budget("k", allowed=0, app="v"),
+        P.priority(9),
+    ).snapshot
+    [pdb] = snapshot.pod_disruption_budgets
+    status = pdb.status.model_copy(update={"disrupted_pods": {"disrupted": snapshot.now}})
+    snapshot = replace(snapshot, pod_disruption_budgets=(pdb.model_copy(update={"status": status}),))
+    given = named_placements(snapshot, "csv", [("default/p", "n")])
+    plan = score_given(snapshot, given, SolveOptions()).plan
+    assert [eviction.pod for eviction in plan.evictions] == ["default/disrupted"]
