@@ -21,6 +21,8 @@ def counts_of(subject: Subject, reason: Reason) -> dict[str, Any]:
         return {}
     # The members of a group may differ, so count for the one that has the constraint.
     i = subject.cluster.pod_index[reason.object.removeprefix("Pod ")]
+    if subject.cluster.pods[i].scheduler not in subject.cluster.profiles:  # no scheduler counts for it
+        return {}
     return {"counts": spread_counts(subject.cluster, i, reason.facts["constraint"])}
 
 

@@ -9,10 +9,11 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from .....framework.build import build_cluster
 from .....framework.definitions import names
 from .....framework.index.affinity import parse_term
 from .....framework.index.shortfalls import describe_selector
-from .....framework.rules.spread import constraints_of, hard_constraints
+from .....framework.rules.spread import hard_constraints
 from .....models.kubernetes.pod import TopologySpreadConstraint
 from .base import Reason, is_filtered_by, listed, on_pods, on_specs
 
@@ -47,10 +48,7 @@ def reasons(subject: Subject) -> Iterator[Reason]:
 
 def _spread(subject: Subject, info: PodInfo) -> Iterator[Reason]:
     constraints = info.pod.spec.topology_spread_constraints
-    if info.scheduler in subject.cluster.profiles:
-        parsed = hard_constraints(subject.cluster, info.index)
-    else:
-        parsed = tuple(c for c in constraints_of(subject.cluster, info.index) if c.is_hard)
+    parsed = _hard_constraints(subject, info)
     if not constraints:
         if parsed:
             yield Reason(
@@ -72,6 +70,16 @@ def _spread(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             lift=on_specs(subject.keys_of_class(info), partial(_softened, constraints[constraint.index])),
             facts={"constraint": constraint.index},
         )
+
+
+def _hard_constraints(subject: Subject, info: PodInfo) -> tuple[SpreadConstraint, ...]:
+    """Return a pod's hard constraints; the first profile applies if none has its schedulerName."""
+    cluster = subject.cluster
+    if info.scheduler not in cluster.profiles:
+        first_profile = next(iter(cluster.profiles))
+        assign_profile = on_specs(subject.keys_of_class(info), lambda spec: {"scheduler_name": first_profile})
+        cluster = build_cluster(assign_profile(cluster.snapshot), like=cluster)
+    return hard_constraints(cluster, cluster.pod_index[info.key])
 
 
 def _describe(constraint: SpreadConstraint) -> str:

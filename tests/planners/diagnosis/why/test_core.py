@@ -522,3 +522,13 @@ def test_core_has_min_count_if_one_more_member_fits_beside_the_running_one():
         "impossible",
         ["minCount", "request", "topology"],
     )
+
+
+def test_core_of_a_pod_without_a_profile_has_its_spread_constraint():
+    snapshot = cluster(BIG, P.label(app="p").spread("zone"))
+    [spreading] = snapshot.pods
+    spec = spreading.spec.model_copy(update={"scheduler_name": "other"})
+    snapshot = replace(snapshot, pods=(spreading.model_copy(update={"spec": spec}),))
+    document = why(snapshot, "p", OPTIONS)
+    assert kinds(document) in (["schedulerName"], ["topologySpread"])
+    assert all(finding.holds is not False for finding in check_answer(snapshot, document))
