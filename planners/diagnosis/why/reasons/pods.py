@@ -145,7 +145,8 @@ def _without_term(attribute: str, term: PodAffinityTerm, spec: PodSpec) -> dict[
 def _terms_of_others(subject: Subject) -> Iterator[Reason]:
     """Yield the anti-affinity terms of running pods that exclude the pods, merging equivalent ones."""
     cluster = subject.cluster
-    pods_by_term: dict[tuple[str, str], tuple[PodAffinityTerm, list[Pod]]] = {}
+    # Terms are equivalent if they have the same description in the same namespace, however they are spelled.
+    uses_by_description: dict[tuple[str, str], list[tuple[Pod, PodAffinityTerm]]] = {}
     for v in cluster.bound:
         info = cluster.pods[v]
         rules = info.pod.spec.affinity.pod_anti_affinity if info.pod.spec.affinity else None
@@ -157,19 +158,25 @@ def _terms_of_others(subject: Subject) -> Iterator[Reason]:
                 for other in subject.infos
             ):
                 text = f"required podAntiAffinity {_describe_term(subject, info.pod, term)}"
-                pods_by_term.setdefault((info.namespace, text), (term, []))[1].append(info.pod)
-    for (_, text), (term, pods) in pods_by_term.items():
-        keys = [pod.key for pod in pods]
+                uses_by_description.setdefault((info.namespace, text), []).append((info.pod, term))
+    for (_namespace, text), uses in uses_by_description.items():
+        keys = [pod.key for pod, _ in uses]
+        terms: list[PodAffinityTerm] = []  # each spelling once
+        for _, term in uses:
+            if term not in terms:
+                terms.append(term)
         yield Reason(
             kind="runningAntiAffinity",
             object=f"Pod {listed(keys)}",
             field="spec.affinity.podAntiAffinity",
             text=f"{text} of {'a running pod' if len(keys) == 1 else f'{len(keys)} running pods'}",
-            lift=on_pods(frozenset(keys), partial(_without_anti_affinity_term, term)),
-            facts={"pods": keys, "topologyKey": term.topology_key},
+            lift=on_pods(frozenset(keys), partial(_without_anti_affinity_terms, terms)),
+            facts={"pods": keys, "topologyKey": terms[0].topology_key},
         )
 
 
-def _without_anti_affinity_term(term: PodAffinityTerm, pod: Pod) -> Pod:
-    changed = _without_term("pod_anti_affinity", term, pod.spec)
-    return pod.model_copy(update={"spec": pod.spec.model_copy(update=changed)})
+def _without_anti_affinity_terms(terms: list[PodAffinityTerm], pod: Pod) -> Pod:
+    spec = pod.spec
+    for term in terms:
+        spec = spec.model_copy(update=_without_term("pod_anti_affinity", term, spec))
+    return pod.model_copy(update={"spec": spec})
