@@ -122,8 +122,9 @@ def _volumes(cluster: Cluster, state: State) -> Iterator[Dimension]:
             for volume_driver, in_tree_plugin, n_volumes in attachments.exclusive_and_shared(i).exclusive:
                 if volume_driver == driver and attachments.nodes_that_count(in_tree_plugin).all():
                     amount[i] += n_volumes
-        free = np.where(limits == UNLIMITED, amount.sum(), limits - state.volumes.counts[driver])
-        if (free < amount.sum()).any():
+        pending_demand = amount.sum()  # a node without a limit can hold all of it
+        free = np.where(limits == UNLIMITED, pending_demand, limits - state.volumes.counts[driver])
+        if (free < pending_demand).any():
             for i in cluster.bound:
                 amount[i] = sum(each.driver == driver for each in attachments.limited_volumes(i))
             yield Dimension(f"volumes:{driver}", free, amount)
@@ -161,12 +162,13 @@ def device_selections(cluster: Cluster, state: State) -> Iterator[DeviceSelectio
     index, claims = device_index(cluster), state.claims
     if index is None or claims is None:
         return
-    by_selection: dict[tuple[int, ...], list[tuple[int, list[Alternative]]]] = defaultdict(list)
+    # Group the requests whose alternatives share the same selector objects (`Alternative.selection`).
+    by_selectors: dict[tuple[int, ...], list[tuple[int, list[Alternative]]]] = defaultdict(list)
     for pod, alternatives in _requests(cluster, index, claims):
         key = tuple(id(alternative.selection) for alternative in alternatives)
-        by_selection[key].append((pod, alternatives))
+        by_selectors[key].append((pod, alternatives))
     selected: dict[tuple[int, ...], dict[tuple[int, int], Device]] = {}  # devices by node and device number
-    for key, requests in by_selection.items():
+    for key, requests in by_selectors.items():
         _, alternatives = requests[0]
         selected[key] = {
             (n, candidate.device.number): candidate.device
@@ -178,7 +180,7 @@ def device_selections(cluster: Cluster, state: State) -> Iterator[DeviceSelectio
     for devices in selected.values():
         # Requests for a subset of the devices compete for them too.
         subsets = [key for key, subset in selected.items() if subset.keys() <= devices.keys()]
-        requests = [request for key in subsets for request in by_selection[key]]
+        requests = [request for key in subsets for request in by_selectors[key]]
         yield DeviceSelection([(n, device) for (n, _), device in devices.items()], requests)
 
 

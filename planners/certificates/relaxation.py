@@ -112,7 +112,7 @@ class Relaxation(Program):
         selected_pools = set(pools)
         return {x: factor for cls in classes for pool, x in cls.variables.items() if pool in selected_pools}
 
-    def minus_evictions(self, pods: Iterable[int]) -> dict[int, int]:
+    def negated_eviction_terms(self, pods: Iterable[int]) -> dict[int, int]:
         """Return the terms that subtract the number of evictions of some pods and their equivalents."""
         return {x: -1 for pod in pods for x in self.eviction_variables.get(pod, ())}
 
@@ -248,7 +248,8 @@ class Relaxation(Program):
     def _equivalent_victims(self, victims: list[int], charged: dict[int, list[int]]) -> list[list[int]]:
         """Group the victims that no row or cost can tell apart. `charged` has each victim's PDBs."""
         cluster, pods = self.cluster, self.cluster.pods
-        # Victims' labels matter only if pending pods with the same labels have topology constraints.
+        # Victims' labels matter only if pending pods with the same labels have topology constraints, for
+        # which `topology_rows` adds rows.
         coupled = {
             self._label_classes[k.pod]
             for k in self.classes
@@ -273,15 +274,15 @@ class Relaxation(Program):
         for members in self._equivalent_victims(victims, charged):
             info, size = pods[members[0]], len(members)
             member_budgets = [all_budgets[b] for b in charged[members[0]]]
+            # None if no priority of the round is above the victim's, so that it can at most be waited for.
             level = charged_level(cluster.levels, info.priority)
-            violation_level = None
+            violation_level = None  # stays None if it has no PDB, or no pod may violate that
             if member_budgets:
                 violation_level = charged_level(
                     cluster.levels, info.priority, info.min_priority_to_violate_pdb
                 )
-            uppers = [min((b.allowed for b in member_budgets), default=size)]
-            if violation_level is not None:
-                uppers.append(size)
+            max_within_budgets = min((b.allowed for b in member_budgets), default=size)
+            uppers = [max_within_budgets] if violation_level is None else [max_within_budgets, size]
             variables = self.add_variables(f"evicted[{info.key}]", max_total=size, uppers=uppers)
             self.eviction_variables.update(dict.fromkeys(members, variables))
             if info.terminating or level is None:  # a preemptor only waits for it, which costs nothing
@@ -309,6 +310,8 @@ class Relaxation(Program):
         """Add a row for each dimension and pool.
 
         Each node's free capacity is first rounded down to a multiple of the amounts' greatest common divisor.
+        That is valid because a node's usage changes only by such multiples. An overcommitted node counts as
+        having 0 free, because a plan may leave it as it is.
         """
         victims = {x: v for v, variables in self.eviction_variables.items() for x in variables}
         for pool in np.unique(self.pools).tolist():

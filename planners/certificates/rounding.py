@@ -3,8 +3,8 @@
 `relaxation` adds up the capacity of the nodes of a pool, although a pod must fit on one of them.
 
 Choose a *size*, which has an amount for each dimension, and measure capacities and demands in whole units of
-it. Choose a priority, and call the victims at or above it *counted*. Let m_n(j) be the units that node n
-holds after evicting all its other victims and its j largest counted ones. Then for every slope s >= 0,
+it. Choose a priority, and call the victims at or above it *counted*. Let m_n(j) be an upper bound on the
+units that node n holds after evicting j counted victims and all its other ones. Then for every slope s >= 0,
 
 `Σ units(pod)·placed − s·(counted evictions) <= Σ_n max_j (m_n(j) − s·j)`.
 
@@ -38,7 +38,8 @@ def size_multiples(amounts: Ints, size: Ints) -> Ints:
 
 def victims_in(model: Relaxation, pool: int) -> list[int]:
     """Return the pods of a pool that may still be evicted."""
-    inside = np.flatnonzero(model.pools[model.initial_nodes] == pool).tolist()
+    is_running = model.initial_nodes >= 0
+    inside = np.flatnonzero(is_running & (model.pools[model.initial_nodes] == pool)).tolist()
     return [v for v in inside if any(model.upper[x] for x in model.eviction_variables.get(v, ()))]
 
 
@@ -65,8 +66,10 @@ class Rounding:
                 counted[model.initial_nodes[v]].append(v)
             else:
                 free[model.initial_nodes[v]] += model.amounts[v]
-        self.evicted = list(model.minus_evictions(v for victims in counted.values() for v in victims))
-        # `_free[n, j]` is node n's free capacity after j counted evictions, the largest in each dimension.
+        coefficients = model.negated_eviction_terms(v for victims in counted.values() for v in victims)
+        self.evicted = list(coefficients.keys())
+        # `_free[n, j]` bounds node n's free capacity after j counted evictions. Each dimension gets its own j
+        # largest amounts, which may belong to different victims.
         steps = np.zeros((len(counted), 1 + max(map(len, counted.values())), free.shape[1]), dtype=np.int64)
         for row, (node, victims) in zip(steps, counted.items(), strict=True):
             row[0] = free[node]
@@ -87,7 +90,7 @@ class Rounding:
         return f"rounding[{self._label},slope={slope},size={':'.join(map(str, size.tolist()))}]"
 
     def row(self, size: Ints, slope: int) -> Row:
-        """Return a row, times `SCALE`."""
+        """Return a row, times `SCALE`; the trivial row 0 <= 0 if the real one could overflow."""
         if (limits := self.limits(size, [slope])) is None:
             return Row({}, 0)
         unit_counts = zip(self.placed, size_multiples(self.demands, size).tolist(), strict=True)

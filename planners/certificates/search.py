@@ -7,13 +7,10 @@ A *case* is a leaf of the search tree: its branching conditions (`given`), and m
 bound under them. A *row* is a linear inequality. A *block* is a set of variables whose sum is limited, such
 as the placed pods of one class, with a variable for each pool.
 
-The cuts are the rows of the module `rounding`. They express that a pod cannot be split across the nodes of
-its pool. For a *size* (a vector of resources), a priority and a *slope*, the cut of a pool is
-
-    Σ size_multiples(demand, size) · placed  <=  (limit + slope · evicted) / SCALE.
-
-The left side counts how often the size fits into the demand of each placed pod. The right side bounds how
-often it fits into the nodes, given the number of `evicted` pods of at least that priority.
+The cuts are the rows of the module `rounding`, which has their formula. They express that a pod cannot be
+split across the nodes of its pool. For example, two nodes with 3 free CPUs each seem to hold three pods of 2
+CPUs. Counted in units of the *size* "2 CPUs", they hold only two. Each eviction of a pod of at least the
+cut's *priority* adds a fixed number of units, the *slope*. Pods of lower priority are assumed to be gone.
 """
 
 from __future__ import annotations
@@ -41,7 +38,7 @@ if TYPE_CHECKING:
 
 _MAX_CASES: Final = 16
 _CUT_ROUNDS: Final = 8
-# The slopes that are tried. With a slope of `SCALE`, each eviction frees capacity for the size once.
+# The slopes that are tried, in units of 1 / `SCALE` = 1 / 120. At 60, two evictions free the size once.
 _SLOPES: Final = (0, 5, 10, 12, 15, 20, 24, 30, 40, 60, 80, 120, 240, 480, 960)
 # The effort of the search for cuts. For each pool, the lowest few priorities of victims are tried.
 _MAX_PRIORITIES: Final = 4
@@ -102,17 +99,18 @@ class _BranchAndCut:
         # The limits of the variables and blocks may prove the bound without any multipliers.
         if case := self._case(given, duals={}):
             return [case]
-        # Try the dual values of the LP. Cuts are added only at the root, where there are no conditions.
-        for _ in range(1 if given else _CUT_ROUNDS):
+        is_root = not given
+        for _ in range(_CUT_ROUNDS):
             if (solved := self._solve(given)) is None:
                 return []
             values, duals = solved
             if case := self._case(given, duals):
                 return [case]
-            if given or not (cuts := dict(self._cuts(values))):
+            cuts = dict(self._cuts(values)) if is_root else {}
+            if not cuts:
                 break
             self._rows |= cuts
-        # Branch on a variable. The bound must be proven on both sides.
+        # Branch on a variable of the last LP solution. The bound must be proven on both sides.
         self._n_cases += 1
         if self._n_cases > _MAX_CASES or (branch := self._branch(values)) is None:
             return []

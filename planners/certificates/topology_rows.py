@@ -131,7 +131,7 @@ def _anti_affinity(
         n_vacant = len(np.unique(ids[vacant & in_pools]))
         n_carriers = sum(len(cls.pods) for cls in classes)
         if n_vacant < n_carriers:  # otherwise every carrier has a vacant domain, and neither row can bind
-            minus_evicted = model.minus_evictions(
+            minus_evicted = model.negated_eviction_terms(
                 i for i in running if ids[model.initial_nodes[i]] in domains
             )
             model.rows[f"domains[{label},pool={name}]"] = Row(placed, len(domains))
@@ -193,7 +193,7 @@ def _spread(
         # Pools may span domains. To keep the rows valid, undercount the carriers, which they limit, and
         # overcount the matching pods, which raise the minimum.
         placed = model.placed(carriers, contained)
-        minus_evicted = model.minus_evictions(i for i in running if inside[model.initial_nodes[i]])
+        minus_evicted = model.negated_eviction_terms(i for i in running if inside[model.initial_nodes[i]])
         model.rows[f"minimum[{label},domain={domain}]"] = Row(
             {rise: 1} | model.placed(incoming, touching, factor=-1), lead
         )

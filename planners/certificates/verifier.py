@@ -2,6 +2,10 @@
 
 A certificate has one or more *cases*, which together cover every plan. Each has conditions (`given`) such as
 `placed[default/web]<=3`, and multipliers that prove the bound under those conditions.
+
+Both versions aggregate nodes into *pools*. Version 2 is the current one; `relaxation` says how 1 differs.
+Besides the rows of the relaxation, a case may use the cuts of `rounding`, which say that a pod cannot be
+split across the nodes of a pool. The name of such a row has the parameters from which it is rebuilt.
 """
 
 from __future__ import annotations

@@ -22,10 +22,10 @@ from ....framework.volumes.unbound_volumes import unbound_volumes_of
 from ..dimensions import Dimension, device_selections, dimensions
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Collection, Iterator
 
     from ....framework.definitions.arrays import Bools
-    from ....framework.dra.devices import DeviceId
+    from ....framework.dra.devices import Device, DeviceId
     from ....framework.dra.state import ClaimState
     from ....framework.index.cluster import Cluster
     from ....framework.volumes.unbound_volumes import VolumeRequirements
@@ -60,7 +60,8 @@ def _local_volumes(cluster: Cluster) -> Iterator[Dimension]:
     """Yield one dimension for each set of available PersistentVolumes that some claims can bind.
 
     A claim that only one pod uses, and that cannot be provisioned dynamically, takes one of the available
-    volumes that are accessible from the pod's node.
+    volumes that are accessible from the pod's node. It counts in the dimension of a set only if all the
+    volumes that satisfy it are in that set, because it could otherwise take one from outside.
     """
     unbound = unbound_volumes_of(cluster)
     users: dict[VolumeRequirements, list[int]] = defaultdict(list)  # a pod appears once for each such claim
@@ -68,7 +69,8 @@ def _local_volumes(cluster: Cluster) -> Iterator[Dimension]:
         profile, claims = cluster.profile(pod), claims_of(cluster).of(pod)
         if claims is not None and profile.binds_volumes and profile.filters(names.VOLUME_BINDING):
             for claim in {claim.key: claim for claim in claims.unbound}.values():
-                takes_own_volume = claim.selected == ANY_NODE and claim.reserved is None and not claim.shared
+                has_node_or_volume_already = claim.selected != ANY_NODE or claim.reserved is not None
+                takes_own_volume = not has_node_or_volume_already and not claim.shared
                 # A verdict is a node's reason against dynamic provisioning, or 0 if there is none.
                 if takes_own_volume and provisioning_verdicts(cluster, claim.requirements).all():
                     users[claim.requirements].append(pod)
@@ -97,23 +99,16 @@ def _shares(
     Each device's capacity and each pod's share are rounded down to whole units before they are added up. The
     shares that fit a device still fit it after rounding, so the dimension is valid.
     """
-    device_by_type = {device.capacity_class: device for _, device in selection.devices}
-    capacities_by_type = {
-        key: capacities(device.spec, device.id.driver) for key, device in device_by_type.items()
+    # Devices with the same `capacity_class` have the same capacities, so one stands for all of them.
+    device_by_class = {device.capacity_class: device for _, device in selection.devices}
+    capacities_by_class = {
+        key: capacities(device.spec, device.id.driver) for key, device in device_by_class.items()
     }
-    for name in sorted(set.intersection(*map(set, capacities_by_type.values()))):
-        requests = []
-        for pod, alternatives in selection.requests:
-            min_count = min(alternative.count for alternative in alternatives)
-            min_share = min(
-                Fraction((alternative.consumption(device) or {}).get(name, 0))
-                for alternative in alternatives
-                for device in device_by_type.values()
-            )
-            requests.append(_ShareRequest(pod, min_count, min_share))
+    for name in sorted(set.intersection(*map(set, capacities_by_class.values()))):
+        requests = list(_share_requests(selection, device_by_class.values(), capacity=name))
         # The capacity of each device that remains after all possible victims have left.
         usable = {
-            (node, device.id): capacities_by_type[device.capacity_class][name].value
+            (node, device.id): capacities_by_class[device.capacity_class][name].value
             for node, device in selection.devices
         }
         victim_shares: list[tuple[int, Fraction]] = []
@@ -142,6 +137,20 @@ def _shares(
                 amount[pod] += share // unit
                 free[cluster.pods[pod].initial_node] -= share // unit
             yield Dimension(f"{name}/{unit}", free, amount)
+
+
+def _share_requests(
+    selection: DeviceSelection, devices: Collection[Device], capacity: str
+) -> Iterator[_ShareRequest]:
+    """Yield the least that each request takes of one capacity, over all its alternatives and the devices."""
+    for pod, alternatives in selection.requests:
+        min_count = min(alternative.count for alternative in alternatives)
+        min_share = min(
+            Fraction((alternative.consumption(device) or {}).get(capacity, 0))
+            for alternative in alternatives
+            for device in devices
+        )
+        yield _ShareRequest(pod, min_count, min_share)
 
 
 def _units(requested_shares: list[Fraction], capacity: Fraction) -> list[Fraction]:

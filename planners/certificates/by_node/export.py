@@ -1,24 +1,12 @@
 """Convert the dual values (prices) of the solver's node relaxation into certificates.
 
-A *row* is a linear inequality, and a certificate calls its dual value a *multiplier*. The solver numbers its
-rows, and describes each block of them with a `RowLabel`: its `kind`, its `first` row and its `subject`. A
-certificate names its rows after pods, nodes and domains instead, so that the verifier can rebuild them. The
+A *row* is a linear inequality, and a certificate calls its price a *multiplier*. The solver numbers its rows.
+A certificate names them after pods, nodes and domains instead, so that the verifier can rebuild them. The
 modules `lagrangian` and `gangs` of this package have the formula of each row.
 
-    kind                            subject                    rows of the verifier
-    maxEvictions, maxViolations     none                       the same name
-    pdb                             the number of a PDB        pdb[KEY]
-    unitMember                      a class of victims         unit[POD], for each of its pods
-    unit                            a group's victim classes   unit[POD], with the opposite sign
-    gang                            a gang's classes           gang[POD]
-    quorum, members, membersOnNode  a pod group's classes      KIND[POD,node=NODE]
-    ceiling, skew, minimum          a constraint's counter     KIND[CONSTRAINT,domain=DOMAIN]
-    total                           a constraint's counter     ceiling[CONSTRAINT], over all domains
-    lastStep                        a constraint's counter     lastStep[CONSTRAINT], over all domains
-
-A *counter* describes an anti-affinity term or spread constraint (its `source`) and the classes that have it
-(its `carriers`). Tiers are numbered by *position* from 1, which is also the number of the row that limits a
-tier's cost.
+The solver describes its rows with `RowLabel`s. A label covers one row for each domain of a topology key
+(`label.key`), starting at row `label.first`. Its `kind` says what the rows express, and decides the type of
+its `subject`. Each `_*_rows` method below translates one family of kinds.
 
 An error here cannot prove a false bound, because every certificate is verified before it is written.
 """
@@ -26,7 +14,7 @@ An error here cannot prove a false bound, because every certificate is verified 
 from __future__ import annotations
 
 import math
-from collections import Counter, defaultdict
+from collections import defaultdict
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -67,7 +55,7 @@ def certificate_of(tier: str, multipliers: Mapping[str, float], margin: float, n
     return Certificate(tier=tier, relaxation=NODE_RELAXATION, cases=(case,))
 
 
-class PriceNames:
+class PriceTranslator:
     """Translates the rows of the solver's program into those of the verifier."""
 
     def __init__(self, model: ArrayModel, program: Program, verifier: NodeVerifier) -> None:
@@ -85,93 +73,133 @@ class PriceNames:
             for pod in model.problem.classes[cls].pods
         }
 
-    def multipliers(self, prices: FloatVector, given: Sequence[int]) -> dict[str, float]:
-        """Return the dual values by the verifier's row names, without the rows that it lacks.
+    def multipliers(self, prices: FloatVector, costs_above: Sequence[int]) -> dict[str, float]:
+        """Return the prices by the verifier's row names, without the rows that it lacks.
 
-        `given` has the plan's cost in each tier above the one to certify.
+        `costs_above` has the plan's cost in each tier above the one to certify. The solver numbers the tiers
+        from 1, and its row t limits the cost of tier t.
         """
         result: dict[str, float] = defaultdict(float)
-        tiers_above = list(enumerate(self._model.costs.names[: len(given)], start=1))
+        tiers_above = list(enumerate(self._model.costs.names[: len(costs_above)], start=1))
         for position, name in tiers_above:
             result[name] = prices[position]
         for label in self._program.row_labels:
             for name, price in self._rows(label, prices):
                 result[name] += price
-        # The dual value of placing one pod of each of the verifier's classes.
+        # The price of placing one pod of each of the verifier's classes.
         pod_values = [
             prices[self._program.first_class_row + self._variable_of[pods[0]]]
             for pods in self._verifier.model.classes
         ]
         for position, name in tiers_above:
-            # If a tier above costs no more than its pods without a feasible node, the solver requires all its
-            # other pods to be placed. The verifier has no such rule. It needs multiplier · gain >= pod value
-            # instead, where `gain` is the amount that placing one pod adds to the tier's value.
-            if given[position - 1] <= self._program.unavoidable_cost[position]:
-                gain_by_class = self._verifier.model.gains.get(name, Counter())
-                for cls, gain in gain_by_class.items():
-                    result[name] = max(result[name], _OUTWEIGH_FACTOR * pod_values[cls] / gain)
+            places_every_feasible_pod = costs_above[position - 1] <= self._program.unavoidable_cost[position]
+            if places_every_feasible_pod:
+                result[name] = max([result[name], *self._multipliers_that_force_placement(name, pod_values)])
         for pods, value in zip(self._verifier.model.classes, pod_values, strict=True):
             result[f"pod[{self._cluster.pods[pods[0]].key}]"] = value
         return result
 
+    def _multipliers_that_force_placement(self, tier: str, pod_values: Sequence[float]) -> Iterator[float]:
+        """Yield, for each class, the multiplier that a tier above needs to pay for the value of its pods.
+
+        If the plan places all of a tier's pods that have a feasible node, the solver simply requires them to
+        be placed, and the tier's own price may be 0. The verifier instead lets a pod's value be at most
+        multiplier · gain, where the gain is the amount that the pod adds to the tier. A pod with value 6 and
+        gain 2 thus needs a multiplier of 3. A higher one does no harm, because the tier's row has no slack.
+        """
+        for cls, gain in self._verifier.model.gains.get(tier, {}).items():
+            yield _OUTWEIGH_FACTOR * pod_values[cls] / gain
+
     def _rows(self, label: RowLabel, prices: FloatVector) -> Iterator[tuple[str, float]]:
-        """Yield the verifier's row names and multipliers for one labelled block of the solver's rows."""
-        problem, pods = self._model.problem, self._cluster.pods
+        """Yield the verifier's row names and multipliers for the solver's rows under one label."""
         price = prices[label.first]
         if label.kind in ("maxEvictions", "maxViolations"):
             yield label.kind, price
         elif label.kind == "pdb":
-            yield f"pdb[{self._budgets[label.subject]}]", price
-        elif label.kind in ("unit", "unitMember"):
-            # In a group that is evicted whole, a member is evicted exactly if the group is. The solver has
-            # an inequality for each direction, and the verifier one equation for each member.
-            classes = label.subject if label.kind == "unit" else [label.subject]
-            sign = -1 if label.kind == "unit" else 1
-            for cls in classes:  # victim classes, which are numbered after the pod classes
-                for pod in problem.victims[cls - len(problem.classes)].pods:
-                    yield f"unit[{pods[pod].key}]", sign * price
+            pdb_number = label.subject
+            yield f"pdb[{self._budgets[pdb_number]}]", price
+        elif label.kind == "unitMember":
+            yield from self._unit_rows(victim_classes=[label.subject], price=price)
+        elif label.kind == "unit":
+            yield from self._unit_rows(victim_classes=label.subject, price=-price)
         elif label.kind == "gang":
-            member = problem.classes[label.subject[0]].pod
-            gang = next(gang for gang in weights_of(self._cluster).gangs if member in gang.members)
-            yield f"gang[{pods[gang.members[0]].key}]", price
+            yield self._gang_row_name(pod_classes=label.subject), price
         elif label.kind in ("quorum", "members", "membersOnNode"):
-            for cls in label.subject:
-                yield from self._gang_rows(label, cls, self._by_domain(label, prices))
-        elif label.kind in _CEILING_ROWS and label.subject.source is not None:
-            yield from self._domain_rows(label, self._by_domain(label, prices))
+            pod_classes = label.subject
+            for cls in pod_classes:
+                yield from self._gang_domain_rows(label, cls, self._by_domain(label, prices))
+        elif label.kind in _CEILING_ROWS:
+            yield from self._ceiling_rows(label, self._by_domain(label, prices))
+
+    def _unit_rows(self, victim_classes: Sequence[int], price: float) -> Iterator[tuple[str, float]]:
+        """Yield `unit[POD]` for members of a group that can only be evicted as a whole.
+
+        That row is the equation `member evicted = group evicted`. The solver has an inequality for each
+        direction, "unitMember" and "unit", so their prices enter with opposite signs.
+        """
+        problem = self._model.problem
+        for cls in victim_classes:  # numbered after the classes of pending pods
+            for pod in problem.victims[cls - len(problem.classes)].pods:
+                yield f"unit[{self._cluster.pods[pod].key}]", price
+
+    def _gang_row_name(self, pod_classes: Sequence[int]) -> str:
+        """Return `gang[POD]`, where POD is the first member of the gang that consists of these classes."""
+        member = self._model.problem.classes[pod_classes[0]].pod
+        gang = next(gang for gang in weights_of(self._cluster).gangs if member in gang.members)
+        return f"gang[{self._cluster.pods[gang.members[0]].key}]"
+
+    def _nodes_in(self, label: RowLabel, domain: int) -> list[int]:
+        """Return the nodes of one domain of a label's topology key, by the solver's number of the domain."""
+        domain_of_node = self._model.keys.domains[label.key]
+        return [int(node) for node in np.flatnonzero(domain_of_node == domain)]
 
     def _by_domain(self, label: RowLabel, prices: FloatVector) -> FloatVector:
-        """Return the dual values of a block that has a row for each topology domain."""
-        return prices[label.first :][: self._model.keys.sizes[label.key]]
+        """Return the prices of a label's rows, one for each topology domain."""
+        n_domains = self._model.keys.sizes[label.key]
+        return prices[label.first : label.first + n_domains]
 
-    def _gang_rows(self, label: RowLabel, cls: int, prices: FloatVector) -> Iterator[tuple[str, float]]:
-        """Yield the rows of `gangs` for one of the solver's classes. `prices` has a value for each domain."""
+    def _gang_domain_rows(
+        self, label: RowLabel, cls: int, prices: FloatVector
+    ) -> Iterator[tuple[str, float]]:
+        """Yield `KIND[POD,node=NODE]` for one class of a pod group. `prices` has a value for each domain.
+
+        kind            one row for each     POD stands for    NODE stands for
+        quorum          domain               its group         its domain
+        members         class and domain     its class         its domain
+        membersOnNode   class and node       its class         itself
+        """
         model, members = self._verifier.model, self._model.problem.classes[cls].pods
         # The verifier may split the class, and names each part by its first pod.
         representatives = [pod for pod in members if model.classes[model.class_of[pod]][0] == pod]
         named_pods = members[:1] if label.kind == "quorum" else representatives
         for domain in np.flatnonzero(prices).tolist():
-            nodes = np.flatnonzero(self._model.keys.domains[label.key] == domain).tolist()
+            nodes = self._nodes_in(label, domain)
             named_nodes = nodes if label.kind == "membersOnNode" else nodes[:1]
             for node in named_nodes:
                 for pod in named_pods:
                     name = f"{self._cluster.pods[pod].key},node={self._cluster.node_names[node]}"
                     yield f"{label.kind}[{name}]", prices[domain]
 
-    def _domain_rows(self, label: RowLabel, prices: FloatVector) -> Iterator[tuple[str, float]]:
-        """Yield the rows of an anti-affinity term or spread constraint. `prices` has a value by domain."""
-        if not prices.any():
+    def _ceiling_rows(self, label: RowLabel, prices: FloatVector) -> Iterator[tuple[str, float]]:
+        """Yield `KIND[CONSTRAINT,domain=DOMAIN]` for an anti-affinity term or spread constraint.
+
+        `prices` has a value for each domain.
+        """
+        counter = label.subject  # the solver's form of the constraint
+        constraint = counter.source
+        # A counter that stems from neither kind of constraint has no rows in the verifier.
+        if constraint is None or not prices.any():
             return
-        source = label.subject.source
-        carrier = self._model.problem.classes[label.subject.carriers[0]].pod
-        name = constraint_name(self._cluster, carrier, source)
+        carrier = self._model.problem.classes[counter.carriers[0]].pod  # a pod that has the constraint
+        name = constraint_name(self._cluster, carrier, constraint)
         if name not in self._ceilings:
             return
         if label.kind in ("total", "lastStep"):  # one row for all domains together
             kind = "ceiling" if label.kind == "total" else "lastStep"
             yield f"{kind}[{name}]", prices[0]
             return
-        domains = self._cluster.domains(source.topology_key)
+        domains = self._cluster.domains(constraint.topology_key)
         for domain in np.flatnonzero(prices).tolist():
-            node = (self._model.keys.domains[label.key] == domain).argmax()
+            # The solver and the cluster number their domains differently, so look the name up by a node.
+            node = min(self._nodes_in(label, domain), default=0)
             yield f"{label.kind}[{name},domain={domains.values[domains.ids[node]]}]", prices[domain]

@@ -1,9 +1,14 @@
 """Upper bounds on one node's bounded multidimensional knapsack, in integer arithmetic.
 
-The dimensions are added up with non-negative weights into one surrogate dimension. Dynamic programming over
-the items then keeps the partial solutions (states) that no other dominates, and whose linear bound in that
-dimension beats the best known profit. Profits are rounded up and surrogate sizes down to 30 bits, so that
-products fit in 64.
+The dimensions are added up with non-negative weights into one *surrogate* dimension. Dynamic programming over
+the items then keeps the partial solutions (*states*) that no other dominates, and whose linear bound in that
+dimension beats the best known profit.
+
+Profits and surrogate sizes are rounded to 30 bits, so that their products fit in 64. The bound stays valid:
+
+- Profits are rounded up.
+- Rounding the weights only gives other non-negative weights.
+- Sizes and the capacity are rounded down. A solution that fits still does: floor(a) + floor(b) <= floor(a+b).
 """
 
 from __future__ import annotations
@@ -34,6 +39,10 @@ _ENTRIES_PER_WORK: Final = 8
 _MAX_PIVOTS: Final = 50
 _TOLERANCE: Final = 1e-9
 _UNBOUNDED: Final = 1e12
+# The status of a variable. The signs are used: a variable leaves its bound in the direction of minus this.
+_AT_UPPER: Final = 1
+_AT_ZERO: Final = -1
+_BASIC: Final = 0
 
 
 class Items(NamedTuple):
@@ -57,6 +66,34 @@ class ConditionalLimits(NamedTuple):
     counts: Ints
     carries: Ints
     spare: Ints
+
+
+class _StateParts(NamedTuple):
+    """The positions of the entries of a state. Selecting an item subtracts from all three parts.
+
+    Attributes
+    ----------
+    carriers : slice
+        For each rule, 0 minus the number of selected items that carry it.
+    spare : slice
+        For each rule, how many more items it may count.
+    capacity : slice
+        For each dimension, the free capacity.
+    """
+
+    carriers: slice
+    spare: slice
+    capacity: slice
+
+    @classmethod
+    def of(cls, n_rules: int) -> _StateParts:
+        """Return the positions for a number of rules."""
+        return cls(slice(0, n_rules), slice(n_rules, 2 * n_rules), slice(2 * n_rules, None))
+
+    @property
+    def has_rules(self) -> bool:
+        """Whether a state has any entries besides the capacity."""
+        return bool(self.carriers.stop > 0)
 
 
 class _LinearBound:
@@ -128,16 +165,15 @@ class Knapsack:
             self._drop_implied_dimensions()
         reduction = (amount >> self._shift) + 1  # the shift rounds down, so add 1 to cover all of `amount`
         target = max(self._upper - reduction, 0)
-        # The search treats the target as a known profit, so it prunes every state that cannot exceed it.
-        best = target
+        threshold = target  # only solutions with a higher profit are of interest
         for width in _WIDTHS:
-            best, dropped = self._search(self._rules, best, width, spend)
-            self._upper = min(self._upper, max(best, dropped))
-            if self._upper <= best:
+            threshold, max_dropped_bound = self._search(self._rules, threshold, width, spend)
+            self._upper = min(self._upper, max(threshold, max_dropped_bound))
+            if self._upper <= threshold:
                 break
-        # A bound that stays above the target is the optimum, or the best that the widest search can prove.
-        missed_target = self._upper > target
-        self.finished = missed_target or target == 0  # no later target could be lower than 0
+        # If the bound is still above the target, it is the optimum or the best that the widest search can
+        # prove, so another call would not lower it. Nor can it fall below 0.
+        self.finished = self._upper > target or target == 0
 
     def _surrogate(self, amounts: Ints) -> Ints:
         """Return the size of each vector of amounts in the surrogate dimension."""
@@ -166,6 +202,9 @@ class Knapsack:
 
     def _drop_implied_dimensions(self) -> None:
         """Drop dimensions without weight that the surrogate implies, and sort the others by capacity.
+
+        A solution that fits the dimensions with weight also fits the surrogate, which is their weighted sum.
+        It then fits every dimension of which no item takes a larger share than of the surrogate.
 
         `_undominated` compares states only if they differ in just the last dimension. It removes the most
         states if that dimension has the most possible values, that is, the largest capacity.
@@ -199,26 +238,25 @@ class Knapsack:
         return np.where(is_taken, copies - changes, 0), np.where(is_taken, copies, changes)
 
     def _search(
-        self, rules: ConditionalLimits, best: int, width: int, spend: Callable[[int], None]
+        self, rules: ConditionalLimits, threshold: int, width: int, spend: Callable[[int], None]
     ) -> tuple[int, int]:
-        """Run the dynamic program, keeping at most `width` states after each step.
+        """Look for solutions with a profit above `threshold`, keeping at most `width` states after each step.
 
-        Return the best profit found (at least `best`), and the highest bound of any state that was dropped
-        because of the width. A state is a column with three parts: for each rule, the negated number of
-        selected items that carry it; for each rule, the remaining spare count; and the free capacity.
+        Return the threshold, raised to the best profit found, and the highest bound of any state that was
+        dropped because of the width. Each state is a column of `states`; see `_StateParts`.
         """
         spend(_PREPARATION_WORK)
-        min_copies, max_copies = self._copies_above(best)
-        n_rules = len(rules.spare)
+        min_copies, max_copies = self._copies_above(threshold)
+        parts = _StateParts.of(n_rules=len(rules.spare))
         uses = np.hstack((rules.carries, rules.counts, self._demand))  # what an item subtracts from a state
         start = np.concatenate((np.zeros_like(rules.spare), rules.spare, self._capacity))
         start = start - min_copies @ uses[self._order].astype(object)  # the sum may exceed 64 bits
-        if not _is_feasible(start[:, None], n_rules).all():
-            return best, 0
+        if not _is_feasible(start[:, None], parts).all():
+            return threshold, 0
         states = start.astype(np.int64)[:, None]
         profits = np.array([min_copies @ self._profit[self._order]])
         demand = self._demand[self._order]
-        free = states[2 * n_rules :, 0]
+        free = states[parts.capacity, 0]
         # The most further copies of each item that fit, if no other item is added.
         fitting = (free // np.maximum(demand, 1)).min(axis=1, where=demand > 0, initial=2**62)
         # Each step takes or skips one bundle of copies.
@@ -226,60 +264,63 @@ class Knapsack:
         linear = self._linear_bound(items, counts)
         uses = uses[items] * counts[:, None]
         # After a rule's last step, its two entries are cleared so that more states become equal.
-        last_step_of_entry = np.tile(_last_step_of_rules(uses, n_rules), 2)
+        last_steps = _last_step_of_rules(uses, parts)
+        last_step_of_entry = np.full(len(start), len(items))  # the capacity is never cleared
+        last_step_of_entry[parts.carriers] = last_steps
+        last_step_of_entry[parts.spare] = last_steps
         work_per_state = 1 + len(start) // _ENTRIES_PER_WORK
-        best = max(best, int(profits[0]))
-        dropped = 0  # the highest bound of a dropped state
+        threshold = max(threshold, int(profits[0]))
+        max_dropped_bound = 0
         for step, gain in enumerate((self._profit[items] * counts).tolist()):
             spend(_STEP_WORK + len(profits) * work_per_state)
             extended = states - uses[step, :, None]
-            feasible = _is_feasible(extended, n_rules)
+            feasible = _is_feasible(extended, parts)
             if not feasible.any():
                 continue
             states = np.hstack((states, extended[:, feasible]))
             profits = np.append(profits, profits[feasible] + gain)
-            states[: 2 * n_rules][last_step_of_entry <= step] = 0
-            best = max(best, int(profits.max()))
-            bounds = profits + linear.from_item(step + 1, self._surrogate(states[2 * n_rules :].T))
-            retained = np.flatnonzero(bounds > best)
+            states[last_step_of_entry <= step] = 0
+            threshold = max(threshold, int(profits.max()))
+            bounds = profits + linear.from_item(step + 1, self._surrogate(states[parts.capacity].T))
+            retained = np.flatnonzero(bounds > threshold)
             if len(retained) > _MIN_STATES_FOR_DOMINANCE:
                 retained = retained[_undominated(states[:, retained], profits[retained])]
             if len(retained) > width:
                 retained = retained[np.argsort(-bounds[retained], kind="stable")]
-                dropped = max(dropped, int(bounds[retained[width]]))
+                max_dropped_bound = max(max_dropped_bound, int(bounds[retained[width]]))
                 retained = retained[:width]
             if not len(retained):
                 break
             states, profits = states[:, retained], profits[retained]
-        return best, dropped
+        return threshold, max_dropped_bound
 
 
 def _bundles(items: Ints, copies: Ints) -> tuple[Ints, Ints]:
     """Split each item's copies into bundles of 1, 2, 4, … and a rest, whose subsets give every number.
 
-    Return the item and the size of each bundle.
+    For example, 10 copies give 1, 2, 4 and 3. Return the item and the size of each bundle.
     """
     powers = 2 ** np.arange(int(copies.max(initial=0)).bit_length())
-    counts = np.clip(copies[:, None] - (powers - 1), 0, powers)
+    in_earlier_bundles = powers - 1
+    counts = np.clip(copies[:, None] - in_earlier_bundles, 0, powers)
     return items[np.nonzero(counts)[0]], counts[counts > 0]
 
 
-def _last_step_of_rules(uses: Ints, n_rules: int) -> Ints:
+def _last_step_of_rules(uses: Ints, parts: _StateParts) -> Ints:
     """Return, for each rule, the last step whose item carries it or is counted by it; 0 if there is none.
 
     `uses` has a row for each step, with the same three parts as a state.
     """
-    carries, counts = uses[:, :n_rules], uses[:, n_rules : 2 * n_rules]
+    carries, counts = uses[:, parts.carriers], uses[:, parts.spare]
     steps = np.arange(len(uses))[:, None]
     return np.asarray(np.where((carries > 0) | (counts > 0), steps, 0).max(axis=0, initial=0))
 
 
-def _is_feasible(states: Ints, n_rules: int) -> Bools:
+def _is_feasible(states: Ints, parts: _StateParts) -> Bools:
     """Return which states are within capacity, and within each rule that a selected item carries."""
-    free_capacity = states[2 * n_rules :]
-    feasible = (free_capacity >= 0).all(axis=0)
-    if n_rules:
-        has_no_carrier, spare = states[:n_rules] == 0, states[n_rules : 2 * n_rules]
+    feasible = (states[parts.capacity] >= 0).all(axis=0)
+    if parts.has_rules:
+        has_no_carrier, spare = states[parts.carriers] == 0, states[parts.spare]
         feasible &= (has_no_carrier | (spare >= 0)).all(axis=0)
     return np.asarray(feasible)
 
@@ -311,7 +352,9 @@ def dimension_weights(profit: Ints, shares: NDArray[np.float64], copies: Ints) -
     They become the weights of the knapsack's dimensions. Any non-negative weights give a valid bound, so
     floating point suffices.
 
-    This is the dual simplex method with bound flipping, started with all items taken.
+    This is the dual simplex method with the bound flipping ratio test (Koberstein, "The dual simplex method,
+    techniques for a fast and stable implementation", 2005). It starts with all items taken. Each pivot picks
+    a basic variable that is outside its bounds, and moves non-basic variables until it is back at a bound.
     """
     items, dimensions = shares.shape
     if dimensions < 2:
@@ -322,29 +365,33 @@ def dimension_weights(profit: Ints, shares: NDArray[np.float64], copies: Ints) -
     matrix = np.hstack((shares.T, inverse))
     upper = np.append(copies, np.full(dimensions, _UNBOUNDED))
     reduced = np.append(profit / profit.max(), np.zeros(dimensions))
-    side = np.append(np.ones(items), np.zeros(dimensions))  # 1 at the upper bound, -1 at zero, 0 if basic
+    status = np.append(np.full(items, _AT_UPPER), np.full(dimensions, _BASIC))
     for _ in range(_MAX_PIVOTS):
         # The basic variable that is furthest outside its bounds leaves the basis.
-        values = inverse @ (1 - matrix @ (upper * (side > 0)))
+        values = inverse @ (1 - matrix @ (upper * (status == _AT_UPPER)))
         violations = np.maximum(-values, values - upper[basis])
         row = int(violations.argmax())
-        direction = 1 if values[row] < 0 else -1
-        entries = inverse[row] @ matrix
-        candidates = np.flatnonzero(direction * side * entries > _TOLERANCE)
+        is_below_zero = values[row] < 0
+        # The leaving variable falls by `tableau_row[j]` for each unit by which variable j rises.
+        tableau_row = inverse[row] @ matrix
+        rise_per_unit = status * tableau_row  # as each non-basic variable moves away from its bound
+        repair_per_unit = rise_per_unit if is_below_zero else -rise_per_unit
+        candidates = np.flatnonzero(repair_per_unit > _TOLERANCE)
         if violations[row] <= _TOLERANCE or not len(candidates):
             break
         # Ratio test: flip candidates to their other bound until one can repair the rest. That one enters.
-        candidates = candidates[np.argsort(np.abs(reduced[candidates] / entries[candidates]), kind="stable")]
-        repaired = np.cumsum(np.abs(entries[candidates]) * upper[candidates])
-        flips = min(int(np.searchsorted(repaired, violations[row])), len(candidates) - 1)
-        entering = candidates[flips]
-        side[candidates[:flips]] *= -1
-        side[basis[row]] = -direction
-        side[entering] = 0
+        ratios = np.abs(reduced[candidates] / tableau_row[candidates])
+        candidates = candidates[np.argsort(ratios, kind="stable")]
+        total_repair = np.cumsum(repair_per_unit[candidates] * upper[candidates])
+        n_flips = min(int(np.searchsorted(total_repair, violations[row])), len(candidates) - 1)
+        entering = candidates[n_flips]
+        status[candidates[:n_flips]] *= -1
+        status[basis[row]] = _AT_ZERO if is_below_zero else _AT_UPPER
+        status[entering] = _BASIC
         basis[row] = entering
         # Pivot: update the reduced costs and the inverse of the basis.
-        reduced -= reduced[entering] / entries[entering] * entries
-        pivot_row = inverse[row] / entries[entering]
+        reduced -= reduced[entering] / tableau_row[entering] * tableau_row
+        pivot_row = inverse[row] / tableau_row[entering]
         inverse -= np.outer(inverse @ matrix[:, entering], pivot_row)
         inverse[row] = pivot_row
     weights = np.where(reduced[items:] < 0, np.minimum(-reduced[items:], _UNBOUNDED), 0.0)

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
     from ....framework.definitions.arrays import Ints
     from .ceilings import Ceiling
-    from .model import Eviction, NodeModel
+    from .model import EvictionWay, NodeModel
     from .placements import PlacementLimits
 
 # For example, `skew[default/web-0,spread=0,domain=zone-a]` belongs to the ceiling `default/web-0,spread=0`.
@@ -52,20 +52,22 @@ class Lagrangian:
     Parameters
     ----------
     evictions : mapping
-        The victims, grouped by the ways to evict them: within their PodDisruptionBudgets, or in violation
-        of them. A way is a tuple of the names of the rows that count the eviction.
+        The victims, grouped by the ways to evict them. A way is a tuple of the names of the rows that count
+        the eviction. For example, a pod that can be evicted within its PodDisruptionBudget or in violation
+        of it has the key `(("maxEvictions", …, "pdb[default/web]"), ("maxEvictions", …, "maxViolations"))`.
     tier_limits : mapping
         The right-hand side of each tier's row, `cost <= limit`. For the tiers above, it is the plan's cost.
         The tier to certify has the limit 0 and the multiplier `scale`, which adds the objective itself.
     multipliers : mapping
-        Integers by row name, whose absolute values add up to less than 2^60.
+        Integers by row name, whose absolute values add up to less than 2^60. The entries `pod[POD]` are an
+        exception: they are profits, from which `_add_pods` derives the multipliers.
     """
 
     def __init__(
         self,
         model: NodeModel,
         placement_limits: PlacementLimits,
-        evictions: Mapping[tuple[Eviction, ...], list[int]],
+        evictions: Mapping[tuple[EvictionWay, ...], list[int]],
         tier_limits: Mapping[str, int],
         multipliers: Mapping[str, int],
     ) -> None:
@@ -194,13 +196,14 @@ class Lagrangian:
             multipliers[ceiling][kind] = multipliers[ceiling].get(kind, 0) + selected * multiplier
         for ceiling, rows in multipliers.items():
             zero = np.zeros_like(self._placement_limits.occupancy[ceiling].running)
-            absolute, skew, minimum = (rows.get(kind, zero) for kind in ("ceiling", "skew", "minimum"))
-            self._add_ceiling(ceiling, absolute, skew, minimum, last_steps[ceiling])
+            cap, skew, minimum = (rows.get(kind, zero) for kind in ("ceiling", "skew", "minimum"))
+            self._add_ceiling(ceiling, cap, skew, minimum, last_steps[ceiling])
 
-    def _add_ceiling(
-        self, ceiling: Ceiling, absolute: Ints, skew: Ints, minimum: Ints, last_step: int
-    ) -> None:
-        """Add a ceiling's rows; `absolute`, `skew` and `minimum` are the first three kinds' multipliers.
+    def _add_ceiling(self, ceiling: Ceiling, cap: Ints, skew: Ints, minimum: Ints, last_step: int) -> None:
+        """Add a ceiling's rows, which are of the four kinds listed below.
+
+        `cap` has the multipliers of the kind `ceiling`, and the other parameters those of their own name. The
+        arrays have an entry for each domain, and a last one for the nodes that the ceiling does not count.
 
         A domain that receives a carrier may end with `limit` more counted pods than the minimum over all
         domains. That minimum is between `low` and `high`, so a variable t in [0, 1] gives it as
@@ -227,7 +230,7 @@ class Lagrangian:
         free_at_high = np.maximum(ceiling.limit + high - running, 0)
         spare = self._placement_limits.spare(ceiling)  # limit + high − staying
         # The right-hand sides at t = 0.
-        self.constant -= _exact_dot(absolute, np.maximum(spare, 0))
+        self.constant -= _exact_dot(cap, np.maximum(spare, 0))
         self.constant -= _exact_dot(skew, free_at_low)
         self.constant -= _exact_dot(minimum, running - low)
         # How much the right-hand sides, times their multipliers, grow from t = 0 to t = 1.
@@ -242,7 +245,7 @@ class Lagrangian:
         # The Lagrangian is linear in t, so its minimum is at t = 0 or t = 1.
         self.constant += min((high - low) * sum(minimum.tolist()) - growth, 0)
         for cls in ceiling.counted_carriers:
-            self._local_profit[cls] -= (absolute + skew)[ceiling.domain]
+            self._local_profit[cls] -= (cap + skew)[ceiling.domain]
         for cls in ceiling.raising_classes or ():
             self._local_profit[cls] += minimum[ceiling.domain]
         running_domains = ceiling.domain[self._model.initial_nodes[ceiling.running]]

@@ -6,7 +6,7 @@ Array shapes use K for classes, N for nodes, P for pods and D for capacity dimen
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ....framework.index.cluster import Cluster
     from ....models.kubernetes.label_selectors import CompiledSelector
 
-Eviction = tuple[str, ...]
+EvictionWay = tuple[str, ...]
 """One way to evict a pod, as the names of the *rows* (linear inequalities) that count the eviction.
 
 Each tier is a row, and so is each limit on evictions. A pod has up to two ways, within its
@@ -37,6 +37,9 @@ PodDisruptionBudgets (PDBs) and in violation of them:
     ("maxEvictions", "evicted[priority=9,victim=0]", "pdb[default/web]")
     ("maxEvictions", "evicted[priority=9,victim=0]", "maxViolations", "violations[priority=9]")
 """
+
+_FREE_OF_CHARGE: Final[EvictionWay] = ()
+"""The way that counts in no row."""
 
 
 class NodeModel:
@@ -84,6 +87,7 @@ class NodeModel:
             "maxViolations": cluster.snapshot.limits.violations,
         }
         self.limits = limits | {name: limit for name, limit in overall.items() if limit is not None}
+        # For each label class, its running pods and only the first pod of each class of pending pods.
         self._by_labels: dict[int, list[int]] = defaultdict(list)
         for pod in (*cluster.bound, *(pods[0] for pods in self.classes)):
             self._by_labels[cluster.pods[pod].label_class].append(pod)
@@ -104,7 +108,7 @@ class NodeModel:
         classes = [self.class_of[pod] for pod in pods if pod in self.class_of]
         return classes, [pod for pod in pods if pod not in self.class_of]
 
-    def possible_evictions(self, zero_tiers: Collection[str]) -> dict[tuple[Eviction, ...], list[int]]:
+    def possible_evictions(self, zero_tiers: Collection[str]) -> dict[tuple[EvictionWay, ...], list[int]]:
         """Return the `evictions` without the ways that count in one of `zero_tiers` or in a limit of 0."""
         forbidden = {*zero_tiers, *(name for name, limit in self.limits.items() if limit == 0)}
         ways_of = {}
@@ -151,7 +155,7 @@ class NodeModel:
                     gains.setdefault(tier, Counter())[cls] = gain
         return gains
 
-    def _evictions(self) -> dict[tuple[Eviction, ...], list[int]]:
+    def _evictions(self) -> dict[tuple[EvictionWay, ...], list[int]]:
         """Group the evictable pods by the ways to evict them; a way lists the rows that it counts in.
 
         An eviction either uses up the pod's PDBs or counts as a violation. Its tier is that of its *level*,
@@ -159,7 +163,7 @@ class NodeModel:
         """
         cluster, every_budget = self.cluster, budgets(self.cluster)
         equivalent = defaultdict(list)
-        result: dict[tuple[Eviction, ...], list[int]] = defaultdict(list)
+        result: dict[tuple[EvictionWay, ...], list[int]] = defaultdict(list)
         for pod in np.flatnonzero(self.evictable).tolist():
             info = cluster.pods[pod]
             charged = tuple(charged_budgets(cluster, pod))
@@ -169,7 +173,7 @@ class NodeModel:
             # A terminating pod leaves anyway. A pod has no level if no priority of the round is above its
             # own, in which case a preemptor can at most wait for it.
             if terminating or level is None:
-                result[((),)] += pods  # one way, which counts in no row
+                result[(_FREE_OF_CHARGE,)] += pods
                 continue
             pdbs = (f"pdb[{every_budget[budget].key}]" for budget in charged)
             ways = [("maxEvictions", tiers.evicted(level, priority), *pdbs)]

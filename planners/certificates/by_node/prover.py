@@ -1,7 +1,8 @@
-"""Find certificates of version 3 with the solver's node relaxation.
+"""Find certificates with the solver's node relaxation, which has one knapsack for each node.
 
-The relaxation keeps its best dual values (prices) for each tier as a *cut*: a bound on the tier's cost that
-is linear in the costs of the tiers above, which are called `given`. `export` turns a cut into a certificate.
+The relaxation keeps its best dual values, or *prices*, for each tier as a *cut*: a bound on the tier's cost
+that is linear in the costs of the tiers above, which are called `given`. `export` renames and rounds a cut's
+prices, which makes them the *multipliers* of a certificate.
 
 An error here cannot prove a false bound, because every certificate is verified before it is returned.
 """
@@ -23,7 +24,7 @@ from ....solver.plans.replay import moves_of, outcome_of
 from ....solver.search.array_search import array_model, kept_relaxations
 from ....solver.work import charge
 from ..verifier import InvalidCertificate
-from .export import PriceNames, certificate_of
+from .export import PriceTranslator, certificate_of
 from .verifier import NodeVerifier
 
 if TYPE_CHECKING:
@@ -47,13 +48,14 @@ class Prover:
     def __init__(self, cluster: Cluster, plan: Plan) -> None:
         self._cluster = cluster
         self._plan = plan
-        cached = kept_relaxations(cluster)
-        self._relaxation = cached.pop() if cached else None
+        # The search leaves its relaxation with the cluster. Take it, so that it is freed with the prover.
+        left_by_search = kept_relaxations(cluster)
+        self._relaxation = left_by_search.pop() if left_by_search else None
         self._verifier = NodeVerifier(cluster)
         self._refused: set[str] = set()  # certificates that failed, as JSON
 
     def from_known_prices(self, tier: Tier, deadline: Deadline) -> Certificate | None:
-        """Certify a tier's bound with the best dual values found so far; return None if that fails.
+        """Certify a tier's bound with the best prices found so far; return None if that fails.
 
         If the bound already follows from which pods have a feasible node, the certificate has no multipliers.
         """
@@ -66,7 +68,7 @@ class Prover:
             return self._without_multipliers(tier, deadline)
         if cut is None or cut.bound(given) < target:
             return None
-        multipliers = PriceNames(model, program, self._verifier).multipliers(cut.prices, given)
+        multipliers = PriceTranslator(model, program, self._verifier).multipliers(cut.prices, given)
         # Every cost of the tier is a multiple of `cut.step`, so `cut.bound` rounds `cut.value` up to one.
         # The value need therefore only exceed the last multiple below the target. The `margin` by which it
         # does so decides how coarsely the multipliers may be rounded.

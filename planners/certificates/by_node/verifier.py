@@ -66,7 +66,8 @@ class NodeVerifier:
         """
         if tier.bound is None or not certifiable(self.model.cluster, tier):
             raise InvalidCertificate("the tier has no bound that a certificate can prove")
-        if len(certificate.cases) != 1 or certificate.cases[0].given:
+        has_branching_conditions = any(case.given for case in certificate.cases)
+        if len(certificate.cases) != 1 or has_branching_conditions:
             raise InvalidCertificate("it must have one case, without conditions")
         # The objective enters the Lagrangian as a row that is named after the tier and has the multiplier
         # `scale`. A certificate must not set that multiplier itself.
@@ -92,8 +93,8 @@ class NodeVerifier:
 
     def _lagrangian(self, tier: Tier, above: Sequence[Tier], multipliers: Mapping[str, int]) -> Lagrangian:
         """Build the relaxation of a tier, given the plan's values in the tiers above."""
-        # A tier above becomes the row `cost <= the plan's cost` if the model can express its cost. That is
-        # also so for the tier `kept`, although its own bound cannot be certified. Omitting a row is safe.
+        # A tier above becomes the row `cost <= the plan's cost` if the model can express its cost: if it is
+        # certifiable, or else has gains, like `tiers.KEPT`. Omitting a row is safe.
         modelled = [
             each for each in above if certifiable(self.model.cluster, each) or each.name in self.model.gains
         ]
@@ -114,14 +115,16 @@ class NodeVerifier:
         gang that needs all its members for its quorum is placed completely or not at all, so it has one gain.
         """
         model = self.model
-        counts_whole_gangs = any(gang.tier == tier for gang in weights_of(model.cluster).gangs)
-        if tier not in model.gains or counts_whole_gangs:
+        # Such a tier gains 1 for each gang that starts, instead of an amount for each pod.
+        is_number_of_gangs = any(gang.tier == tier for gang in weights_of(model.cluster).gangs)
+        if tier not in model.gains or is_number_of_gangs:
             return 1
         gain_by_class = model.gains[tier]
         gang_gains, gang_classes = [], set()
         for group in groups(model.cluster):
             class_of_each_member = [model.class_of[pod] for pod in group.pending if pod in model.class_of]
-            if group.quorum >= len(group.running) + len(class_of_each_member):
+            needs_all_members = group.quorum >= len(group.running) + len(class_of_each_member)
+            if needs_all_members:
                 gang_gains.append(sum(gain_by_class[cls] for cls in class_of_each_member))
                 gang_classes.update(class_of_each_member)
         pod_gains = [gain for cls, gain in gain_by_class.items() if cls not in gang_classes]
