@@ -32,7 +32,7 @@ from ...solver.plans.objective import evaluate_outcome
 from ...solver.plans.replay import ReplayFailure, inadmissible, moves_of, outcome_of, replay_moves
 from ..diagnosis.why.domains import counting_proof_of_group, domain_counts
 from ..diagnosis.why.reasons import lifted, reasons_of
-from ..diagnosis.why.spread_counts import counts_of
+from ..diagnosis.why.spread_counts import spread_counts_field
 from ..diagnosis.why.subjects import find_subject
 from .exhaustive import MAX_NODES, places_any
 from .recount import counting_errors
@@ -155,13 +155,7 @@ def _check_core(
     snapshot: Snapshot, query: Snapshot, subject: Subject, document: Mapping[str, Any]
 ) -> Iterator[Finding]:
     """Check a core: each rule is in the input, none is redundant, and together they block the pods."""
-    # A rule of another system, such as Kueue, is translated into a rule of the pod or group. An answer may
-    # name either the original or the translation.
-    by_identity: dict[tuple[Any, ...], Reason] = {}
-    for rule in reasons_of(subject):
-        if rule.translated_rule is not None:
-            by_identity[rule.translated_rule.identity] = rule
-        by_identity[rule.identity] = rule
+    by_identity = _rules_by_identity(subject)
     core: list[Reason] = []
     identities = [(row["kind"], row["object"], row["field"], row["text"]) for row in document["core"]]
     # A text that matches no rule may be in the wording of an earlier version.
@@ -178,16 +172,9 @@ def _check_core(
             return
         core.append(reason)
     is_undecided = document["answer"] == "open"
+    rules = list(by_identity.values())
     for reason, row in zip(core, document["core"], strict=True):
-        # The row's evidence lifts its rule. The rules outside the core are lifted too, unless it says that
-        # they are "standing", that is, still in force.
-        evidence = row["without"]
-        if evidence["others"] == "standing":
-            to_lift = [rule for rule in by_identity.values() if rule is reason]
-        else:
-            to_lift = [rule for rule in by_identity.values() if rule is reason or rule not in core]
-        claim = f"placeable without this rule: {row['text']}"
-        yield _check_by_replay(claim, lifted(query, to_lift), evidence, undecided=is_undecided)
+        yield _check_rule_is_needed(query, reason, row, core, rules, undecided=is_undecided)
     # `"beside": "what runs"` says that the subject was tried with only the running pods. The domains were
     # then counted without the other pending pods, so they cannot be compared with a count of the whole input.
     ignores_other_pending = bool(document.get("beside"))
@@ -197,8 +184,41 @@ def _check_core(
     if is_undecided:
         yield Finding("no plan places it while all of them apply", None, "the answer is undecided")
         return
-    others = [reason for reason in by_identity.values() if reason not in core]
+    others = [reason for reason in rules if reason not in core]
     yield from _check_core_blocks(snapshot, query, subject, core, others, document)
+
+
+def _rules_by_identity(subject: Subject) -> dict[tuple[Any, ...], Reason]:
+    """Return the subject's rules by the (kind, object, field, text) under which an answer may name them.
+
+    A rule of another system, such as Kueue, is translated into a rule of the pod or group, and appears under
+    both identities. That is harmless, because lifting a rule twice is the same as lifting it once.
+    """
+    by_identity: dict[tuple[Any, ...], Reason] = {}
+    for rule in reasons_of(subject):
+        if rule.translated_rule is not None:
+            by_identity[rule.translated_rule.identity] = rule
+        by_identity[rule.identity] = rule
+    return by_identity
+
+
+def _check_rule_is_needed(
+    query: Snapshot,
+    reason: Reason,
+    row: Mapping[str, Any],
+    core: list[Reason],
+    all_rules: list[Reason],
+    *,
+    undecided: bool,
+) -> Finding:
+    """Replay the steps that place the subject once one rule of the core is lifted."""
+    evidence = row["without"]
+    if evidence["others"] == "standing":  # the rules outside the core stay in force
+        to_lift = [rule for rule in all_rules if rule is reason]
+    else:
+        to_lift = [rule for rule in all_rules if rule is reason or rule not in core]
+    claim = f"placeable without this rule: {row['text']}"
+    return _check_by_replay(claim, lifted(query, to_lift), evidence, undecided=undecided)
 
 
 def _check_core_blocks(
@@ -226,7 +246,7 @@ def _check_core_blocks(
 
 def _matches_row(subject: Subject, reason: Reason, row: Mapping[str, Any]) -> bool:
     """Whether the facts and the counts of a rule are those of the input."""
-    counts = counts_of(subject, reason).get("counts")
+    counts = spread_counts_field(subject, reason).get("counts")
     facts = json.loads(json.dumps(dict(reason.facts)))
     return row.get("facts", {}) == facts and row.get("counts") == counts
 
@@ -293,7 +313,7 @@ def _outcome(cluster: Cluster, evidence: Mapping[str, Any]) -> Outcome:
 def _step_error(cluster: Cluster, evidence: Mapping[str, Any]) -> str:
     """Return the first error in the steps, or an empty string.
 
-    If the cluster has `asked` pods, the steps must place one of them.
+    If the cluster has queried pods, the steps must place one of them.
     """
     outcome = _outcome(cluster, evidence)
     stated_allocations = sorted(evidence["allocations"], key=lambda item: item["claim"])
@@ -329,7 +349,9 @@ def _check_impossibility(
     core: list[Reason],
     document: Mapping[str, Any],
 ) -> Iterator[Finding]:
-    """Check, by one of the available methods, that no plan places the pods while the core applies.
+    """Check that no plan places the pods while the core applies.
+
+    A small round is searched exhaustively even if its proof is recounted, so the claim may get two findings.
 
     A counting proof itself names the rule that excludes each node, so it is recounted on the unchanged
     `snapshot`. A search obeys every rule of its input, so it needs the `relaxed` one.

@@ -64,8 +64,9 @@ def _why_outdated(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation)
     uid_now = {pod.key: pod.metadata.uid for pod in snapshot.pods}
     recorded = answer.execution.pods if answer.execution else ()
     moved = {each.pod for each in recorded if each.replacement}
-    deleted = moved - uid_now.keys()
-    recreated = {each.pod for each in recorded if each.uid and uid_now.get(each.pod, each.uid) != each.uid}
+    deleted = moved - uid_now.keys()  # a missing pod that the answer does not move is ignored
+    still_existing = [each for each in recorded if each.pod in uid_now]
+    recreated = {each.pod for each in still_existing if each.uid and uid_now[each.pod] != each.uid}
     replaced = deleted | recreated
     if not replaced:
         return ""
@@ -121,13 +122,15 @@ def _drain_findings(snapshot: Snapshot, document: Drain) -> Iterator[Finding]:
         yield Finding(_EVERY_STEP, None, "--never-move is not in the document")
         return
     options = _options_allowing(reasons)
+    # The task normally moves only the pods of the drained nodes. The steps may also evict their gangs'
+    # members on other nodes (`companions`).
     evicted = {step.mark for step in document.steps if step.mark}
     task = task_of(
         snapshot,
         document.nodes,
         DrainOptions(rolling=document.rolling, moves=options),
         ignore_progress,
-        evicted,
+        companions=evicted,
     )
     try:
         # `changes_of` may also return `Deallocate` steps, which are not a `Change`. A drain never has any;

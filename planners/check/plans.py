@@ -119,11 +119,11 @@ def _check_bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding
     if not plan.certificates and all(tier.bound is None for tier in plan.tiers):
         return
     greedy_better = _greedy_where_better(cluster, plan, prefer)
-    certificates = {
+    unused_certificates = {
         each.tier: each for each in plan.certificates if each.relaxation in VERIFIABLE_RELAXATIONS
     }
     # Each version of the certificate format has its own relaxation, and so its own verifier.
-    versions = {each.relaxation for each in certificates.values()}
+    versions = {each.relaxation for each in unused_certificates.values()}
     verifiers: dict[int, Verifier | NodeVerifier] = {}
     if any(certifiable(cluster, tier) for tier in plan.tiers):
         for version in versions:
@@ -136,8 +136,8 @@ def _check_bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding
             pass
         elif greedy_value is not None and signed_cost(tier, greedy_value) < signed_cost(tier, tier.bound):
             yield Finding(claim, False, f"refuted: greedy reaches {greedy_value}")
-        elif tier.name in certificates:
-            certificate = certificates.pop(tier.name)
+        elif tier.name in unused_certificates:
+            certificate = unused_certificates.pop(tier.name)
             verifier = verifiers.get(certificate.relaxation)
             yield _check_certificate(claim, tier, certificate, plan.tiers[:position], verifier)
         elif _is_proven_by_counting(cluster, plan, tier):
@@ -148,19 +148,26 @@ def _check_bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding
         for verifier in verifiers.values():
             if isinstance(verifier, Verifier):
                 verifier.assume_tier_value(tier)
-    for name in sorted(certificates.keys() - greedy_better.keys()):
+    # The certificate of a bound that greedy refutes is unused too, but that bound is already reported.
+    for name in sorted(unused_certificates.keys() - greedy_better.keys()):
         yield Finding(f"the certificate of {name}", False, "the plan has no such bound")
 
 
 def _check_certificate(
-    claim: str, tier: Tier, certificate: Certificate, above: Sequence[Tier], verifier: Verifier | NodeVerifier | None
+    claim: str,
+    tier: Tier,
+    certificate: Certificate,
+    above: Sequence[Tier],
+    verifier: Verifier | NodeVerifier | None,
 ) -> Finding:
     """Verify a certificate, given the tiers `above`. There is no `verifier` if no tier can be certified.
 
     An earlier version of the format may omit some victims. The finding then states that condition.
     """
     if verifier is None:
-        return Finding(claim, False, "invalid certificate: the tier has no bound that a certificate can prove")
+        return Finding(
+            claim, False, "invalid certificate: the tier has no bound that a certificate can prove"
+        )
     try:
         if isinstance(verifier, NodeVerifier):
             verifier.verify(tier, certificate, above)
@@ -206,7 +213,8 @@ def _at_most_placeable(cluster: Cluster, plan: Plan, priority: int, bound: int) 
             classes.setdefault(cluster.pods[i].cls, []).append(i)
     placed = plan.placed()
     unplaced = [pods for pods in classes.values() if not any(cluster.pods[i].key in placed for i in pods)]
-    # `upper` counts the pods not proven unplaceable, and `lower` those for which there is no such proof.
+    # `upper` starts with all pods, and falls with each class that is proven unplaceable. `lower` counts the
+    # pods that no proof will remove: they are placed, have a node, or their proof has failed.
     upper = sum(map(len, classes.values()))
     lower = upper - sum(map(len, unplaced))
     state, pdb_tracker = State.initial(cluster), PdbTracker(cluster)
@@ -218,7 +226,8 @@ def _at_most_placeable(cluster: Cluster, plan: Plan, priority: int, bound: int) 
         subject = Subject(cluster, f"Pod {cluster.pods[i].key}", (i,))
         return core_by_counting(subject, reasons_of(subject)) is not None
 
-    # Proofs can at best reduce `upper` to `lower`, so stop once `bound` is outside that range.
+    # Proofs can at best reduce `upper` to `lower`, so stop once `bound` is outside that range. The first
+    # pass runs the cheap test, and the second the proofs.
     undecided = []
     for pods in unplaced:
         if lower <= bound < upper and has_node(pods[0]):

@@ -78,8 +78,9 @@ class ProofInput:
             for pod in self.other_pending()
             if pod.spec.preemption_policy != "Never" and not pod.spec.scheduling_gates
         ]
-        # The pod's own policy counts only if it is a rule of the core.
-        if self.pod.spec.preemption_policy != "Never" or "preemptionPolicy" not in self.kinds:
+        # The proof must hold with all rules outside the core lifted, including the pod's own policy.
+        never_preempts = self.pod.spec.preemption_policy == "Never" and "preemptionPolicy" in self.kinds
+        if not never_preempts:
             priorities.append(self.pod.priority)
         return max(priorities, default=None)
 
@@ -115,7 +116,11 @@ class ProofInput:
         return value < limit if toleration.operator == "Lt" else value > limit
 
     def running_term_selects(self, owner: Pod, term: PodAffinityTerm, other: Pod) -> bool:
-        """Whether a term of a running pod, `owner`, selects an incoming pod."""
+        """Whether a term of a running pod, `owner`, selects an incoming pod.
+
+        The API server labels every namespace with its name. That label is added here, because the input may
+        lack the incoming pod's Namespace object.
+        """
         name_label = {"kubernetes.io/metadata.name": other.namespace}
         return _selects(
             owner,

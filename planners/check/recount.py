@@ -8,7 +8,8 @@ The proof also lists the *staying* pods, which no plan can evict. The reasons re
 and labels, so that list is checked first.
 
 The few scheduling rules involved are reimplemented here on purpose. Nothing is shared with the index, the
-filters or the code that produced the proof.
+filters or the code that produced the proof. The reasons themselves are taken as given: `answers` has looked
+each one up in the input, so the pod does request a reason's host port or use its volume.
 """
 
 from __future__ import annotations
@@ -104,16 +105,18 @@ def _will_terminate(proof_input: ProofInput, pod: Pod) -> bool:
 
 
 def _is_guarded(proof_input: ProofInput, pod: Pod, max_priority: int) -> bool:
-    """Whether a running pod is protected by an exhausted PDB and by its guard, both rules of the core.
+    """Whether a running pod is protected by an exhausted PDB and by its guard, both reasons of the core.
 
     A *guard* is the lowest priority that may violate the pod's PDB (KEP-4664).
     """
     guard = pod.spec.allow_disruption_by_priority_greater_than_or_equal
     if guard is None or max_priority >= guard or pod.is_terminating:
         return False
-    if not any(rule["kind"] == "guard" and pod.key in rule["facts"]["pods"] for rule in proof_input.core):
+    guards = (reason for reason in proof_input.core if reason["kind"] == "guard")
+    if not any(pod.key in reason["facts"]["pods"] for reason in guards):
         return False
-    budget_keys = {row["object"].partition(" ")[2] for row in proof_input.core if row["kind"] == "budget"}
+    budget_reasons = (reason for reason in proof_input.core if reason["kind"] == "budget")
+    budget_keys = {reason["object"].partition(" ")[2] for reason in budget_reasons}
     budgets = proof_input.snapshot.pod_disruption_budgets
     return any(item.key in budget_keys and _is_exhausted_for(item, pod) for item in budgets)
 
@@ -169,9 +172,11 @@ def _of_affinity(
     if affinity is None or affinity.required is None:
         return "the pod has no required node affinity"
     facts = reason.get("facts")
-    if facts is None:
+    if facts is None:  # the reason is the affinity as a whole
         accepts = affinity.required.matches(node.metadata.labels, node.name)
     else:
+        # The reason is one requirement, on a label or (`ofFields`) on the node's name. Terms are
+        # alternatives, so it excludes a node by itself only if there is just one term.
         terms = affinity.required.node_selector_terms
         fields = {"metadata.name": node.name} if facts["ofFields"] else node.metadata.labels
         requested = requirement(facts["key"], facts["operator"], tuple(facts["values"]))

@@ -1,4 +1,7 @@
-"""Validate the structure of an answer of `explain --why`, as far as its check relies on it."""
+"""Validate the structure of an answer of `explain --why`, as far as its check relies on it.
+
+A *core* is a minimal set of rules that keeps a pod pending.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,10 @@ class _Evidence(PlanModel):
 
 
 class _Without(_Evidence):
-    """The plan that places the pod once a rule is removed."""
+    """The plan that places the pod once a rule of the core is removed.
+
+    `others` says whether the rules outside the core are in force ("standing") or removed too ("lifted").
+    """
 
     others: Literal["standing", "lifted"]
     placed: dict[str, str]

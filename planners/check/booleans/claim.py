@@ -106,16 +106,17 @@ class ClaimVariables:
         return self._choices_by_device.get(id_, ())
 
     def _choices(self) -> Iterator[tuple[str, RequestChoice]]:
-        repeated = self._devices.release.allows_several_shares_per_request
+        # In some releases, all the devices that a request counts may be shares of the same device.
+        may_repeat = self._devices.release.allows_several_shares_per_request
         for request in self.spec.requests:
             if request.exactly is not None:
                 device_request = request.exactly
                 yield (
                     request.name,
-                    RequestChoice(request.name, device_request, device_request.count if repeated else 1),
+                    RequestChoice(request.name, device_request, device_request.count if may_repeat else 1),
                 )
             for other in request.first_available:
-                max_uses = other.count if repeated else 1
+                max_uses = other.count if may_repeat else 1
                 yield f"{request.name}/{other.name}", RequestChoice(request.name, other, max_uses)
 
     def _add_device_variables(self, name: str, choice: RequestChoice) -> None:
@@ -173,7 +174,10 @@ class ClaimVariables:
                 model.add(sum(devices) == choice.request.count * chosen[name])
 
     def _require_all(self, name: str, choice: RequestChoice, chosen: cp_model.IntVar) -> None:
-        """Require an `All` request to take every matching device of a node with complete pools."""
+        """Require an `All` request to take every matching device of a node with complete pools.
+
+        Shared devices are not required, because one that is full may be skipped.
+        """
         booleans, devices = self._booleans, self._devices
         for n, on_node in self.on_node.items():
             required: list[Linear] = []

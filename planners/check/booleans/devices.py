@@ -129,12 +129,16 @@ class _DeviceRows:
             yield claim
 
     def _is_refused(self, key: str) -> bool:
-        """Whether a claim is rejected outright, for a missing class or a disabled gate."""
+        """Whether the allocator rejects a claim without a search."""
         spec = self._index.spec(key)
         alternatives = (alternative for request in spec.requests for alternative in request.alternatives)
-        return spec.constraint_error is not None or any(
-            alternative.error is not None or alternative.selection is None for alternative in alternatives
-        )
+        if spec.constraint_error is not None:  # an empty or feature-gated constraint
+            return True
+        for alternative in alternatives:
+            class_is_missing = alternative.selection is None
+            if class_is_missing or alternative.error is not None:
+                return True
+        return False
 
     def _nodes_with_allocated_devices(self, key: str) -> frozenset[int]:
         """Return the nodes that can access the devices that a claim has in the input."""
@@ -255,6 +259,8 @@ class _DeviceRows:
             limit = max(limit, sum((amount for amount, _ in retained_terms), Fraction(0)))
             booleans.at_most([(amount, used[id_]) for amount, id_ in devices], limit)
             for claim in admin_claims:
+                # All of the claim's devices must fit together, with admin access or not. Shared devices are
+                # left out, because their counters are consumed only once, however many shares are taken.
                 admin_terms = [
                     (amount, claim.uses[name, id_])
                     for amount, id_ in devices

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
 def add_pods(booleans: BooleanModel) -> None:
     """Add all constraints of this module to the model."""
+    # A pod whose profile does not check resources may overcommit a node, so then no capacity row holds.
     if all(_checks_resources(booleans.cluster, i) for i in booleans.cluster.pending):
         _capacity_rows(booleans)
     _quota_rows(booleans)
@@ -67,8 +68,9 @@ def _capacity_rows(booleans: BooleanModel) -> None:
 
 def _quota_rows(booleans: BooleanModel) -> None:
     """Limit each quota's new charges to its available amount, plus what victims release in its tree."""
-    cluster, start, emptied = booleans.cluster, booleans.start.quotas, booleans.state_without_victims.quotas
-    if start is None or emptied is None:
+    cluster, start = booleans.cluster, booleans.start.quotas
+    after_all_evictions = booleans.state_without_victims.quotas
+    if start is None or after_all_evictions is None:
         return
 
     def root_of(quota: str) -> str:
@@ -84,9 +86,11 @@ def _quota_rows(booleans: BooleanModel) -> None:
         for name, amount in charges_on(cluster, v, cluster.pods[v].initial_node):
             released.setdefault(root_of(name), []).append((-amount, is_evicted))
     for name, terms in charged.items():
-        now, without_victims = start.usage.available(name), emptied.usage.available(name)
+        now, without_victims = start.usage.available(name), after_all_evictions.usage.available(name)
         if now is not None and without_victims is not None:
+            # An eviction anywhere in the tree frees at most the victim's charge for this quota.
             booleans.at_most([*terms, *released.get(root_of(name), ())], now)
+            # It may free less, for example under a borrowing limit, so also cap the total.
             booleans.at_most(terms, without_victims)
 
 

@@ -75,21 +75,22 @@ def _outcome(
 
 
 def _allocation(cluster: Cluster, claim: ClaimVariables, n: int, solution: cp_model.CpSolver) -> Allocation:
+    """Return the devices that a solution gives to a claim on node n, in the order of its requests."""
     index = device_index(cluster)
     assert index is not None
+    # The Boolean model identifies a device by a plain (driver, pool, name).
     newest = {tuple(id_): device for id_, device in newest_devices(index).items()}
     alternatives = {
         alternative.result_name: alternative
         for request in index.specs.of(claim.spec).requests
         for alternative in request.alternatives
     }
-    picks = [
-        Pick(alternatives[name], newest[id_], claim.choices[name].amounts.get(id_))
-        for name in claim.choices
-        for (choice_name, id_), times in claim.uses.items()
-        if choice_name == name
-        for _ in range(solution.value(times))
-    ]
+    picks: list[Pick] = []
+    for name, choice in claim.choices.items():  # a choice is a request, or one of its alternatives
+        for (choice_name, id_), times_taken in claim.uses.items():
+            if choice_name == name:
+                for _ in range(solution.value(times_taken)):
+                    picks.append(Pick(alternatives[name], newest[id_], choice.amounts.get(id_)))
     return allocation_from_picks(claim.key, picks, cluster.node_names[n])
 
 

@@ -26,7 +26,7 @@ from .placeable import Verdict, options_for_step, placeable
 from .pod_dependencies import with_group_members
 from .price import cost_of_placing
 from .reasons import reasons_of
-from .spread_counts import counts_of
+from .spread_counts import spread_counts_field
 from .subjects import find_subject
 
 if TYPE_CHECKING:
@@ -135,7 +135,7 @@ def _core(subject: Subject, core: Core) -> dict[str, Any]:
     """Return a core's proof and reasons, each with its *witness*: a plan that works without that reason."""
     proof = counting_proof(subject, core.reasons) or counting_proof_of_group(subject, core.reasons)
     rows = [
-        {**reason.document(), **counts_of(subject, reason), "without": witness_fields(witness)}
+        {**reason.document(), **spread_counts_field(subject, reason), "without": witness_fields(witness)}
         for reason, witness in zip(core.reasons, core.witnesses, strict=True)
     ]
     return {"core": rows, "proof": proof or {"kind": "search"}}

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from .reasons import Reason, Subject
 
 
-def counts_of(subject: Subject, reason: Reason) -> dict[str, Any]:
+def spread_counts_field(subject: Subject, reason: Reason) -> dict[str, Any]:
     """Return the `counts` field for one of the pod's own spread constraints; empty for other reasons."""
     if reason.kind != "topologySpread" or "constraint" not in reason.facts:
         return {}
