@@ -51,6 +51,7 @@ def awaited_victims(solved: SolvedRound) -> AwaitedVictims:
             departed.append(move.pod)
         elif isinstance(move, Bind) and move.pod in nominated:
             departed_from_node = [victim for victim in departed if pods[victim].initial_node == move.node]
+            # A victim without a preemptor is attributed to its node's new pods.
             own_victims = [
                 *victims_by_preemptor.get(move.pod, ()),
                 *(victim for victim in departed_from_node if victim in without_preemptor),
@@ -73,7 +74,8 @@ def _nominated_pods(solved: SolvedRound) -> set[int]:
     cluster, outcome = solved.cluster, solved.outcome
     if solved.plan.stats.admissible:
         return set(outcome.nominations)
-    # Greedy's log lists the nominations of every pass, so derive the final ones.
+    # Only greedy's plans can be inadmissible. Its outcome also has the nominations of pods that it evicted
+    # again later, so derive them from the moves that last.
     final_moves = [move for move in outcome.moves if not _is_undone(move, outcome.placed, cluster)]
     final = derive_nominations(cluster, State.initial(cluster), final_moves, outcome.allocations)
     return set(final.nominations)

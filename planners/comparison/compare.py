@@ -40,10 +40,12 @@ def compare(
     given: Placements | Plan | None = None,
     diagnose: Callable[[SolvedRound, Plan], tuple[PendingCause, ...]] | None = None,
 ) -> Comparison:
-    """Solve a round with both schedulers and compare the plans; see `solve_round` for other parameters.
+    """Solve a round with both schedulers and compare the plans.
 
     Parameters
     ----------
+    waited : float
+        Seconds spent loading the input; they count in `stats.wall_seconds`, not in the time limit.
     without_evictions : bool
         Whether to include the best plan without evictions. If the optimum evicts a pod, that plan is searched
         in the same way, with its own time limit.
@@ -126,7 +128,9 @@ def regressions(earlier: Comparison, now: Comparison) -> list[str]:
 def _first_worse(before: Sequence[Tier], after: Sequence[Tier]) -> str | None:
     """Describe the first tier that got worse, or return None.
 
-    If the tier of a priority no longer exists, a drop in the total of placed pods also counts as worse.
+    If the tier of a priority no longer exists, a drop in the total of placed pods also counts as worse. For
+    example, if 5 pods of priority 0 were placed and now only 1 of priority 9 is, the first tier that changed
+    has improved, although 4 fewer pods are placed.
     """
     names = {tier.name for tier in after}
     removed_tiers = [

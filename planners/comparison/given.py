@@ -97,23 +97,24 @@ def _steps(
 ) -> list[Move]:
     """Return the best order found. If it is invalid, its replay fails at the first rejected pod."""
     placed, victims = _decisions(cluster, given, notes)
-    order = GivenOrder(cluster, placed, victims, devices)
-    # Try a direct order, then a search. If both fail, add the victims that the placements need and retry.
-    if not order.unbound_placements:
-        return order.moves
-    if moves := _search_order(cluster, order, Assignment(placed, victims, devices), deadline):
-        return moves
-    if needed := order.preempt(may_evict_running=given.evicted is None):
+
+    def try_order(victims: frozenset[int]) -> tuple[GivenOrder, list[Move] | None]:
+        """Return the direct order, and valid moves: its own, or else those of a search, or None."""
+        order = GivenOrder(cluster, placed, victims, devices)
+        if not order.unbound_placements:
+            return order, order.moves
+        return order, _search_order(cluster, order, Assignment(placed, victims, devices), deadline) or None
+
+    order, moves = try_order(victims)
+    # If that fails, add the victims that the placements need, and try once more.
+    if moves is None and (needed := order.evict_for_unbound(may_evict_running=given.evicted is None)):
         if count := sum(not cluster.pods[v].terminating for v in needed):
             notes.append(
                 f"{given.source} names no victims; evictions inferred by kube-scheduler's rule: {count}"
             )
-        victims |= needed
-        order = GivenOrder(cluster, placed, victims, devices)
-        if order.unbound_placements:
-            moves = _search_order(cluster, order, Assignment(placed, victims, devices), deadline)
-            if moves:
-                return moves
+        order, moves = try_order(victims | needed)
+    if moves is not None:
+        return moves
     return [*order.moves, *(Bind(*pair) for pair in order.unbound_placements.items())]
 
 
@@ -121,10 +122,11 @@ def _decisions(
     cluster: Cluster, given: Placements, notes: list[str]
 ) -> tuple[dict[int, int], frozenset[int]]:
     """Return the placements and victims that belong to the round, by index."""
+    is_from_later_snapshot = given.observed
     pending = {cluster.pods[i].key: i for i in cluster.pending}
     if outside := [key for key in given.nodes if key not in pending]:
         reason = "is not in the round; check its scheduling gates, and that its schedulerName has a profile"
-        if not given.observed:
+        if not is_from_later_snapshot:
             raise InputError(given.source, f"pod {outside[0]}", "", reason)
         notes.append(f"{given.source}: placements ignored: {len(outside)}; {outside[0]} {reason}")
     placed = {pending[key]: cluster.node_index[node] for key, node in given.nodes.items() if key in pending}
@@ -133,7 +135,7 @@ def _decisions(
         for i in cluster.bound
         if cluster.pods[i].key in (given.evicted or ()) and not cluster.pods[i].terminating
     ]
-    if given.observed:  # read from a later snapshot, in which pods may also have ended by themselves
+    if is_from_later_snapshot:  # pods may also have ended by themselves since
         preemptor_of = preemptor_by_victim(
             cluster, [*map(Leave, victims), *(Bind(*pair) for pair in placed.items())]
         )
@@ -148,7 +150,8 @@ def _search_order(
 ) -> list[Move]:
     """Search other orders; empty if none is found."""
     problem = build_problem(cluster)
-    if not assignment.victims <= {pod for victims in problem.victims for pod in victims.pods}:
+    evictable = {pod for victims in problem.victims for pod in victims.pods}
+    if not assignment.victims <= evictable:  # the search can order only the solver's possible victims
         return []
     released = tuple(move.claim for move in order.moves if isinstance(move, Deallocate))
     return list(Sequencer(problem).order(replace(assignment, deallocated=released), deadline).moves or ())

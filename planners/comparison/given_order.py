@@ -23,10 +23,24 @@ if TYPE_CHECKING:
 class GivenOrder:
     """A greedy order: evict the victims, then bind the pods in the given order.
 
-    Rejected pods are retried until no more can be bound.
+    The constructor builds the order, retrying rejected pods until no more can be bound. If some remain,
+    `evict_for_unbound` can extend it.
+
+    Parameters
+    ----------
+    placed : mapping
+        The node of each pod to bind.
+    victims : collection of int
+        The running pods to evict first.
+    devices : mapping
+        The given allocation of each ResourceClaim.
 
     Attributes
     ----------
+    moves : list of Move
+        The order so far.
+    state : State
+        The state after those moves.
     unbound_placements : dict
         The node of each pod that could not be bound yet.
     """
@@ -47,7 +61,7 @@ class GivenOrder:
             self.moves += self._release_idle_claims(self.state)
             self._bind_all_possible()
 
-    def preempt(self, *, may_evict_running: bool) -> set[int]:
+    def evict_for_unbound(self, *, may_evict_running: bool) -> set[int]:
         """Evict pods so that the unbound pods can be bound, and return those victims.
 
         Terminating pods are always candidates, and running ones only if `may_evict_running`.
@@ -83,7 +97,12 @@ class GivenOrder:
             for v in violating
             if (minimum := pods[v].min_priority_to_violate_pdb) is not None and minimum > pods[pod].priority
         }
-        candidates.sort(key=lambda v: (pods[v].terminating, v not in protected, v not in violating))
+
+        def reprieve_rank(v: int) -> tuple[bool, int]:
+            # Terminating pods come last, because they leave anyway and so are the cheapest victims.
+            return pods[v].terminating, 0 if v in protected else 1 if v in violating else 2
+
+        candidates.sort(key=reprieve_rank)  # stable, so the more important pod stays first within a rank
         eviction_sets = [self._evicted_with(v) for v in candidates]
 
         def suffice(victims: set[int]) -> bool:

@@ -109,17 +109,26 @@ def _with_pods_pending(snapshot: Snapshot, selected: Collection[str]) -> tuple[S
     while rescheduled:
         pending_snapshot = without_pods(snapshot, removed=(), recreated=rescheduled)
         current, cluster = observed_placements(pending_snapshot, snapshot), build_cluster(pending_snapshot)
-        pods = cluster.pods
         placed = {cluster.pod_index[key]: cluster.node_index[node] for key, node in current.nodes.items()}
         stuck = _cannot_return(cluster, placed, current)
         if not stuck:
             return pending_snapshot, replace(current, source="today's placement", evicted=frozenset())
         # Keeping one replica in place can block the next, so from the second attempt on keep whole workloads.
-        workload = {i: (pods[i].namespace, frozenset(pods[i].labels.items())) for i in {*placed, *stuck}}
-        blocked = {workload[i] for i in stuck} if retried else set()
-        rescheduled -= {pods[i].key for i in placed if i in stuck or workload[i] in blocked}
+        if retried:
+            stuck = _with_replicas(cluster, stuck, among=placed.keys())
+        rescheduled -= {cluster.pods[i].key for i in placed if i in stuck}
         retried = True
     return snapshot, Placements("today's placement", {})
+
+
+def _with_replicas(cluster: Cluster, pods: set[int], among: Collection[int]) -> set[int]:
+    """Return the pods, and those of `among` that have the same namespace and labels as one of them."""
+
+    def workload(i: int) -> tuple[str, frozenset[tuple[str, str]]]:
+        return cluster.pods[i].namespace, frozenset(cluster.pods[i].labels.items())
+
+    workloads = set(map(workload, pods))
+    return pods | {i for i in among if workload(i) in workloads}
 
 
 def _cannot_return(cluster: Cluster, placed: Mapping[int, int], current: Placements) -> set[int]:
@@ -137,7 +146,10 @@ def _cannot_return(cluster: Cluster, placed: Mapping[int, int], current: Placeme
 
 
 def _free_to_move(snapshot: Snapshot, keys: Collection[str]) -> Snapshot:
-    """Return a snapshot of only the running pods, without PDBs, in which only `keys` are movable."""
+    """Return a snapshot of only the running pods, without PDBs, in which only `keys` are movable.
+
+    Their annotations are dropped, because one might forbid a move. So is `weight_by`, as no pod is pending.
+    """
 
     def marked(pod: Pod) -> Pod:
         annotations = {} if pod.key in keys else {**pod.metadata.annotations, SAFE_TO_EVICT: "false"}

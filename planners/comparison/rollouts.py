@@ -189,7 +189,9 @@ class _RolloutSimulator:
         def add(pods: Iterable[Pod], prefix: str, old: Pod | None = None) -> None:
             """Register each pod under the first unused name `prefix-N`, as the replacement of `old`."""
             for pod in pods:
-                names = (f"{prefix}-{n}" for n in count(len(rollout.new) if old is None else 0))
+                # A Deployment's pods share one prefix, so skip the numbers that its earlier pods took.
+                first_number = len(rollout.new) if old is None else 0
+                names = (f"{prefix}-{n}" for n in count(first_number))
                 pod = renamed_pod(
                     pod, next(n for n in names if f"{item.namespace}/{n}" not in self._used_keys)
                 )
@@ -206,7 +208,7 @@ class _RolloutSimulator:
             add([pod] * (item.spec.replicas - len(rollout.current)), owner.name)
         elif isinstance(item, StatefulSet):
             for old in sorted(rollout.old, key=ordinal_of, reverse=True):
-                if updates_pod(item, old):
+                if updates_pod(item, old):  # not if it is below the partition
                     # Both pods are in the simulated cluster, so the replacement needs a temporary name. The
                     # result has it under the old one.
                     add([factory.replacement(old)], f"{old.name}-new", old)
@@ -228,20 +230,17 @@ class _RolloutSimulator:
             self._roll_daemon_set(item, rollout)
         stuck = [key for key in rollout.new if not self._is_bound(key)]
         unready = self._unready(rollout.current)
-        # The first of these reasons is reported, so the most informative ones come first.
-        reasons = [
-            *(
-                f"{key} {self._failures.get(key, 'is not ready')}"
-                for key in unready
-                if not self._is_bound(key)
-            ),
-            *(
-                f"{rollout.replaces[key].key if rollout.keeps_names else key} {self._failures[key]}"
-                for key in stuck
-                if key in self._failures
-            ),
-            *(f"{key} is not ready" for key in unready),
+        unbound_reasons = [
+            f"{key} {self._failures.get(key, 'is not ready')}" for key in unready if not self._is_bound(key)
         ]
+        stuck_reasons = []
+        for key in stuck:
+            if key in self._failures:
+                reported_key = rollout.replaces[key].key if rollout.keeps_names else key
+                stuck_reasons.append(f"{reported_key} {self._failures[key]}")
+        unready_reasons = [f"{key} is not ready" for key in unready]
+        # The first of these reasons is reported, so the most informative ones come first.
+        reasons = [*unbound_reasons, *stuck_reasons, *unready_reasons]
         desired = len(rollout.new) + len(rollout.current)
         updated = desired - len(stuck) - len(unready)
         return Rollout(
@@ -259,6 +258,7 @@ class _RolloutSimulator:
         old = deque(sorted(rollout.old, key=deletion_rank))
         recreates = item.spec.strategy.type == "Recreate"
         surge, unavailable = rollout_limits(item, desired)
+        max_total, min_available = desired + surge, max(desired - unavailable, 0)
         while recreates and old:
             self._delete(old.popleft())
         # Scale the new ReplicaSet up and the old one down, until a pass changes nothing.
@@ -266,7 +266,8 @@ class _RolloutSimulator:
         progress = None
         while progress != (len(old), target_new, len(self.created)):
             progress = (len(old), target_new, len(self.created))
-            target_new = max(target_new, min(desired, desired + surge - len(old)) - len(rollout.current))
+            max_updated = min(desired, max_total - len(old))
+            target_new = max(target_new, max_updated - len(rollout.current))
             for key in rollout.new[:target_new]:
                 if not self._create(key):
                     break
@@ -274,7 +275,7 @@ class _RolloutSimulator:
             # Pods that are not ready go first, but count against maxUnavailable like the others.
             ready = sum(map(self._is_ready, rollout.current))
             ready += sum(map(self._is_bound, rollout.new[:target_new]))
-            surplus = len(old) + ready - max(desired - unavailable, 0)
+            surplus = len(old) + ready - min_available
             old = deque(sorted(old, key=self._is_ready))
             for _ in range(min(surplus, len(old))):
                 self._delete(old.popleft())
@@ -321,7 +322,10 @@ class _RolloutSimulator:
         return index is not None and bool(self._state.node_of[index] >= 0)
 
     def _is_ready(self, pod: Pod) -> bool:
-        return self._is_bound(pod.key) and (not pod.spec.node_name or is_healthy(pod, {}, self.snapshot.now))
+        if not self._is_bound(pod.key):
+            return False
+        was_bound_by_simulation = not pod.spec.node_name  # such a pod is ready at once
+        return was_bound_by_simulation or is_healthy(pod, disrupted={}, now=self.snapshot.now)
 
     def _unready(self, pods: Iterable[Pod]) -> list[str]:
         return [pod.key for pod in pods if pod.key not in self.deleted and not self._is_ready(pod)]

@@ -106,7 +106,7 @@ class OptimalScheduler:
         """Bind a nominated pod if its node takes it now; return whether its attempt is over."""
         world = self._world
         if world.index.shapes.may_fall_back(item.pod):
-            world.index.touch(item.key)
+            world.index.touch(item.key)  # the timeout of a spread constraint's fallback may have passed
         cluster, state = world.index.current()
         pod = world.pod(item.key, item.uid)
         if pod is None or pod.spec.node_name:
@@ -225,8 +225,8 @@ class OptimalScheduler:
         for key, item in items.items():
             if key in unscheduled:
                 entry = unscheduled[key]
-                # A group that waits for capacity is not waiting for members, so no new pod is needed to end
-                # the wait.
+                # The queue retries a pod on the events that its rejectors listen to. GangScheduling listens
+                # for new members, but this group lacks capacity, so it must not wait for those.
                 rejectors = [plugin for plugin in entry.blocked_by if plugin != names.GANG_SCHEDULING]
                 self._effects.reject(item, rejectors, entry.message, error=not entry.blocked_by)
 
@@ -239,12 +239,12 @@ class OptimalScheduler:
     ) -> None:
         """Record whether each group is scheduled. The `delayed_groups` still wait for their victims."""
         placed = {groups[binding.pod] for binding in plan.bindings if binding.pod in groups} - delayed_groups
+        # In a tree of groups, only the groups that have a member among these count as scheduled.
+        bound_pods = [items[binding.pod].pod for binding in plan.bindings]
         for name in dict.fromkeys(groups.values()):
             status, reason = ("True", "Scheduled") if name in placed else ("False", "Unschedulable")
             condition = Condition(type="PodGroupScheduled", status=status, reason=reason)
-            self._groups.write_condition(
-                name, condition, [items[binding.pod].pod for binding in plan.bindings]
-            )
+            self._groups.write_condition(name, condition, bound_pods)
 
     def _groups_of(self, items: Mapping[str, QueuedPod]) -> dict[str, UnitName]:
         """Return the name of each pod's group, or tree of groups; pods without one are omitted."""

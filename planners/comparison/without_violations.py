@@ -18,8 +18,10 @@ if TYPE_CHECKING:
     from ...solver.plans.objective import TierValue
     from ...solver.plans.outcome import SolvedRound
 
-_MIN_SHARE: Final = 0.25
-"""The share of the time limit that must be left for the second search, and its share of a work limit."""
+_MIN_TIME_SHARE: Final = 0.25
+"""The share of the time limit that must be left for the second search."""
+_WORK_SHARE: Final = 0.25
+"""The second search's share of the work limit, if there is one."""
 
 
 def with_alternative(solved: SolvedRound, options: SolveOptions, watch: ProgressListener) -> Plan:
@@ -46,20 +48,17 @@ def _alternative(
     """Return the best outcome found without violations, or None if its search is interrupted."""
     plan, cluster = solved.plan, solved.cluster
     seconds_left = options.time_limit - plan.stats.wall_seconds
-    # An unproven search has used up its time, except the reserve for `spare_violating_victims`.
-    if plan.status != "OPTIMAL" or (
-        not options.work_limit and seconds_left < _MIN_SHARE * options.time_limit
-    ):
+    first_search_hit_its_limit = plan.status != "OPTIMAL"
+    too_little_time = not options.work_limit and seconds_left < _MIN_TIME_SHARE * options.time_limit
+    if first_search_hit_its_limit or too_little_time:
         spared, value = spare_violating_victims(solved)
         evictions = sum(not cluster.pods[victim].terminating for victim in spared.victims)
         return _summary(plan, value.tiers, len(spared.placed), evictions, proven=False)
-    options = replace(
-        options,
-        limits=replace(cluster.snapshot.limits, violations=0),
-        time_limit=options.time_limit if options.work_limit else seconds_left,
-        work_limit=options.work_limit and _MIN_SHARE * options.work_limit,
-        certifier=None,
-    )
+    options = replace(options, limits=replace(cluster.snapshot.limits, violations=0), certifier=None)
+    if options.work_limit:
+        options = replace(options, work_limit=_WORK_SHARE * options.work_limit)
+    else:
+        options = replace(options, time_limit=seconds_left)
     other = solve_round(cluster.snapshot, options, watch=watch).plan
     if other.stats.interrupted:
         return None
