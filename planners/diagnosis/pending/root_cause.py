@@ -108,8 +108,9 @@ def root_cause(cluster: Cluster, state: State, i: int) -> RootCause:
 
 
 def _rank(plugin: FilterPlugin) -> tuple[bool, int]:
-    """Return the sort key of a filter: those of `_ORDER` first, and order-dependent ones last."""
-    return plugin.skips_rejected_nodes, _ORDER.index(plugin.name) if plugin.name in _ORDER else len(_ORDER)
+    """Return the sort key of a filter: cheap ones before expensive ones, and then by `_ORDER`."""
+    is_expensive = plugin.skips_rejected_nodes  # it runs only on the nodes that the others let pass
+    return is_expensive, _ORDER.index(plugin.name) if plugin.name in _ORDER else len(_ORDER)
 
 
 def _hold_reason(cluster: Cluster, i: int) -> str:
@@ -177,6 +178,7 @@ def _shortage(requests: ResourceRequests, state: State, i: int, nodes: Bools) ->
     pinned = _names_its_node(cluster, i) or any(map(_is_node, _locations(cluster, i)))
     kind: CauseKind = "pinned" if pinned else "capacity"
     if everywhere := [name for name, lacks in short.items() if lacks.all()]:
+        # Each is a sufficient cause. Pod slots and extended resources come last, and say more than cpu.
         return RootCause(kind, f"not enough free {everywhere[-1]} on {eligible}")
     return RootCause(kind, f"none of the {eligible} has all their requests free at once")
 

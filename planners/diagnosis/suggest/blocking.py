@@ -53,7 +53,8 @@ _RELAXED: Final = {
 }
 """For each kind of step that changes the pod's own spec, the kinds of rules that it can relax.
 
-Steps on pod affinity and topology spread list none: a core with such a rule restricts no step at all.
+Steps on pod affinity and topology spread list none. Those rules are `NON_MONOTONE_KINDS`, and for a core that
+has one, `steps_affecting` returns before it reads this table.
 """
 
 
@@ -72,6 +73,7 @@ def core_of(
         return tuple(counting_core)
     if counting_only or cutoff.expired:
         return ()
+    # Ask whether any plan places one of the subject's pods. Only a proven "no" has a core.
     snapshot = replace(cluster.snapshot, asked=tuple(sorted(subject.keys)))
     if placeable(snapshot, options, cluster).verdict is not Verdict.NO:
         return ()

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from ....framework.rules.budgets import budgets
 from ....models.inputs import step_costs
 from ....models.inputs.changes import COPY_OF_NODE_PREFIX, AddNodes, CordonNode, DeletePod
-from .pod_steps import changes_spread_counts, honours_taints, placeable_pods
+from .pod_steps import changes_spread_counts, honours_taints, pods_with_profile
 from .step import Step
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ def _uncordon_steps(inputs: StepInputs) -> Iterator[Step]:
     # A cordoned node is tainted. Without the taint, it counts in spread constraints that honour taints, and
     # may lower their minimum.
     may_harm = changes_spread_counts(inputs, inputs.subject.cluster.pending, honours_taints)
-    may_harm_subject = changes_spread_counts(inputs, placeable_pods(inputs), honours_taints)
+    may_harm_subject = changes_spread_counts(inputs, pods_with_profile(inputs), honours_taints)
     if cost is not None:
         for node in inputs.snapshot.nodes:
             if node.spec.unschedulable:
@@ -156,7 +156,7 @@ def _add_node_steps(inputs: StepInputs) -> Iterator[Step]:
         inputs, inputs.subject.cluster.pending, lambda constraint: True
     )
     may_harm_subject = affects_pdbs or changes_spread_counts(
-        inputs, placeable_pods(inputs), lambda constraint: True
+        inputs, pods_with_profile(inputs), lambda constraint: True
     )
     sources = inputs.node_groups or tuple(
         COPY_OF_NODE_PREFIX + name for name in _distinct_nodes(inputs.snapshot)

@@ -22,7 +22,7 @@ from ....solver.warm import start_from
 from ..why.pod_dependencies import with_group_members
 from ..why.witness import heuristic_plans
 from .change_sets import changed_fields
-from .pod_steps import placeable_pods
+from .pod_steps import pods_with_profile
 from .trial import Feasibility, StepTrial, TrialOutcome, TrialRunner
 
 if TYPE_CHECKING:
@@ -138,7 +138,7 @@ def candidates(inputs: StepInputs, menu: Menu, before: SolvedRound) -> list[tupl
     There are two sorts. The first are small sets of changes to the pod's own spec, if the changed pod fits
     after the best plan. The second are all other steps, one at a time, except those that need evictions.
     """
-    if not (pods := placeable_pods(inputs)):
+    if not (pods := pods_with_profile(inputs)):
         return []
     cluster = before.cluster
     # The subject's first pod represents it.

@@ -146,22 +146,27 @@ def priority_steps(inputs: StepInputs) -> Iterator[Step]:
             if info.min_priority_to_violate_pdb is not None
         }
     )
+    max_priority = inputs.costs.priority  # the highest that may be suggested
     classes = {
         item.value: item.name
         for item in inputs.snapshot.priority_classes
-        if current < item.value <= inputs.costs.priority
+        if current < item.value <= max_priority
     }
     candidates = [
         *sorted(classes),
         *sorted({current + 1, *thresholds, *(threshold + 1 for threshold in thresholds)}),
     ]
-    # A rank is the number of thresholds below a value, and the number not above it.
+
+    def rank(value: int) -> tuple[int, int]:
+        """Return a key that is equal for priorities that compare in the same way with every threshold."""
+        return bisect_left(thresholds, value), bisect_right(thresholds, value)
+
+    # One value of each rank is enough. The first candidate wins, so an existing PriorityClass is preferred.
     value_by_rank: dict[tuple[int, int], int] = {}
     for value in candidates:
-        if current < value <= inputs.costs.priority:
-            value_by_rank.setdefault((bisect_left(thresholds, value), bisect_right(thresholds, value)), value)
-    current_rank = bisect_left(thresholds, current), bisect_right(thresholds, current)
-    levels = sorted(value for rank, value in value_by_rank.items() if rank != current_rank)
+        if current < value <= max_priority and rank(value) != rank(current):
+            value_by_rank.setdefault(rank(value), value)
+    levels = sorted(value_by_rank.values())
     group = subject.group if subject.whole else None
     for level, value in enumerate(levels, start=1):
         class_suffix = f" ({classes[value]})" if value in classes else ""

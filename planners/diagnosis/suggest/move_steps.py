@@ -19,7 +19,7 @@ from ....framework.state.state import State
 from ....models.inputs import step_costs
 from ....models.inputs.changes import DeletePod
 from ....models.moves import MoveOptions
-from .pod_steps import placeable_pods
+from .pod_steps import pods_with_profile
 from .step import Step
 
 if TYPE_CHECKING:
@@ -41,7 +41,7 @@ def move_steps(inputs: StepInputs) -> Iterator[Step]:
     cost, cluster = inputs.costs.of(step_costs.MOVE), inputs.subject.cluster
     if cost is None:
         return
-    pods = placeable_pods(inputs)
+    pods = pods_with_profile(inputs)
     if not pods:
         return
     state = State.initial(cluster)

@@ -75,44 +75,54 @@ def _honours_affinity(constraint: SpreadConstraint) -> bool:
 
 def _lifting_steps(inputs: StepInputs, reason: Reason) -> Iterator[Step]:
     """Yield the step that removes the rule of a reason, if there is such a step and it is enabled."""
-    kind = _STEP_KIND_BY_REASON.get(reason.kind)
-    cost = None if kind is None else inputs.costs.of(kind)
-    if kind is None or cost is None:
+    step_kind = _STEP_KIND_BY_REASON.get(reason.kind)
+    cost = None if step_kind is None else inputs.costs.of(step_kind)
+    if step_kind is None or cost is None or not _may_be_removed(inputs, reason):
         return
-    if kind == step_costs.NODE_AFFINITY and any(
-        is_daemon(info.pod) for info in inputs.subject.representatives
-    ):
-        return  # the controller pins the pod to its node; the term is not in the template
-    if reason.kind in ("nodeSelector", "nodeAffinity") and _selects_flavor(inputs, reason):
-        return
-    target = inputs.subject.name if reason.kind == "taint" else reason.object
-    text = reason.text
-    if kind == step_costs.TOLERATION:
-        facts = reason.facts
-        value = f"={facts['value']}" if facts["value"] else ""
-        text = f"tolerate {facts['key']}{value}:{facts['effect']}"
-    elif kind == step_costs.SCHEDULE_ANYWAY:
-        if "constraint" not in reason.facts:
-            return  # the scheduler's default, not the pod's
-        if not all(_may_be_soft(info, reason.facts["constraint"]) for info in inputs.subject.representatives):
-            return
-        text = f"whenUnsatisfiable ScheduleAnyway for {text}"
-    else:
-        text = f"without {text}"
+    # A taint belongs to a node, but the step adds a toleration to the subject.
+    changed_object = inputs.subject.name if reason.kind == "taint" else reason.object
     # Allowing more nodes can add domains to a spread constraint, which may make the pod harder to place.
-    honours = _SPREAD_TEST_BY_REASON.get(reason.kind)
-    may_harm = honours is not None and changes_spread_counts(inputs, placeable_pods(inputs), honours)
+    may_harm = False
+    if reason.kind == "taint":
+        may_harm = changes_spread_counts(inputs, pods_with_profile(inputs), honours_taints)
+    elif reason.kind in ("nodeSelector", "nodeAffinity"):
+        may_harm = changes_spread_counts(inputs, pods_with_profile(inputs), _honours_affinity)
     yield Step(
-        kind=kind,
-        object=target,
-        text=text,
+        kind=step_kind,
+        object=changed_object,
+        text=_removal_text(reason),
         cost=cost,
-        series=f"{kind} {reason.object} {reason.field} {reason.text}",
+        series=f"{step_kind} {reason.object} {reason.field} {reason.text}",
         subject_only=True,
         lift=reason.lift,
         may_harm=may_harm,
         may_harm_subject=may_harm,
     )
+
+
+def _may_be_removed(inputs: StepInputs, reason: Reason) -> bool:
+    """Whether the subject's owner could remove a rule by editing the pod template."""
+    representatives = inputs.subject.representatives
+    if reason.kind == "nodeAffinity" and any(is_daemon(info.pod) for info in representatives):
+        return False  # the controller pins the pod to its node; the term is not in the template
+    if reason.kind in ("nodeSelector", "nodeAffinity"):
+        return not _selects_flavor(inputs, reason)
+    if reason.kind == "topologySpread":
+        if "constraint" not in reason.facts:
+            return False  # the scheduler's default, not the pod's
+        return all(_may_be_soft(info, reason.facts["constraint"]) for info in representatives)
+    return True
+
+
+def _removal_text(reason: Reason) -> str:
+    """Describe the step that removes a rule."""
+    if reason.kind == "taint":
+        facts = reason.facts
+        value = f"={facts['value']}" if facts["value"] else ""
+        return f"tolerate {facts['key']}{value}:{facts['effect']}"
+    if reason.kind == "topologySpread":
+        return f"whenUnsatisfiable ScheduleAnyway for {reason.text}"
+    return f"without {reason.text}"
 
 
 def _selects_flavor(inputs: StepInputs, reason: Reason) -> bool:
@@ -137,18 +147,10 @@ def _may_be_soft(info: PodInfo, index: int) -> bool:
     return not any(item.topology_key == key and not item.is_hard for item in constraints)
 
 
-def placeable_pods(inputs: StepInputs) -> list[int]:
+def pods_with_profile(inputs: StepInputs) -> list[int]:
     """Return the subject's pods that have a scheduler profile; the rules of the others are unknown."""
     profiles = inputs.subject.cluster.profiles
     return [info.index for info in inputs.subject.infos if info.scheduler in profiles]
-
-
-_SPREAD_TEST_BY_REASON: Final = {
-    "taint": honours_taints,
-    "nodeSelector": _honours_affinity,
-    "nodeAffinity": _honours_affinity,
-}
-"""Maps each kind of reason that excludes nodes to a test for the spread constraints that honour it."""
 
 
 # -- topology spread --

@@ -128,8 +128,9 @@ def suggest(
         return was_interrupted
 
     if len(subjects) > 1 and before.cluster.n_nodes > _SMALL_NODES:
-        # With zero seconds, a question runs no trial. It only looks for a core by counting capacity, which
-        # shows for many subjects that no step can help, at a fraction of the cost of one trial.
+        # With zero seconds, no trial starts, and `core_of` is called with `counting_only`, as always for a
+        # large cluster with little time. That shows for many subjects that no step can help, at a fraction
+        # of the cost of one trial.
         screening = cutoff.fraction(_SCREENING_SHARE)
         for k in largest_first:
             if interrupted or screening.expired:
@@ -336,6 +337,7 @@ class SuggestQuestion:
             quick_search = StepSetSearch(inputs, menu, self.quick_trials, seed, results, report_tried)
             quick_search.run_among(useful, self.alternatives)
         if not results.helpful_trials:  # no set has helped yet
+            # `run` derives the needed steps from `results.core` itself.
             StepSetSearch(inputs, menu, self.trials, seed, results, report_tried).run(self.alternatives)
 
     def answer(self) -> Suggestions:
@@ -388,7 +390,7 @@ class SuggestQuestion:
 
 
 def menu_of(inputs: StepInputs) -> Menu:
-    """Return all steps, grouped by series."""
+    """Return all steps. Those that relax one rule further and further form a series of the menu."""
     return Menu(
         (
             *pod_steps(inputs),

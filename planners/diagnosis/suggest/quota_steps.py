@@ -68,7 +68,9 @@ def _increases_for_all_pending(
 ) -> tuple[Increase, ...]:
     """Return the increases with which the quotas of the subject's `demand` also hold the other pending pods.
 
-    `all_demands` has the total demand of the pending pods for each choice of flavors.
+    `all_demands` has the total demand of the pending pods for each choice of flavors. For example, there may
+    be one total on spot quotas and one on on-demand quotas. The subject's own choice is taken to be the one
+    that shares the most quotas with its `demand`.
     """
 
     def n_shared_quotas(total: Counter[str]) -> int:
@@ -77,7 +79,7 @@ def _increases_for_all_pending(
     total_demand = max(all_demands, key=n_shared_quotas, default=demand)
     # The total normally includes the subject, but not if that is gated or uses a quota that the total lacks.
     on_own_quotas = Counter({name: max(amount, total_demand.get(name, 0)) for name, amount in demand.items()})
-    # What the pending pods charge to other quotas counts as used already.
+    # What the pending pods charge to other quotas counts as used, because it fills common ancestors.
     usage_with_others = usage.copy()
     usage_with_others.charge((name, amount) for name, amount in total_demand.items() if name not in demand)
     return tuple(increases_for(usage_with_others, on_own_quotas))
@@ -95,8 +97,10 @@ def with_quota_increases(step: Step, increases: Iterable[Increase]) -> Step:
 def charge_unit(inputs: StepInputs, quota: Quota) -> int:
     """Return the largest amount that divides every pod's charge of a quota's resource."""
     names = {item.name for item in inputs.snapshot.quotas if item.resource == quota.resource}
-    queueings = (pod.spec.queueing for pod in inputs.snapshot.pods)
-    # Each entry of `charges` lists the flavors that are alternatives.
-    choices = (alternatives for queueing in queueings if queueing for alternatives in queueing.charges)
-    charges = (charge for alternatives in choices for charge in alternatives)
-    return gcd(*(amount for charge in charges for name, amount in charge.amounts if name in names)) or 1
+    amounts = []
+    for pod in inputs.snapshot.pods:
+        if pod.spec.queueing:
+            for alternative_flavors in pod.spec.queueing.charges:
+                for charge in alternative_flavors:
+                    amounts += [amount for name, amount in charge.amounts if name in names]
+    return gcd(*amounts) or 1

@@ -7,7 +7,10 @@ cut is added, it is strengthened by adding steps for as long as the same proof h
 A *step* is one elementary change to the cluster. Steps that relax the same rule further and further, such as
 maxSkew + 1 and maxSkew + 2, form a *series*, in which a step's position is its *level*. A set has at most one
 step of each series. It *helps* if a best plan of the changed round places the *subject*, the pending pod or
-group in question. A failed set also rules out those with lower levels, except in its `fixed_series`.
+group in question.
+
+A failed set also rules out those with lower levels, except in its `fixed_series`. These are the series in
+which a lower level might do better, such as an added node that creates an empty spread domain.
 """
 
 from __future__ import annotations
@@ -151,7 +154,7 @@ class StepSetSearch:
         """
         steps = {step.series: step for step in trial.steps}
         open_series = self._menu.series.keys() - trial.fixed_series
-        extra_steps = [step for step in self._menu.last_steps(open_series) if step not in trial.steps]
+        extra_steps = [step for step in self._menu.highest_steps(open_series) if step not in trial.steps]
         kinds = {step.kind for step in trial.steps}
         used_series = {step.series for step in trial.steps}
         chunks = [
@@ -192,8 +195,10 @@ class StepSetSearch:
         if trial.outcome is TrialOutcome.INFEASIBLE:
             # The quick check only asks whether any plan places the subject, and often settles the question.
             feasibility = self._runner.feasibility(steps)
-            both_infeasible = feasibility is Feasibility.INFEASIBLE and trial.feasibility is feasibility
-            if feasibility is Feasibility.NEVER or both_infeasible:  # still no plan places the subject
+            if feasibility is Feasibility.NEVER:  # none does, whichever other pods are pending
+                return True
+            # INFEASIBLE depends on this round's other pending pods, so it can repeat only the same proof.
+            if feasibility is Feasibility.INFEASIBLE and trial.feasibility is Feasibility.INFEASIBLE:
                 return True
             if trial.feasibility is not Feasibility.FEASIBLE:  # the trial rested on that check alone
                 return False

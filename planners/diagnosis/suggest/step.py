@@ -131,7 +131,7 @@ class Menu:
 
     steps: tuple[Step, ...]
 
-    def last_steps(self, series: Collection[str] | None = None) -> tuple[Step, ...]:
+    def highest_steps(self, series: Collection[str] | None = None) -> tuple[Step, ...]:
         """Return the last step of each series, or only of the given series."""
         last = {step.series: step for step in self.steps}
         return tuple(step for name, step in last.items() if series is None or name in series)

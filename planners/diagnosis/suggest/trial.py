@@ -83,7 +83,9 @@ class StepTrial:
     outcome : TrialOutcome
     fixed_series : frozenset of str
         A failure also rules out the sets with fewer or weaker steps, but only those that agree with this set
-        in each of these series. If all series are fixed, it rules out this set alone.
+        in each of these series. If all series are fixed, it rules out this set alone. For example, if
+        {maxSkew + 2, one more node} fails and only the nodes are fixed, {maxSkew + 1, one more node} fails
+        too, but {maxSkew + 2} might help. The field means nothing for a set that helps.
     changes : ChangeSet
         The steps as a scenario for `what-if`.
     placed, evicted
@@ -181,7 +183,8 @@ class TrialRunner:
         # say how far it goes.
         on_menu = self._menu_steps.issuperset(steps)
         if on_menu and any(
-            levels.goes_further(candidate, self._harmful_series) for candidate in self._feasible_sets
+            levels.goes_further(candidate, fixed_series=self._harmful_series)
+            for candidate in self._feasible_sets
         ):
             return Feasibility.FEASIBLE
         if self.cutoff.expired:
@@ -232,11 +235,9 @@ class TrialRunner:
         # First, can any plan place the subject?
         feasibility = self._feasibility_in(changed, running)
         if feasibility in (Feasibility.INFEASIBLE, Feasibility.NEVER):
-            fixed_series = (
-                self._harmful_series
-                if feasibility is Feasibility.INFEASIBLE
-                else self._series_harmful_to_subject
-            )
+            # NEVER holds whichever other pods are pending, so a step that harms only those cannot matter.
+            is_never = feasibility is Feasibility.NEVER
+            fixed_series = self._series_harmful_to_subject if is_never else self._harmful_series
             return replace(trial(TrialOutcome.INFEASIBLE, fixed_series), feasibility=feasibility)
         if feasibility is Feasibility.OPEN:
             return trial(TrialOutcome.OPEN, self._all_series)
@@ -262,8 +263,9 @@ class TrialRunner:
             return trial(TrialOutcome.HELPS, self._all_series, forced)
         # Last, solve without the protection, to tell which of the two requirements made the plan worse.
         if protected:
-            best_if_unprotected = _is_also_best(best, self._solve(replace(changed, asked=self._subject_keys)))
-            if best_if_unprotected is not False:  # NOT_BEST would need a proof
+            unprotected = self._solve(replace(changed, asked=self._subject_keys))
+            is_proven_worse = _is_also_best(best, unprotected) is False  # None means undecided
+            if not is_proven_worse:
                 return trial(TrialOutcome.AT_OTHERS_COST, self._all_series)
         return trial(TrialOutcome.NOT_BEST, self._series_affecting_others | self._harmful_series)
 

@@ -36,6 +36,8 @@ def excluded_by_affinity(subject: Subject, reason: Reason) -> Bools:
     cluster, info = subject.cluster, subject.infos[0]
     term = info.terms.required_affinity[reason.facts["term"]]
     ids = cluster.domains(term.topology_key).ids
+    # A pending pod that matches could be placed in any domain, and a pod that matches its own term may be the
+    # first of its kind. Then only the nodes without the topology key are sure to be excluded.
     if any(_matches(term, cluster, j) for j in (info.index, *_other_pending(subject))):
         return np.asarray(ids < 0)
     occupied = {int(ids[cluster.pods[v].initial_node]) for v in cluster.bound if _matches(term, cluster, v)}
@@ -98,11 +100,14 @@ class SpreadBounds:
 
 
 def spread_bounds(subject: Subject, reason: Reason, fixed_pods: tuple[int, ...]) -> SpreadBounds | None:
-    """Return the bounds of a pod's own constraint; None for default constraints or after a fallback."""
-    number = reason.facts.get("constraint")
+    """Return the bounds of a pod's own constraint.
+
+    Return None for default constraints, after a fallback, and if no eligible domain gives a minimum.
+    """
+    index = reason.facts.get("constraint")
     cluster, i = subject.cluster, subject.pods[0]
-    constraint = next((c for c in hard_constraints(cluster, i) if c.index == number), None)
-    if number is None or constraint is None or any(c.fallen_back for c in constraints_of(cluster, i)):
+    constraint = next((c for c in hard_constraints(cluster, i) if c.index == index), None)
+    if index is None or constraint is None or any(c.fallen_back for c in constraints_of(cluster, i)):
         return None
     domains, eligible = cluster.domains(constraint.topology_key), eligible_nodes(cluster, i, constraint)
     pods = cluster.pods
@@ -130,5 +135,5 @@ def spread_bounds(subject: Subject, reason: Reason, fixed_pods: tuple[int, ...])
         n_pending = sum(spread_matches(cluster, constraint, i, j) for j in _other_pending(subject))
         minimum = int(counted(cluster.bound, lambda v: True)[eligible_domains].min()) + n_pending
     exceeds_skew = low + int(constraint.self_match) - minimum > constraint.max_skew
-    rejects = np.append(exceeds_skew, True)[domains.ids]  # the last entry is for nodes without a domain
+    rejects = np.append(exceeds_skew, True)[domains.ids]  # a node without a domain has id -1, so gets True
     return SpreadBounds(domains.ids, tuple(domains.values), low, minimum, rejects)

@@ -39,8 +39,9 @@ def domain_counts(subject: Subject, core: Sequence[Reason]) -> list[dict[str, An
     -------
     list of dict
         `key`, `domain`, `needed` (minCount), `running` (members there), `room` (the most pending members that
-        fit; none if members stay elsewhere), `short` (the shortfall, with at least one new member required; 0
-        if counting shows none), `limitedBy` (the most limiting resource, or null).
+        fit; 0 if a member that cannot be evicted runs in another domain), `short` (the shortfall, with at
+        least one new member required; 0 if counting shows none), `limitedBy` (the most limiting resource, or
+        null).
     """
     group = subject.group
     if group is None or group.min_count is None or not subject.whole:  # the subject is not a whole gang
@@ -59,7 +60,7 @@ def counting_proof_of_group(subject: Subject, core: Sequence[Reason]) -> dict[st
     kinds = {reason.kind for reason in core}
     # A proof needs one of two rules: the minCount, or a topology key by which running members tie the group
     # to their domain.
-    is_tied_to_domain = group_runs(subject) and "topology" in kinds
+    is_tied_to_domain = has_running_members(subject) and "topology" in kinds
     if not ("minCount" in kinds or is_tied_to_domain):
         return None
     for key in dict.fromkeys(row["key"] for row in rows):
@@ -88,7 +89,7 @@ def group_core_by_counting(subject: Subject, reasons: Sequence[Reason]) -> list[
     return minimal
 
 
-def group_runs(subject: Subject) -> bool:
+def has_running_members(subject: Subject) -> bool:
     """Whether some members of the subject's group are already running."""
     return subject.group is not None and bool(subject.group.running)
 

@@ -93,7 +93,8 @@ def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = 
     ----------
     snapshot : Snapshot
         The round. No plan places a pod that is not in the scheduling queue, such as a gated one.
-        `Snapshot.kept` may name running pods, which are then never evicted.
+        `Snapshot.kept` may name running pods, which are then never evicted. In the cluster's index, `asked`
+        is called `queried_pods`, and `kept` is called `protected_pods`.
     options : SolveOptions
         Only `time_limit`, `workers` and `seed` are used. The time limit applies to this call.
     like : Cluster, optional
@@ -123,7 +124,8 @@ def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = 
         return _replayed(subround, search.best, ignores_other_pending=True)
     # Second, add the pending pods that could enable it: one by heuristics, and then all with the solver.
     enablers = enabling_pods(cluster, queried)
-    is_impossible_alone = search.bounds[ASKED] == 0
+    upper_bound_alone = search.bounds[ASKED]
+    is_impossible_alone = upper_bound_alone == 0
     if is_impossible_alone and not enablers:
         return Placeability(Verdict.NO, cluster, Outcome(), ignores_other_pending=True)
     selected_enablers = frozenset(pods_selected_by_rules(cluster, pods_to_place, enablers))
@@ -170,7 +172,7 @@ def _with_enablers(
         raise KeyboardInterrupt
     if result.valuation.by_name()[ASKED]:
         return _replayed(subround, result.best, ignores_other_pending=False)
-    upper_bound, _status = result.bounds[ASKED]
+    upper_bound, _ = result.bounds[ASKED]  # unlike a running search, a result has a pair for each tier
     verdict = Verdict.NO if upper_bound == 0 else Verdict.OPEN
     return Placeability(verdict, cluster, Outcome(), ignores_other_pending=False)
 

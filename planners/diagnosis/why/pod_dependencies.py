@@ -133,7 +133,8 @@ class _PodDependencies:
             i_can_preempt = info.preempts and priority_to_preempt <= info.priority
             if some_pod_can_preempt and (not i_can_preempt or self._blocks_other_nodes(i, v)):
                 thresholds.append(priority_to_preempt)
-            # If pod i never preempts, the threshold above already covers this case.
+            # Another pod may have the priority to violate v's PDB, which pod i lacks. If pod i never
+            # preempts, any pod that can preempt v helps, and the threshold above covers that.
             priority_to_violate = pods[v].min_priority_to_violate_pdb
             if info.preempts and priority_to_violate is not None and priority_to_violate > info.priority:
                 thresholds.append(priority_to_violate)

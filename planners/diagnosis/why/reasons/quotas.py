@@ -2,7 +2,7 @@
 
 A *reason* is one rule that may keep the `subject`, the pod or group in question, pending. Its `lift` removes
 the rule from a snapshot (see `base`). A quota's `retained` amount is the part that it does not lend to
-others.
+others: its nominal amount minus its lending limit, or 0 if it may lend everything.
 """
 
 from __future__ import annotations
@@ -69,10 +69,11 @@ def _quota_limits(subject: Subject) -> Iterator[Reason]:
     if quotas is None:
         return
     usage = quotas.usage
-    charged_pods = (info.index for info in subject.representatives if is_charged(cluster, info.index))
-    charged_quotas = (
-        name for i in charged_pods for _, amounts in charges_by_nodes(cluster, i) for name, _ in amounts
-    )
+    charged_quotas = []
+    for info in subject.representatives:
+        if is_charged(cluster, info.index):
+            for _nodes, amounts in charges_by_nodes(cluster, info.index):
+                charged_quotas += [quota_name for quota_name, _amount in amounts]
     # These quotas and all their ancestors, each once.
     own_quotas = dict.fromkeys(quota_name for name in charged_quotas for quota_name in usage.path(name))
     yield from _lending_limits(usage, own_quotas.keys())
