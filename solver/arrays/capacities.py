@@ -115,6 +115,8 @@ def _attachments(problem: Problem) -> Iterator[_Dimension]:
         demand = [0] * len(problem.classes)
         for cls in with_checkpoints(problem.classes_filtered_by(names.NODE_VOLUME_LIMITS, problem.classes)):
             for own_driver, plugin, count in attachments.exclusive_and_shared(cls.pod).exclusive:
+                # Volumes of an in-tree plugin count only on migrated nodes. Omitting them keeps the row
+                # valid.
                 if own_driver == driver and attachments.nodes_that_count(plugin).all():
                     demand[cls.index] += count
         if any(demand):
@@ -138,9 +140,9 @@ def _static_volumes(problem: Problem) -> Iterator[_Dimension]:
     demands: dict[frozenset[tuple[int, int]], Counter[int]] = {}
     for requirements, counts in claims.items():
         volumes = frozenset(
-            (v, g)
-            for g, members in unbound_volumes_of(cluster).matching_volumes_by_group(requirements).items()
-            for v in members
+            (volume, group)
+            for group, members in unbound_volumes_of(cluster).matching_volumes_by_group(requirements).items()
+            for volume in members
         )
         demands.setdefault(volumes, Counter()).update(counts)
     for volumes in demands:
@@ -182,12 +184,13 @@ def _devices(problem: Problem, devices: DeviceProblem, uncounted: set[int]) -> I
     """
     selected: dict[Hashable, frozenset[tuple[int, int]]] = {}  # pairs of a node and a device kind
     demand_by_devices: dict[frozenset[tuple[int, int]], Counter[int]] = {}
-    uncountable = {kind.index for kind in devices.kinds if kind.shared or kind.is_multi_node}
+    shared_kinds = {kind.index for kind in devices.kinds if kind.shared or kind.is_multi_node}
     for cls in with_checkpoints(problem.classes_filtered_by(names.DYNAMIC_RESOURCES, problem.classes)):
         requests, all_countable = device_requests(devices, cls)
         if not all_countable:
             uncounted.add(cls.index)
         for alternatives in requests:
+            # Requests with equal selectors share one `selection` object.
             key = tuple(id(alternative.selection) for alternative in alternatives)
             if key not in selected:
                 selected[key] = frozenset(
@@ -200,7 +203,7 @@ def _devices(problem: Problem, devices: DeviceProblem, uncounted: set[int]) -> I
             demand_by_devices.setdefault(selected[key], Counter())[cls.index] += min_devices
     victim_of = {pod: v for v in problem.victims for pod in v.pods}
     for device_set, counts in demand_by_devices.items():
-        if any(k in uncountable for _, k in device_set):
+        if any(k in shared_kinds for _, k in device_set):
             uncounted.update(counts)
             continue
         free = np.zeros(problem.cluster.n_nodes, dtype=np.int64)

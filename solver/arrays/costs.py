@@ -73,8 +73,8 @@ class Costs:
         For each gang that a tier counts as a whole: the tier's position, the gang's classes, and the number
         of its pods that must be placed.
     planner_rows : sequence of (mapping, int)
-        Further constraints for the relaxation: a coefficient for the placed or evicted pods of some classes,
-        and the limit on the sum. Local search ignores them.
+        Constraints that a planner adds for the relaxation. Each maps classes to the coefficient of their
+        placed or evicted pods, and has a limit on the sum. Local search ignores them.
     quotas : sequence of QuotaRow
         The limits of queues on the resources of their pods.
     """
@@ -121,7 +121,8 @@ def build_costs(problem: Problem, names: Sequence[str]) -> Costs:
         classes = [offset + v.index for v in victims]
         # Local search must not exceed this PDB if violations are limited, or if some victim may not violate.
         hard = limits.violations is not None or not all(k in violation for k in classes)
-        # The search does not know which victim violates. It takes the worst case: the cost in the first tier.
+        # The search does not know which victim violates. It takes the worst case, the cost with the lowest
+        # position, which is in the most important tier.
         excess_cost = _FORBIDDEN_COST if hard else min(violation[k] for k in classes)
         budgets.append(Allowance(max(budget.allowed, 0), classes, excess_cost))
     eviction_limits = []

@@ -153,7 +153,7 @@ class _CounterBuilder:
     def _select(self, matches: Callable[[int], bool], term: AffinityTerm) -> Matching:
         return self._problem.select(matches, among=term.selector, namespaces=term.namespaces)
 
-    def _filtered(self, plugin: str) -> set[int]:
+    def _classes_checked_by(self, plugin: str) -> set[int]:
         """Return the pod classes whose scheduler profile runs a filter plugin."""
         return {c.index for c in self._problem.classes_filtered_by(plugin, self._problem.classes)}
 
@@ -162,7 +162,11 @@ class _CounterBuilder:
 
         A pending carrier avoids all matching pods, and a matching pending pod avoids the running carriers.
         """
-        problem, cluster, filtered = self._problem, self._cluster, self._filtered(names.INTER_POD_AFFINITY)
+        problem, cluster, filtered = (
+            self._problem,
+            self._cluster,
+            self._classes_checked_by(names.INTER_POD_AFFINITY),
+        )
         # The carriers of each term: pending classes, victim classes, and the nodes of pods that stay.
         pending: dict[AffinityTerm, list[int]] = defaultdict(list)
         victims: dict[AffinityTerm, list[VictimClass]] = defaultdict(list)
@@ -239,7 +243,11 @@ class _CounterBuilder:
 
     def host_ports(self) -> Iterator[DomainCounter]:
         """Yield a counter for each host port of a pending pod, which allows one user of the port per node."""
-        problem, pods, filtered = self._problem, self._cluster.pods, self._filtered(names.NODE_PORTS)
+        problem, pods, filtered = (
+            self._problem,
+            self._cluster.pods,
+            self._classes_checked_by(names.NODE_PORTS),
+        )
         if not any(pods[c.pod].ports for c in problem.classes):
             return
         # By port: the pod and victim classes that use it, and the nodes on which fixed pods do.
@@ -259,9 +267,8 @@ class _CounterBuilder:
                 clashing = [other for other in by_number[port.port] if conflict([port], [other])]
                 matching = sorted({k for other in clashing for k in users[other]})
                 nodes = np.unique(np.array([n for other in clashing for n in fixed[other]], dtype=np.int64))
-                necessary = filtered.issuperset(
-                    k for k in matching if k < len(problem.classes)
-                )  # the pending ones
+                # Only the pending classes need the filter.
+                necessary = filtered.issuperset(k for k in matching if k < len(problem.classes))
                 yield DomainCounter(Rule.CEILING, NODE_KEY, 1, carriers, matching, nodes, necessary=necessary)
 
     def spread(self) -> Iterator[DomainCounter]:
@@ -292,6 +299,9 @@ class _CounterBuilder:
 
         A carrier needs another matching pod in its domain. If only the carriers themselves match, the first
         may go anywhere and the others must join it.
+
+        The counters do not let one carrier satisfy another, since that depends on the order of binding. If
+        carriers match the terms, a counter is therefore stricter than the scheduler, and not `necessary`.
         """
         problem, cluster = self._problem, self._cluster
         by_terms: dict[tuple[AffinityTerm, ...], list[PodClass]] = defaultdict(list)

@@ -38,7 +38,7 @@ def assignment_of(model: ArrayModel, plan: Outcome) -> Assignment:
     node_of = problem.state.node_of.astype(np.int64)
     node_of[list(plan.placed)] = list(plan.placed.values())
     node_of[list(plan.victims)] = OUT
-    nodes = np.maximum(node_of[model.pods], OUT)
+    nodes = node_of[model.pods]  # `State` also has -1, which is `OUT`, for a pod without a node
     cards = np.zeros_like(nodes)
     for item in model.items_of(list(model.shares.requests)):
         assert problem.devices is not None
@@ -100,7 +100,11 @@ def _bindings(
 
 
 def _round_robin_ranks(model: ArrayModel, nodes: Ints) -> Ints:
-    """Rank the items so that pods with a spread constraint are bound round-robin over their domains."""
+    """Rank the items so that pods with a spread constraint are bound round-robin over their domains.
+
+    A pod's rank is its position among the matching pods of its domain, after those that already run there,
+    summed over its constraints. Binding by rank keeps the domains level at every step.
+    """
     ranks = np.zeros(len(nodes), dtype=np.int64)
     for counter in model.counters:
         if counter.rule is Rule.SPREAD and not counter.soft:

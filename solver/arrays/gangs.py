@@ -73,6 +73,7 @@ def build_gangs(problem: Problem, keys: TopologyKeys) -> Gangs:
     result = Gangs()
     for victims in problem.eviction_units.values():  # the running groups that are evicted whole
         result.gangs.append(Gang(sum(v.size for v in victims), [Leaf([offset + v.index for v in victims])]))
+    # The root of each group's tree, or the group itself if it is in none; once each.
     trees = (tree_of(cluster, group) or group for group in groups(cluster) if _has_rule(group))
     roots = {root.index: root for root in trees if root.pending}
     if not roots:
@@ -90,7 +91,8 @@ def build_gangs(problem: Problem, keys: TopologyKeys) -> Gangs:
 
     for root in roots.values():
         leaves = []
-        colocated: dict[int, tuple[int, list[int]]] = {}  # group -> its key, and the classes below it
+        # Each group of the tree with a topology constraint gets a counter: its key, and the classes below it.
+        colocated: dict[int, tuple[int, list[int]]] = {}
         for group in leaves_of(root):
             if classes := list(dict.fromkeys(class_of[pod] for pod in group.pending if pod in class_of)):
                 # The group and those of its ancestors that require one topology domain.

@@ -2,8 +2,8 @@
 
 A *card* is a node-local device with one consumable capacity that no claim holds exclusively. It is modelled
 as a bin within its node. A class is supported if it requests a fixed share of a fixed number of cards, and on
-each node may use either all cards or none. The device requests of other classes are checked only by the
-filters.
+each of its nodes its selector matches exactly the cards. The device requests of other classes are checked
+only by the filters.
 """
 
 from __future__ import annotations
@@ -91,7 +91,7 @@ def build_shares(problem: Problem) -> Shares:
     if max(*free.values(), *released.values(), *sizes) * scale > _MAX_AMOUNT:
         return no_shares(problem)
     width = max(map(len, cards.values()))
-    shares = no_shares(problem, width)
+    shares = no_shares(problem, width)  # arrays of zeros, which are filled below
     for amounts, table in ((free, shares.free), (released, shares.release)):
         for position, amount in amounts.items():
             table[position] = max(int(amount * scale), 0)
@@ -132,9 +132,9 @@ def _requests(
     # The requests of the other classes are for exclusive devices, which `capacities` counts.
     uncounted = [problem.classes[c] for c in sorted(capacities_of(problem).uncounted)]
     for cls in problem.classes_filtered_by(names.DYNAMIC_RESOURCES, uncounted):
-        requests, has_no_others = device_requests(devices, cls)  # each request is a list of alternatives
+        requests, are_all_countable = device_requests(devices, cls)  # each request is a list of alternatives
         has_single_request = len(requests) == 1 and len(requests[0]) == 1
-        if not has_no_others or len(devices.private_claims[cls.pod]) != 1 or not has_single_request:
+        if not are_all_countable or len(devices.private_claims[cls.pod]) != 1 or not has_single_request:
             continue
         [claim], [[request]] = devices.private_claims[cls.pod], requests
         spec = devices.spec(claim)
@@ -143,7 +143,8 @@ def _requests(
             if (spec.number, node) not in sizes:
                 sizes[spec.number, node] = _share_size(devices, request, node, cards.get(node, []))
         distinct = {sizes[spec.number, node] for node in nodes}
-        if not spec.constraints and len(distinct) == 1 and (size := distinct.pop()):
+        size = distinct.pop() if len(distinct) == 1 else None  # it must be known, and equal on all nodes
+        if size and not spec.constraints:
             yield cls.index, (request, size)
 
 

@@ -4,6 +4,9 @@ An *item* is a pod that the search decides on, and it is *absent* if it is on no
 dimension for each resource, and then one for each *card*, a device that pods share. A node may be overloaded
 for a while, at a penalty. `search_state` describes the arrays `s` and the other terms.
 
+`cost` has an entry for each tier, from 1 on; entry `HARD`, 0, counts the breaches of hard limits. Among plans
+of equal cost, the search prefers a small *footprint*, the total load valued at the capacities' dual prices.
+
 Each change updates free capacities, counters and costs incrementally. There are two levels of undo: `undo`
 reverts the latest entries of the *journal*, and `commit_or_undo` commits or reverts the *log*, which holds
 everything since the last commit.
@@ -19,10 +22,10 @@ from .items import (
     domain_list_of,
     gang_of,
     is_absent,
-    is_pending,
     is_victim,
     list_head,
     region_list_of,
+    was_pending,
 )
 from .search_state import (
     ANY_CARDS,
@@ -33,11 +36,12 @@ from .search_state import (
     COST_TIER,
     FOOTPRINT_CHANGE,
     GANG,
-    GANG_KEY,
-    GANG_TIER,
     HARD,
     ITEM,
     JOURNAL_LENGTH,
+    LEAF_KEY,
+    LEAF_PRESENT,
+    LEAF_TIER,
     LOG_LENGTH,
     MAX_FOOTPRINT_CHANGE,
     MOVED_PODS,
@@ -90,9 +94,10 @@ def choose_cards(s: SearchArrays, node: int, cls: int, leaving: int) -> float:
 
 
 def overload_change(s: SearchArrays, node: int, cls: int, leaving: int) -> float:
-    """Return the change in a node's overload penalty plus its footprint, the load at its dual prices.
+    """Return the change in a node's overload penalty plus its footprint.
 
-    A pod of class `cls` enters and the item `leaving` leaves. Either may be `NONE`.
+    A pod of class `cls` enters and the item `leaving` leaves. Either may be `NONE`, which selects a row of
+    zeros.
     """
     change = 0.0
     for d in range(s.free.shape[1]):
@@ -138,8 +143,8 @@ def node_list_index(s: SearchArrays, item: int) -> int:
     If its pod group (*leaf*) must stay in one topology domain and has a placed member, that is the domain.
     """
     leaf = s.leaf[item]
-    if leaf != NONE and s.leaves[leaf, GANG_KEY] != NO_KEY and s.leaves[leaf, PRESENT] > 0:
-        key = s.leaves[leaf, GANG_KEY]
+    if leaf != NONE and s.leaves[leaf, LEAF_KEY] != NO_KEY and s.leaves[leaf, LEAF_PRESENT] > 0:
+        key = s.leaves[leaf, LEAF_KEY]
         for k in range(s.leaf_items.start[leaf], s.leaf_items.start[leaf + 1]):
             node = s.node[s.leaf_items.values[k]]
             if node != NONE and s.domain[key, node] >= 0:
@@ -172,7 +177,10 @@ def add_absence_cost(s: SearchArrays, item: int, sign: int) -> None:
 
 
 def _update_peers(s: SearchArrays, item: int, sign: int) -> None:
-    """Keep the absent items first in their part of `peers`, as one becomes absent (1) or present (-1)."""
+    """Update `peers` as an item becomes absent (1) or present (-1).
+
+    It lists the items by the tier that counts them, and within each tier the absent ones first.
+    """
     group = s.peer_group[item]
     first_present = s.peer_start[group] + s.n_absent[group]
     border = first_present if sign > 0 else first_present - 1
@@ -186,16 +194,16 @@ def _set_absent(s: SearchArrays, item: int, sign: int) -> None:
     """Update costs, peers and gangs when an item becomes absent (1) or present (-1)."""
     add_absence_cost(s, item, sign)
     _update_peers(s, item, sign)
-    if not is_pending(s, item):
+    if not was_pending(s, item):
         s.evictions[s.initial_node[item]] += sign
     leaf = s.leaf[item]
     if leaf != NONE:
-        was_empty = s.leaves[leaf, PRESENT] == 0
-        s.leaves[leaf, PRESENT] -= sign
+        was_empty = s.leaves[leaf, LEAF_PRESENT] == 0
+        s.leaves[leaf, LEAF_PRESENT] -= sign
         s.gangs[s.leaves[leaf, GANG], PRESENT] -= sign
-        is_empty = s.leaves[leaf, PRESENT] == 0
-        tier = s.leaves[leaf, GANG_TIER]
-        if tier > 0 and is_empty != was_empty:  # this tier counts the pod groups that have no pod
+        is_empty = s.leaves[leaf, LEAF_PRESENT] == 0
+        tier = s.leaves[leaf, LEAF_TIER]
+        if tier != HARD and is_empty != was_empty:  # this tier counts the pod groups that have no pod
             s.cost[tier] += 1 if is_empty else -1
 
 
@@ -226,7 +234,7 @@ def _leave_node(s: SearchArrays, item: int, node: int) -> None:
     s.next[s.previous[item]] = s.next[item]
     s.previous[s.next[item]] = s.previous[item]
     count_class(s, class_on(s, item, node), node, -1)
-    if not is_pending(s, item) and node != s.initial_node[item]:
+    if not was_pending(s, item) and node != s.initial_node[item]:
         s.cost[MOVED_PODS] -= 1
 
 
@@ -247,7 +255,7 @@ def _enter_node(s: SearchArrays, item: int, node: int, cards: int) -> int:
     s.previous[s.next[head]] = item
     s.next[head] = item
     count_class(s, cls, node, 1)
-    if not is_pending(s, item) and node != s.initial_node[item]:
+    if not was_pending(s, item) and node != s.initial_node[item]:
         s.cost[MOVED_PODS] += 1
     return cards
 
@@ -316,6 +324,11 @@ def commit_or_undo(s: SearchArrays, keep: bool) -> bool:
     if s.scalars[N_OVERLOADED] == 0:
         s.totals[TOTAL_OVERLOAD] = 0.0  # discards rounding errors
     return keep
+
+
+def undo_all(s: SearchArrays) -> None:
+    """Revert all changes since the last commit."""
+    commit_or_undo(s, False)
 
 
 def limit_to_current_cost(s: SearchArrays) -> None:

@@ -19,10 +19,11 @@ from .assignment import (
     limit_to_current_cost,
     node_list_index,
     undo,
+    undo_all,
     within_limit,
 )
 from .gang_placement import place_gang, place_gang_within
-from .items import domain_list_of, gang_items, gang_of, is_absent, is_pending, is_victim, random_below
+from .items import domain_list_of, gang_items, gang_of, is_absent, is_victim, random_below, was_pending
 from .pod_placement import place_pod, place_with_ejections, try_node
 from .search_state import (
     ANY_CARDS,
@@ -87,7 +88,7 @@ def _try_gang_around(s: SearchArrays, item: int, node: int) -> None:
 def _refill(s: SearchArrays, node: int, tier: int) -> None:
     """Use the capacity that a chain has freed on a node: for its victims, and then for random absent pods.
 
-    Those pods count in `tier`, except the first, which may count in any tier above it too.
+    The first pod is drawn from a random tier down to `tier`, and the others from `tier`.
     """
     reprieve(s, node)
     for attempt in range(_REFILLS):
@@ -96,7 +97,7 @@ def _refill(s: SearchArrays, node: int, tier: int) -> None:
             continue
         # `peers` lists the items of each tier, the absent ones first.
         item = s.peers[s.peer_start[pod_tier] + random_below(s, s.n_absent[pod_tier])]
-        if not is_pending(s, item) or not s.movable[item]:
+        if not was_pending(s, item) or not s.movable[item]:
             continue
         if can_move_alone(s, item):
             try_node(s, item, node, ANY_CARDS)
@@ -124,10 +125,11 @@ def _place_ejected_pods(s: SearchArrays, checkpoint: int, depth: int, tier: int)
     while k < s.scalars[JOURNAL_LENGTH]:
         item = s.journal[k, ITEM]
         k += 1
-        needs_node = is_absent(s, item) and is_pending(s, item) and not s.parked[item]
+        # A parked pod belongs to a tier that is searched later.
+        needs_node = is_absent(s, item) and was_pending(s, item) and not s.parked[item]
         if not needs_node or s.item_class[item] == failed_class:
             continue
-        if depth <= 1:  # a pod that is ejected now may not eject in turn, so it is likely to stay out
+        if depth <= 1:  # a pod that is ejected from now on will probably stay out, so charge its full price
             s.scalars[EJECTS_PENDING_FREELY] = 0
         length_before = s.scalars[JOURNAL_LENGTH]
         if not place(s, item, depth > 0, tier):
@@ -139,8 +141,8 @@ def _place_ejected_pods(s: SearchArrays, checkpoint: int, depth: int, tier: int)
 def run_chain(s: SearchArrays, item: int, tier: int) -> bool:
     """Insert an absent item or relocate a placed one; keep the result unless it is worse down to a tier."""
     limit_to_current_cost(s)
-    s.scalars[CHAIN_NUMBER] += 1
-    s.scalars[EJECTS_PENDING_FREELY] = random_below(s, 2)  # half of the chains eject pending pods freely
+    s.scalars[CHAIN_NUMBER] += 1  # a chain never ejects a pod that it has placed itself
+    s.scalars[EJECTS_PENDING_FREELY] = random_below(s, 2)  # if 1, ejecting a pending pod has almost no price
     depth = random_below(s, _MAX_DEPTH + 1)
     was_absent = is_absent(s, item)
     if not was_absent:
@@ -148,7 +150,8 @@ def run_chain(s: SearchArrays, item: int, tier: int) -> bool:
     checkpoint, eject = s.scalars[JOURNAL_LENGTH], True
     failed = is_absent(s, item) and not place(s, item, eject, tier)
     if failed and was_absent:  # nothing has changed
-        return commit_or_undo(s, False)
+        undo_all(s)
+        return False
     _place_ejected_pods(s, checkpoint, depth, tier)
     for k in range(s.scalars[JOURNAL_LENGTH]):
         old_node = s.journal[k, OLD_NODE]

@@ -89,7 +89,7 @@ def load_kernel(module: ModuleType, deadline: Deadline, *, optional: bool = Fals
     kernel = _load(module, compiling=False)
     if kernel is not None or optional:
         return kernel
-    if _has_cache(module):
+    if _can_write_cache(module):
         start_compiler()
     elif deadline.remaining > _MIN_SECONDS_TO_COMPILE:
         return _load(module, compiling=True)
@@ -98,7 +98,8 @@ def load_kernel(module: ModuleType, deadline: Deadline, *, optional: bool = Fals
 
 def is_compiling() -> bool:
     """Whether this process has started a compiler that is still running."""
-    return bool(start_compiler.cache_info().currsize) and start_compiler().poll() is None
+    has_started = start_compiler.cache_info().currsize > 0  # it is cached, so a second call starts nothing
+    return has_started and start_compiler().poll() is None
 
 
 @cache
@@ -134,7 +135,7 @@ def _dispatcher(module: ModuleType) -> Any:
     return dispatcher
 
 
-def _has_cache(module: ModuleType) -> bool:
+def _can_write_cache(module: ModuleType) -> bool:
     """Whether Numba can be imported and has a writable cache folder."""
     with suppress(ImportError):
         return bool(_dispatcher(module).stats.cache_path)
@@ -179,11 +180,11 @@ def _compile(dispatcher: Any, *, compiling: bool) -> None:
         dispatcher.compile(entry_signature(dispatcher.py_func))
 
 
-def _delete_cache(dispatcher: Any, pattern: str, keep: str = "/") -> None:
+def _delete_cache(dispatcher: Any, pattern: str, keep: str | None = None) -> None:
     """Delete the cache files that match a pattern, except those with `keep` in their name."""
     if folder := dispatcher.stats.cache_path:
         for path in Path(folder).glob(pattern):
-            if path.suffix in (".nbi", ".nbc") and keep not in path.name:
+            if path.suffix in (".nbi", ".nbc") and (keep is None or keep not in path.name):
                 path.unlink(missing_ok=True)
 
 

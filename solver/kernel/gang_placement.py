@@ -18,6 +18,7 @@ from .search_state import (
     GANG_KEY,
     HARD,
     JOURNAL_LENGTH,
+    LEAF_KEY,
     NO_KEY,
     NONE,
     PRESENT,
@@ -58,7 +59,7 @@ def _place_leaf(s: SearchArrays, leaf: int, node_list: int, eject: bool) -> bool
 
 def _place_leaf_in_own_domain(s: SearchArrays, leaf: int, node_list: int, eject: bool) -> bool:
     """Place a pod group that has a topology key of its own in the first of a few domains that takes it."""
-    key, checkpoint = s.leaves[leaf, GANG_KEY], s.scalars[JOURNAL_LENGTH]
+    key, checkpoint = s.leaves[leaf, LEAF_KEY], s.scalars[JOURNAL_LENGTH]
     largest = s.leaf_items.values[s.leaf_items.start[leaf]]
     if node_list == NONE:
         node_list = region_list_of(s, s.item_class[largest])
@@ -75,7 +76,7 @@ def _place_leaf_in_own_domain(s: SearchArrays, leaf: int, node_list: int, eject:
 def place_gang_within(s: SearchArrays, gang: int, node_list: int, eject: bool) -> bool:
     """Place each pod group of a gang within a list of nodes. The caller undoes a failure."""
     for leaf in range(s.gangs[gang, FIRST_LEAF], s.gangs[gang + 1, FIRST_LEAF]):
-        key = s.leaves[leaf, GANG_KEY]
+        key = s.leaves[leaf, LEAF_KEY]
         if key == s.gangs[gang, GANG_KEY] or key == NO_KEY:
             placed = _place_leaf(s, leaf, node_list, eject)
         else:

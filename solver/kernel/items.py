@@ -20,13 +20,16 @@ def random_below(s: SearchArrays, count: int) -> int:
     return int((s.scalars[SEED] * count) >> 32)  # scales the 32 random bits to the range
 
 
-def is_pending(s: SearchArrays, item: int) -> bool:
-    """Whether an item is a pending pod, wherever the search has put it."""
+def was_pending(s: SearchArrays, item: int) -> bool:
+    """Whether an item is pending in the input, wherever the search has put it since."""
     return bool(s.initial_node[item] == NONE)
 
 
 def is_victim(s: SearchArrays, item: int) -> bool:
-    """Whether an item is a running pod that may be evicted, but may not go to another node."""
+    """Whether an item is a running pod that may be evicted, but may not go to another node.
+
+    Every other item, pending or running, has a class for the nodes that it may go to.
+    """
     return bool(s.class_when_moved[item] == NONE)
 
 
@@ -46,7 +49,10 @@ def gang_of(s: SearchArrays, item: int) -> int:
 
 
 def gang_items(s: SearchArrays, gang: int) -> tuple[int, int]:
-    """Return the range of `leaf_items.values` that holds the members of a gang."""
+    """Return the range of `leaf_items.values` that holds the members of a gang.
+
+    A *leaf* is one pod group. The leaves of a gang are consecutive, and end where the next gang's begin.
+    """
     return s.leaf_items.start[s.gangs[gang, FIRST_LEAF]], s.leaf_items.start[s.gangs[gang + 1, FIRST_LEAF]]
 
 

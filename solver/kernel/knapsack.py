@@ -1,8 +1,10 @@
 """Pricing: find columns with a negative reduced cost for the master problem of the node relaxation.
 
 To price a node type is to solve a bounded multidimensional knapsack over the pending pods and the victims
-that may stay. Its solution is a *pattern*, whose reduced cost is that of the empty node minus its profit.
-`knapsack_items` lists the items, `knapsack_bounds` bounds the profit, and `knapsack_search` branches. If the
+that may stay. Its solution is a *pattern*: the new pods and the victims that stay. Its reduced cost is that
+of the empty node minus its profit.
+`knapsack_items` lists the items. `knapsack_bounds` merges the capacity dimensions into one *surrogate*
+dimension, in which each item has a `SIZE`, and bounds the profit. `knapsack_search` branches. If the
 search stops at its `work` limit, a bound takes the place of the optimum, so the result is valid either way.
 
 `price_pods` prices the simpler linear form, whose columns place single pods. `master_state` describes the
@@ -11,7 +13,7 @@ arrays `m`, and defines *block* and *node rule*.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from .knapsack_bounds import dynamic_programming_bound, linear_bound, solve_lp
 from .knapsack_items import collect_items, drop_dominated, mark_constrained, round_capacity, sample_items
@@ -34,10 +36,16 @@ if TYPE_CHECKING:
     from .tables import IntVector
 
 
-def _append_entry(m: MasterArrays, end: int, variable: int, count: int) -> int:
+# The work of computing one variable's reduced cost.
+_WORK_PER_PRICE: Final = 5
+# A variable's gain is multiplied by a random factor up to this, so that node types draw different ones.
+_SCORE_NOISE: Final = 64
+
+
+def _append_entry(m: MasterArrays, end: int, variable: int, n_pods: int) -> int:
     """Write an entry of a new column at `end`; return the new end."""
     m.new_pattern[end, PATTERN_VARIABLE] = variable
-    m.new_pattern[end, PATTERN_COUNT] = count
+    m.new_pattern[end, PATTERN_COUNT] = n_pods
     return end + 1
 
 
@@ -58,6 +66,7 @@ def _add_best_pattern(m: MasterArrays, node_type: int) -> None:
     max_entries = min(len(pattern), m.n_pending) + end_victim - first_victim
     if end + max_entries > len(m.new_pattern):
         return
+    # Count the pods of each variable in `in_pattern`, and reset each count to 0 once it is written.
     for variable in pattern:
         m.in_pattern[variable] += 1
     for variable in pattern:
@@ -73,14 +82,14 @@ def _add_best_pattern(m: MasterArrays, node_type: int) -> None:
     _finish_column(m, node_type, node_type, end)  # each node type is a block
 
 
-def _list_candidates(m: MasterArrays, count: int, best_profit: float) -> tuple[int, float, float]:
+def _list_candidates(m: MasterArrays, n_items: int, best_profit: float) -> tuple[int, float, float]:
     """Put the items that may be in a pattern with more than `best_profit` first in `order`.
 
     Return their number, the linear bound on the profit, and the surrogate capacity.
     """
-    bound, capacity, critical_efficiency = linear_bound(m, count)
+    bound, capacity, critical_efficiency = linear_bound(m, n_items)
     n_candidates = 0
-    for k in range(count):
+    for k in range(n_items):
         item = m.order[k]
         # Forcing an inefficient item into the pattern lowers the bound by its reduced profit.
         reduced_profit = m.item_values[item, PROFIT] - critical_efficiency * m.item_values[item, SIZE]
@@ -91,30 +100,31 @@ def _list_candidates(m: MasterArrays, count: int, best_profit: float) -> tuple[i
 
 
 def _solve_knapsack(
-    m: MasterArrays, node_type: int, count: int, profit_to_beat: float, work: int, needs_bound: bool
+    m: MasterArrays, node_type: int, n_items: int, profit_to_beat: float, work: int, needs_bound: bool
 ) -> tuple[float, float]:
     """Search for a better pattern; return the best profit, and by how much the optimum may exceed it."""
-    round_capacity(m, node_type, count)
-    solve_lp(m, count)
-    n_candidates, bound, capacity = _list_candidates(m, count, profit_to_beat)
+    round_capacity(m, node_type, n_items)
+    solve_lp(m, n_items)
+    n_candidates, bound, capacity = _list_candidates(m, n_items, profit_to_beat)
     mark_constrained(m, node_type, n_candidates)
     n_candidates = drop_dominated(m, n_candidates, work)
     if not needs_bound:
         n_candidates = sample_items(m, n_candidates)
-    use_codes = True
-    profit, profit_without_preemptors, is_optimal = branch_and_bound(
-        m, node_type, n_candidates, capacity, profit_to_beat, work, use_codes
+    skip_dominated = True
+    profit, unrestricted_profit, is_optimal = branch_and_bound(
+        m, node_type, n_candidates, capacity, profit_to_beat, work, skip_dominated
     )
     if needs_bound and not is_optimal:
         bound = min(bound, dynamic_programming_bound(m, n_candidates, work))
         is_optimal = bound <= profit + m.tolerance
-    elif needs_bound and profit_without_preemptors > profit * (1 + ROUNDING):
-        # The need for a preemptor mattered, which dominance ignores. Search again without dominance.
-        bound = profit_without_preemptors
-        n_candidates, _, _ = _list_candidates(m, count, profit)
-        use_codes = False
+    elif needs_bound and unrestricted_profit > profit * (1 + ROUNDING):
+        # A better pattern lacked a pod that may preempt its victims. Its profit still bounds all others, but
+        # dominance may have hidden the best valid pattern, so search again without it.
+        bound = unrestricted_profit
+        n_candidates, _, _ = _list_candidates(m, n_items, profit)
+        skip_dominated = False
         profit, _, is_optimal = branch_and_bound(
-            m, node_type, n_candidates, capacity, profit, work, use_codes
+            m, node_type, n_candidates, capacity, profit, work, skip_dominated
         )
     return profit, 0.0 if is_optimal else max(bound - profit, 0.0)
 
@@ -122,14 +132,15 @@ def _solve_knapsack(
 def _price(m: MasterArrays, node_type: int, work: int, needs_bound: bool) -> None:
     """Add a node type's best pattern if it beats `block_cost`, and update `block_cost` and `block_gap`."""
     add_fixed_to_rules(m, node_type, 1)
-    count, empty_cost = collect_items(m, node_type)
+    n_items, empty_cost = collect_items(m, node_type)
     known_profit = empty_cost - m.block_cost[node_type]  # of the cheapest known column
     m.scalars[BEST_LENGTH] = 0
-    profit, gap = _solve_knapsack(m, node_type, count, max(known_profit, 0.0), work, needs_bound)
+    profit, gap = _solve_knapsack(m, node_type, n_items, max(known_profit, 0.0), work, needs_bound)
     add_fixed_to_rules(m, node_type, -1)
     if profit > known_profit + ROUNDING * abs(known_profit):
         _add_best_pattern(m, node_type)
-    m.block_gap[node_type] = gap
+    m.block_gap[node_type] = gap  # by how much an unfinished search may have missed the optimum
+    # The bound allows for the two margins within which the search does not look for gains.
     m.block_cost[node_type] = empty_cost - (profit + gap) * (1 + 2 * ROUNDING) - m.tolerance
 
 
@@ -165,16 +176,17 @@ def _price_pods_on(m: MasterArrays, node_type: int) -> int:
     drawn, best_score = NONE, 0.0
     add_fixed_to_rules(m, node_type, 1)
     for variable in range(m.n_pending):
-        if not (m.upper[variable] and m.allowed[m.region[variable], node_type]):
+        passes_static_filters = m.allowed[m.region[variable], node_type]
+        if m.upper[variable] == 0 or not passes_static_filters:
             continue
-        m.scalars[WORK] += 5
+        m.scalars[WORK] += _WORK_PER_PRICE
         cost = variable_price(m, variable, node_type)
         gain = m.previous_cost[variable] - cost
         if gain > 0 and max_copies(m, variable, node_type) > 0:
             if cost < m.block_cost[variable]:
                 m.block_cost[variable] = cost
                 m.best_node_type[variable] = node_type
-            score = (gain - m.tolerance) * (1 + random_below(m, 64))
+            score = (gain - m.tolerance) * (1 + random_below(m, _SCORE_NOISE))
             if score > best_score:
                 drawn, best_score = variable, score
     add_fixed_to_rules(m, node_type, -1)

@@ -83,6 +83,8 @@ def _ratio_test(m: MasterArrays, count: int, entering: int, sign: int) -> tuple[
     for row in range(m.demand.shape[1]):
         basic, value = m.basis[row], m.by_dimension[BASIC_VALUE, row]
         fall = sign * m.by_dimension[DIRECTION, row]
+        # A slack is measured in its dimension's units, such as bytes, so its tolerance grows with the
+        # capacity.
         magnitude = 1.0 if basic < count else m.by_dimension[CAPACITY, basic - count] + 1
         distance = _INFINITY
         if fall > _PIVOT_TOLERANCE * magnitude:  # to 0
@@ -216,7 +218,8 @@ def dynamic_programming_bound(m: MasterArrays, count: int, work: int) -> float:
     n_batches = 0
     for item in m.order[:count]:
         n_batches += 1 + int(m.items[item, COPIES] > 1) + int(m.items[item, COPIES] > 3)
-    # `table[u]` is the best profit within u units. The search is over, so its hash table is free for reuse.
+    # `table[u]` is the best profit within u times `UNIT`, which divides every demand. It reuses the memory of
+    # `knapsack_search`, which has finished by now.
     table = m.visited_profit
     n_units = m.by_dimension[CAPACITY, scarce] / m.by_dimension[UNIT, scarce]
     if n_units >= len(table) or n_units * n_batches > _ENTRIES_PER_WORK * work:

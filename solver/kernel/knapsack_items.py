@@ -82,7 +82,7 @@ def collect_items(m: MasterArrays, node_type: int) -> tuple[int, float]:
         m.profit[victim] = variable_price(m, victim, node_type)
         empty_cost += m.profit[victim] * m.upper[victim]
         count = _append_items(m, count, victim, node_type)
-    m.scalars[WORK] += 3 * m.n_pending
+    m.scalars[WORK] += 3 * m.n_pending  # an estimate of the effort, in the units of the work limit
     return count, empty_cost
 
 
@@ -110,11 +110,11 @@ def round_capacity(m: MasterArrays, node_type: int, count: int) -> None:
 
 
 def mark_constrained(m: MasterArrays, node_type: int, count: int) -> None:
-    """Mark the items as `CONSTRAINED` that have a node rule which all items together would break."""
+    """Set `CONSTRAINED` for each item whose node rules would be broken if all items were on the node."""
     for item in m.order[:count]:
         add_item_to_rules(m, item, node_type, m.items[item, COPIES])
     for item in m.order[:count]:
-        rules_hold = add_item_to_rules(m, item, node_type, 0)
+        rules_hold = add_item_to_rules(m, item, node_type, 0)  # adding no copy only tests them
         m.items[item, CONSTRAINED] = 0 if rules_hold else 1
     for item in m.order[:count]:
         add_item_to_rules(m, item, node_type, -m.items[item, COPIES])
@@ -131,9 +131,10 @@ def _dominates(m: MasterArrays, other: int, item: int) -> bool:
 
 
 def _is_replaceable(m: MasterArrays, item: int, n_others: int) -> bool:
-    """Whether the items among the first `n_others` that dominate an item do not all fit beside it.
+    """Whether every pattern with an item omits a better item that could take its place.
 
-    Every pattern with the item then omits a copy of one of them, which could take its place.
+    That is so if the item and all copies of the better ones exceed the node. Better items are more efficient,
+    so they are among the first `n_others` of `order`.
     """
     for d in range(m.demand.shape[1]):
         m.by_dimension[FREE, d] = m.by_dimension[CAPACITY, d] - m.item_demand[item, d]

@@ -40,12 +40,14 @@ from .master_state import (
     WORK,
     MasterArrays,
 )
-from .node_rules import UNAVAILABLE_PROFIT, best_preemptor, required_preemptor_priority
+from .node_rules import best_preemptor, required_preemptor_priority
 from .search_state import NO_PRIORITY, NONE
 
 ROUNDING: Final = 1e-8
-"""Far above the relative rounding error of a search; the bound includes it."""
+"""Relative gains below this are ignored. It is far above the rounding error of a search."""
 
+# The work of bounding one branch.
+_WORK_PER_BOUND: Final = 8
 # The share of the surrogate capacity from which an item is large.
 _LARGE_SHARE: Final = 0.1
 # Codes are computed in floats, which are exact below the first limit. The second one prevents overflow.
@@ -53,8 +55,11 @@ _MAX_CODES: Final = 2.0**53
 _SATURATED: Final = 2.0**54
 
 
-def _may_be_exhausted(m: MasterArrays, count: int, d: int) -> bool:
-    """Whether a dimension can limit a pattern that fits the surrogate dimension."""
+def _distinguishes_patterns(m: MasterArrays, count: int, d: int) -> bool:
+    """Whether patterns that differ in their use of a dimension can have different completions.
+
+    That is so if the dimension may run out before the surrogate dimension does, or has a weight in it.
+    """
     surrogate_capacity = 0.0
     for other in range(m.demand.shape[1]):
         surrogate_capacity += surrogate_capacity_of(m, other)
@@ -70,7 +75,7 @@ def _encode_items(m: MasterArrays, count: int) -> bool:
     """Give each item a `CODE`, such that a pattern's code is their sum; False if codes would be too large.
 
     A code is a number in mixed radix. It has a digit for the copies of each item that a node rule constrains,
-    and a digit for the used units of each dimension that may be exhausted.
+    and a digit for the used units of each dimension that matters.
     """
     place_value = 1.0
     for item in m.order[:count]:
@@ -79,7 +84,7 @@ def _encode_items(m: MasterArrays, count: int) -> bool:
             m.items[item, CODE] = int(place_value)
             place_value = min(place_value * (1 + m.items[item, COPIES]), _SATURATED)
     for d in range(m.demand.shape[1]):
-        if place_value < _MAX_CODES and _may_be_exhausted(m, count, d):
+        if place_value < _MAX_CODES and _distinguishes_patterns(m, count, d):
             for item in m.order[:count]:
                 units = m.item_demand[item, d] / m.by_dimension[UNIT, d]
                 m.items[item, CODE] += int(min(place_value * units, _SATURATED))
@@ -193,17 +198,22 @@ def _offer_pattern(m: MasterArrays, node_type: int, depth: int, profit: float, b
     length = 0
     for position in m.stack[:depth]:
         item = m.order[position]
-        variable = m.items[item, VARIABLE]
-        for _ in range(max(m.items[item, BUNDLED], 1)):
+        # An item is one pod, or a bundle: some pods, and the *supporter* that their affinity needs on the
+        # node.
+        variable, is_bundle = m.items[item, VARIABLE], m.items[item, BUNDLED] > 0
+        n_pods = m.items[item, BUNDLED] if is_bundle else 1
+        for _ in range(n_pods):
             m.current_pattern[length] = variable
             length += 1
-        if m.items[item, BUNDLED]:
+        if is_bundle:
             m.current_pattern[length] = m.supporter[variable]
             length += 1
     priority = required_preemptor_priority(m, node_type, length)
     if priority != NO_PRIORITY:
         preemptor = best_preemptor(m, node_type, length, priority)
-        profit += UNAVAILABLE_PROFIT if preemptor == NONE else m.profit[preemptor]
+        if preemptor == NONE:
+            return best_profit
+        profit += m.profit[preemptor]
         m.current_pattern[length] = preemptor
         length += 1
     if profit <= best_profit:
@@ -221,17 +231,17 @@ def branch_and_bound(
     capacity: float,
     best_profit: float,
     work: int,
-    use_codes: bool,
+    skip_dominated: bool,
 ) -> tuple[float, float, bool]:
     """Search for a pattern with more than `best_profit`, within the surrogate `capacity` and a `work` limit.
 
     The pattern is stored in `best_pattern`. Return the best profit, the best profit without the preemptor
-    rule, and whether the search is complete. With `use_codes` it skips dominated patterns, and may then miss
-    one that is better because it has a preemptor.
+    rule, and whether the search is complete. With `skip_dominated` it skips dominated patterns, and may then
+    miss one that is better because it has a preemptor.
     """
     n_large = _prepare(m, count, capacity)
     max_small_efficiency = m.item_values[m.order[n_large], EFFICIENCY] if n_large < count else 0.0
-    use_codes = use_codes and _encode_items(m, count)
+    skip_dominated = skip_dominated and _encode_items(m, count)
     max_work = m.scalars[WORK] + work
     best_without_rule = best_profit
     is_complete = True
@@ -242,7 +252,7 @@ def branch_and_bound(
         # Descend: take copies until no item from `position` on can lead to a better pattern.
         while position < count and is_complete:
             item = m.order[position]
-            profit_needed = best_profit + m.tolerance - profit
+            profit_needed = best_profit + m.tolerance - profit  # smaller gains are not worth a search
             max_efficiency = max(
                 m.item_values[item, EFFICIENCY], max_small_efficiency if position < n_large else 0.0
             )
@@ -252,13 +262,13 @@ def branch_and_bound(
             if not _can_take(m, item):
                 position += 1
                 continue
-            m.scalars[WORK] += 8
+            m.scalars[WORK] += _WORK_PER_BOUND
             if _bound_from(m, position, n_large, count, size_left) <= profit_needed:
                 break
-            new_code = code + m.items[item, CODE] if use_codes else 0
+            new_code = code + m.items[item, CODE] if skip_dominated else 0
             new_profit = profit + m.item_values[item, PROFIT]
             rules_hold = _take(m, item, node_type, 1)
-            if not rules_hold or (use_codes and not _visit(m, new_code, position, new_profit)):
+            if not rules_hold or (skip_dominated and not _visit(m, new_code, position, new_profit)):
                 _take(m, item, node_type, -1)
                 position += 1
                 continue
@@ -271,14 +281,13 @@ def branch_and_bound(
                 best_profit = _offer_pattern(m, node_type, depth, profit, best_profit)
         if depth == 0:
             return best_profit, best_without_rule, is_complete
-        # Backtrack: put the last copy back, and go on with the next item. Out of work, only the former
-        # remains.
+        # Backtrack: put the last copy back, and go on with the next item. Once out of work, just unwind.
         is_complete = is_complete and m.scalars[WORK] < max_work
         depth -= 1
         item = m.order[m.stack[depth]]
         position = m.stack[depth] + 1
         _take(m, item, node_type, -1)
-        if use_codes:
+        if skip_dominated:
             code -= m.items[item, CODE]
         profit -= m.item_values[item, PROFIT]
         size_left += m.item_values[item, SIZE]

@@ -11,7 +11,8 @@ dual values. Pricing uses a separate copy, `price`, which the caller sets and on
 
 A column is a *pattern*: variables with their counts on one node type. A variable's *terms* are its
 coefficients in the rows. A *block* is a set of columns whose weights have a constant sum, such as the
-patterns of one node type. A *free variable* belongs to no block. `master_state` describes the arrays `m`.
+patterns of one node type. A *free variable* belongs to no block. A term stands for one row in each
+topology domain. `WORK` counts rough estimates of the effort. `master_state` describes the arrays `m`.
 """
 
 from __future__ import annotations
@@ -228,7 +229,10 @@ def _add_to_direction(m: MasterArrays, row: int, amount: float, n_touched: int) 
 
 
 def enter_column(m: MasterArrays, new: int) -> None:
-    """Shift weight to a new column from the earlier ones of its block, and update the dual values."""
+    """Shift weight to a new column from the earlier ones of its block, and update the dual values.
+
+    `new` is an index into the `new_*` arrays, whose columns the caller appends to the others later.
+    """
     # The search direction takes all weight from the block's columns, and gives it to the new one.
     block = m.new_block[new]
     n_touched = 0

@@ -48,14 +48,15 @@ RULE, MATCHES, CARRIES = range(3)  # `rules`; the last two hold 0 or 1
 FIXED_RULE, FIXED_MATCHING = range(2)  # `fixed_counts`
 MATCHING, CARRIERS = range(2)  # `rule_counts`
 
-# Columns of `items`. An *item* of the knapsack is a kind of pod, or a bundle of pods (`knapsack_items`).
+# Columns of `items`. An *item* of the knapsack is a kind of pod, or a *bundle*: some pods together with the
+# pod that their affinity needs on the node.
 VARIABLE: Final = 0
-BUNDLED: Final = 1  # the variable's pods in a bundle with their supporter; 0 for a single pod
+BUNDLED: Final = 1  # in a bundle, the number of the variable's pods; else 0
 COPIES: Final = 2  # the most copies of the item that fit the node
 TAKEN: Final = 3  # the copies in the current pattern
 LP_STATUS: Final = 4  # in the knapsack's LP: 1 at the lower bound, -1 at the upper, and 0 in the basis
 CONSTRAINED: Final = 5  # 1 if a node rule may limit the item
-CODE: Final = 6  # what one copy adds to the code of a pattern (`knapsack_search`)
+CODE: Final = 6  # what one copy adds to a pattern's code, a number that identifies its use of the node
 N_ITEM_COLUMNS: Final = 7
 
 # Columns of `item_values`. Size is the demand as one number, and efficiency is the profit per size.
@@ -72,7 +73,8 @@ BASIC_VALUE: Final = 4  # by row of that LP: the value of the basic variable
 DIRECTION: Final = 5  # by row of that LP: how fast that value falls as the entering variable rises
 N_DIMENSION_ROWS: Final = 6
 
-# Columns of `visited`: the search that wrote the entry, the code of a pattern, and the last item in it.
+# Columns of `visited`: the search that wrote the entry, the code of a pattern, and how far in the order
+# of the items the search had come.
 VISIT_SEARCH, VISIT_CODE, VISIT_PROGRESS, N_VISIT_COLUMNS = range(4)
 
 
@@ -85,7 +87,7 @@ class MasterArrays(NamedTuple):
 
     # The program.
     n_pending: int  # the number of variables that place pending pods
-    tolerance: float  # gains that a knapsack need not search for; its bound includes them
+    tolerance: float  # a knapsack ignores gains below this, and its bound is weakened by as much
     terms: RowLists  # by variable: (first row, key)
     coefficients: FloatVector  # float, parallel to `terms.values`
     domain: SmallMatrix  # [keys, B]: the domain of a node type under each topology key; -1 if it has none
@@ -112,7 +114,8 @@ class MasterArrays(NamedTuple):
     unclipped_dual: FloatVector  # multiplier + penalty * (activity - limit)
     price: FloatVector  # the dual values that pricing uses
 
-    # The variables that belong to no block.
+    # The variables that belong to no block: auxiliary ones, and absent pods or, in the linear form,
+    # evictions.
     free_variables: IntVector
     value: FloatVector  # float[J]: their values
 

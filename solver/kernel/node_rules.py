@@ -3,12 +3,11 @@
 Anti-affinity, host ports and spread are *ceilings*: if a pod that has the constraint (a *carrier*) is on the
 node, the matching pods there must not exceed a limit. The knapsack tests them for each item that it takes.
 
-The *preemptor rule* says that a victim is evicted only if a new pod on its node may preempt it. That pod may
-have no profit, so it is added only to a pattern that is otherwise the best so far.
+The *preemptor rule* says that a victim is evicted only if a new pod on its node may preempt it.
 
 A *variable* is a kind of pending pod if it is below `n_pending`, and else a kind of victim. A *pattern* is
-the pods on one node of a `node_type`; the one under test is `current_pattern[:length]`. `master_state`
-describes the arrays `m`.
+the new pods and the staying victims of one node of a `node_type`; the one under test is
+`current_pattern[:length]`. `master_state` describes the arrays `m`.
 """
 
 from __future__ import annotations
@@ -89,14 +88,16 @@ def _count_pattern(m: MasterArrays, length: int, sign: int) -> None:
 def required_preemptor_priority(m: MasterArrays, node_type: int, length: int) -> int:
     """Return the priority of a preemptor that the current pattern still needs, or `NO_PRIORITY`.
 
-    A victim whose eviction costs nothing is never in the pattern, although it could often stay. Such victims
-    therefore need no preemptor.
+    The knapsack never lets a victim stay whose eviction costs nothing, even if it would fit. Asking for its
+    preemptor would therefore exclude valid patterns.
     """
     required = NO_PRIORITY
     _count_pattern(m, length, 1)
     for k in range(m.victims.start[node_type], m.victims.start[node_type + 1]):
         victim = m.victims.values[k]
-        if m.in_pattern[victim] < m.upper[victim] and m.profit[victim] > 0:
+        is_evicted = m.in_pattern[victim] < m.upper[victim]
+        eviction_has_cost = m.profit[victim] > 0
+        if is_evicted and eviction_has_cost:
             required = max(required, m.priority[victim])  # the lowest priority that may preempt it
     _count_pattern(m, length, -1)
     for variable in m.current_pattern[:length]:

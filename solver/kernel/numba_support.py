@@ -87,14 +87,14 @@ def reference(context: Any, tuple_type: Any) -> Any:
     return result_type(tuple_type), generate_code  # calling a Numba type builds a signature
 
 
-def run_search(arrays: Any, task: int, items: Any, first: int, second: int, third: int) -> int:
-    """Run a task of `search`."""
-    return search_task(reference(arrays), task, items, first, second, third)
+def run_search(arrays: Any, task: int, items: Any, tier: int, patience: int, steps: int) -> int:
+    """Call `search.run_task`, with a reference to the arrays."""
+    return search_task(reference(arrays), task, items, tier, patience, steps)
 
 
-def run_relaxation(arrays: Any, task: int, items: Any, first: int, second: int, third: int) -> int:
-    """Run a task of `relaxation`."""
-    return relaxation_task(reference(arrays), task, items, first, second, third)
+def run_relaxation(arrays: Any, task: int, items: Any, tier: int, patience: int, steps: int) -> int:
+    """Call `relaxation.run_task` likewise. It has the same signature, and names the arguments differently."""
+    return relaxation_task(reference(arrays), task, items, tier, patience, steps)
 
 
 def entry_signature(entry: Any) -> tuple[Any, ...]:
@@ -112,7 +112,10 @@ def enable_checked_cache(dispatcher: Any) -> None:
 
 
 class _Checksummed:
-    """A pickle that is verified when it is read."""
+    """A pickle that is verified when it is read.
+
+    Unpickling calls `_verified`, so Numba's code for loading needs no patch.
+    """
 
     def __init__(self, content: bytes) -> None:
         self._content = content

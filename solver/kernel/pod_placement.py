@@ -4,6 +4,7 @@ An *item* is a pod that the search decides on, and to *eject* it is to take it o
 ejection is its cost in all tiers as one number. A *counter* is a constraint between pods. An argument
 `node_list` is an index into `node_lists`. `search_state` describes the arrays `s` and the other terms.
 
+Placements are steps of an ejection *chain* (`chains`), and a chain never ejects a pod that it has placed.
 Full nodes are compared by trying each one and undoing it; the best is then repeated with the same seed.
 """
 
@@ -18,11 +19,11 @@ from .items import (
     gang_of,
     is_absent,
     is_item,
-    is_pending,
     list_length,
     listed_node,
     random_below,
     random_node,
+    was_pending,
 )
 from .search_state import (
     AFFINITY,
@@ -35,14 +36,13 @@ from .search_state import (
     ITEM,
     JOURNAL_LENGTH,
     KEY,
+    N_NODE_LISTS,
     N_OVERLOADED,
-    NEW_PODS,
     NONE,
     OLD_NODE,
     PRESENT,
     RULE,
     SEED,
-    STAYING_VICTIMS,
     STEPS,
     SearchArrays,
 )
@@ -64,6 +64,9 @@ _MAX_CONFLICTS: Final = 4
 _MAX_SCANNED_ITEMS: Final = 256
 # The pending pods that one placement may bring along for its affinity.
 _MAX_SUPPORTERS: Final = 4
+# The choice of a pod to eject is randomised by a factor from 16 to 23.
+_MIN_NOISE: Final = 16
+_NOISE_RANGE: Final = 8
 # A price per size that is below that of any tier.
 _NEGLIGIBLE_PRICE: Final = 1e-200
 
@@ -71,12 +74,13 @@ _NEGLIGIBLE_PRICE: Final = 1e-200
 def _ejection_price(s: SearchArrays, item: int) -> float:
     """Return the price of an item's absence, with that of the budgets that its eviction exceeds."""
     cls = s.item_class[item]
-    if s.scalars[EJECTS_PENDING_FREELY] and is_pending(s, item):
-        return float(_NEGLIGIBLE_PRICE * s.size[cls])  # a larger pod is harder to place again
+    if s.scalars[EJECTS_PENDING_FREELY] and was_pending(s, item):
+        # The chain expects to find another node for it. That is easier for a smaller pod.
+        return float(_NEGLIGIBLE_PRICE * s.size[cls])
     price = s.absence_price[cls]
     for k in range(s.budgets.start[cls], s.budgets.start[cls + 1]):
         budget = s.budgets.values[k, BUDGET]
-        if not is_pending(s, item) and exceeds_budget(s, item, budget):
+        if not was_pending(s, item) and exceeds_budget(s, item, budget):
             price += s.budget_price[budget]
     return float(price)
 
@@ -100,20 +104,20 @@ def _may_eject(s: SearchArrays, item: int) -> bool:
     """Whether an item may leave: it is not locked, and if it is a running pod, it has a preemptor."""
     if _is_locked(s, item):
         return False
-    return is_pending(s, item) or has_preemptor(s, item, top_priority(s, s.initial_node[item]))
+    return was_pending(s, item) or has_preemptor(s, item, top_priority(s, s.initial_node[item]))
 
 
 def _cheapest_relief(s: SearchArrays, node: int) -> int:
     """Return the item of an overloaded node with the lowest price for the overload that it removes."""
     best, best_ratio = NONE, FAILED
-    for kind in range(NEW_PODS, STAYING_VICTIMS + 1):
+    for kind in range(N_NODE_LISTS):  # its new pods, and then its victims
         item = first_item(s, node, kind)
         while is_item(s, item):
             relief = 0.0
             for d in range(s.free.shape[1]):
                 relief += s.initial_penalty[d] * min(s.load[item, d], max(-s.free[node, d], 0.0))
             if relief > 0:
-                noise = 16 + random_below(s, 8)  # varies the ratio by up to 44 %
+                noise = _MIN_NOISE + random_below(s, _NOISE_RANGE)
                 ratio = _ejection_price(s, item) * noise / relief
                 if not can_move_alone(s, item):  # its whole gang would leave
                     ratio *= s.gangs[gang_of(s, item), PRESENT]
@@ -125,7 +129,7 @@ def _cheapest_relief(s: SearchArrays, node: int) -> int:
 
 def _conflicting_item(s: SearchArrays, counter: int, node: int) -> int:
     """Return an item of a counter in a node's domain, preferably on the node itself; or `NONE`."""
-    for kind in range(NEW_PODS, STAYING_VICTIMS + 1):
+    for kind in range(N_NODE_LISTS):  # its new pods, and then its victims
         item = first_item(s, node, kind)
         while is_item(s, item):
             if not _is_locked(s, item) and is_counted_by(s, s.item_class[item], counter):
@@ -172,22 +176,32 @@ def _force_onto(s: SearchArrays, item: int, node: int) -> bool:
     return True
 
 
+def _last_supporter(s: SearchArrays, item: int, node: int) -> tuple[int, int]:
+    """Follow the affinity of an item on a node to a pod that needs no other; return it and a node for it.
+
+    That is the item itself if its affinity holds. The node is `NONE` if the search fails.
+    """
+    pod, target = item, node
+    for _ in range(_MAX_SUPPORTERS):
+        counter = unmet_affinity(s, pod, target)
+        if counter == NONE:
+            break
+        pod = choose_supporter(s, counter)
+        target = NONE if pod == NONE else node_for_supporter(s, pod, counter, target)
+        if target == NONE:
+            break
+    return pod, target
+
+
 def _bring_supporters(s: SearchArrays, item: int, node: int) -> bool:
     """Move pending pods, the *supporters*, into a node's domains until they satisfy an item's affinity.
 
-    A supporter may need a supporter itself. Each pass follows that dependency to its end, and places the
-    last pod.
+    A supporter may need a supporter itself, so the last one of such a sequence is placed first.
     """
     for _ in range(_MAX_SUPPORTERS):
-        pod, target = item, node
-        for _ in range(_MAX_SUPPORTERS):
-            counter = unmet_affinity(s, pod, target)
-            if counter == NONE:
-                break
-            pod = choose_supporter(s, counter)
-            target = NONE if pod == NONE else node_for_supporter(s, pod, counter, target)
-            if target == NONE:
-                return False
+        pod, target = _last_supporter(s, item, node)
+        if target == NONE:
+            return False
         if pod == item:
             break
         if not is_absent(s, pod):
@@ -205,7 +219,7 @@ def place_with_ejections(s: SearchArrays, item: int, node: int) -> bool:
     # Put back the victims that fit after all. Each of the others needs a preemptor.
     for k in range(s.scalars[JOURNAL_LENGTH] - 1, checkpoint - 1, -1):
         other = s.journal[k, ITEM]
-        if is_pending(s, other) or not is_absent(s, other) or try_restore(s, other):
+        if was_pending(s, other) or not is_absent(s, other) or try_restore(s, other):
             continue
         if not has_preemptor(s, other, top_priority(s, s.initial_node[other])):
             return False
@@ -304,6 +318,7 @@ def place_pod(s: SearchArrays, item: int, node_list: int, eject: bool, tier: int
     node = best_fit(s, item, node_list, tier)
     if node != NONE and _try_place(s, item, node, ANY_CARDS):
         return True
+    # This is drawn even if it is not used, because the plan for a given seed depends on every draw.
     start = random_below(s, list_length(s, node_list))
     if not eject:
         return False

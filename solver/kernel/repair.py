@@ -6,7 +6,8 @@ This is guided local search (Voudouris and Tsang, 1999): overload has a penalty,
 Many plans have the same cost. Among them the search prefers a small *footprint*: the dual price of all that
 the present pods use. Exchanging a pod for one with a smaller footprint frees capacity for a later insertion.
 
-An *item* is a pod that the search decides on, and it is *absent* if it is on no node. `patience` is the
+An *item* is a pod that the search decides on, and it is *absent* if it is on no node. `cost_limit` holds a
+limit for each tier, and `totals` the change of the footprint since those limits were set. `patience` is the
 number of steps that a repair may take without a gain. `search_state` describes the arrays `s`.
 """
 
@@ -25,6 +26,7 @@ from .assignment import (
     overload_change,
     passes_filters,
     passes_static_filters,
+    undo_all,
     within_limit,
 )
 from .items import class_on, is_absent, is_victim, list_length, listed_node, random_below
@@ -94,10 +96,11 @@ def _cheapest_node(s: SearchArrays, item: int) -> int:
     if is_victim(s, item):
         return least_overloaded_node(s, item)
     node_list, cls = node_list_index(s, item), s.item_class[item]
-    n_resources = s.first_card
+    n_resources = s.first_card  # the dimensions after the resources are shared devices
     best, best_price = NONE, 1e300
     for _ in range(_REPLACEMENT_NODES):
-        node = draw_target(s, node_list, random_below(s, n_resources))
+        resource = random_below(s, n_resources)
+        node = draw_target(s, node_list, resource)  # prefers nodes with much of that resource free
         price = _OVERLOAD_WEIGHT * overload_change(s, node, cls, NONE)
         for d in range(n_resources):
             price += s.dual_price[node, d] * s.demand[cls, d]
@@ -134,7 +137,7 @@ def repair(s: SearchArrays, tier: int, patience: int) -> bool:
     last_step = s.scalars[STEPS] + _MAX_PATIENCE_MULTIPLE * patience
     while True:
         if s.scalars[N_OVERLOADED] == 0:
-            clear_journal(s)
+            clear_journal(s)  # only the moves' own trials use it; `commit_or_undo` uses the log
             restore_victims_on_changed_nodes(s)  # victims that return may overload their nodes
         if s.scalars[N_OVERLOADED] == 0:
             return within_limit(s, tier)
@@ -147,7 +150,7 @@ def repair(s: SearchArrays, tier: int, patience: int) -> bool:
         else:
             moved = reduce_overload(s, node, d, tier)
         if moved:
-            reprieve(s, node)
+            reprieve(s, node)  # its victims may fit again
         else:
             _raise_penalty(s, node, d)
         steps_without_gain += 1
@@ -167,10 +170,12 @@ def insert(s: SearchArrays, item: int, tier: int, patience: int) -> bool:
         return False
     limit_to_current_cost(s)
     s.cost_limit[tier] -= 1  # demand a gain
+    # If running pods may move, the last tier counts the moves, and the caller allows some more for this pod.
     s.cost_limit[MOVED_PODS] += s.scalars[EXTRA_MOVES]
     move(s, item, node, ANY_CARDS)
     if not within_limit(s, tier):
-        return commit_or_undo(s, False)
+        undo_all(s)
+        return False
     if repair(s, tier, patience):
         return commit_or_undo(s, True)
     s.cost_limit[tier] += 1  # settle for the old cost, which lets another item leave instead
@@ -188,7 +193,8 @@ def replace(s: SearchArrays, item: int, other: int, tier: int, patience: int) ->
     move(s, item, NONE, ANY_CARDS)
     node = _cheapest_node(s, other) if can_move_alone(s, other) else NONE
     if node == NONE:
-        return commit_or_undo(s, False)
+        undo_all(s)
+        return False
     move(s, other, node, ANY_CARDS)
     promising = s.totals[FOOTPRINT_CHANGE] < 0 and within_limit(s, tier)
     return commit_or_undo(s, promising and repair(s, tier, patience) and is_no_worse(s, tier))

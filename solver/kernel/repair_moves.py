@@ -8,7 +8,8 @@ An *item* is a pod that the search decides on, and it is *absent* if it is on no
 - *repartition*: several pods are redistributed between two nodes.
 
 A move's *change* is its effect on the overload penalty and the footprint (`repair`), so lower is better.
-`removal_change`, a negative number, is the change if the item just left its node. `d` is the overloaded
+`removal_change`, a negative number, is the change if the item just left its node. A move that gains as much
+is good enough to end the search for one. `d` is the overloaded
 dimension: a resource if it is below `first_card`, and else a shared device. `search_state` describes `s`.
 """
 
@@ -28,17 +29,17 @@ from .assignment import (
     undo,
     within_limit,
 )
-from .items import class_on, first_item, is_absent, is_item, is_pending, is_victim, random_below, random_node
+from .items import class_on, first_item, is_absent, is_item, is_victim, random_below, random_node, was_pending
 from .search_state import (
     ANY_CARDS,
     BUDGET,
     JOURNAL_LENGTH,
     LOG_LENGTH,
     MOVED_PODS,
+    N_NODE_LISTS,
     NEW_PODS,
     NONE,
     OLD_NODE,
-    STAYING_VICTIMS,
     STEPS,
     SearchArrays,
 )
@@ -63,6 +64,19 @@ def _may_leave_node(s: SearchArrays, item: int) -> bool:
     needs_another_move = s.node[item] == s.initial_node[item] and not is_victim(s, item)
     no_moves_left = s.cost[MOVED_PODS] >= s.cost_limit[MOVED_PODS]
     return bool(s.movable[item] and not (needs_another_move and no_moves_left))
+
+
+def _as_resource(s: SearchArrays, d: int) -> int:
+    """Return a dimension, or for a shared device the last resource, which is the total over those devices."""
+    return min(d, s.first_card - 1)
+
+
+def _may_stay_absent(s: SearchArrays, item: int) -> bool:
+    """Whether an item may leave the plan. In a search that only moves pods, none may.
+
+    Such a search has all its items in the peer group of the last tier.
+    """
+    return bool(s.peer_group[item] < len(s.cost) - 1) and can_move_alone(s, item)
 
 
 def _may_exchange(s: SearchArrays, item: int, entering: int, tier: int) -> bool:
@@ -90,7 +104,7 @@ def _try_moves(s: SearchArrays, item: int, node: int, other: int, other_node: in
     if other != NONE:
         move(s, other, other_node, ANY_CARDS)
     valid = within_limit(s, tier)
-    if valid and node == NONE and not is_pending(s, item):  # an eviction
+    if valid and node == NONE and not was_pending(s, item):  # an eviction
         valid = has_preemptor(s, item, top_priority(s, s.initial_node[item]))
     if not valid:
         undo(s, checkpoint)
@@ -137,7 +151,7 @@ def _draw_item(s: SearchArrays, node: int, d: int) -> int:
     If a new pod qualifies, victims are considered in only a third of the calls.
     """
     chosen = NONE
-    for kind in range(NEW_PODS, STAYING_VICTIMS + 1):
+    for kind in range(N_NODE_LISTS):  # its new pods, and then its victims
         if chosen != NONE and random_below(s, 3):
             break
         n_candidates = 0
@@ -187,7 +201,7 @@ def _best_relocation(s: SearchArrays, item: int, d: int, removal_change: float) 
         if change < best_change:
             best_change, best_node = change, source
     for _ in range(_TARGET_NODES):
-        node = draw_target(s, node_list, min(d, s.first_card - 1))
+        node = draw_target(s, node_list, _as_resource(s, d))
         if node == source or not passes_static_filters(s, item, node):
             continue
         cls = class_on(s, item, node)
@@ -239,8 +253,8 @@ def _best_exchange(
     best_entering = best_node = NONE
     # The candidates: for a running pod all victims of its node, then random items, then smaller pods.
     first_victim = s.residents.start[source]
-    n_victims = 0 if is_pending(s, item) else s.residents.start[source + 1] - first_victim
-    n_smaller = _CLOSE_EXCHANGES if is_pending(s, item) and d < s.first_card else 0
+    n_victims = 0 if was_pending(s, item) else s.residents.start[source + 1] - first_victim
+    n_smaller = _CLOSE_EXCHANGES if was_pending(s, item) and d < s.first_card else 0
     for k in range(n_victims + _ENTERING_ITEMS + n_smaller):
         if k < n_victims:
             entering = s.residents.values[first_victim + k]
@@ -252,12 +266,12 @@ def _best_exchange(
             continue
         if not s.movable[entering] or not can_move_alone(s, entering):
             continue
-        if not is_pending(s, entering):
+        if not was_pending(s, entering):
             node = s.initial_node[entering]
         elif random_below(s, 2):
             node = source
         else:
-            node = draw_target(s, node_list_index(s, entering), min(d, s.first_card - 1))
+            node = draw_target(s, node_list_index(s, entering), _as_resource(s, d))
         if node == source:
             change = overload_change(s, source, s.item_class[entering], item)
         else:
@@ -274,8 +288,7 @@ def reduce_overload(s: SearchArrays, source: int, d: int, tier: int) -> bool:
     if item == NONE:
         return False
     removal_change = overload_change(s, source, NONE, item)
-    # A search that only moves pods may leave none out. It has them all in the peer group of the last tier.
-    may_be_absent = s.peer_group[item] < len(s.cost) - 1 and can_move_alone(s, item)
+    may_be_absent = _may_stay_absent(s, item)
     if may_be_absent and _may_exchange(s, item, NONE, tier) and _try_moves(s, item, NONE, NONE, NONE, tier):
         return True  # the item has simply left the plan
     best_change = _MIN_GAIN * removal_change

@@ -3,7 +3,9 @@
 `solver.local` calls `run_task` with a task number, since one entry point compiles faster than several.
 
 An *item* is a pod that the search decides on, and it is *absent* if it is on no node. A task first sets a
-limit on the cost, makes changes, and then commits or undoes them. `patience` is the number of steps that a
+limit on the cost, makes changes, and then commits or undoes them. `cost` has an entry for each tier, from 1
+on. Its entry `HARD`, 0, counts *breaches* of hard limits such as anti-affinity. Exceeded capacity is no
+breach but an *overload*, which is counted apart. `patience` is the number of steps that a
 repair may take without a gain. `search_state` describes the arrays `s` and the other terms.
 """
 
@@ -22,7 +24,7 @@ from .assignment import (
 )
 from .chains import place, run_chain
 from .counters import add_to_counter
-from .items import gang_items, gang_of, is_absent, is_pending, random_below
+from .items import gang_items, gang_of, is_absent, random_below, was_pending
 from .pod_placement import try_node
 from .repair import insert, repair, replace
 from .search_state import (
@@ -86,7 +88,7 @@ def _assign(s: SearchArrays, items: IntVector) -> int:
 def _park(s: SearchArrays, items: IntVector, tier: int) -> int:
     """Take out the items whose absence costs nothing down to a tier; return how many were taken out.
 
-    The caller has marked them as `parked`. A victim stays if the new pods on its node may not preempt it.
+    The caller has marked them as `parked`: out for now, until the tiers that count them are searched.
     """
     limit_to_current_cost(s)
     n_removed = 0
@@ -95,6 +97,7 @@ def _park(s: SearchArrays, items: IntVector, tier: int) -> int:
             continue
         remove(s, item)
         if within_limit(s, tier):
+            # A victim returns if its node has new pods, none of which may preempt it.
             restore_unjustified_victims(s, s.initial_node[item])
         if commit_or_undo(s, within_limit(s, tier) and is_absent(s, item) and s.scalars[N_OVERLOADED] == 0):
             n_removed += 1
@@ -154,7 +157,7 @@ def _fill(s: SearchArrays, items: IntVector, tier: int) -> int:
         limit_to_current_cost(s)
         if tier <= last_tier:
             s.cost_limit[tier] -= 1  # demand a gain
-        s.scalars[CHAIN_NUMBER] += 1
+        s.scalars[CHAIN_NUMBER] += 1  # each placement is an ejection chain of one step
         # First respect the soft constraints of all tiers, and then only the hard ones.
         if not place(s, item, eject, last_tier) and s.has_soft_counters:
             place(s, item, eject, HARD)
@@ -203,7 +206,8 @@ def _draw_chain_start(s: SearchArrays, items: IntVector) -> int:
             break
         if wants_placed:
             item = random_below(s, len(s.node))
-            if not is_pending(s, item):  # a chain cannot relocate a running pod; any of `items` will do
+            # A chain cannot relocate a running pod, so try one of `items` instead.
+            if not was_pending(s, item):
                 item = items[0]
         else:
             item = items[random_below(s, len(items))]
@@ -216,7 +220,7 @@ def _run_chains(s: SearchArrays, items: IntVector, tier: int, steps: int) -> int
     while s.scalars[STEPS] < last_step and s.cost[tier] > s.lower_bound[tier]:
         s.scalars[STEPS] += 1
         item = _draw_chain_start(s, items)
-        if s.movable[item] and (is_absent(s, item) or is_pending(s, item)):
+        if s.movable[item] and (is_absent(s, item) or was_pending(s, item)):
             run_chain(s, item, tier)
     return 0
 
@@ -230,7 +234,7 @@ def _is_in_partial_gang(s: SearchArrays, item: int) -> bool:
 
 
 def _undo_eviction(s: SearchArrays, victim: int) -> bool:
-    """Put a victim back if its eviction is invalid or may cause a breach; return whether it is invalid."""
+    """Put a victim back for good and return True if its eviction is invalid; else perhaps on trial."""
     has_breaches, is_gang_partial = s.cost[HARD] > 0, _is_in_partial_gang(s, victim)
     restore_unjustified_victims(s, s.initial_node[victim])
     if not is_absent(s, victim):  # it had no preemptor
@@ -241,7 +245,7 @@ def _undo_eviction(s: SearchArrays, victim: int) -> bool:
 
 
 def _undo_placement(s: SearchArrays, item: int, if_overloaded: bool) -> bool:
-    """Take a pod out if its placement is invalid or may cause a breach; return whether it is invalid."""
+    """Take a pod out for good and return True if its placement is invalid; else perhaps on trial."""
     node = s.node[item]
     is_invalid = _is_in_partial_gang(s, item) or not passes_static_filters(s, item, node)
     if is_invalid or s.cost[HARD] > 0 or (if_overloaded and s.n_exceeded[node] > 0):
@@ -252,11 +256,13 @@ def _undo_placement(s: SearchArrays, item: int, if_overloaded: bool) -> bool:
 def _undo_invalid(s: SearchArrays, items: IntVector, if_overloaded: bool) -> int:
     """Undo the placements and evictions that are invalid or cause a breach of a hard limit; count them.
 
-    With `if_overloaded`, placements that overload a node are undone too.
+    With `if_overloaded`, placements that overload a node are undone too. Whether a change causes a breach or
+    an overload is found out by undoing it on trial; if neither falls, the change is restored.
     """
     n_undone = 0
     for item in items:
-        if is_absent(s, item) == is_pending(s, item):  # still pending, or still running
+        is_unchanged = is_absent(s, item) if was_pending(s, item) else not is_absent(s, item)
+        if is_unchanged:
             continue
         breaches, overload = s.cost[HARD], s.totals[TOTAL_OVERLOAD]
         was_invalid = (

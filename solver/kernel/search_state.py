@@ -14,7 +14,8 @@
 - A *gang* is a tree of pod groups that must start together. Each of its pod groups is a *leaf*.
 - An item's *peers* are the items whose absence costs in the same tier.
 - The *footprint* is the capacity that the present items use, valued at its dual prices (`repair`).
-- A *task* is one call of the kernel (`search`), and a *chain* is one ejection chain (`chains`).
+- A *chain* places one pod, ejects the pods in its way, and places those in turn (`chains`).
+- A *task* is one call of the kernel (`search`). It tries changes, and then *commits* or undoes them.
 """
 
 from __future__ import annotations
@@ -52,6 +53,7 @@ MOVED_PODS: Final = -1  # if running pods may move, the last tier counts those t
 # The two linked lists of a node.
 NEW_PODS: Final = 0  # items that may also go to other nodes: pending pods, and running pods that may move
 STAYING_VICTIMS: Final = 1  # victims that are not evicted
+N_NODE_LISTS: Final = 2
 
 # Entries of `SearchArrays.scalars`.
 SEED: Final = 0  # the state of the random number generator
@@ -65,7 +67,7 @@ N_PENALISED: Final = 7  # the number of entries in `penalised`
 CARDS: Final = 8  # the result of `choose_cards`
 CHAIN_NUMBER: Final = 9  # the number of the current chain
 EJECTS_PENDING_FREELY: Final = (
-    10  # 1 if that chain expects to place the pending pods that it ejects elsewhere
+    10  # 1 while that chain treats ejecting a pending pod as free, hoping to move it
 )
 EXTRA_MOVES: Final = 11  # the running pods that one insertion may take off their nodes
 N_SCALARS: Final = 12
@@ -95,14 +97,19 @@ CEILING, SPREAD, AFFINITY, COLOCATION = range(4)
 # Columns of `SearchArrays.cells`: a domain, and the numbers of its matching pods and carriers.
 DOMAIN, MATCHING, CARRIERS, N_CELL_COLUMNS = range(4)
 
-# Columns of `SearchArrays.leaves` and `SearchArrays.gangs`.
-GANG: Final = 0  # of a leaf: its gang
-FIRST_LEAF: Final = 0  # of a gang: its leaves run from here to the next gang's first leaf
-GANG_KEY: Final = 1  # all members must be in one domain of this topology key; may be NO_KEY
-QUORUM: Final = 2  # of a gang: the fewest present members, unless there are none
-GANG_TIER: Final = 3  # of a leaf: the tier in which it costs 1 to have no member present; 0 if there is none
-PRESENT: Final = 4  # the number of members that are on a node
-N_GANG_COLUMNS: Final = 5
+# Columns of `SearchArrays.leaves`.
+GANG: Final = 0  # the leaf's gang
+LEAF_KEY: Final = 1  # its members must be in one domain of this topology key; may be NO_KEY
+LEAF_TIER: Final = 2  # the tier in which it costs 1 to have no member present; 0 if there is none
+LEAF_PRESENT: Final = 3  # the number of its members that are on a node
+N_LEAF_COLUMNS: Final = 4
+
+# Columns of `SearchArrays.gangs`.
+FIRST_LEAF: Final = 0  # its leaves run from here to the next gang's first leaf
+GANG_KEY: Final = 1  # all its members must be in one domain of this topology key; may be NO_KEY
+QUORUM: Final = 2  # the fewest present members, unless there are none
+PRESENT: Final = 3  # the number of its members that are on a node
+N_GANG_COLUMNS: Final = 4
 
 # Columns of the other tables.
 ITEM, OLD_NODE, OLD_CARDS, N_LOG_COLUMNS = range(4)  # `log` and `journal`
@@ -189,4 +196,4 @@ class SearchArrays(NamedTuple):
     transfer: FloatVector  # float[D]: the load that this moves
     log: IntMatrix  # [I, 3]: each item that has changed since the last commit, with its place at that commit
     logged: BoolVector  # bool[I]: whether the item is in `log`
-    journal: IntMatrix  # [any, 3]: every change of the current trial in order, with the place before it
+    journal: IntMatrix  # [any, 3]: the latest changes in order, each with the place before it

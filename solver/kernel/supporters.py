@@ -10,7 +10,7 @@ from typing import Final
 
 from .assignment import can_move_alone, fits, node_list_index, passes_static_filters
 from .counters import find_cell
-from .items import is_pending, list_length, listed_node, random_below
+from .items import list_length, listed_node, random_below, was_pending
 from .search_state import AFFINITY, COUNTER, DOMAINS, KEY, MATCHES, MATCHING, NONE, RULE, SearchArrays
 
 # The most pods, or nodes, that one choice looks at.
@@ -47,7 +47,12 @@ def choose_supporter(s: SearchArrays, counter: int) -> int:
     start = random_below(s, count)
     for k in range(min(count, _MAX_SCANNED)):
         item = s.counter_items.values[first + (start + k) % count]
-        if is_pending(s, item) and s.movable[item] and can_move_alone(s, item) and _matches(s, item, counter):
+        if (
+            was_pending(s, item)
+            and s.movable[item]
+            and can_move_alone(s, item)
+            and _matches(s, item, counter)
+        ):
             return int(item)
     return NONE
 

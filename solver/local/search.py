@@ -57,6 +57,7 @@ class LocalSearch:
         self.best: Solution | None = None
         self.lower_bound: Callable[[Sequence[int]], int] = self._unplaceable
         self.prices: Callable[[Sequence[int]], FloatMatrix | None] = lambda _: None
+        # The running members of a pending gang must stay, since its quorum counts on them.
         self.pinned: Bools = np.isin(np.arange(len(model.class_size)), list(model.gangs.running_members))
         self.improvements = 0
         self._idle_walks: list[Walk] = []
@@ -73,9 +74,10 @@ class LocalSearch:
         return not self.pinned[self.model.item_class[self._items.affecting_tier[tier]]].all()
 
     def load(self, assignment: Assignment, deadline: Deadline) -> None:
-        """Offer the assignment of a plan, or as much of it as the counters allow."""
+        """Offer the assignment of a plan, or as much of it as the array model's stricter rules allow."""
         with self._walk() as (walk, pinned):
-            self._offer(walk.load(assignment) or walk.construct(assignment, deadline), pinned, credit=False)
+            solution = walk.load(assignment)  # None if it breaks such a rule
+            self._offer(solution or walk.construct(assignment, deadline), pinned, credit=False)
 
     def reset(self, assignment: Assignment, pinned: Bools, deadline: Deadline) -> None:
         """Start again from a plan's assignment, with other classes pinned. Running searches are discarded."""
@@ -111,8 +113,8 @@ class LocalSearch:
     def _unavoidable_costs(self) -> list[int]:
         """The cost of the pods that no plan can place, by tier; entry 0 is unused."""
         costs = [0] * (len(self.model.costs.names) + 1)
-        for cls, absence in zip(self.model.problem.classes, self.model.costs.absence_cost, strict=False):
-            for tier, amount in absence:
+        for cls in self.model.problem.classes:
+            for tier, amount in self.model.costs.absence_cost[cls.index]:
                 costs[tier] += amount * (cls.size - cls.placeable)
         return costs
 

@@ -54,8 +54,10 @@ class Items(NamedTuple):
     """The items of a search, as in `SearchArrays`."""
 
     item_class: Ints
-    class_when_moved: Ints
-    initial_node: Ints
+    class_when_moved: (
+        Ints  # the class on a node other than the initial one; NONE for a victim, which has none
+    )
+    initial_node: Ints  # NONE for a pending pod
 
     @classmethod
     def of(cls, model: ArrayModel) -> Items:
@@ -166,9 +168,10 @@ class _StateBuilder:
         self._size: FloatVector = np.zeros(0)  # each class's demand as one number, set by `capacities`
 
     def _items_of(self, classes: Lists) -> Lists:
-        """Replace each class in some lists by its items."""
+        """Replace each class in some lists by its items: if class 0 has items 0 and 1, [0] becomes [0, 1]."""
         counts = self._counts[classes.values]
-        start = np.concatenate(([0], np.cumsum(counts)))[classes.start].astype(np.int64)
+        items_before = np.concatenate(([0], np.cumsum(counts)))  # by position in `classes.values`
+        start = items_before[classes.start].astype(np.int64)
         return Lists(
             start, self._by_class.values[concatenated_ranges(self._by_class.start[classes.values], counts)]
         )
@@ -190,7 +193,10 @@ class _StateBuilder:
         return demand, np.ascontiguousarray(np.hstack((model.capacity, card_capacity)), dtype=float)
 
     def _sorted_by_demand(self, resource_demand: FloatMatrix) -> dict[str, Any]:
-        """Return the tables with which the search finds pods that are slightly smaller than a given one."""
+        """Return the tables with which the search finds pods that are slightly smaller than a given one.
+
+        For each resource, `by_demand` sorts the items, and `demand_rank` counts those below each class.
+        """
         items = np.flatnonzero(self._items.class_when_moved != NONE)  # all but the victims
         by_resource = resource_demand[self._items.item_class[items]].T
         n_smaller = [
@@ -213,8 +219,11 @@ class _StateBuilder:
         first_card = n_dimensions - shares.free.shape[1]
         resource_demand = demand[:, :first_card]
         # An overload is measured in units of the dimension's mean demand.
-        penalty = np.maximum(model.class_size @ (demand > 0), 1) / np.maximum(model.class_size @ demand, 1)
-        # If there are cards, the last resource is their total, and has their unit.
+        n_users = np.maximum(model.class_size @ (demand > 0), 1)
+        total_demand = np.maximum(model.class_size @ demand, 1)
+        penalty = n_users / total_demand
+        # The array model adds the total over a node's cards as its last resource. Each card takes its
+        # penalty.
         penalty[first_card:] = penalty[first_card - 1]
         size = resource_demand @ self._scarcity(resource_demand, free, masks)
         self._size = size / max(size.max(initial=0), 1e-300) + 1e-9  # positive, and at most about 1
@@ -247,9 +256,11 @@ class _StateBuilder:
             for mask in {id(masks[c]): masks[c] for c in users}.values():  # classes share their masks
                 nodes |= mask
             capacity = max(free[nodes, d].sum(), 1.0)
-            competes = np.where(model.victim_node == OUT, True, nodes[model.victim_node])  # by class
+            # The classes that compete for this capacity: all pending ones, and the victims on these nodes.
+            competes = np.where(model.victim_node == OUT, True, nodes[model.victim_node])
             utilisation = (self._counts * competes) @ demand[:, d] / capacity
-            sizes[d] = min(utilisation, _MAX_UTILISATION) ** _SCARCITY * nodes.sum() / capacity
+            weight = min(utilisation, _MAX_UTILISATION) ** _SCARCITY
+            sizes[d] = weight * nodes.sum() / capacity  # the weight, divided by a mean node's capacity
         return sizes
 
     def node_lists(self, masks: Sequence[Bools]) -> dict[str, Any]:
@@ -292,13 +303,13 @@ class _StateBuilder:
         leaf_items = self._items_of(lists_of(largest_first))
         leaf_of_item = np.full(self._n_items, NONE)
         leaf_of_item[leaf_items.values] = np.repeat(np.arange(len(leaves)), np.diff(leaf_items.start))
-        # A pod group is identified by its first class.
+        # A tier may count some pod groups as one each. They are identified by their first class.
         tier_of = {min(classes): tier for tier, classes, _ in self._model.costs.gang_tiers}
 
-        leaf_rows = np.zeros((len(leaves), columns.N_GANG_COLUMNS), dtype=np.int64)
+        leaf_rows = np.zeros((len(leaves), columns.N_LEAF_COLUMNS), dtype=np.int64)
         leaf_rows[:, columns.GANG] = np.repeat(np.arange(len(gangs)), n_leaves)
-        leaf_rows[:, columns.GANG_KEY] = [leaf.key for leaf in leaves]
-        leaf_rows[:, columns.GANG_TIER] = [tier_of.get(min(leaf.classes), 0) for leaf in leaves]
+        leaf_rows[:, columns.LEAF_KEY] = [leaf.key for leaf in leaves]
+        leaf_rows[:, columns.LEAF_TIER] = [tier_of.get(min(leaf.classes), 0) for leaf in leaves]
         # An extra last row marks the end of the last gang's leaves.
         gang_rows = np.zeros((len(gangs) + 1, columns.N_GANG_COLUMNS), dtype=np.int64)
         gang_rows[:, columns.FIRST_LEAF] = np.cumsum([0, *n_leaves])
@@ -334,6 +345,7 @@ class _StateBuilder:
         budget_left = np.array([min(budget.limit, 2**62) for budget in budgets], np.int64)
         np.subtract.at(budget_left, budget_of_pair, use * self._counts[classes.values])
 
+        # The cost of each tier in the initial state, in which all items are absent.
         cost = np.zeros(self._n_tiers, dtype=np.int64)
         tiers, amounts = absence.values.T
         np.add.at(cost, tiers, amounts * np.repeat(self._counts, np.diff(absence.start)))
@@ -341,7 +353,7 @@ class _StateBuilder:
             for tier, amount in excess_cost:
                 cost[tier] += amount * max(-left, 0)
         for tier, _, _ in costs.gang_tiers:
-            cost[tier] += 1
+            cost[tier] += 1  # a pod group without any pod
         return {
             "costs": absence,
             "absence_price": self._prices(costs.absence_cost, absence) * (1 + _SIZE_SURCHARGE * self._size),
@@ -358,8 +370,8 @@ class _StateBuilder:
     def peers(self) -> dict[str, Any]:
         """Group the items by the last tier in which their absence costs, and the victims by node."""
         absence_costs = self._model.costs.absence_cost
-        # Items that cost nothing share entry 0. If that is all of them, the search only moves pods, and
-        # putting them in the last tier's group tells the kernel to leave none out.
+        # Items that cost nothing go to group 0, which no tier uses. If all do, the search only moves pods.
+        # They then go to the last group, whose items `repair_moves._may_stay_absent` never takes out.
         costless_group = FORBIDDEN_TIER if any(absence_costs) else self._n_tiers - 1
         last_tier = [max(tier for tier, _ in cost) if cost else costless_group for cost in absence_costs]
         group = np.array(last_tier, np.int64)[self._items.item_class]
@@ -393,6 +405,7 @@ class _StateBuilder:
             members.append(sorted(matching | carriers))
             links += [(k, index, k in matching, k in carriers) for k in members[-1]]
         table = np.array(links, dtype=np.int64).reshape(-1, 4)
+        link_class, link_rows = table[:, 0], table[:, 1:]
         by_counter = lists_of(members)
         running_total = np.concatenate(([0], np.cumsum(model.class_size[by_counter.values])))
         pods_by_counter = np.diff(running_total[by_counter.start]).tolist()
@@ -416,7 +429,7 @@ class _StateBuilder:
         empty_cells[:, columns.DOMAIN] = NONE
         return {
             "has_soft_counters": any(counter.soft for counter in counters),
-            "counters_of_class": group_by(table[:, 0], table[:, 1:], self._n_classes),
+            "counters_of_class": group_by(link_class, link_rows, self._n_classes),
             "counter_items": self._items_of(by_counter),
             "counters": rows,
             "cells": empty_cells,
@@ -431,15 +444,16 @@ class _StateBuilder:
             for v in problem.victims
         ]
         initial_nodes = self._items.initial_node[self._items.initial_node != OUT]
-        n_list_entries = (
-            n_items + 2 * n_nodes
-        )  # two list heads for each node; each entry starts as its own list
+        # Each node has two linked lists of its items. Their heads follow the items in `next` and `previous`.
+        n_list_entries = n_items + columns.N_NODE_LISTS * n_nodes
         journal_length = 4 * n_items + 1024  # a longer trial is given up
         per_node = ("n_exceeded", "overloaded", "overloaded_position", "penalised")
         return {
             **self._items._asdict(),
             **{name: np.zeros(n_nodes, dtype=np.int64) for name in per_node},
+            # For a victim, this is the lowest priority that may preempt it.
             "priority": np.array([*pending, *(v.min_preemptor_priority for v in problem.victims)], np.int64),
+            # Only the entries of victims are read.
             "min_priority_to_violate_pdb": np.array([*pending, *pdb_priorities], dtype=np.int64),
             "scalars": np.zeros(columns.N_SCALARS, dtype=np.int64),
             "totals": np.zeros(columns.N_TOTALS),

@@ -2,7 +2,11 @@
 
 To improve a tier, it *parks* (takes out) the items that only lower tiers count, lowers the tier's cost, and
 then rebuilds the lower tiers. Tiers are numbered from 1; entry 0 of the state's `cost` counts breaches of
-hard limits. *Patience* is the number of steps that a repair may take without a gain.
+hard limits.
+
+There are two operators. An *insertion* overloads a node and then *repairs* that by moving other pods. An
+*ejection chain* takes out the pods in the way, and places those in turn. Effort is counted in *steps* of
+either, and *patience* is the number of steps that a repair may take without a gain.
 
 An *item* is a pod that the search decides on. It is *absent* if its node is `NONE`, which equals the array
 model's `OUT`. Its *footprint* is its load at the dual prices of the capacities. `solver.kernel.search_state`
@@ -56,6 +60,11 @@ _FOOTPRINT_TOLERANCE: Final = 1e-3
 _MISPLACED_RATIO: Final = 1.05
 # A pass of replacements counts as progress if more than this share of them succeeds.
 _MIN_SUCCESS_RATE: Final = 0.02
+# Shares of the remaining time, the rest being for the tiers below: to search a tier, to match the costs of a
+# hint, and to search each lower tier while it is rebuilt.
+_TIER_SHARE: Final = 0.8
+_REGAIN_SHARE: Final = 0.7
+_LOWER_TIER_SHARE: Final = 0.5
 _NO_ITEMS: Final = np.zeros(0, dtype=np.int64)
 
 
@@ -203,12 +212,17 @@ class Walk:
         # Running pods go first, and then the largest shares of devices, which choose their cards in turn.
         items = items[np.lexsort((-s.share[s.item_class[items]], ~is_running[items]))]
         lower_victims = np.flatnonzero(s.movable & (self._items.first_tier > tier) & is_running)
+        # Victims of lower tiers that could not be parked follow the hint too, since its pods may need their
+        # place.
         self._set_targets(hint)
         self._run(search.ASSIGN, np.append(lower_victims[~s.parked[lower_victims]], items))
         if not self._make_valid(np.append(lower_victims, items)):
             return None
+        # Those among them that were evicted return if they still fit.
         self._fill(self._last_tier + 1, lower_victims[~s.parked[lower_victims]], deadline)
-        self._regain(items[hint.nodes[items] != NONE], tuple(costs_to_match), deadline.fraction(0.7))
+        self._regain(
+            items[hint.nodes[items] != NONE], tuple(costs_to_match), deadline.fraction(_REGAIN_SHARE)
+        )
         if self._costs()[:tier] > tuple(costs_to_match):
             return None
         return self._rebuild(tier, hint, deadline)
@@ -239,8 +253,9 @@ class Walk:
     def _regain(self, hinted: Ints, costs_to_match: tuple[int, ...], deadline: Deadline) -> None:
         """Place the `hinted` items that are absent, or others, until the first tiers have the given costs.
 
-        Unlike a search of one tier, this keeps the costs of all those tiers in every move. The quick passes
-        are made even if the costs match already, since they may beat them.
+        No move may worsen any of those tiers. Each pass inserts the hinted items, then any item of the first
+        tier that is still worse, and then runs chains from the hinted items that remain. The patience doubles
+        with each pass. The quick passes are made even if the costs match already, since they may beat them.
         """
         s = self.state
         tier = len(costs_to_match)
@@ -276,7 +291,7 @@ class Walk:
         if not resumed:
             effort.patience = min(effort.patience, _QUICK_PATIENCE)
             self._fill(tier, self._items.affecting_tier[tier], deadline)
-        self._search(tier, deadline.fraction(0.8), effort, quick=False)
+        self._search(tier, deadline.fraction(_TIER_SHARE), effort, quick=False)
         effort.plateau = self._costs()[:tier], Assignment(s.node.copy(), s.cards.copy())
         return self._rebuild(tier, start.assignment, deadline) if self._costs()[:tier] < given else None
 
@@ -304,7 +319,7 @@ class Walk:
         self._run(search.ASSIGN, self._all)
 
     def _park(self, tier: int) -> None:
-        """Take out the items that cost nothing down to a tier.
+        """Take out the items whose absence costs only in the tiers below `tier`.
 
         This repeats, since removing a pod may break a spread constraint until other pods have left too.
         """
@@ -314,7 +329,7 @@ class Walk:
             present = self._random.permutation(np.flatnonzero(s.parked & (s.node != NONE)))
             if not self._run(search.PARK, present, tier):
                 break
-        s.parked[s.node != NONE] = False
+        s.parked[s.node != NONE] = False  # these could not be taken out
 
     def _rebuild(self, above: int, hint: Assignment, deadline: Deadline) -> Solution | None:
         """Put back the items of the tiers after `above`, following a hint and then searching each briefly.
@@ -334,8 +349,10 @@ class Walk:
             self._fill(tier, entering, deadline)
             if s.cost[tier] > self._lower_bound(self._costs()[: tier - 1]):
                 before = self._solution()
-                self._search(tier, deadline.fraction(0.5), _Effort(), quick=True)
-                if self._costs()[:tier] == before.costs[:tier]:  # then the hint suits the lower tiers better
+                self._search(tier, deadline.fraction(_LOWER_TIER_SHARE), _Effort(), quick=True)
+                # Undo a search without a gain. It has only moved away from the hint, which suits the lower
+                # tiers.
+                if self._costs()[:tier] == before.costs[:tier]:
                     self._set_targets(before.assignment)
                     self._run(search.ASSIGN, self._all)
         s.parked[:] = False
@@ -351,16 +368,19 @@ class Walk:
         s = self.state
         items = items[(s.node[items] == NONE) & s.movable[items]]
         items = items[np.lexsort((items, s.size[s.item_class[items]] / s.absence_price[s.item_class[items]]))]
-        demand = np.cumsum(s.demand[s.item_class[items], : s.first_card], axis=0)
-        fitting = int((demand <= s.free[:, : s.first_card].sum(axis=0)).all(axis=1).sum())
-        if len(items) and s.class_when_moved[items[0]] != NONE:  # pending pods, not victims
+        resources = slice(s.first_card)  # the dimensions without the shared devices
+        demand = np.cumsum(s.demand[s.item_class[items], resources], axis=0)
+        fitting = int((demand <= s.free[:, resources].sum(axis=0)).all(axis=1).sum())
+        are_pending = len(items) > 0 and s.class_when_moved[items[0]] != NONE  # judging by the first
+        if are_pending:
             items[:fitting] = items[:fitting][::-1].copy()
         placed = 1
         while placed and len(items):  # affinity and spread may admit a pod only after others
             placed = sum(
                 self._run(search.FILL, items[k : k + _CHUNK], tier) for k in range(0, len(items), _CHUNK)
             )
-            has_constraints = np.diff(s.counters_of_class.start)[s.item_class[items]] > 0
+            n_constraints_by_class = np.diff(s.counters_of_class.start)
+            has_constraints = n_constraints_by_class[s.item_class[items]] > 0
             if deadline.expired:
                 return
             items = items[(s.node[items] == NONE) & has_constraints]
@@ -403,9 +423,8 @@ class Walk:
         last_step = s.scalars[STEPS] + steps
         while s.scalars[STEPS] < last_step and not self._is_over(tier, deadline):
             starts = candidates[s.node[candidates] == NONE]
-            if tier == self._last_tier or not len(
-                starts
-            ):  # soft constraints, in the last tier, need relocations
+            # The last tier counts soft constraints, which only moving placed pods can improve.
+            if tier == self._last_tier or not len(starts):
                 starts = candidates
             self._run(search.CHAINS, starts, tier, steps=min(_BATCH, int(last_step - s.scalars[STEPS])))
 
@@ -417,6 +436,7 @@ class Walk:
             s.dual_price[:] = 0
             self._footprint[:] = 0
             if prices is not None:
+                # Scale them so that, on a mean node, load costs `_PRICE_WEIGHT` times as much as overload.
                 relative = (prices / s.initial_penalty[: prices.shape[1]]).sum(axis=1)
                 s.dual_price[:, : prices.shape[1]] = prices * _PRICE_WEIGHT / relative[relative > 0].mean()
                 self._footprint = _min_footprints(s)
@@ -426,12 +446,14 @@ class Walk:
         """Return pairs of an item to remove and one to insert that should lower the footprint, shuffled."""
         s = self.state
         min_footprint = self._footprint[s.item_class]  # of each item, on its cheapest node
-        footprint = (s.dual_price[s.node] * s.load[:-1]).sum(axis=1) * (s.node != NONE)  # on its current node
+        load = s.load[:-1]  # without the row of zeros for `NONE`
+        footprint = (s.dual_price[s.node] * load).sum(axis=1) * (s.node != NONE)  # on its current node
         # A pod on an expensive node replaces itself, on another node.
         is_misplaced = footprint > _MISPLACED_RATIO * min_footprint + _FOOTPRINT_TOLERANCE
         misplaced = np.flatnonzero(is_misplaced & s.movable & (s.initial_node == NONE))
         pairs = [np.column_stack((misplaced, misplaced))]
-        for group in np.flatnonzero(s.n_absent[1 : tier + 1]) + 1:
+        tiers_with_absent_items = np.flatnonzero(s.n_absent[1 : tier + 1]) + 1
+        for group in tiers_with_absent_items:
             # Among the items of one tier, pair the largest present footprints with the smallest absent ones.
             peers = s.peers[s.peer_start[group] : s.peer_start[group + 1]]  # the absent ones come first
             absent, present = (
@@ -478,11 +500,12 @@ class Walk:
 
 def _min_footprints(s: SearchArrays) -> FloatVector:
     """Return the footprint of each class on the cheapest of a sample of its nodes."""
+    demand = s.demand[:-1]  # without the row of zeros for `NONE`
     footprints = np.full(len(s.size), np.inf)
     for node in range(0, len(s.free), 1 + len(s.free) // _PRICED_NODES):
-        on_node = np.where(s.allowed[s.region, node], s.demand[:-1] @ s.dual_price[node], np.inf)
+        on_node = np.where(s.allowed[s.region, node], demand @ s.dual_price[node], np.inf)
         np.minimum(footprints, on_node, out=footprints)
-    footprints = np.where(np.isinf(footprints), s.demand[:-1] @ s.dual_price.mean(axis=0), footprints)
+    footprints = np.where(np.isinf(footprints), demand @ s.dual_price.mean(axis=0), footprints)
     is_running = s.initial_node != NONE  # such a pod can only be on its own node
     classes, nodes = s.item_class[is_running], s.initial_node[is_running]
     footprints[classes] = (s.demand[classes] * s.dual_price[nodes]).sum(axis=1)

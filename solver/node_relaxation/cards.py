@@ -43,6 +43,7 @@ def card_dimensions(model: ArrayModel) -> Iterator[tuple[Ints, Ints]]:
     if not shares.cards:
         return
     capacities = shares.free.copy()  # by node and card, once all victims have left
+    # The array model's classes are the pending ones, followed by those of victims.
     released = shares.release * model.class_size[model.n_pod_classes :, None]
     np.add.at(capacities, model.victim_node[model.n_pod_classes :], released)
     # Round down to the grid. Shares that fit a card still do so afterwards, so this is a relaxation.
@@ -54,6 +55,7 @@ def card_dimensions(model: ArrayModel) -> Iterator[tuple[Ints, Ints]]:
     )
     priorities = np.array([cls.priority for cls in classes])
     # Values that suit the pods of one priority and above give the tightest bound for that priority's tier.
+    # Cards are scarcest for the lowest priorities, so only those get a dimension.
     for priority in np.unique(priorities[shares.n_cards > 0])[:_LEVELS]:
         competing = np.flatnonzero((sizes > 0) & (sizes <= capacities.max()) & (priorities >= priority))
         f = _best_values(
@@ -83,7 +85,8 @@ def _best_values(sizes: Ints, counts: Ints, pods: Ints, cards: Ints) -> Ints:
             break
         prices = np.rint(np.clip(solution.duals, 0, _MAX_DUAL) * _SCALE).astype(np.int64)
         values, last = _knapsack(distinct, prices[size_rows], len(values))
-        improving = np.flatnonzero(values[capacities] > _MIN_GAIN * prices[card_rows] + len(distinct))
+        rounding_margin = len(distinct)  # each price is rounded to an integer
+        improving = np.flatnonzero(values[capacities] > _MIN_GAIN * prices[card_rows] + rounding_margin)
         if not len(improving):
             break
         for k in improving:

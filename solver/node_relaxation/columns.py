@@ -29,9 +29,9 @@ class Columns(NamedTuple):
     age : int array
         The number of rounds for which it has had no weight.
     length : int array
-        Its number of rows in `pattern`.
+        Its number of entries in `pattern`.
     pattern : int array with two columns
-        The rows of (variable, count) of all columns, one column after another.
+        The pairs (variable, count) of all columns, one column after another.
     """
 
     block: Ints
@@ -67,12 +67,13 @@ class Columns(NamedTuple):
     def entries(self, program: Program) -> tuple[Ints, Ints, FloatVector]:
         """Return the column, row and coefficient of each entry. A row may recur within a column."""
         variables, counts = self.pattern.T
-        # Each variable of a pattern gives one entry for each of its terms in the program.
+        # A variable has a list of *terms*, its coefficients in the program's rows. Each gives one entry.
         n_terms = np.diff(program.terms.start)[variables]
         terms = concatenated_ranges(program.terms.start[variables], n_terms)
         column = np.arange(len(self.block)).repeat(self.length).repeat(n_terms)
         first_row, key = program.terms.values[terms].T
-        # A term's row is its first row plus the node type's domain. Without a domain, it has no effect.
+        # A term may stand for one row in each zone, say. Its row is then its first row plus the number of
+        # the node type's zone. A node type outside all zones has the domain -1, and the term has no effect.
         domain = program.domain[key, self.node_type[column]]
         amounts = np.where(domain >= 0, program.coefficients[terms] * counts.repeat(n_terms), 0.0)
         return column, first_row.astype(np.int64) + np.maximum(domain, 0), amounts
@@ -89,11 +90,9 @@ def node_patterns(program: Program, placements: Ints, evictions: Ints) -> Column
     placed_variables, placed_nodes = placements.T
     nodes, variables, counts = _count_pairs(placed_nodes, placed_variables, n_minor=len(program.upper))
     victims = np.flatnonzero(evictions)
-    victim_variables = len(program.classes) + victims
+    victim_variables = len(program.classes) + victims  # they follow the pending variables
     # A node with victims is the only one of its type.
-    victim_nodes = program.nodes_by_type.values[
-        program.nodes_by_type.start[program.node_type[victim_variables]]
-    ]
+    victim_nodes = program.first_node_of_type[program.node_type[victim_variables]]
     entries = np.column_stack((np.append(variables, victim_variables), np.append(counts, evictions[victims])))
     by_node = group_by(np.append(nodes, victim_nodes), entries, len(program.type_of_node))
     return Columns.of(
@@ -106,7 +105,11 @@ def node_patterns(program: Program, placements: Ints, evictions: Ints) -> Column
 
 
 def pod_columns(program: Program, placements: Ints, absent: Ints, optional: Ints) -> Columns:
-    """Return a plan in the linear form; the `optional` variables also get a column for their absent pods."""
+    """Return a plan in the linear form, from rows of (variable, node) for its new pods.
+
+    `absent` counts the pods without a node, by pending variable. The variables listed in `optional` get a
+    column for those pods too. That column uses no node, so its node type, 0, means nothing.
+    """
     placed_variables, placed_nodes = placements.T
     blocks, types, counts = _count_pairs(
         placed_variables, program.type_of_node[placed_nodes], program.n_types

@@ -28,7 +28,7 @@ class Dimensions(NamedTuple):
     """The chosen dimensions."""
 
     demand: Ints  # [classes, D]: of one pod; the pending classes come first, and then the victims
-    capacity: Ints  # [nodes, D]
+    capacity: Ints  # [nodes, D]: free once all victims have left
     original: Ints  # [D]: the position of each among the model's dimensions, followed by those of `cards`
 
 
@@ -66,9 +66,9 @@ def _limiting_dimensions(
     victim_counts = model.class_size[model.n_pod_classes :]
     is_limiting = np.ones(capacity.shape, dtype=np.bool_)
     for d, other in with_checkpoints(permutations(range(demand.shape[1]), 2)):
-        # A pod that uses only d gets a huge ratio, which must count even if the other capacity is 0.
+        # A pod that uses d and none of the other dimension gets a huge ratio.
         ratio_by_class = pending[:, d] / np.maximum(pending[:, other], 1e-30)
-        other_capacity = np.maximum(capacity[:, other], 1)
+        other_capacity = np.maximum(capacity[:, other], 1)  # so that such a ratio is not multiplied by 0
         ratio_by_mask = np.zeros(len(masks))
         np.maximum.at(ratio_by_mask, mask_of_class, ratio_by_class)
         ratio = (masks * ratio_by_mask[:, None]).max(axis=0, initial=0)

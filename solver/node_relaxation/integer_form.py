@@ -5,10 +5,10 @@ capacity rows here. Further rows give each eviction a pod that may preempt the v
 node. Branching closes the gaps that gangs leave in the LP, which may start a fraction of a gang in each of
 several racks.
 
-A *column* here is a CP-SAT variable: one of the program's variables on one node type, multiplied by its
-`denominator` so that every plan has integer values. The columns of placements come first, then those of
-evictions, of auxiliary variables, and of absent pods. `given` holds the costs of the tiers above the one
-being solved.
+A *column* here is a CP-SAT variable: one of the program's variables on one node type, scaled so that every
+plan has integer values. Only the rise of a spread constraint's minimum needs that scaling, by its
+`denominator`; it has no cost. The columns of placements come first, then those of evictions, of auxiliary
+variables, and of absent pods. `given` holds the costs of the tiers above the one being solved.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 MAX_PAIRS: Final = 40_000
 # Simplex iterations for the first LP.
 _ROOT_ITERATIONS: Final = 100_000
-# CP-SAT's bounds are reported as floats.
+# A row with a larger limit is dropped: the limit is no exact float, and in practice means none.
 _MAX_LIMIT: Final = 2**52
 
 
@@ -61,7 +61,8 @@ class IntegerResult(NamedTuple):
 def count_pairs(program: Program, upper: Ints) -> int:
     """Return an upper bound on the placement variables, given the `upper` bounds of a tier."""
     is_used = upper[: len(program.classes)] > 0
-    n_feasible_types = program.allowed.sum(axis=1)[program.region]  # by pending variable
+    # `allowed` holds sets of node types, and `region` says which set each pending variable may use.
+    n_feasible_types = program.allowed.sum(axis=1)[program.region]
     return int(n_feasible_types[is_used].sum())
 
 
@@ -113,7 +114,7 @@ class IntegerForm:
         self._tier_program = TierProgram(program, given)
         self.absence_has_cost = self._tier_program.absence_has_cost
         self.unavoidable_cost = int(program.unavoidable_cost[self._tier_program.tier])
-        self._variable, self.node_type, self.upper = self._pairs().T
+        self._variable, self.node_type, self.upper = self._columns().T
         self.on_node = self._variable < program.first_auxiliary
         rows = dict(with_checkpoints(self._rows(self._tier_program.limits(given).tolist())))
         self.objective = rows.pop(self._tier_program.tier, Row([], [], 0))  # row t is the cost of tier t
@@ -132,7 +133,7 @@ class IntegerForm:
             rounded_up = -(-(result.bound + self.unavoidable_cost) // step) * step
             bound = min(rounded_up, cost)
         if not result.has_solution:
-            return IntegerResult(bound, None, complete=result.invalid)
+            return IntegerResult(bound, None, complete=result.invalid)  # CP-SAT would reject the model again
         return IntegerResult(bound, self.counts(cpsat.values(solver)), complete=result.optimal)
 
     def counts(self, values: Ints) -> Ints:
@@ -150,7 +151,7 @@ class IntegerForm:
         values[victims] = evictions[self._variable[victims] - len(program.classes)]
         return np.asarray(np.minimum(values, self.upper))
 
-    def _pairs(self) -> Ints:
+    def _columns(self) -> Ints:
         """Return rows of (variable, node type, upper bound), the placements first."""
         program, upper = self._program, self._tier_program.upper
         pending = len(program.classes)
@@ -184,7 +185,8 @@ class IntegerForm:
     def _rows(self, limits: Sequence[float]) -> Iterator[tuple[int, Row]]:
         """Yield the active rows by number. All but the tier's are scaled to the smallest integers."""
         tier_program = self._tier_program
-        # Each CP-SAT variable has the entries of a pattern with one unit of its variable.
+        # `Columns` can compute the coefficients of a set of pods on a node type. Give it one set for each
+        # CP-SAT variable, with a single unit of that variable.
         ones = np.ones_like(self._variable)
         pattern = np.column_stack((self._variable, ones))
         unit_patterns = Columns.of(

@@ -2,7 +2,11 @@
 
 It solves either the whole program, or a few *racks* at a time: topology domains that gangs must stay within.
 A tier is identified by `given`, the costs of
-the tiers above it. Solutions are returned as assignments, which local search may still have to repair.
+the tiers above it.
+
+A solution has three forms: an *assignment* gives each pod a node, *counts* give the pods of each class on
+each *node type*, a set of interchangeable nodes, and *values* are those of CP-SAT's variables. Callers get
+assignments, which local search may still have to repair.
 """
 
 from __future__ import annotations
@@ -58,7 +62,7 @@ class IntegerSearch:
 
     @cached_property
     def size(self) -> int:
-        """An upper bound on the placement variables of a tier, by which callers choose a time limit.
+        """The most pairs of a class and a node type in any tier that is solved; it sets the time limits.
 
         Tiers with more than `MAX_PAIRS` are never solved.
         """

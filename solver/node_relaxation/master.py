@@ -12,6 +12,10 @@ The restricted master is solved approximately, by the augmented Lagrangian metho
 whose arrays are called `m` here. `program` lists the rows and variables; shapes use R and J for their
 numbers.
 
+After `start_from`, the caller alternates `solve_restricted`, which improves the weights and the dual values
+(`prices`), and `price`, which adds columns and returns a bound. A *dive* (`rounding`) then works on a copy,
+in which it fixes the patterns of more and more nodes.
+
 For any dual values y >= 0, the cheapest column of each block and the cheapest value of each free variable,
 minus y times the limits, bound the tier from below. The rounding error is subtracted.
 """
@@ -48,9 +52,9 @@ _PATTERN_PENALTY: Final = 0.3
 _TIER_PENALTY: Final = 20.0
 # Sweeps over the known columns between two rounds of pricing.
 _SWEEPS: Final = 30
-# Above the relative error of a sum of some thousand floats; longer sums are exact.
+# Above the relative error of a sum of some thousand floats; longer sums use `math.fsum`.
 _ROUNDING: Final = 1e-12
-# In a dive, the cap relative to the dual values at its start.
+# In a dive, a dual value may grow to this multiple of its first value plus the largest dual value of a tier.
 _DIVE_DUAL: Final = 3.0
 # Rounds after which a column without weight is dropped.
 _MAX_AGE: Final = 8
@@ -138,8 +142,8 @@ class Master:
         self._tier_program = tier_program = TierProgram(program, given)
         self.tier, self.tight_tiers = tier_program.tier, tier_program.tight
         self.absence_has_cost, self.upper = tier_program.absence_has_cost, tier_program.upper
-        self._first_coupling_row = len(program.unavoidable_cost)
-        self._n_pending = len(program.classes)
+        self._first_coupling_row = program.first_coupling_row
+        self._n_pending = program.n_pending
         self.set_given(given)
         self._active = tier_program.active_rows(patterns=patterns)
         self._arrays = allocate(tier_program, self._active, seed, patterns=patterns)
@@ -187,11 +191,16 @@ class Master:
             self.columns = node_patterns(program, placements, evictions)
         else:
             self.free_values[pending : pending + len(evictions)] = evictions
+            # The variables whose pods may stay absent in this tier, or do in the plan.
             optional = np.flatnonzero((self.upper[program.first_absent :] > 0) | (absent > 0))
             self.columns = pod_columns(program, placements, absent, optional)
 
     def take_prices(self, linear: Master) -> None:
-        """Start the pattern form from the dual values of the linear form, which give at least its bound."""
+        """Start the pattern form from the dual values of the linear form, which give at least its bound.
+
+        The linear form's block of a class is the pattern form's row of that class, so the block's cost is the
+        row's dual value.
+        """
         program = self.program
         self.prices[: program.first_class_row] = linear.prices[: program.first_class_row]
         values = np.clip(linear.block_costs, 0, MAX_DUAL) * self.absence_has_cost * (linear.multiplicity > 0)
@@ -279,20 +288,20 @@ class Master:
         """Search the knapsacks that the last `price` left unsolved again; return the new bound."""
         m = self._arrays
         work_before = int(m.scalars[WORK])
-        for block in np.flatnonzero(m.block_gap * self.multiplicity)[:, None]:  # arrays of one block
+        for block in np.flatnonzero(m.block_gap * self.multiplicity):
             if not deadline.expired:
                 m.block_cost[block] += m.block_gap[block]  # back from the bound to the best column's cost
-                self._generate(block, effort, NEVER)
+                self._generate(np.array([block]), effort, NEVER)
         self._refining_work += int(m.scalars[WORK]) - work_before
         return self._dual_bound()
 
     def reduced_costs(self, columns: Columns) -> FloatVector:
         """Return how much more some columns cost than the best known ones of their blocks."""
         best = np.full(len(self.multiplicity), math.inf)
-        np.minimum.at(best, self.columns.block, self._priced(self.columns))
-        return np.asarray(self._priced(columns) - best[columns.block])
+        np.minimum.at(best, self.columns.block, self._column_costs(self.columns))
+        return np.asarray(self._column_costs(columns) - best[columns.block])
 
-    def _priced(self, columns: Columns) -> FloatVector:
+    def _column_costs(self, columns: Columns) -> FloatVector:
         """Return the cost of each column at the latest dual values."""
         column, rows, amounts = columns.entries(self.program)
         return np.asarray(np.bincount(column, self.prices[rows] * amounts, len(columns.block)), dtype=float)
@@ -302,7 +311,7 @@ class Master:
         program = self.program
         by_type = self.prices[program.first_capacity_row :].reshape(-1, len(program.capacity)).T
         prices = np.zeros((len(by_type), dimensions))
-        in_model = program.dimensions < dimensions  # the others are those of `cards`
+        in_model = program.dimensions < dimensions  # the relaxation has extra ones for shared devices
         prices[:, program.dimensions[in_model]] = by_type[:, in_model]
         return prices[program.type_of_node]
 
@@ -335,6 +344,7 @@ class Master:
         rows = m.entry_row[:end]
         # Class rows count placed pods negatively.
         amounts = np.where(rows < classes.start, m.entry_value[:end], -m.entry_value[:end])
+        # The entries by which a column uses up something that other columns need too.
         taken = (amounts > 0) & (rows >= self._first_coupling_row)
         available = np.bincount(rows[taken], (amounts * columns.weight[column])[taken], len(self.row_limits))
         available = np.ceil(np.maximum(available + self._slack, self.row_limits) - _USAGE_TOLERANCE).astype(
@@ -394,6 +404,7 @@ class Master:
             np.diff(program.nodes_by_type.start),
         )
         penalty[program.first_class_row : program.first_capacity_row] /= np.sqrt(class_sizes)
+        # The capacity rows are ordered by dimension, and then by node type.
         penalty[program.first_capacity_row :] /= np.tile(nodes_by_type, program.capacity.shape[1])
         penalty[self.tier] = 0
         return np.asarray(penalty * self._active)
@@ -431,7 +442,8 @@ class Master:
             -self.prices[priced] * self.row_limits[priced],
             self.prices[: self._first_coupling_row] * program.unavoidable_cost,
         )
-        # An upper bound on the size of the terms, to which the rounding error is proportional.
+        # The rounding error is proportional to the size of the terms: each dual value times its row's limit,
+        # and times the row's activity if all pods were in it.
         magnitude = self.prices @ (
             np.abs(self.row_limits) + self._tier_program.norms * (self.upper.sum() + 1)
         )

@@ -1,6 +1,8 @@
 """Allocate the arrays with which the compiled kernel solves one form of the master (`master`).
 
-`solver.kernel.master_state` describes each array and its columns.
+In the *pattern form*, a column is the pods of one node, and the columns of a node type form a *block*. In the
+*linear form*, a column is one pod on a node type, or without a node, and the columns of a class form a block.
+`solver.kernel.master_state` describes each array.
 """
 
 from __future__ import annotations
@@ -37,12 +39,13 @@ def _integers(*shape: int) -> Ints:
 def _free_variables(tier_program: TierProgram, *, patterns: bool) -> Ints:
     """Return the variables that belong to no block, and that can be positive."""
     program = tier_program.program
+    # The variables are placements, evictions, auxiliary variables and absent pods, in this order.
     is_free = np.zeros(len(program.upper), dtype=np.bool_)
     is_free[program.first_auxiliary : program.first_absent] = True
     if patterns:  # evictions are part of the patterns, and absent pods are not
         is_free[program.first_absent :] = tier_program.absence_has_cost
-    else:
-        is_free[len(program.classes) : program.first_auxiliary] = True
+    else:  # the other way round
+        is_free[program.n_pending : program.first_auxiliary] = True
     return np.flatnonzero(is_free & (tier_program.upper > 0))
 
 
@@ -52,19 +55,21 @@ def allocate(tier_program: TierProgram, active_rows: Bools, seed: int, *, patter
     capacity, fixed_counts = tier_program.capacity_and_fixed_counts()
     terms, coefficients = tier_program.terms_of(active_rows)
     n_rows, n_variables, n_dimensions = len(program.limit), len(upper), capacity.shape[1]
-    n_blocks = program.n_types if patterns else len(program.classes)
+    n_blocks = program.n_types if patterns else program.n_pending
+    # Pricing adds a column to each block. The linear form adds one more for each node type.
     max_new_columns = n_blocks + (PATTERNS_PER_PASS if patterns else program.n_types)
     n_slots = _VISITED if patterns else 1
-    # A knapsack has an item for each variable, and for each number of pods bundled with a supporter.
+    # A knapsack has an item for each variable. If b pods need another pod on their node, it has an item for
+    # each number of them with that pod. Those b items hold 2 + ... + (b + 1) <= b * (b + 1) pods.
     bundles = upper[program.supporter != NONE]
     max_items = n_variables + int(bundles.sum())
-    max_pods = int(upper[: program.first_auxiliary].sum() + bundles @ (bundles + 1)) + 1
+    max_pods = int(upper[: program.first_auxiliary].sum() + bundles @ (bundles + 1)) + 1  # and a preemptor
     scalars = _integers(layout.N_SCALARS)
     scalars[layout.MASTER_SEED] = seed
     return MasterArrays(
         # The program.
-        n_pending=len(program.classes),
-        tolerance=_TOLERANCE / len(program.type_of_node),
+        n_pending=program.n_pending,
+        tolerance=_TOLERANCE / len(program.type_of_node),  # for each node
         terms=terms,
         coefficients=coefficients,
         domain=program.domain,

@@ -54,7 +54,7 @@ class Program:
     type_of_node: Ints  # [N]
     domain: SmallMatrix  # [keys, B]: a node type's domain under each topology key; -1 if it has none
     capacity: FloatMatrix  # float[B, D]: of one node, once all victims have left
-    dimensions: Ints  # [D]: the position of each in the array model; those of `cards` follow the model's
+    dimensions: Ints  # [D]: each one's number in the array model; higher numbers are for shared devices
     allowed: Bools  # bool[any, B]: sets of node types, called regions
     victims: Lists  # by node type: its eviction variables
 
@@ -62,12 +62,12 @@ class Program:
     classes: list[list[int]]  # the pod classes behind each; victim class v is variable `len(classes) + v`
     region: Ints  # the row of `allowed` with its feasible node types
     enables_others: Bools  # whether placing its pods can let other pods be placed
-    gang_key: Ints  # if it merges members of equivalent gangs, their topology key; else `CLUSTER_KEY`
+    gang_key: Ints  # for the pods of several equal gangs, the key of the domain that each gang stays in
 
     # All variables.
     first_absent: int  # the variable that counts the absent pods of pending variable 0
     upper: Ints  # [J]
-    denominator: Ints  # [J]: in a plan, the variable is a multiple of one over this; nearly always 1
+    denominator: Ints  # [J]: 1, except for a variable that takes fractions such as 1/3 even in a plan
     node_type: Ints  # [J]: where a victim class runs; 0 for other variables
     demand: FloatMatrix  # float[J, D]: of one pod
     priority: Ints  # [J]: a pending pod's priority; for a victim, the lowest that may preempt it
@@ -96,6 +96,21 @@ class Program:
     def n_types(self) -> int:
         """The number of node types, B."""
         return len(self.capacity)
+
+    @property
+    def n_pending(self) -> int:
+        """The number of pending variables."""
+        return len(self.classes)
+
+    @property
+    def first_coupling_row(self) -> int:
+        """The row after those of the tiers."""
+        return len(self.unavoidable_cost)
+
+    @property
+    def first_node_of_type(self) -> Ints:
+        """One node of each type."""
+        return np.asarray(self.nodes_by_type.values[self.nodes_by_type.start[:-1]], dtype=np.int64)
 
     @property
     def first_auxiliary(self) -> int:
@@ -130,15 +145,16 @@ class _Packer:
         self._first_classes = [members[0] for members in self._classes]
         self._n_pending = len(self._classes)
         self._first_auxiliary = self._n_pending + len(model.problem.victims)
-        # The builder's number of each variable.
-        self._originals = [*self._first_classes, *range(model.n_pod_classes, len(builder.upper))]
-        self._terms = [list(builder.terms[k]) for k in self._originals]
-        self._upper = [builder.upper[k] for k in self._originals]
+        # For each variable of the program, the builder's variable that it comes from.
+        self._builder_variables = [*self._first_classes, *range(model.n_pod_classes, len(builder.upper))]
+        self._terms = [list(builder.terms[k]) for k in self._builder_variables]
+        self._upper = [builder.upper[k] for k in self._builder_variables]
 
     def program(self) -> Program:
         """Return the program. Call this only once."""
         builder, model, n_pending = self._builder, self._model, self._n_pending
         first_absent, first_class_row = len(self._terms), len(builder.limits)
+        # This appends the variables of the absent pods, so `n_variables` is known only afterwards.
         unavoidable_cost = self._add_class_rows(first_class_row)
         n_variables = len(self._terms)
 
@@ -152,13 +168,14 @@ class _Packer:
         # An extra last key has the node types as its domains, for the capacity rows.
         domains = [*(by_node[node_of_type] for by_node in model.keys.domains), np.arange(n_types)]
 
-        on_nodes = self._originals[: self._first_auxiliary]  # the classes of pods and victims
+        pod_and_victim_classes = self._builder_variables[: self._first_auxiliary]
         demand = np.zeros((n_variables, builder.dimensions.demand.shape[1]))
-        demand[: len(on_nodes)] = builder.dimensions.demand[on_nodes]
+        demand[: len(pod_and_victim_classes)] = builder.dimensions.demand[pod_and_victim_classes]
         capacity = np.ascontiguousarray(builder.dimensions.capacity[node_of_type], dtype=float)
         first_capacity_row = first_class_row + n_pending
         self._add_capacity_terms(demand, first_capacity_row, n_types, type_key=len(domains) - 1)
-        # A capacity row says `placed - evicted <= free`, for all nodes of the type.
+        # A capacity row says `placed - evicted <= free` for all nodes of the type. `capacity` assumes that
+        # the victims have left, so their usage is subtracted.
         free = capacity * np.diff(nodes.start)[:, None]
         victim_usage = demand[victims] * model.class_size[model.n_pod_classes :, None]
         np.subtract.at(free, node_type[victims], victim_usage)
@@ -167,7 +184,10 @@ class _Packer:
         terms = np.array([term for each in self._terms for term in each], dtype=np.int64).reshape(-1, 3)
         rows_and_keys, coefficients = terms[:, :2], terms[:, 2]
         supporter, region_without_supporter = self._supporters()
-        rule_links = [builder.rule_links[k] for k in on_nodes] + [[]] * (n_variables - len(on_nodes))
+        # Only pods and victims have node rules.
+        rule_links = [builder.rule_links[k] for k in pod_and_victim_classes] + [[]] * (
+            n_variables - len(pod_and_victim_classes)
+        )
         counters = [ceiling.counter for ceiling in builder.node_rules]
         return Program(
             nodes_by_type=nodes,
@@ -175,15 +195,17 @@ class _Packer:
             domain=np.ascontiguousarray(domains, np.int32),
             capacity=capacity,
             dimensions=builder.dimensions.original,
-            allowed=np.ascontiguousarray([mask[node_of_type] for mask in builder.regions.masks]),
+            allowed=np.ascontiguousarray([mask[node_of_type] for mask in builder.mask_table.masks]),
             victims=group_by(node_type[victims], victims, n_types),
             classes=self._classes,
-            region=builder.region[self._first_classes],
+            region=builder.mask_of_class[self._first_classes],
             enables_others=np.array([c in builder.enabling for c in self._first_classes], dtype=np.bool_),
             gang_key=np.array([builder.gang_keys.get(c, CLUSTER_KEY) for c in self._first_classes]),
             first_absent=first_absent,
             upper=np.array(self._upper, dtype=np.int64),
-            denominator=np.array([builder.denominators.get(k, 1) for k in self._originals] + [1] * n_pending),
+            denominator=np.array(
+                [builder.denominators.get(k, 1) for k in self._builder_variables] + [1] * n_pending
+            ),
             node_type=node_type,
             demand=demand,
             priority=self._priorities(),
@@ -278,6 +300,7 @@ def _tier_granularity(model: ArrayModel) -> Ints:
         pods_at_once = int(model.class_size[k]) if k in all_or_none else 1
         for tier, amount in absence_cost:
             divisors[tier] = gcd(divisors[tier], amount * pods_at_once)
+    # Violations of PDBs, and gangs that a tier counts as one, change a cost by 1 at a time.
     for cost in model.costs.violation_cost.values():
         for tier, _ in cost:
             divisors[tier] = 1

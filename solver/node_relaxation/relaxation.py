@@ -7,6 +7,12 @@ node type finds new columns, and gives a `DualBound`. Dives (`rounding`) turn th
 assignments, and `integer_search` branches.
 
 A tier is identified by `given`, the costs of the tiers above it, and `cost` is the best plan's cost in it.
+Three numbers, all in units of the tier's cost, steer the work:
+
+- the *estimate* is the bound if every knapsack were solved to optimality, and not stopped at a work limit;
+- the *distance* is how far the master is from converging: its objective's distance from the estimate, plus
+  the violation of its rows at their dual values;
+- the *plan's gap* is `cost` minus the estimate.
 """
 
 from __future__ import annotations
@@ -14,7 +20,7 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
@@ -36,7 +42,7 @@ if TYPE_CHECKING:
 
 # Iterations without progress after which the linear form hands over to patterns.
 _LINEAR_PATIENCE: Final = 4
-# It also hands over once it is within this share of the plan's gap of converging.
+# It also hands over once its distance is below this share of the plan's gap.
 _LINEAR_SHARE: Final = 0.03
 # On a large cluster, the linear form takes a few iterations on a sample of the nodes before each full one.
 _SAMPLED_ITERATIONS: Final = 3
@@ -50,9 +56,9 @@ _MAX_EFFORT: Final = 30_000_000
 _EFFORT_GROWTH: Final = 8
 # The share of a master's work that refinements may take while it is far from converging.
 _REFINING_SHARE: Final = 0.25
-# Beyond that share, refining stops if the knapsacks' gap is below this share of the master's own distance, or
-# if a refinement leaves more than this share of the gap.
+# The knapsacks' gap is minor below this share of the distance.
 _MINOR_GAP: Final = 0.25
+# It is stubborn if a refinement leaves more than this share of it.
 _STUBBORN_GAP: Final = 0.8
 # An iteration makes progress if it raises the estimate by this much, plus this share of it.
 _MIN_GAIN: Final = 0.1
@@ -61,16 +67,31 @@ _MIN_RELATIVE_GAIN: Final = 1e-3
 _TOLERANCE: Final = 0.05
 # The share of its value by which a tier's first bound may fall short of the linear form's optimum.
 _FIRST_BOUND: Final = 0.02
-# A master is worth a dive once it is within this share of the plan's gap of converging, or after some
+# A master is worth a dive once its distance is below this share of the plan's gap, or after some
 # iterations.
 _NEARLY_SOLVED: Final = 0.15
 _ITERATIONS_BEFORE_DIVE: Final = 12
 # Successive dives. Small steps are slow, but seldom miss a tier above. After a better solution, the same
 # style is repeated.
-# Each has the fields of `DiveStyle`: the nodes to free, the share to fix in each step, and the reserve.
-_QUICK_DIVES: Final = ((250, 0.2, 0.0), (50, 0.2, 0.0), (100_000, 0.2, 0.5), (25, 0.2, 0.0), (100, 0.2, 0.5))
-_SLOW_DIVES: Final = ((50, 0.05, 0.0), (100, 0.07, 0.5), (30, 0.03, 0.0), (250, 0.07, 0.0), (60, 0.03, 0.5))
-_DIVES: Final = tuple(map(DiveStyle._make, _QUICK_DIVES + _SLOW_DIVES))
+_DIVES: Final = (
+    DiveStyle(nodes=250, step=0.2),
+    DiveStyle(nodes=50, step=0.2),
+    DiveStyle(nodes=100_000, step=0.2, reserve=0.5),
+    DiveStyle(nodes=25, step=0.2),
+    DiveStyle(nodes=100, step=0.2, reserve=0.5),
+    DiveStyle(nodes=50, step=0.05),
+    DiveStyle(nodes=100, step=0.07, reserve=0.5),
+    DiveStyle(nodes=30, step=0.03),
+    DiveStyle(nodes=250, step=0.07),
+    DiveStyle(nodes=60, step=0.03, reserve=0.5),
+)
+
+
+class _Plateau(NamedTuple):
+    """The patterns from which the next dive starts, and their cost, which equals the plan's."""
+
+    patterns: Columns
+    cost: int
 
 
 @dataclass
@@ -87,8 +108,6 @@ class _TierSearch:
         The position of the next style in `_DIVES`, and the plan's cost at the last dive.
     estimate : float
         The best bound if all knapsacks were solved to optimality.
-    plateau : tuple or None
-        The patterns from which the next dive starts, and their cost, which equals the plan's.
     """
 
     linear: Master
@@ -98,7 +117,7 @@ class _TierSearch:
     dives: int = 0
     dived_at: int = 0
     estimate: float = -math.inf
-    plateau: tuple[Columns, int] | None = None
+    plateau: _Plateau | None = None
 
     @property
     def master(self) -> Master:
@@ -108,6 +127,13 @@ class _TierSearch:
     def distance(self) -> float:
         """How far the master is from converging, in units of the tier."""
         return abs(self.master.objective - self.estimate) + self.master.violation
+
+
+def _is_refining_futile(search: _TierSearch, gap_before: float) -> bool:
+    """Whether the master's distance matters more than the knapsacks' gap, or effort barely shrinks it."""
+    gap = search.master.knapsack_gap
+    is_stubborn = gap > _STUBBORN_GAP * gap_before and search.distance > _TOLERANCE
+    return gap < _MINOR_GAP * search.distance or is_stubborn
 
 
 class NodeRelaxation:
@@ -155,7 +181,8 @@ class NodeRelaxation:
     def has_started(self, given: Sequence[int]) -> bool:
         """Whether a tier has a master that suits the `given` costs.
 
-        A master fixes variables if a tier above is *tight*, that is, at its unavoidable cost. It can follow
+        If a tier above is *tight*, at its unavoidable cost, the master fixes at 0 the evictions that would
+        cost there. It can follow
         other changes of the costs above, but not a change of which tiers are tight.
         """
         search, unavoidable = self._searches.get(len(given)), self._program.unavoidable_cost
@@ -163,7 +190,10 @@ class NodeRelaxation:
         return search is not None and search.linear.tight_tiers.keys() == tight
 
     def improve(self, given: Sequence[int], cost: int, start: Assignment, deadline: Deadline) -> bool:
-        """Raise a tier's bound towards the `cost` of a plan; return whether more time could raise it."""
+        """Raise a tier's bound towards the `cost` of a plan; return whether more time could raise it.
+
+        It also publishes the tier's `capacity_prices`, once the linear form shows that capacity is scarce.
+        """
         search = self._search_of(tuple(given), start)
         while self.bound(given) < cost and not deadline.expired:
             if search.patterns is None and self._is_linear_form_done(search, cost):
@@ -202,15 +232,17 @@ class NodeRelaxation:
         search.dives = number + 1
         search.dived_at = cost
         assert master is not None
-        if search.plateau is None or search.plateau[1] != cost:
-            search.plateau = master.patterns_of(*counts_of(self._model, self._program, plan)), cost
+        if search.plateau is None or search.plateau.cost != cost:
+            search.plateau = _Plateau(master.patterns_of(*counts_of(self._model, self._program, plan)), cost)
         style = _DIVES[number % len(_DIVES)]
-        unchanged = patterns_to_keep(master, search.plateau[0], style.nodes, self._random)
-        result = dive(master, unchanged, cost + 0.5, style, self._random, deadline)  # costs are integers
+        unchanged = patterns_to_keep(master, search.plateau.patterns, style.nodes, self._random)
+        cutoff = cost + 0.5  # costs are integers, so this allows the plan's cost and no more
+        result = dive(master, unchanged, cutoff, style, self._random, deadline)
         if result is None:
             return None
-        if result.violation < _TOLERANCE and result.cost > cost - 0.5:
-            search.plateau = result.patterns, cost
+        is_cheaper = result.cost <= cost - 0.5
+        if result.violation < _TOLERANCE and not is_cheaper:
+            search.plateau = _Plateau(result.patterns, cost)
             return None
         search.plateau = None
         return from_patterns(self._model, master, result.patterns, plan)
@@ -274,35 +306,36 @@ class NodeRelaxation:
             return
         search.iterations += 1
         estimate = dual_bound.value(master.given) + master.knapsack_gap
-        has_gained = estimate > search.estimate + _MIN_GAIN + _MIN_RELATIVE_GAIN * abs(estimate)
+        estimate_has_risen = estimate > search.estimate + _MIN_GAIN + _MIN_RELATIVE_GAIN * abs(estimate)
         is_far_from_feasible = master.violation > 1  # more than one unit of the tier; it has not stalled yet
-        search.idle = 0 if has_gained or is_far_from_feasible else search.idle + 1
+        search.idle = 0 if estimate_has_risen or is_far_from_feasible else search.idle + 1
         search.estimate = max(search.estimate, estimate)
         self._keep(dual_bound, master.given)
-        gain = estimate - self.bound(master.given)
-        knapsacks_matter_most = gain > 2 * search.distance
-        if gain > 0 and (knapsacks_matter_most or master.refining_share < _REFINING_SHARE):
-            self._refine(search, gain, deadline)
+        possible_gain = estimate - self.bound(master.given)
+        # Twice the distance is clearly more than further iterations could add.
+        knapsacks_matter_most = possible_gain > 2 * search.distance
+        if possible_gain > 0 and (knapsacks_matter_most or master.refining_share < _REFINING_SHARE):
+            self._refine(search, possible_gain, deadline)
 
-    def _refine(self, search: _TierSearch, gain: float, deadline: Deadline) -> None:
-        """Search the unsolved knapsacks with growing effort, while the bound has a possible `gain`."""
+    def _refine(self, search: _TierSearch, possible_gain: float, deadline: Deadline) -> None:
+        """Search the unsolved knapsacks with growing effort, while the bound has a `possible_gain`."""
         master = search.master
         effort = _QUICK_EFFORT
-        while master.knapsack_gap > _TOLERANCE and gain > 0 and effort < _MAX_EFFORT and not deadline.expired:
+        while (
+            master.knapsack_gap > _TOLERANCE
+            and possible_gain > 0
+            and effort < _MAX_EFFORT
+            and not deadline.expired
+        ):
             effort *= _EFFORT_GROWTH
             gap_before = master.knapsack_gap
             dual_bound = self._keep(master.refine(effort, deadline), master.given)
             estimate = dual_bound.value(master.given) + master.knapsack_gap
-            gain = estimate - self.bound(master.given)
-            # Better patterns show that the estimate was too high. A bound is rounded up, by less than 1 in
-            # general.
+            possible_gain = estimate - self.bound(master.given)
+            # The estimate falls if a longer search finds better patterns, but never far below the proven
+            # bound.
             search.estimate = max(estimate, self.bound(master.given) - 1)
-            if master.refining_share < _REFINING_SHARE:
-                continue
-            is_minor = master.knapsack_gap < _MINOR_GAP * search.distance
-            if is_minor or (
-                master.knapsack_gap > _STUBBORN_GAP * gap_before and search.distance > _TOLERANCE
-            ):
+            if master.refining_share >= _REFINING_SHARE and _is_refining_futile(search, gap_before):
                 break
 
     def _keep(self, dual_bound: DualBound, given: Sequence[int]) -> DualBound:

@@ -1,5 +1,9 @@
 """Turn the master's fractional solutions into assignments. Local search then repairs what they break.
 
+The *master* is an LP whose columns are *patterns*, the pods to place and evict on one node. A pattern's
+weight is how many nodes take it, and its *block* is its *node type*, a set of interchangeable nodes. A
+*variable* stands for a class of pending pods or of victims.
+
 A *dive* fixes the patterns with the highest weights for some nodes at a time, and generates columns for the
 remaining (*free*) nodes in between. The other functions convert between the relaxation's variables and the
 array model's assignments, which give a node to each *item*, that is, each pending pod and victim.
@@ -30,6 +34,8 @@ _DIVE_ROUNDS: Final = 3
 _WHOLE_STEP: Final = 2.5
 # A weight within this of an integer counts as whole.
 _WHOLE_TOLERANCE: Final = 0.01
+# Patterns whose weights differ by less than this are taken in a random order.
+_WEIGHT_NOISE: Final = 0.05
 # The violation at which a step needs no further round.
 _DIVE_VIOLATION: Final = 0.1
 # The chance of freeing a node that wastes no capacity, relative to a node with average waste.
@@ -44,7 +50,7 @@ class DiveStyle(NamedTuple):
     """The nodes of the plan that a dive frees, and the share of the free nodes that each step fixes.
 
     The LP spends all the slack of the tiers above, and rounding then tends to exceed them. So a dive may hold
-    back a `reserve` of each such tier for its last steps.
+    back a `reserve` of each such tier's cost, such as half a pod, for its last steps.
     """
 
     nodes: int
@@ -87,10 +93,11 @@ def dive(
     master = master.copy_for_dive()
     master.fix(unchanged)
     fixed = unchanged
+    # Row t of the master limits the cost of tier t, counted from 1.
     with_slack = [tier for tier in range(1, master.tier) if tier not in master.tight_tiers]
     step = style.step
     reserve = 0.0
-    while nodes := int(master.multiplicity.sum()):
+    while nodes := int(master.multiplicity.sum()):  # the free nodes
         previous_reserve = reserve
         reserve = style.reserve if nodes > _LAST_NODES else 0.0
         master.row_limits[with_slack] += previous_reserve - reserve
@@ -102,7 +109,8 @@ def dive(
                 break
             master.improve_patterns(_DIVE_EFFORT, random, deadline)
         master.solve_restricted()
-        # `fix` has subtracted the cost of the fixed patterns from the limit of the tier's row.
+        # The limit of the tier's own row starts at 0, and `fix` subtracts the cost of the fixed patterns. The
+        # objective may be too high by as much as the violation, since the master is solved only roughly.
         if master.objective - master.row_limits[master.tier] - master.violation > cutoff:
             return None
         n_whole = int(np.floor(master.columns.weight + _WHOLE_TOLERANCE).sum())
@@ -122,6 +130,7 @@ def dive(
 def patterns_to_keep(master: Master, plan: Columns, free: int, random: np.random.Generator) -> Columns:
     """Return a plan's patterns without `free` of them, mostly those that the dual values find wasteful."""
     waste = np.maximum(master.reduced_costs(plan), 0)
+    # Dividing by exponential variates and sorting draws a weighted sample without replacement.
     scores = (waste / max(waste.mean(), 1e-9) + _FREE_AT_RANDOM) / random.exponential(size=len(waste))
     return plan.select(np.argsort(-scores)[free:])
 
@@ -134,30 +143,30 @@ def _heaviest(master: Master, count: int, random: np.random.Generator) -> Ints:
     # A column of weight 2.4 gives three candidates, with the weights 1, 1 and 0.4.
     first_candidate = (np.cumsum(copies) - copies)[candidates]
     weights = np.minimum(columns.weight[candidates] - np.arange(len(candidates)) + first_candidate, 1)
-    order = candidates[np.argsort(-weights - 0.05 * random.random(len(weights)))].tolist()
+    order = candidates[np.argsort(-weights - _WEIGHT_NOISE * random.random(len(weights)))].tolist()
     usage, available = master.usage()
     nodes = master.multiplicity.tolist()  # the free nodes of each block
     start = usage.start.tolist()
     chosen: list[int] = []
-    for column in order[: 2 * count]:
+    for column in order[: 2 * count]:  # lighter patterns are not worth fixing yet
         rows, amounts = usage.values[start[column] : start[column + 1]].T
         if len(chosen) < count and nodes[columns.block[column]] and (amounts <= available[rows]).all():
             chosen.append(column)
             nodes[columns.block[column]] -= 1
             available[rows] -= amounts
-    return np.array(chosen or order[:1], dtype=np.int64)
+    return np.array(chosen or order[:1], dtype=np.int64)  # at least one, so that the dive ends
 
 
 def from_patterns(model: ArrayModel, master: Master, columns: Columns, base: Assignment) -> Assignment:
     """Return the assignment of one pattern for each node. Pods of lower tiers keep their nodes in `base`."""
     program = master.program
+    # Give the patterns of each node type to its nodes.
     order = np.argsort(columns.block, kind="stable")
     nodes = np.empty(len(order), dtype=np.int64)
     nodes[order] = program.nodes_by_type.values
-    rows = np.column_stack((columns.pattern[:, 0], nodes.repeat(columns.length)))
-    return _assignment(
-        model, program, master.absence_has_cost, rows.repeat(columns.pattern[:, 1], axis=0), base
-    )
+    variables, n_pods = columns.pattern.T  # `length` such entries for each pattern
+    rows = np.column_stack((variables, nodes.repeat(columns.length)))
+    return _assignment(model, program, master.absence_has_cost, rows.repeat(n_pods, axis=0), base)
 
 
 def from_counts(
@@ -167,13 +176,12 @@ def from_counts(
 
     Within a node type, pods go largest first to the first node that fits, or else to the least overloaded.
     """
-    counts = counts[counts[:, 0] < program.first_auxiliary]
+    counts = counts[counts[:, 0] < program.first_auxiliary]  # placements and evictions
     variables, node_types, _ = counts.T
     shares = program.demand[variables] / np.maximum(program.capacity[node_types], 1)
     order = np.argsort(-shares.max(axis=1, initial=0), kind="stable")
-    free = np.ones(
-        (len(program.type_of_node), shares.shape[1])
-    )  # by node and dimension, as shares of capacity
+    # By node and dimension, as shares of capacity.
+    free = np.ones((len(program.type_of_node), shares.shape[1]))
     rows = []
     for (variable, node_type, count), share in with_checkpoints(
         zip(counts[order].tolist(), shares[order], strict=True)
@@ -196,12 +204,13 @@ def _assignment(
     nodes, n_pending = base.nodes.copy(), len(program.classes)
     variables, row_nodes = rows[np.lexsort((rows[:, 1], rows[:, 0]))].T  # by variable, and then by node
     first_row = np.searchsorted(variables, np.arange(n_pending + 1))
+    # The other pods belong to lower tiers, which the master has left out.
     for variable in np.flatnonzero(absence_has_cost | program.enables_others).tolist():
         classes, targets = program.classes[variable], row_nodes[first_row[variable] : first_row[variable + 1]]
         if (key := program.gang_key[variable]) != CLUSTER_KEY:
             targets = _whole_gangs(targets, model.keys.domains[key][targets], model.class_size[classes[0]])
         items = model.items_of(classes)
-        nodes[items] = np.append(targets, np.full(len(items), OUT))[: len(items)]
+        nodes[items] = np.append(targets, np.full(len(items), OUT))[: len(items)]  # padded with OUT
     # Evict the first pods of each victim class.
     evictions = np.bincount(
         variables[variables >= n_pending] - n_pending, minlength=len(model.problem.victims)

@@ -1,7 +1,8 @@
 """Collect the rows of the node relaxation that couple nodes, and add those of evictions, quotas and tiers.
 
 Every row has the form `activity <= limit`. Here a *variable* is a class of the array model, or an auxiliary
-variable after those. A pod class counts its placed pods, and a victim class its evictions. `topology_rows`
+variable after those. The pod classes come first, and count their placed pods; the cost of their absent pods
+is added later. From `n_pod_classes` on come the victim classes, which count their evictions. `topology_rows`
 adds more rows, and `program` then merges equivalent classes and packs the result.
 
 A constraint with a row for each topology domain has consecutive rows. A variable's `Term` names the first of
@@ -66,14 +67,18 @@ class RowBuilder:
         The limits on matching pods per domain (`rules`), and those among them whose domains are nodes.
     rule_links : list
         For each class, its node rules as (rule, whether it matches, whether it carries).
-    masks, regions, region
-        Each pod class's feasible nodes, the distinct such masks, and the number of each class's mask.
+    masks : list
+        Each pod class's feasible nodes.
+    mask_table, mask_of_class
+        The distinct masks, and the number of each class's mask among them.
     dimensions : Dimensions
         The capacities and demands.
     enabling : set of int
-        The pod classes whose placement can let other pods be placed.
+        The pod classes whose placement can let other pods be placed, such as the members of a gang. The
+        relaxation of a tier leaves out the pods of lower tiers, except these.
     gang_keys : dict
-        For a class whose gang shares its rows with equivalent gangs, their topology key.
+        For a class whose gang shares its rows with equal gangs, their topology key. `rounding` needs it to
+        divide their pods among those gangs.
     supporters : dict
         For a class whose affinity needs another pending class on its node: that class, and the number of
         the mask of the nodes on which running pods suffice.
@@ -89,11 +94,11 @@ class RowBuilder:
         self.ceilings = list(ceilings(model))
         self.node_rules = [each for each in self.ceilings if model.keys.is_per_node(each.counter.key)]
         self.masks = possible_nodes(model, self.ceilings)
-        self.regions = MaskTable()
-        self.region = np.array(
-            [self.regions.index_of(mask) for mask in with_checkpoints(self.masks)], np.int64
+        self.mask_table = MaskTable()
+        self.mask_of_class = np.array(
+            [self.mask_table.index_of(mask) for mask in with_checkpoints(self.masks)], np.int64
         )
-        self.dimensions = relevant_dimensions(model, self.region, np.array(self.regions.masks))
+        self.dimensions = relevant_dimensions(model, self.mask_of_class, np.array(self.mask_table.masks))
         self.rule_links = self._rule_links()
         self.enabling: set[int] = set()
         self.gang_keys: dict[int, int] = {}
@@ -133,9 +138,9 @@ class RowBuilder:
     def signature(self, cls: int) -> Hashable:
         """Return a value that is equal for pod classes that the rows so far cannot tell apart."""
         model, demand = self.model, self.dimensions.demand[cls].tobytes()
-        rules = tuple(self.terms[cls]), tuple(self.rule_links[cls]), self.supporters.get(cls)
+        constraints = tuple(self.terms[cls]), tuple(self.rule_links[cls]), self.supporters.get(cls)
         preempts = model.problem.classes[cls].preempts
-        return self.region[cls], model.costs.absence_cost[cls], preempts, demand, rules
+        return self.mask_of_class[cls], model.costs.absence_cost[cls], preempts, demand, constraints
 
     def node_types(self, keys: Iterable[int]) -> Ints:
         """Give interchangeable nodes the same number, if they are also in the same domains of some keys."""
@@ -145,10 +150,12 @@ class RowBuilder:
         for nodes in (model.victim_node[model.n_pod_classes :], *(c.nodes_of_fixed_pods for c in counters)):
             identity[nodes] = nodes
         has_rule_key = [model.keys.domains[key] >= 0 for key in {counter.key for counter in counters}]
+        # Other nodes are equal if they agree in capacity, domains and masks. Each node gets one row of
+        # numbers and one of packed bits, whose bytes are its signature.
         numbers = np.column_stack(
             (identity, self.dimensions.capacity, *(model.keys.domains[k] for k in keys))
         )
-        flags = np.packbits(np.array([*self.regions.masks, *has_rule_key], dtype=np.bool_), axis=0).T
+        flags = np.packbits(np.array([*self.mask_table.masks, *has_rule_key], dtype=np.bool_), axis=0).T
         types: dict[bytes, int] = {}
         signatures = (a.tobytes() + b.tobytes() for a, b in zip(numbers, flags, strict=True))
         return np.array([types.setdefault(signature, len(types)) for signature in signatures])
@@ -180,8 +187,8 @@ def add_eviction_rows(builder: RowBuilder) -> None:
         terms = [*cost_terms(cost), *((row, CLUSTER_KEY, -1) for row in rows)]
         violation = builder.add_variable(int(model.class_size[classes].sum()), terms)
         violations.append(violation)
-        # A violation may move its eviction to another tier (KEP-4664), which lowers the cost of the first.
-        # `violations <= evictions` keeps the relaxation from taking that discount without an eviction.
+        # A violation may move its eviction to another tier (KEP-4664), which lowers the cost of its usual
+        # tier. `violations <= evictions` keeps the relaxation from taking that discount without an eviction.
         if any(amount < 0 for _, amount in cost):
             builder.add_row(0, ([violation], 1), (classes, -1))
     if costs.max_violations is not None:
@@ -199,6 +206,8 @@ def add_eviction_unit_rows(builder: RowBuilder) -> None:
     for gang in model.gangs.gangs:
         members = gang.leaves[0].classes
         is_running = members[0] >= model.n_pod_classes
+        # Such a gang has one leaf, and its quorum is its size. A single class needs no row: any part of it
+        # can be mixed from evicting all and none.
         if is_running and len(members) > 1:
             evicted = builder.add_variable(1)
             for k in members:
@@ -211,6 +220,7 @@ def add_eviction_unit_rows(builder: RowBuilder) -> None:
 def add_quota_rows(builder: RowBuilder) -> None:
     """Add `charges of placed pods - releases of victims <= limit` for each quota."""
     model = builder.model
+    # `placed` has (class, the nodes on which it is charged, amount), and `released` (victim class, amount).
     for _, placed, released, limit in with_checkpoints(model.costs.quotas):
         unit = gcd(*(amount for _, _, amount in placed), *(amount for _, amount in released)) or 1
         victims = (([model.n_pod_classes + v.index], -amount // unit) for v, amount in released)

@@ -4,7 +4,8 @@ The array model describes a constraint between pods as a *counter* of the *match
 domain. A *carrier* is a pod that has the constraint in its spec, and a *fixed* pod runs in every plan.
 
 Spread, anti-affinity and host ports become a *ceiling*: a limit on the matching pods in each domain that
-receives a carrier. Within one node, the knapsack that prices the node enforces it exactly. Across nodes it
+receives a carrier. For spread, that limit is maxSkew plus the *minimum*, the lowest count of any domain.
+Within one node, the knapsack that prices the node enforces it exactly. Across nodes it
 becomes rows (`topology_rows`).
 
 The array model numbers the classes of pending pods first, and then those of victims.
@@ -67,7 +68,7 @@ def by_domain(model: ArrayModel, key: int, nodes: Ints, amounts: Ints | None = N
 def ceilings(model: ArrayModel) -> Iterator[Ceiling]:
     """Yield the ceilings that every admissible plan respects."""
     for counter in with_checkpoints(model.counters):
-        if counter.necessary and counter.spread:
+        if counter.necessary and counter.spread:  # whatever its `rule`
             yield _spread_ceiling(model, counter)
         elif counter.necessary and counter.rule is Rule.CEILING:
             yield Ceiling(counter)
@@ -146,6 +147,7 @@ def possible_nodes(model: ArrayModel, limits: Sequence[Ceiling]) -> list[Bools]:
             masks[cls] = masks[cls] & _to_nodes(model, key, domains, outside=True)
 
     for counter in (ceiling.counter for ceiling in limits):
+        # The knapsacks handle the ceilings of single nodes.
         if len(counter.nodes_of_fixed_pods) and not model.keys.is_per_node(counter.key):
             fixed = by_domain(model, counter.key, counter.nodes_of_fixed_pods)
             matching = set(counter.matching)

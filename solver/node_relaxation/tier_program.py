@@ -3,9 +3,13 @@
 The tiers above become rows with those costs as limits, and the rows of the tiers below are inactive.
 Variables that the limits rule out, and pods that cannot affect the tier, are fixed at zero.
 
-The J variables are placements (*pending variables*), evictions, auxiliary variables, and absent pods. The R
-rows are an unused row 0, one for each tier, the rows that couple nodes, class rows, and capacities. A *term*
-is a variable's coefficient in the row `first row + the domain of its node type`. `program` has the details.
+The J variables and R rows are in this order (see `program`):
+
+    variables:  placements (`n_pending`) | evictions | auxiliary | absent pods (from `first_absent`)
+    rows:       unused row 0 | tiers | coupling rows | class rows | capacities
+
+A *term* is one coefficient of a variable. It may stand for a row in each topology domain, so it names a first
+row and a topology key. The terms of all variables are stored in one `Lists`, variable by variable.
 """
 
 from __future__ import annotations
@@ -38,8 +42,8 @@ class TierProgram:
     absence_has_cost : bool[pending variables]
         Whether an absent pod costs in this tier or above.
     term_variable, row : int64[terms]
-        Each term's variable, and its row. The row is valid only if the variable is no placement, since the
-        row of a placement depends on its node.
+        Each term's variable, and its row. A placement's row depends on its node, so this has the one for node
+        type 0.
     norms : float[R]
         Each row's typical coefficient.
     variables_by_tier : float[tiers + 1]
@@ -49,8 +53,8 @@ class TierProgram:
     def __init__(self, program: Program, given: Sequence[int]) -> None:
         self.program = program
         self.tier = len(given) + 1
-        self._first_coupling_row = len(program.unavoidable_cost)
-        self._n_pending = len(program.classes)
+        self._first_coupling_row = program.first_coupling_row
+        self._n_pending = program.n_pending
         self.term_variable = np.repeat(np.arange(len(program.upper)), np.diff(program.terms.start))
         first_row, key = program.terms.values.T
         domain = program.domain[key, program.node_type[self.term_variable]]
@@ -88,11 +92,11 @@ class TierProgram:
         return Lists(start, terms.values[selected]), self.program.coefficients[selected]
 
     def priorities(self) -> Ints:
-        """Return `Program.priority`, with `NO_PRIORITY` for the victims that are to need no preemptor.
+        """Return each pending pod's priority, and the lowest priority that may preempt each victim.
 
-        Pricing evicts a victim only if its pattern has a new pod that may preempt it. But it does not see the
-        pods that this tier leaves out, and sees a pod that another's affinity needs (a *supporter*) only
-        together with that other. To stay a relaxation, it must not ask this of the victims of such pods.
+        Pricing evicts a victim only beside a new pod that may preempt it. It cannot see two kinds of pods:
+        those that this tier leaves out, and those that it places only for another pod's affinity. If one of
+        those could preempt a victim, the victim gets `NO_PRIORITY`, and so needs no preemptor.
         """
         program, n_pending = self.program, self._n_pending
         is_unseen = (self.upper[:n_pending] == 0) & (program.upper[:n_pending] > 0)
@@ -104,19 +108,22 @@ class TierProgram:
         return priority
 
     def capacity_and_fixed_counts(self) -> tuple[FloatMatrix, Lists]:
-        """Return the program's `capacity` and `fixed_counts`, updated for the victims that must stay."""
+        """Return the program's `capacity` and `fixed_counts`, updated for the victims that must stay.
+
+        `fixed_counts` has the running pods that each anti-affinity, port or spread rule counts on a node.
+        """
         program, victims = self.program, self.program.victims.values
         staying = victims[self.upper[victims] == 0]
         types, n_pods = program.node_type[staying], program.upper[staying]
         capacity = program.capacity.copy()
         np.subtract.at(capacity, types, program.demand[staying] * n_pods[:, None])
-        # Each node rule of a staying victim adds a row (rule, matching pods) to its node type.
+        # Each node rule of a staying victim adds an entry (rule, matching pods) to its node type.
         n_rules = np.diff(program.rules.start)[staying]
         rule, matches, _ = program.rules.values[concatenated_ranges(program.rules.start[staying], n_rules)].T
-        new_rows = np.column_stack((rule, matches * n_pods.repeat(n_rules)))
+        new_entries = np.column_stack((rule, matches * n_pods.repeat(n_rules)))
         old_types = np.repeat(np.arange(program.n_types), np.diff(program.fixed_counts.start))
-        rows = np.vstack((program.fixed_counts.values, new_rows))
-        return capacity, group_by(np.append(old_types, types.repeat(n_rules)), rows, program.n_types)
+        entries = np.vstack((program.fixed_counts.values, new_entries))
+        return capacity, group_by(np.append(old_types, types.repeat(n_rules)), entries, program.n_types)
 
     def _fix_variables(self, limits: FloatVector) -> None:
         """Fix evictions and auxiliary variables at zero if they have a positive term in a closed row.

@@ -4,6 +4,10 @@ A pod that has a constraint in its spec is its *carrier*, and a pod that the con
 A *ceiling* limits the matching pods in each domain that receives a carrier (`rules`). A *fixed* pod runs in
 every plan. A *key* is a numbered partition of the nodes into domains.
 
+With the `RowBuilder`, `label` names the rows that follow, for certificates. `add_rows` adds one row for each
+domain of a key, and returns the first. `add_variable` takes a term for each single row that the variable is
+in; its key is `CLUSTER_KEY`, since the row does not depend on a node.
+
 A constraint that gets no rows here is dropped, which keeps every bound valid. Among those are the domains of
 trees of groups, and affinity by node among more than two pending classes.
 """
@@ -47,14 +51,16 @@ class _CeilingRows:
         skew:     new - evicted <= (1 - risen) · slots at the lowest minimum + risen · slots at the highest
         minimum:  running + placed matching pods >= low + risen · rise
 
-    The *slots* of a domain are the new pods that it takes without an eviction.
+    The *slots* of a domain are the new pods that it takes without an eviction. For example, take maxSkew 1,
+    two empty zones, and pods enough to raise the minimum from 0 to 3. Then `limit` is 4, and a zone has 1
+    slot at the lowest minimum and 4 at the highest.
     """
 
     def __init__(self, builder: RowBuilder, ceiling: Ceiling) -> None:
         model, counter, minimum = builder.model, ceiling.counter, ceiling.minimum
         self._builder, self._counter, self._minimum = builder, counter, minimum
         self._carriers = sorted(set(counter.carriers).intersection(counter.matching))
-        self._victims = [k for k in counter.matching if k >= model.n_pod_classes]
+        self._victims = [k for k in counter.matching if k >= model.n_pod_classes]  # they follow the pods
         self._n_pods = int(model.class_size[self._carriers].sum())
         self._rise = 0 if minimum is None else minimum.high - minimum.low
 
@@ -101,12 +107,13 @@ class _CeilingRows:
         builder.label("minimum", counter, counter.key)
         above_low = (minimum.running - minimum.low).tolist()
         minimum_row = builder.add_rows(above_low, counter.key, (minimum.raising_classes, -1))
+        # These classes stay in the program even if their tier is lower.
         builder.enabling.update(minimum.raising_classes)
         gained_slots = (self._slots(running, rise) - self._slots(running, 0)).tolist()
         terms = [(skew_row + d, CLUSTER_KEY, -gain) for d, gain in enumerate(gained_slots) if gain]
         terms += [(minimum_row + d, CLUSTER_KEY, rise) for d in range(len(running))]
         risen = builder.add_variable(1, terms)
-        builder.denominators[risen] = rise
+        builder.denominators[risen] = rise  # the minimum rises in whole steps
         total_slots = [int(self._slots(running, steps).sum()) for steps in range(rise + 1)]
         line = _last_step_line(total_slots, self._n_pods)
         if line is not None and self._stays_within_domains():
@@ -119,7 +126,8 @@ def _last_step_line(slots: Sequence[int], n_pods: int) -> tuple[int, int] | None
     """Return (a, b) with `min(n_pods, slots[r]) <= a + b * r` for every rise r of a spread's minimum.
 
     The minimum rises in whole steps, and the last step admits only the pods that are left. Without this cut,
-    a small rise in every domain would admit them. Return None if no rise, or every rise, admits all pods.
+    a small rise in every domain would admit them. The line reaches `n_pods` at the first rise that admits
+    all pods, and only grows after it. Return None if no rise, or every rise, admits them all.
     """
     insufficient = [rise for rise, total in enumerate(slots) if total < n_pods]
     if not insufficient or len(insufficient) == len(slots):
@@ -145,9 +153,13 @@ def add_affinity_rows(builder: RowBuilder) -> None:
     for counter, matching, has_running_match in affinities(model):
         classes = {*counter.carriers, *matching}
         n_carriers = int(model.class_size[list(counter.carriers)].sum())
+        # Carriers never match here, so two classes are one of each.
         is_pair = len(classes) == 2 and n_carriers <= _MAX_BUNDLE and classes.isdisjoint(bundled)
         if model.keys.is_per_node(counter.key) and is_pair:
-            builder.supporters[counter.carriers[0]] = matching[0], builder.regions.index_of(has_running_match)
+            builder.supporters[counter.carriers[0]] = (
+                matching[0],
+                builder.mask_table.index_of(has_running_match),
+            )
             bundled |= classes
         elif model.keys.sizes[counter.key] <= _MAX_DOMAINS:
             key = model.keys.number(np.where(has_running_match, -1, model.keys.domains[counter.key]))
@@ -155,8 +167,8 @@ def add_affinity_rows(builder: RowBuilder) -> None:
         else:
             continue
         builder.enabling.update(matching)
-        # A class's own row says only `placed + absent >= size`, so the master could invent matching pods.
-        # This row forbids that. It also keeps the class from being merged with another.
+        # A class's row in `program` says only `placed + absent >= size`, so the LP could invent matching
+        # pods. This row forbids that. It also keeps the class from being merged with another.
         for cls in matching:
             builder.add_row(int(model.class_size[cls]), ([cls], 1))
 
@@ -214,7 +226,7 @@ def _add_equivalent_gangs(
     roles = list(zip(*(each.leaves[0].classes for each in gangs), strict=True))
     classes = [c for role in roles for c in role]
     # Solving one tier leaves out the pods of lower tiers. If the members count in different tiers, the lower
-    # ones must stay, for the quorum of the others.
+    # ones must stay, for the quorum of the others. Protected pods count in an extra first tier.
     last_costs = {model.costs.absence_cost[c][-1] for c in classes}
     has_tier_of_protected_pods = bool(model.problem.cluster.protected_pods)
     if len(last_costs) > 1 or has_tier_of_protected_pods:
@@ -241,7 +253,7 @@ def _add_equivalent_gangs(
         for pool in np.flatnonzero(max_pods).tolist():
             d = domain_of_node[node_of_pool[pool]]
             started_terms[d].append((pool_row + pool, CLUSTER_KEY, -int(max_pods[pool])))
-        if len(gangs) > 1:
+        if len(gangs) > 1:  # their pods are counted together, and must be divided among the gangs again
             builder.gang_keys.update(dict.fromkeys(role, gang.key))
     for terms in started_terms.values():
         builder.add_variable(len(gangs), terms)

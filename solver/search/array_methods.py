@@ -26,7 +26,8 @@ if TYPE_CHECKING:
     from .array_search import ArraySearch
     from .state import SearchState
 
-# The share of the integer program: for gangs with victims, for gangs without, and for other rounds.
+# A method's weight in the division of time is relative to the others; the default is 1.
+# That of the integer program: for gangs with victims, for gangs without, and for other rounds.
 _SHARE_FOR_PREEMPTING_GANGS: Final = 20.0
 _SHARE_FOR_GANGS: Final = 4.0
 _SHARE_WITHOUT_GANGS: Final = 0.5
@@ -67,8 +68,8 @@ class LocalSearchMethod(Method):
         """Build a first solution, or improve the best one; return whether another turn may gain."""
         budget = deadline.remaining
         if not self._arrays.start() or (local := self._arrays.local) is None:
-            self.unavailable = not is_compiling()
-            return True  # `applies` decides whether to try again
+            self.unavailable = not is_compiling()  # if no compiler runs, waiting will not help
+            return True  # a later turn may gain; `applies` says whether there is one
         deadline = min(Deadline.after(budget), self.state.deadline)  # starting the engines does not count
         improved = False
         with search_lock_released():
@@ -107,7 +108,7 @@ class RelaxedRound(RelaxedProblem):
         return self._arrays.local
 
     def has_model_for(self, tier: int) -> bool:
-        """Whether the tier counts pods; the relaxation does not describe `fallback`, the last one."""
+        """Whether the tier counts pods; the array model's last tier counts soft constraints instead."""
         return self._arrays.local is not None and tier < self._arrays.n_tiers - 1
 
     def start_relaxation(self, tier: int) -> NodeRelaxation | None:

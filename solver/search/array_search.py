@@ -40,6 +40,7 @@ if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
     from ..local.walk import Solution
     from ..options import SolveOptions
+    from ..ordering.deferring import Attempt
     from .incumbent import Incumbent
     from .state import SearchState
 
@@ -47,7 +48,9 @@ if TYPE_CHECKING:
 # one.
 _DECODING_PER_STEP: Final = 1e-4
 _DECODING_INTERVAL: Final = 8
-# With less time left, a kernel may be missing only because loading it would take too long.
+# The time kept for the last decoding, as a multiple of its estimate.
+_DECODING_MARGIN: Final = 1.5
+# With less time left, no kernel is loaded, so a missing one is not worth a note to the user.
 _LOADING_SECONDS: Final = 0.6
 # Amounts must be exact as floats.
 _MAX_AMOUNT: Final = 2**52
@@ -75,7 +78,10 @@ def array_model(problem: Problem) -> ArrayModel | None:
 
 @cached(Dependency.STRUCTURE)
 def kept_relaxations(cluster: Cluster) -> list[NodeRelaxation]:
-    """Return the list in which a search leaves its relaxation for the certifier, which takes it out."""
+    """Return the list in which a search leaves its relaxation for the certifier, which takes it out.
+
+    The cache makes this the same list at every call for one cluster.
+    """
     return []
 
 
@@ -115,7 +121,8 @@ class ArraySearch:
     Attributes
     ----------
     kernel_missing : bool
-        Whether the compiled kernel was unavailable although there was time to load it.
+        Whether the compiled kernel was unavailable although there was time to load it. The plan then has a
+        note.
     """
 
     def __init__(self, state: SearchState, local: LocalSearch | None = None) -> None:
@@ -164,7 +171,7 @@ class ArraySearch:
         if self.relaxation is None and local and (kernel := load_kernel(relaxation_kernel, state.deadline)):
             self.relaxation = NodeRelaxation(local.model, kernel, state.options.seed)
             local.prices = self.relaxation.capacity_prices
-            if state.options.certifier and not state.problem.partial:
+            if state.options.certifier and not state.problem.partial:  # certificates are for whole rounds
                 kept_relaxations(state.problem.cluster).append(self.relaxation)
         return self.relaxation
 
@@ -211,14 +218,15 @@ class ArraySearch:
     def refresh_costs(self) -> tuple[int, ...]:
         """Record the latest bounds, and return the candidate's costs; empty if there is no candidate.
 
-        The candidate is first decoded if that is cheap, or if it attains all bounds.
+        The candidate is first decoded if that is cheap, or if it attains all bounds. The search's deadline is
+        moved forward, to leave time for decoding a last one.
         """
         state = self._state
         if (candidate := self._candidate()) is not None:
             seconds = self._decoding_seconds(candidate)
             costs = candidate.costs[: state.options.tiers]
             is_optimal = all(cost <= self._lower_bound(costs[:k]) for k, cost in enumerate(costs))
-            state.deadline = self._end.reserving(1.5 * seconds)
+            state.deadline = self._end.reserving(_DECODING_MARGIN * seconds)
             if is_optimal or monotonic() - self._decoded_at >= _DECODING_INTERVAL * seconds:
                 self.commit_candidate()
                 # Other threads may have found a better solution meanwhile, unless this one is optimal.
@@ -254,25 +262,30 @@ class ArraySearch:
         if local is None or (solution := self._candidate()) is None:
             return
         attempt = decode(local.model, solution.assignment, local.pinned, state.incumbent.best)
-        outcome = attempt.outcome()
         self._decoded = solution
-        valid = False
-        if outcome is not None:
-            value = state.evaluate(outcome, attempt.end)
-            valid = value.within_limits
-            if valid:
-                state.incumbent.offer(outcome, value)  # decoding was its replay
-                if state.incumbent.best is outcome:
-                    self._loaded = outcome
+        is_valid = self._offer_if_valid(attempt)
         self._decoding_per_step = (monotonic() - start) / max(len(attempt.moves), 1)
-        if not valid or local.pinned[: local.model.n_pod_classes].any():
-            # Let the filters place the pods that were rejected, or that local search may not move.
+        if not is_valid:  # keep its valid steps, and let the filters place the rejected pods
             allocations = new_allocations(state.problem.state, attempt.end)
-            moves = attempt.moves if valid else salvage(state.problem, attempt.moves, allocations)
+            moves = salvage(state.problem, attempt.moves, allocations)
             state.offer(*apply_and_fill(state.problem, moves, allocations, deadline=self._end))
-        if not valid:
             self._pin({move.pod for move in attempt.rejected})
+        elif local.pinned[: local.model.n_pod_classes].any():  # let them place the pods that it may not move
+            allocations = new_allocations(state.problem.state, attempt.end)
+            state.offer(*apply_and_fill(state.problem, attempt.moves, allocations, deadline=self._end))
         self._decoded_at = monotonic()
+
+    def _offer_if_valid(self, attempt: Attempt) -> bool:
+        """Offer a decoded plan if it passed the filters and is within the limits; return whether it did."""
+        state, outcome = self._state, attempt.outcome()
+        if outcome is None:
+            return False
+        value = state.evaluate(outcome, attempt.end)
+        if value.within_limits:
+            state.incumbent.offer(outcome, value)  # decoding was its replay
+            if state.incumbent.best is outcome:
+                self._loaded = outcome
+        return value.within_limits
 
     def _follow_incumbent(self) -> None:
         """Give local search a plan that another method has found."""
@@ -283,6 +296,8 @@ class ArraySearch:
         self._loaded = best
         costs = self.array_costs(state.incumbent.valuation.costs)
         has_pinned_pods = local.pinned[: local.model.n_pod_classes].any()
+        # Local search keeps its own solution if that is no worse, and is yet to be decoded. A decoded one may
+        # have been rejected.
         has_own_lead = (
             local.best is not None and local.best.costs <= costs and local.best is not self._decoded
         )
@@ -304,10 +319,12 @@ class ArraySearch:
         pinned[list(model.gangs.running_members)] = True
         _pin_gangs(model, pinned)
         # Victims that are evicted from the nodes of pinned pods must stay evicted.
-        nodes = plan.nodes[pinned[model.item_class] & (model.item_class < model.n_pod_classes)]
-        evicted = model.item_class[plan.nodes == OUT]
-        pinned[evicted[np.isin(model.victim_node[evicted], nodes[nodes != OUT])]] = True
-        _pin_gangs(model, pinned)
+        is_pending_item, is_placed = model.item_class < model.n_pod_classes, plan.nodes != OUT
+        pinned_nodes = plan.nodes[pinned[model.item_class] & is_pending_item & is_placed]
+        evicted_classes = model.item_class[~is_pending_item & ~is_placed]
+        is_on_pinned_node = np.isin(model.victim_node[evicted_classes], pinned_nodes)
+        pinned[evicted_classes[is_on_pinned_node]] = True
+        _pin_gangs(model, pinned)  # again, for the gangs of those victims
         self._loaded = best
         local.reset(plan, pinned, _no_time_to_search())
 

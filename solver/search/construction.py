@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ..plans.outcome import Outcome
     from .state import SearchState
 
-# A resource's weight is this power of demand over free capacity.
+# A resource's weight is this power of demand over free capacity, spread over its free units.
 _SCARCITY: Final = 4
 
 
@@ -54,7 +54,7 @@ class Construction(Method):
         return self.state.deadline.remaining
 
     def run(self, tier: int, deadline: Deadline) -> bool:
-        """Offer both plans."""
+        """Offer both plans. Return False, since another turn would gain nothing."""
         state = self.state
         self._done = True
         state.offer(*apply_and_fill(state.problem, (), deadline=deadline))
@@ -64,7 +64,7 @@ class Construction(Method):
 
 
 def repair(problem: Problem, outcome: Outcome, deadline: Deadline | None = None) -> Outcome | None:
-    """Return an outcome in canonical form, repairing it if it is inadmissible; None if that fails."""
+    """Return an outcome with the nominations that its steps imply, or else its admissible part, if any."""
     if not outcome.admissible:
         return admissible_part(problem, outcome, deadline)
     return derive_nominations(problem.cluster, problem.state, outcome.moves, outcome.allocations)

@@ -41,14 +41,17 @@ if TYPE_CHECKING:
     from ...framework.dra.allocation import Allocation
     from ..options import SolveOptions
 
-_STEP = 0.3  # seconds for one neighbourhood
+_NEIGHBOURHOOD_SECONDS = 0.3
 _ALTERNATIVE_SHARE = 0.6  # of the time, for each of several alternative models
-_WORKERS = 8  # at least this many in a parallel search, since any of CP-SAT's strategies may find the proof
+_MIN_PARALLEL_WORKERS = 8  # any of CP-SAT's strategies may find the proof
 _LARGE_MODEL = 1_500  # variables from which presolve would take most of the time
-_FIRST_TRY = 1.5  # seconds until a restart with another seed; doubled each time
+_FIRST_RESTART_SECONDS = 1.5  # until a restart with another seed; doubled each time
 _CUT_ROUNDS = 20  # rounds of no-good cuts
 _DOMAIN_SECONDS = 2.0  # for placing the pods of one domain
 _MIN_SECONDS = 0.1
+_CHOICE_SHARE = 0.8  # of the time, for choosing domains; the rest is for placing pods in them
+_LEVEL_SHARE = 0.6  # of that, for a level that is not the last
+_FIRST_SOLUTION_SHARE = 0.1  # of a level's time; after it, neighbourhood search takes over any solution
 
 
 _Floors = tuple[int, ...]
@@ -204,34 +207,37 @@ class DomainRelaxation:
     def _better(self, one: Assignment, other: Assignment) -> bool:
         """Whether one assignment places more pods than another, from the highest priority down."""
 
-        def placed(assignment: Assignment) -> list[int]:
+        def pods_by_level(assignment: Assignment) -> list[int]:
             levels = [self.problem.cluster.pods[i].priority for i in assignment.placed]
             return [levels.count(level) for level in self.problem.levels]
 
-        return placed(one) > placed(other)
+        return pods_by_level(one) > pods_by_level(other)
 
     def _plan(self, with_cuts: _MasterWithCuts, deadline: Deadline) -> Assignment | None:
-        """Choose domains and expand them, again after each cut; return the best assignment."""
-        placed: Assignment | None = None
+        """Choose domains and expand them, again after each cut; return the best assignment.
+
+        Return None if there is no choice, or only the one that an earlier call has `expanded`.
+        """
+        best: Assignment | None = None
         for _ in range(_CUT_ROUNDS):
-            chosen = self._choose(with_cuts, deadline.fraction(0.8))
+            chosen = self._choose(with_cuts, deadline.fraction(_CHOICE_SHARE))
             if not chosen or chosen == with_cuts.expanded or deadline.expired:
-                return placed
+                return best
             assignment, complete = self._expand(with_cuts, chosen, deadline)
-            if placed is None or self._better(assignment, placed):
-                placed = assignment
+            if best is None or self._better(assignment, best):
+                best = assignment
             if complete:
                 with_cuts.expanded = chosen
-                return placed
+                return best
             with_cuts.solutions.clear()
-            with_cuts.master.tighten_overlap_rows()  # tightens the capacity rows of overlapping domains
-        return placed
+            with_cuts.master.tighten_overlap_rows()
+        return best
 
     def _choose(self, with_cuts: _MasterWithCuts, deadline: Deadline) -> list[tuple[int, int]] | None:
         """Solve a master level by level, with all its cuts; return its choice, or None if none was found."""
         master, model = with_cuts.master, with_cuts.model([*with_cuts.refuted, *with_cuts.undecided])
         is_relaxation = not with_cuts.undecided and (not with_cuts.refuted or self._cuts_are_valid(master))
-        best: cp_model.CpSolver | None = None
+        best: cp_model.CpSolver | None = None  # a solver holds the solution that it found
         floors: _Floors = ()
         for level in sorted(master.placed_members, reverse=True):
             members = master.placed_members[level].expression()
@@ -241,8 +247,10 @@ class DomainRelaxation:
                 model.maximize(members)
                 if best is not None:
                     _set_hint(model, best)
-                end = deadline.fraction(1 if level == min(master.placed_members) else 0.6)
-                result, solver = self._search(model, end, enough=end.fraction(0.1))
+                end = deadline.fraction(1 if level == min(master.placed_members) else _LEVEL_SHARE)
+                result, solver = self._search(
+                    model, end, accept_any_after=end.fraction(_FIRST_SOLUTION_SHARE)
+                )
                 if is_relaxation:
                     with_cuts.record(floors, result)
                 if not result.has_solution:
@@ -276,18 +284,19 @@ class DomainRelaxation:
         partial_domains = domains[domains.sum(axis=1) < len(nodes)]
         while not deadline.expired and best.objective_value < bound:
             has_drawn_node = partial_domains[:, random.choices(nodes, k=round(size))].any(axis=1)
-            freed = partial_domains[has_drawn_node].any(axis=0)
-            fixed = np.flatnonzero(~domains[:, freed].any(axis=1)) if freed.any() else ()
+            freed_nodes = partial_domains[has_drawn_node].any(axis=0)
+            has_freed_node = domains[:, freed_nodes].any(axis=1)  # by variable
+            fixed_variables = np.flatnonzero(~has_freed_node) if freed_nodes.any() else ()
             part = model.clone()
-            solver = self._solver(model, min(deadline, Deadline.after(_STEP)))
-            for k in fixed:
+            solver = self._solver(model, min(deadline, Deadline.after(_NEIGHBOURHOOD_SECONDS)))
+            for k in fixed_variables:
                 part.add(counts[k].variable == best.value(counts[k].variable))
             solver.parameters.num_workers = 1
             solver.parameters.random_seed = random.getrandbits(30)
             result = cpsat.solve(solver, part, if_infeasible="no_solution")
             if _placed_pods(result, solver) >= best.objective_value:
                 best = solver
-            if result.optimal and not len(fixed):
+            if result.optimal and not len(fixed_variables):
                 break
             size = max(2.0, size * (1.02 if result.optimal else 0.9))
         return best
@@ -303,13 +312,13 @@ class DomainRelaxation:
         allocations: dict[str, Allocation] = {}
         deallocated: set[int] = set()
         complete = True
-        for pairs in _sharing(with_cuts.master, chosen):
-            part = self._part(with_cuts.master, pairs)
+        for pairs in _overlapping_components(with_cuts.master, chosen):
+            part = self._subproblem(with_cuts.master, pairs)
             model = RoundModel(part, self.options)
             self._start_all(model, pairs)
             placement_tiers = [tiers.scheduled(level) for level in part.levels]
             seconds = max(_MIN_SECONDS, deadline.remaining)
-            result = model.search(placement_tiers, min(_DOMAIN_SECONDS, seconds), lambda value, bound: None)
+            result = model.search(placement_tiers, min(_DOMAIN_SECONDS, seconds), _ignore_progress)
             if result.interrupted:
                 raise KeyboardInterrupt
             if result.solution is None:
@@ -321,7 +330,8 @@ class DomainRelaxation:
             placed.update(assignment.placed)
             allocations.update(assignment.allocations)
             deallocated.update(assignment.deallocated)
-        while broken := broken_groups(self.problem.cluster, placed, ()):
+        # Dropping a group may leave its tree without a quorum, so this repeats.
+        while broken := broken_groups(self.problem.cluster, placed, victims=()):
             complete = False
             for i in (i for group in broken for i in group.members):
                 placed.pop(i, None)
@@ -336,7 +346,7 @@ class DomainRelaxation:
             if missing > 0:
                 context.model.add(placed.expression() >= missing)
 
-    def _part(self, master: DomainMaster, pairs: list[tuple[int, int]]) -> Problem:
+    def _subproblem(self, master: DomainMaster, pairs: list[tuple[int, int]]) -> Problem:
         """Return the problem of some groups, each on the nodes of its domain, without evictions."""
         all_groups = groups(self.problem.cluster)
         members = [
@@ -355,11 +365,11 @@ class DomainRelaxation:
         )
 
     def _search(
-        self, model: cp_model.CpModel, deadline: Deadline, enough: Deadline = NEVER
+        self, model: cp_model.CpModel, deadline: Deadline, accept_any_after: Deadline = NEVER
     ) -> tuple[cpsat.Result, cp_model.CpSolver]:
-        """Solve with restarts of doubling length; after `enough`, any solution ends them."""
+        """Solve with restarts of doubling length; after `accept_any_after`, any solution ends them."""
         size = max(1.0, len(model.proto.variables) / _LARGE_MODEL)
-        seconds, seed = size * _FIRST_TRY, self.options.seed
+        seconds, seed = size * _FIRST_RESTART_SECONDS, self.options.seed
         best: tuple[cpsat.Result, cp_model.CpSolver] | None = None
         while True:
             solver = self._solver(model, min(deadline, Deadline.after(seconds)))
@@ -369,7 +379,7 @@ class DomainRelaxation:
                 return result, solver
             if best is None or _placed_pods(result, solver) > _placed_pods(*best):
                 best = result, solver
-            if deadline.expired or (best[0].has_solution and enough.expired):
+            if deadline.expired or (best[0].has_solution and accept_any_after.expired):
                 return best
             seconds *= 2
             seed = (seed + 1) % 2**31
@@ -380,7 +390,7 @@ class DomainRelaxation:
         parameters.max_time_in_seconds = max(_MIN_SECONDS, deadline.remaining)
         parameters.num_workers = self.options.workers
         if self.options.workers > 1:
-            parameters.num_workers = max(self.options.workers, _WORKERS)
+            parameters.num_workers = max(self.options.workers, _MIN_PARALLEL_WORKERS)
         # A tree of groups is bounded by the total capacity of all domains, which CP-SAT detects only if the
         # linear relaxation includes every row.
         parameters.linearization_level = 2
@@ -388,6 +398,10 @@ class DomainRelaxation:
             parameters.cp_model_probing_level = 0
             parameters.max_presolve_iterations = 1
         return solver
+
+
+def _ignore_progress(value: int | None, bound: int | None) -> None:
+    """Do nothing: the progress of one domain is of no interest."""
 
 
 def _set_hint(model: cp_model.CpModel, solver: cp_model.CpSolver) -> None:
@@ -403,7 +417,9 @@ def _placed_pods(result: cpsat.Result, solver: cp_model.CpSolver) -> float:
     return solver.objective_value if result.has_solution else -1.0
 
 
-def _sharing(master: DomainMaster, chosen: list[tuple[int, int]]) -> list[list[tuple[int, int]]]:
+def _overlapping_components(
+    master: DomainMaster, chosen: list[tuple[int, int]]
+) -> list[list[tuple[int, int]]]:
     """Partition (group, domain) pairs into components whose domains share nodes."""
     components: list[tuple[np.ndarray, list[tuple[int, int]]]] = []
     for pair in chosen:

@@ -83,8 +83,8 @@ class ModelMethod(Method):
         model.set_ranges({**ranges, name: (None, bound) if senses[name] == "max" else (bound, None)})
         is_large = state.is_large or model.variables > state.params.small_model
         reserve = min(_ORDER_SECONDS, _ORDER_SHARE * state.options.time_limit)
-        group = combinable_tiers(model.goals, state.names[tier:], separate_placements=is_large)
-        return group, min(deadline, state.deadline.reserving(reserve))
+        joint_tiers = combinable_tiers(model.goals, state.names[tier:], separate_placements=is_large)
+        return joint_tiers, min(deadline, state.deadline.reserving(reserve))
 
     def _is_open(self, tier: int, above: list[tuple[str, int]], deadline: Deadline) -> bool:
         """Whether there is time, the tier has a gap, and the tiers above still have their values."""
@@ -127,10 +127,10 @@ class WholeModel(ModelMethod):
         state = self.state
         workers = 1 if self.is_urgent(tier) else 0  # 0 means all; one worker makes the first plan repeatable
         self._searched_tiers.add(tier)
-        group, deadline = self._prepare(tier, deadline)
+        joint_tiers, deadline = self._prepare(tier, deadline)
         name = state.names[tier]
         model, above = state.model, state.values_above(tier)
-        goals = [each for each in group if each in model.goals]
+        goals = [each for each in joint_tiers if each in model.goals]
         if deadline.expired:  # `_prepare` has used up the turn, or only the time for ordering is left
             return False
         while self._is_open(tier, above, deadline):
@@ -149,9 +149,9 @@ class WholeModel(ModelMethod):
                 state.add_bound(name, result.bound, above)
             if result.solution is None:
                 break
-            decoded = state.decode(result.solution, state.names[: tier + len(group)])
+            decoded = state.decode(result.solution, state.names[: tier + len(joint_tiers)])
             if result.optimal and decoded is Decoded.ATTAINED:  # its values are lexicographically optimal
-                values = [(each, result.solution.goals.get(each, 0)) for each in group]
+                values = [(each, result.solution.goals.get(each, 0)) for each in joint_tiers]
                 for k, (each, value) in enumerate(values):
                     state.add_bound(each, value, [*above, *values[:k]])
             if decoded is not Decoded.EXCLUDED:
@@ -175,17 +175,18 @@ class Neighbourhoods(ModelMethod):
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Improve the best plan, starting again whenever a decoded plan differs from its solution."""
         state = self.state
-        group, deadline = self._prepare(tier, deadline)
-        goals = [name for name in group if name in state.model.goals]
+        joint_tiers, deadline = self._prepare(tier, deadline)
+        goals = [name for name in joint_tiers if name in state.model.goals]
         above = state.values_above(tier)
         if deadline.expired:  # `_prepare` has used up the turn, or only the time for ordering is left
             return False
         while self._is_open(tier, above, deadline):
             plan = count_by_class(state.problem, state.incumbent.best)
             if not self._search.start(goals, *plan, deadline.remaining, state.names):
-                return deadline.expired
-            if not self._follow(tier, state.names[: tier + len(group)], deadline):
-                return deadline.expired or state.is_proven(state.names[tier])
+                return deadline.expired  # it found no starting point; more time helps only if time ran out
+            if not self._follow(tier, state.names[: tier + len(joint_tiers)], deadline):
+                has_exhausted_search = not deadline.expired and not state.is_proven(state.names[tier])
+                return not has_exhausted_search
         return True
 
     def _follow(self, tier: int, names: list[str], deadline: Deadline) -> bool:
@@ -252,4 +253,4 @@ class LinearRelaxation(ModelMethod):
         state.interrupted |= interrupted
         if bound is not None:
             state.add_bound(name, goal.terms.constant + (bound if goal.sense == "min" else -bound), above)
-        return monotonic() - start >= 0.9 * seconds
+        return monotonic() - start >= 0.9 * seconds  # whether the LP ran into its time limit

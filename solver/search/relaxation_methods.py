@@ -71,8 +71,10 @@ class RelaxedMethod(Method):
             self._problem.add_bound(tier, bound)
 
     def _solver(self, seconds: float) -> cp_model.CpSolver:
+        """Return a solver with one worker, and with no limit but `seconds`."""
         options = replace(self.state.options, workers=1)
         solver = new_solver(options, min(seconds, self.state.deadline.remaining))
+        # `new_solver` sets this second limit for one worker.
         solver.parameters.max_deterministic_time = math.inf
         return solver
 
@@ -117,7 +119,9 @@ class ColumnGeneration(RelaxedMethod):
         *given, cost = problem.costs(tier)
         deadline = min(Deadline.after(budget), self.state.deadline)
         plan = problem.assignment(tier)
-        with search_lock_released(needs_costs_above=False):  # its bounds hold for any costs above
+        # The work is not lost if the costs above change meanwhile: its dual values give a bound for any
+        # costs.
+        with search_lock_released(needs_costs_above=False):
             can_improve = relaxation.improve(given, cost, plan, deadline)
         bound = relaxation.bound(given)
         self._add_bound(tier, given, bound)

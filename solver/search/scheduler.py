@@ -131,7 +131,7 @@ class _Scheduler:
         self._methods = methods
         self.threads = threads
         self._accounts: dict[tuple[Method, int], Account] = defaultdict(Account)
-        self._weights: dict[int, float] = {}  # of the open tiers
+        self._open_tiers: dict[int, float] = {}  # with their weights, as of the last choice of a turn
         # The turns without a gain, by the costs down to a tier.
         self._stalls: Counter[tuple[int, ...]] = Counter()
         self._failed: set[Method] = set()
@@ -162,7 +162,7 @@ class _Scheduler:
                     self._take(turn)
                     self._lock.notify_all()
                     state.report_best(state.names[turn.tier])
-                elif is_main and (not self._running or not self._weights):
+                elif is_main and (not self._running or not self._open_tiers):
                     return  # no running turn can add work, or no tier is open
                 else:
                     self._lock.wait(_SHORTEST_TURN)
@@ -177,12 +177,13 @@ class _Scheduler:
         costs = self._state.refresh_costs()
         bids = []
         stalls = {tier: self._stalls[costs[: tier + 1]] for tier in range(len(costs))}
-        self._weights = tier_weights(costs, self._state.gaps(), stalls)
+        self._open_tiers = tier_weights(costs, self._state.gaps(), stalls)
         busy = {turn.method.exclusion_key(turn.tier) for turn in self._running}
         for rank, method in enumerate(self._methods):
-            for tier, weight in self._weights.items():
+            for tier, weight in self._open_tiers.items():
                 account = self._accounts[method, tier]
                 account.reset_if_costs_changed(costs[:tier])
+                # A method that could gain no more is skipped until a cost down to its tier changes.
                 if method in self._failed or account.finished_at_costs == costs[: tier + 1]:
                     continue
                 with self._guarded(method):
@@ -196,10 +197,10 @@ class _Scheduler:
         bids = [bid for bid in bids if self._methods[bid.rank] not in self._failed]
         if not bids:
             return None
-        _, rank, tier, budget = min(bids)
+        _, rank, tier, wanted_seconds = min(bids)
         seconds = self._state.deadline.remaining  # all of it, unless something else could use some
         if len(bids) + len(self._running) > 1 and seconds > _SHORTEST_TURN:
-            seconds = min(max(_LONGEST_TURN * seconds, _SHORTEST_TURN), budget)
+            seconds = min(max(_LONGEST_TURN * seconds, _SHORTEST_TURN), wanted_seconds)
         return _Turn(self._methods[rank], tier, costs[:tier], seconds)
 
     def _take(self, turn: _Turn) -> None:
@@ -214,6 +215,7 @@ class _Scheduler:
                 may_gain_more = _run(method, turn.tier, Deadline.after(turn.seconds))
                 if not may_gain_more:
                     costs = state.refresh_costs()
+                    # If the costs above changed during the turn, its verdict is about another problem.
                     changed_by_other_thread = turn.was_unlocked and costs[: turn.tier] != turn.given
                     if not changed_by_other_thread:
                         account.finished_at_costs = costs[: turn.tier + 1]
@@ -230,7 +232,7 @@ class _Scheduler:
 
         def is_obsolete() -> bool:
             is_outdated = needs_costs_above and self._state.costs[: turn.tier] != turn.given
-            return self._stopping or turn.tier not in self._weights or is_outdated
+            return self._stopping or turn.tier not in self._open_tiers or is_outdated
 
         if is_obsolete():
             raise OutOfTime

@@ -2,6 +2,9 @@
 
 A tier's *cost* is its value, negated if the tier is maximised. A *candidate* is a solution of local search
 that has not been turned into a plan yet. The planners subclass `SearchState` to add tiers of their own.
+
+A bound may be conditional: valid only for plans that are no worse in the tiers above. That condition is
+passed as `given` costs, or as the (name, value) pairs `above`. If it is empty, the bound holds for all plans.
 """
 
 from __future__ import annotations
@@ -319,9 +322,8 @@ class SearchState:
             self.offer(*apply_and_fill(self.problem, retained, chosen, deadline=self.deadline))
             if result.conflict is None:
                 return Decoded.FELL_SHORT
-            self.model.add_nogood(
-                result.conflict, result.relaxing, solution
-            )  # unless more of `relaxing` helps
+            # Exclude the conflict, unless a solution places or evicts more of the pods in `relaxing`.
+            self.model.add_nogood(result.conflict, result.relaxing, solution)
             return Decoded.EXCLUDED
         value = self.offer(*apply_and_fill(self.problem, result.moves, chosen, deadline=self.deadline))
         costs = {t.name: t.cost for t in value.tiers}
@@ -338,7 +340,7 @@ class SearchState:
 
     @property
     def turn(self) -> Tally:
-        """The record of the calling thread's current turn."""
+        """The record of the calling thread's current turn. Outside a turn, it is a throwaway."""
         return self._turns.get(threading.get_ident()) or Tally()
 
     @contextmanager

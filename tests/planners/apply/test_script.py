@@ -35,7 +35,7 @@ def requests_with_text(text):
         Place("v1", "pods", text, text),
         Place("resource.k8s.io/v1", "resourceclaims", "n", text),
     )
-    common = {"step": 0, "about": text}
+    common = {"step": 0, "description": text}
     create = {"verb": "create", "path": f"/{text}", "content_type": "application/json", "body": {"a": text}}
     binding = {"metadata": {"uid": text}, "target": {"name": text}}
     return [

@@ -120,7 +120,7 @@ def test_only_a_kernel_that_is_needed_starts_the_compiler(optional, monkeypatch)
     started = []
     monkeypatch.setattr(compiler, "_loaded", {})
     monkeypatch.setattr(compiler, "_load", lambda module, compiling: None)
-    monkeypatch.setattr(compiler, "_has_cache", lambda module: True)
+    monkeypatch.setattr(compiler, "_can_write_cache", lambda module: True)
     monkeypatch.setattr(compiler, "is_compiling", lambda: False)
     monkeypatch.setattr(compiler, "start_compiler", lambda: started.append(True))
     assert compiler.load_kernel(relaxation, NEVER, optional=optional) is None
