@@ -108,7 +108,7 @@ def test_script_stops_when_kubectl_fails(tmp_path):
 
 def test_wait_times_out(tmp_path):
     [*_, wait] = requests_with_text("")
-    wait = wait.model_copy(update={"about": "wait for it"})
+    wait = wait.model_copy(update={"description": "wait for it"})
     result = run(tmp_path, script_of("x", [wait]), APPLY="1", WAIT_SECONDS="0", POLL_SECONDS="0")
     assert (result.returncode, result.stderr) == (1, "plan: wait for it: not within 0 seconds\n")
 
