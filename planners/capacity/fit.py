@@ -11,7 +11,7 @@ That search is faster, and gives a bound and a starting plan for the gangs (`fit
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...framework.build import build_cluster
@@ -90,6 +90,56 @@ class _SolvedCopies(NamedTuple):
     interrupted: bool
 
 
+@dataclass(kw_only=True)
+class _CopySolver:
+    """Solves rounds with a given number of copies, within one time limit.
+
+    Attributes
+    ----------
+    start : float
+        The time at which `search.time_limit` began.
+    copy_limits : tuple
+        The numbers of copies beyond which the user or the API server wants no more.
+    """
+
+    snapshot: Snapshot
+    template: Template
+    search: SolveOptions
+    start: float
+    copy_limits: tuple[int | None, ...]
+    progress: ProgressCallback | None
+    listener: ProgressListener
+    _ungrouped_by_copies: dict[int, UngroupedResult] = field(default_factory=dict, init=False)
+
+    def solve(self, n_copies: int, share: float) -> _SolvedCopies:
+        """Solve the round with some copies, in a share of the time that the ungrouped search leaves."""
+        round_ = self.template.add_copies(self.snapshot, n_copies)
+        ungrouped = self._solve_ungrouped(round_, n_copies)
+        warm_start = None if ungrouped is None else ungrouped.gang_outcome
+        # After Ctrl-C the gangs get no time to search, but their warm start must still become a plan.
+        was_interrupted = ungrouped is not None and ungrouped.plan.stats.interrupted
+        options = self._with_time_share(0 if was_interrupted else share)
+        optimal, greedy = solve_both(
+            round_.snapshot, options, self.progress, watch=self.listener, known=warm_start
+        )
+        may_add_copies = n_copies not in self.copy_limits
+        fitting = _fitting(optimal, round_, self.template, ungrouped, may_add_copies=may_add_copies)
+        return _SolvedCopies(round_, optimal, greedy, fitting, was_interrupted or optimal.stats.interrupted)
+
+    def _solve_ungrouped(self, round_: RoundWithCopies, n_copies: int) -> UngroupedResult | None:
+        """Solve a round with ungrouped pods, once for each size; None if its gangs cannot be ungrouped."""
+        if n_copies not in self._ungrouped_by_copies and can_ungroup(self.template, self.search):
+            options = self._with_time_share(_UNGROUPED_SHARE)
+            self._ungrouped_by_copies[n_copies] = solve_ungrouped(
+                self.snapshot, self.template, round_, options, self.progress, self.listener
+            )
+        return self._ungrouped_by_copies.get(n_copies)
+
+    def _with_time_share(self, share: float) -> SolveOptions:
+        remaining = self.search.time_limit - (monotonic() - self.start)
+        return replace(self.search, time_limit=max(share * remaining, _INSTANT))
+
+
 def fit(
     snapshot: Snapshot,
     template: Template,
@@ -125,33 +175,17 @@ def fit(
     max_copies = MAX_PODS // template.size if request.most is None else request.most
     max_copies = min(max_copies, admitted)
     n_copies = _beyond_greedy(snapshot, template, max_copies, eviction_limits, watch, deadline)
-
-    def with_time_share(share: float) -> SolveOptions:
-        remaining = search.time_limit - (monotonic() - start)
-        return replace(search, time_limit=max(share * remaining, _INSTANT))
-
-    ungrouped_by_copies: dict[int, UngroupedResult] = {}  # reused if a round is solved again
-
-    def solve_copies(n_copies: int, share: float) -> _SolvedCopies:
-        """Solve the round with some copies, in a share of the remaining time."""
-        round_ = template.add_copies(snapshot, n_copies)
-        if n_copies not in ungrouped_by_copies and can_ungroup(template, search):
-            ungrouped_by_copies[n_copies] = solve_ungrouped(
-                snapshot, template, round_, with_time_share(_UNGROUPED_SHARE), progress, watch
-            )
-        ungrouped = ungrouped_by_copies.get(n_copies)
-        warm_start = None if ungrouped is None else ungrouped.gang_outcome
-        # After Ctrl-C the gangs get no time to search, but their warm start must still become a plan.
-        was_interrupted = ungrouped is not None and ungrouped.plan.stats.interrupted
-        options = with_time_share(0 if was_interrupted else share)
-        optimal, greedy = solve_both(round_.snapshot, options, progress, watch=watch, known=warm_start)
-        # `MAX_PODS` only limits the search, so unlike these two limits, reaching it proves no maximum.
-        is_at_real_limit = n_copies in (request.most, admitted)
-        fitting = _fitting(optimal, round_, template, ungrouped, open_ended=not is_at_real_limit)
-        return _SolvedCopies(round_, optimal, greedy, fitting, was_interrupted or optimal.stats.interrupted)
-
+    solver = _CopySolver(
+        snapshot=snapshot,
+        template=template,
+        search=search,
+        start=start,
+        copy_limits=(request.most, admitted),  # not `MAX_PODS`, since reaching that proves no maximum
+        progress=progress,
+        listener=watch,
+    )
     first_share = _GANG_SHARE if template.size > 1 else 1.0
-    solved = _solve_until_proven(solve_copies, n_copies, max_copies, first_share, deadline)
+    solved = _solve_until_proven(solver.solve, n_copies, max_copies, first_share, deadline)
     round_, optimal, greedy, fitting, interrupted = solved
     stats = optimal.stats.model_copy(
         update={
@@ -170,7 +204,7 @@ def fit(
         rejected=rejection if fitting.copies == admitted else None,
         quotas=_quotas(optimal, round_, fitting),
         optimal=fitting,
-        greedy=_fitting(greedy, round_, template, open_ended=True),
+        greedy=_fitting(greedy, round_, template, may_add_copies=True),
         limits=optimal.limits,
         assumptions=tuple(of_fit(snapshot, template.pod, evict=request.evict)),
         stats=stats,
@@ -252,23 +286,23 @@ def _fitting(
     template: Template,
     ungrouped: UngroupedResult | None = None,
     *,
-    open_ended: bool,
+    may_add_copies: bool,
 ) -> Fitting:
-    """Summarise a plan's copies. `open_ended` means that a later round could have more copies."""
-    copies, queued = _copies(plan, round_), len(round_.copies)
+    """Summarise a plan's copies. `may_add_copies` means that a later round could have more copies."""
+    n_placed, n_copies = _copies(plan, round_), len(round_.copies)
     bound = None
     if plan.scheduler == "optimal":
         bounds = (_bound(plan, template), None if ungrouped is None else ungrouped.max_gangs(plan, template))
         bound = min((upper_bound for upper_bound in bounds if upper_bound is not None), default=None)
         # A bound equal to the number of copies in the round says nothing about a round with more.
-        if open_ended and bound == queued:
+        if may_add_copies and bound == n_copies:
             bound = None
     pods_by_node = Counter(node for pod, node in plan.placed().items() if pod in round_.copy_of)
     unscheduled = (pod for pod in plan.unschedulable if pod.pod in round_.copy_of)
     return Fitting(
-        copies=copies,
+        copies=n_placed,
         bound=bound,
-        proven=copies == bound,
+        proven=n_placed == bound,
         waiting_scheduled=sum(pod not in round_.copy_of for pod in plan.placed()),
         nodes=tuple(FitNode(node=node, pods=pods) for node, pods in sorted(pods_by_node.items())),
         evictions=plan.evictions,

@@ -70,46 +70,48 @@ def can_ungroup(template: Template, search: SolveOptions) -> bool:
 def solve_ungrouped(
     snapshot: Snapshot,
     template: Template,
-    gangs: RoundWithCopies,
+    gang_round: RoundWithCopies,
     search: SolveOptions,
     progress: ProgressCallback | None,
     listener: ProgressListener,
 ) -> UngroupedResult:
-    """Solve the round `gangs` with ungrouped pods in place of the copies' members."""
+    """Solve `gang_round` with ungrouped pods in place of the copies' members."""
     spec = template.pod.spec.model_copy(update={"scheduling_group": None})
     ungrouped = replace(template, pod=template.pod.model_copy(update={"spec": spec}), group=None)
-    round_ = ungrouped.add_copies(snapshot, len(gangs.copies) * template.size)
-    solved = solve_round(round_.snapshot, search, progress, watch=listener)
-    return UngroupedResult(solved.plan, _with_gangs(solved, round_, template, gangs, search))
+    ungrouped_round = ungrouped.add_copies(snapshot, len(gang_round.copies) * template.size)
+    solved = solve_round(ungrouped_round.snapshot, search, progress, watch=listener)
+    return UngroupedResult(solved.plan, _with_gangs(solved, ungrouped_round, template, gang_round, search))
 
 
 def _with_gangs(
     solved: SolvedRound,
-    round_: RoundWithCopies,
+    ungrouped_round: RoundWithCopies,
     template: Template,
-    gangs: RoundWithCopies,
+    gang_round: RoundWithCopies,
     search: SolveOptions,
 ) -> Outcome | None:
     """Form whole gangs from the copies placed first; None if the result is not a valid plan."""
-    cluster = build_cluster(replace(gangs.snapshot, limits=search.limits))
-    members = iter([key for copy in gangs.copies for key in copy])
+    cluster = build_cluster(replace(gang_round.snapshot, limits=search.limits))
+    members = iter([key for copy in gang_round.copies for key in copy])
     pods = solved.cluster.pods
-    placed = sum(pods[i].key in round_.copy_of for i in solved.outcome.placed)
+    placed = sum(pods[i].key in ungrouped_round.copy_of for i in solved.outcome.placed)
     remaining = placed - placed % template.size
     moves: list[Move] = []
     for move in solved.outcome.moves:
         if isinstance(move, Bind):
             key = pods[move.pod].key
-            if key in round_.copy_of:
+            if key in ungrouped_round.copy_of:
                 if not remaining:
                     continue
                 remaining -= 1
                 key = next(members)
             moves.append(Bind(cluster.pod_index[key], move.node))
         else:
+            # It concerns a pod of the input. Those precede the copies, so both rounds number them alike.
             moves.append(move)
+    # The allocations are by claim, and the copies have none (`can_ungroup`), so they need no translation.
     nodes = {move.pod: move.node for move in moves if isinstance(move, Bind)}
     victims = dict.fromkeys(move.pod for move in moves if isinstance(move, Leave))
-    outcome = Outcome(tuple(moves), nodes, {}, victims, solved.outcome.allocations, admissible=True)
+    outcome = Outcome(tuple(moves), placed=nodes, victims=victims, allocations=solved.outcome.allocations)
     error = replay_moves(cluster, moves, outcome.allocations).error or next(inadmissible(cluster, moves), "")
     return None if error else outcome

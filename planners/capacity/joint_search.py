@@ -16,6 +16,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final, Protocol
 
 from ...solver.deadline import monotonic
+from ...solver.plans.outcome import Outcome
 from ...solver.search.scheduler import Method
 from ...solver.search.state import SearchState
 
@@ -36,6 +37,8 @@ _SECONDS_PER_PAIR: Final = 2e-4
 _SMALL_MODEL_SHARE: Final = 0.1
 # The time that is kept for checking the last proposal, as a multiple of `trial_seconds`.
 _RESERVED_TRIALS: Final = 1.5
+# A turn has run out of time if what is left of it is less than this share of the time that it has used.
+_LEFTOVER_SHARE: Final = 0.1
 
 
 class MasterProblem(Protocol):
@@ -52,6 +55,9 @@ class MasterProblem(Protocol):
 class BuyingState(SearchState, ABC):
     """The state of a search whose plans buy nodes.
 
+    The inherited `incumbent` cannot hold a purchase, so a subclass keeps the best plan itself. The incumbent
+    has only that plan's tier values, from which `value`, `is_proven` and `gaps` are computed.
+
     Attributes
     ----------
     trial_seconds : float
@@ -65,6 +71,11 @@ class BuyingState(SearchState, ABC):
     trial_seconds: float
     announce_step: Callable[[str], None]
     solved_purchases: list[Counts] = field(default_factory=list)
+
+    def update_incumbent(self) -> None:
+        """Give the incumbent the tier values of a new best plan, which a subclass's `evaluate` returns."""
+        no_moves = Outcome()
+        self.incumbent.offer(no_moves, self.evaluate(no_moves))
 
     @property
     @abstractmethod
@@ -103,7 +114,8 @@ class JointModel(Method):
 
     def is_urgent(self, tier: int) -> bool:
         """Whether the model is small, and has had no turn."""
-        return not self.state.tally(self.name).turns and self._size() <= _FEW_PAIRS
+        statistics = self.state.tally(self.name)
+        return statistics.turns == 0 and self._size() <= _FEW_PAIRS
 
     def first_budget(self, tier: int) -> float:
         """Return a long first turn, because a turn does not continue the previous one."""
@@ -133,7 +145,8 @@ class JointModel(Method):
             result, counts = master.search(deadline)
             state.interrupted |= result.interrupted
             if result.infeasible:
-                # The best plan is feasible. Unless it was excluded, the model is too tight to prove anything.
+                # If the best purchase is excluded, no other one exists, so the best plan is optimal. If it is
+                # not, the model has rejected a valid plan: it is then no relaxation, and proves nothing.
                 if state.best_purchase in master.excluded:
                     self._record_bounds(state.incumbent.valuation.by_name())
                 break
@@ -142,7 +155,8 @@ class JointModel(Method):
                 break
             # The check gets half the turn's full length, even if less is left of the turn, since a proposal
             # is useless unchecked. It never gets more than half of what is left of the whole search.
-            turn_length = monotonic() - start + deadline.remaining
+            elapsed = monotonic() - start
+            turn_length = elapsed + deadline.remaining
             is_solved = state.solve_purchase(counts, min(turn_length, state.deadline.remaining) / 2)
             # The best plan may have improved, so the same bounds may now close more tiers.
             all_closed = self._record_bounds(result.bounds)
@@ -151,7 +165,7 @@ class JointModel(Method):
                 break
             if counts not in state.solved_purchases:
                 state.solved_purchases.append(counts)
-        return deadline.remaining < 0.1 * (monotonic() - start)
+        return deadline.remaining < _LEFTOVER_SHARE * (monotonic() - start)
 
     def _record_bounds(self, master_bounds: Mapping[str, int]) -> bool:
         """Record the master problem's bounds; return whether all tiers are closed."""

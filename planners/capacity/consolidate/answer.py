@@ -3,6 +3,9 @@
 `consolidate` builds the request, runs `search`, and documents both the best plan and the baseline's. A plan
 is a *purchase*, the number of new nodes of each offer, with the moves on the cluster that has those nodes. An
 existing node that ends up empty is removed; the document lists it as `returned`.
+
+A `PurchasePlan` has the moves and a `PurchaseRound`. That has the purchase, the solver's `problem`, and the
+`MoveRound`: the cluster with the new nodes, and its movable pods.
 """
 
 from __future__ import annotations
@@ -87,8 +90,8 @@ def consolidate(
     start = monotonic()
     options = options or SolveOptions()
     request = build_request(snapshot, catalogue, change, moves or MoveOptions(), group_label, options, watch)
-    state, baseline = search(request, Deadline(start + options.time_limit), begin, watch)
-    best = state.best
+    search_state, baseline = search(request, Deadline(start + options.time_limit), begin, watch)
+    best = search_state.best
     purchase_round = best.purchase_round
     move_round = purchase_round.move_round
     batched = in_batches(purchase_round.problem, best.outcome)
@@ -97,7 +100,9 @@ def consolidate(
         purchase_round.problem, batched, prefer="none", deadline=polishing_deadline
     )
     best = replace(best, outcome=polished)
-    plan = _plan_document(request, best, {name: state.bound(name) for name in state.names}, watch)
+    plan = _plan_document(
+        request, best, {name: search_state.bound(name) for name in search_state.names}, watch
+    )
     placed = {binding.pod for binding in plan.bindings}
     cluster = move_round.cluster
     input_pods = {pod.key for pod in snapshot.pods}  # without the DaemonSet pods of new nodes
@@ -105,6 +110,8 @@ def consolidate(
     unqueued = input_pods.intersection(cluster.pods[i].key for i in (*cluster.gated, *cluster.untried))
     names = cluster.node_names
 
+    # An operator may open a PodDisruptionBudget that allows no eviction now. `conditions` names such PDBs if
+    # the result depends on them, which `operator_conditions` finds out by solving again without them.
     def solve_variant(variant: Snapshot, variant_options: SolveOptions) -> tuple[PurchaseTier, ...]:
         """Return the tiers of the same request for a cluster that lacks some PodDisruptionBudgets."""
         variant_result = consolidate(variant, catalogue, change, moves, group_label, variant_options)
@@ -113,7 +120,7 @@ def consolidate(
         return variant_result.optimal.tiers
 
     conditions, interrupted = operator_conditions(
-        snapshot, move_round, plan.tiers, None if state.interrupted else solve_variant, options, start
+        snapshot, move_round, plan.tiers, None if search_state.interrupted else solve_variant, options, start
     )
     return Consolidation(
         conditions=conditions,
@@ -133,10 +140,10 @@ def consolidate(
         assumptions=(
             *purchase_assumptions(snapshot, catalogue, request.owned),
             # `admit`: this plan schedules the pending pods too, so nothing is assumed about them.
-            *move_assumptions(snapshot, move_round.moving, admit=True),
+            *move_assumptions(snapshot, move_round.move_cluster, admit=True),
         ),
-        methods=state.statistics(),
-        interrupted=state.interrupted or interrupted,
+        methods=search_state.statistics(),
+        interrupted=search_state.interrupted or interrupted,
         seconds=round(waited + monotonic() - start, 3),
     )
 
@@ -204,7 +211,7 @@ def _plan_document(
             for n, name in enumerate(cluster.node_names)
             if is_removed[n]
         ),
-        price=next(tier.value for tier in plan.value.tiers if tier.name == tiers.PRICE) / PRICE_SCALE,
+        price=next(tier.value for tier in plan.tiers if tier.name == tiers.PRICE) / PRICE_SCALE,
         tiers=tuple(_tier(tier, (bounds or {}).get(tier.name)) for tier in plan.tiers),
         moves=reported.moves,
         bindings=reported.bindings,

@@ -42,7 +42,8 @@ class ConsolidationMaster:
     """
 
     def __init__(self, request: ConsolidationRequest, max_nodes: Counts, listener: ProgressListener) -> None:
-        self._provisioning = request.provisioning
+        self._provisioning = request.provisioning  # the part of the request that concerns buying nodes
+        # The cluster plus `max_nodes` new nodes of each offer, which run their DaemonSet pods.
         expanded = request.provisioning.expand_with_fitting_daemons(max_nodes)
         # The DaemonSet pods of unbought nodes must not restrict other pods, so the spread and affinity rules
         # that involve them are dropped. Which pods may move is not known yet, so all running pods count.
@@ -52,9 +53,9 @@ class ConsolidationMaster:
         round_ = request.round_on(relaxed_snapshot, expanded, listener, prepaid=False)
         index = round_.cluster.node_index
         self._nodes = tuple(tuple(index[name] for name in names) for names in expanded.nodes)
-        optional = frozenset(n for nodes in self._nodes for n in nodes)
+        optional_nodes = frozenset(n for nodes in self._nodes for n in nodes)
         problem = build_problem(round_.cluster, listener, round_.mobility)
-        self.problem = replace(problem, optional=optional)
+        self.problem = replace(problem, optional=optional_nodes)
         self.excluded: list[Counts] = []
 
     def search(self, deadline: Deadline) -> tuple[LexicographicResult, Counts | None]:

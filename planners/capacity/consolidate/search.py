@@ -42,9 +42,9 @@ if TYPE_CHECKING:
 _BASELINE_SHARE: Final = 0.1
 _PURCHASE_SHARE: Final = 0.4  # for one of several purchases
 _RELAXATION_SHARE: Final = 0.05
-# Multiples of the *setup* time (`state.trial_seconds`): the time to build the round after one purchase.
-_SETUPS_PER_PURCHASE: Final = 3  # the minimum for searching one purchase
-_SETUPS_FOR_ANSWER: Final = 4  # reserved for building the result document
+# Multiples of `trial_seconds`: the time to build the round after one purchase.
+_TRIALS_PER_PURCHASE: Final = 3  # the minimum for searching one purchase
+_TRIALS_FOR_ANSWER: Final = 4  # reserved for building the result document
 
 
 def search(
@@ -69,15 +69,15 @@ def search(
     # The fallback plan buys only what the groups' minimum sizes require, and moves nothing.
     start = monotonic()
     unchanged = PurchasePlan.of(PurchaseRound(request, limits.minimum, listener), moves=())
-    setup_seconds = monotonic() - start
-    deadline = deadline.reserving(min(_SETUPS_FOR_ANSWER * setup_seconds, deadline.remaining / 4))
+    trial_seconds = monotonic() - start
+    deadline = deadline.reserving(min(_TRIALS_FOR_ANSWER * trial_seconds, deadline.remaining / 4))
 
     # The baseline starts from the autoscaler's purchase.
     if autoscaler_purchase == limits.minimum:
         autoscaler_round = unchanged.purchase_round
     else:
         autoscaler_round = PurchaseRound(request, autoscaler_purchase, listener)
-    baseline_deadline = deadline.fraction(_BASELINE_SHARE).reserving(setup_seconds)
+    baseline_deadline = deadline.fraction(_BASELINE_SHARE).reserving(trial_seconds)
     baseline = PurchasePlan.of(*one_by_one(request, autoscaler_round, listener, baseline_deadline))
 
     state = ConsolidationState(
@@ -86,16 +86,15 @@ def search(
         params=DEFAULT,
         progress=None,
         start=monotonic(),
-        trial_seconds=setup_seconds,
+        trial_seconds=trial_seconds,
         announce_step=begin,
         request=request,
         best=min(unchanged, baseline, key=lambda plan: plan.costs),
         listener=listener,
         plan_by_purchase={plan.purchase_round.counts: plan for plan in (unchanged, baseline)},
     )
-    purchases_to_try = list(
-        dict.fromkeys([autoscaler_purchase, *state.plan_by_purchase])
-    )  # without duplicates
+    # `dict.fromkeys` removes duplicates.
+    purchases_to_try = list(dict.fromkeys([autoscaler_purchase, *state.plan_by_purchase]))
     try:
         schedule(state, methods(state, purchases_to_try))
     except BaseException as error:
@@ -148,7 +147,10 @@ class AggregateBounds(Method):
             state.add_bound(name, state.trivial_bound(name), above=())
 
     def applies(self, tier: int) -> bool:
-        """Whether the tier is not the last, and has no bound yet for the current values above it."""
+        """Whether the tier has no bound yet for the current values above it.
+
+        The last tier, the number of new nodes, only breaks ties, and is left to the master problem.
+        """
         return self.state.names[tier] != self.state.names[-1] and self.state.costs[:tier] not in self._bounded
 
     def is_urgent(self, tier: int) -> bool:
@@ -227,15 +229,15 @@ class PurchaseMoves(Method):
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Search the moves after one purchase."""
-        state, setup_seconds = self.state, self.state.trial_seconds
+        state, trial_seconds = self.state, self.state.trial_seconds
         counts = self._purchases.pop(0) if self._purchases else state.best_purchase
         is_round_built = counts in state.plan_by_purchase
-        remaining = state.deadline.remaining - (0 if is_round_built else setup_seconds)
+        remaining = state.deadline.remaining - (0 if is_round_built else trial_seconds)
         # If no other purchase or method is left, this search gets all the time.
         is_last = (
             not self._purchases and counts == state.best_purchase and not self._joint_model.applies(tier)
         )
-        if remaining > setup_seconds:
-            seconds = max(_PURCHASE_SHARE * remaining, _SETUPS_PER_PURCHASE * setup_seconds)
+        if remaining > trial_seconds:
+            seconds = max(_PURCHASE_SHARE * remaining, _TRIALS_PER_PURCHASE * trial_seconds)
             state.solve_purchase(counts, remaining if is_last else min(seconds, remaining))
         return True

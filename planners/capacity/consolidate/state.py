@@ -14,7 +14,6 @@ from ....encoders.build import build_problem
 from ....models import tiers
 from ....solver.deadline import uninterrupted
 from ....solver.plans.objective import ObjectiveVector, TierValue
-from ....solver.plans.outcome import Outcome
 from ...disruption.rebalance.decoding import outcome_of
 from ...disruption.rebalance.search import MoveSearch
 from ...disruption.rebalance.value import value_of
@@ -32,6 +31,7 @@ if TYPE_CHECKING:
     from ....framework.state.moves import Move
     from ....framework.state.state import State
     from ....models.progress import ProgressListener
+    from ....solver.plans.outcome import Outcome
     from ..provision.trial import Counts
     from .round import ConsolidationRequest
 
@@ -70,6 +70,8 @@ class PurchasePlan:
 class ConsolidationState(BuyingState):
     """The best plan and the bounds.
 
+    The inherited `problem` is the round after the smallest purchase that the groups' minimum sizes allow.
+
     Attributes
     ----------
     listener : ProgressListener
@@ -88,11 +90,7 @@ class ConsolidationState(BuyingState):
     _searches: int = field(default=0, init=False)
 
     def evaluate(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
-        """Return the tiers of `best`, and ignore the arguments.
-
-        An `Outcome` cannot describe a purchase, so the real plan is `best`. The inherited `incumbent` holds
-        an empty placeholder, and only tracks the tiers and bounds.
-        """
+        """Return the tiers of `best`, for `update_incumbent`. The arguments cannot describe a purchase."""
         return ObjectiveVector(self.best.tiers, {}, within_limits=True)
 
     def trivial_bound(self, name: str) -> int:
@@ -108,7 +106,7 @@ class ConsolidationState(BuyingState):
 
     @property
     def _min_purchase(self) -> Counts:
-        """The new nodes that the groups need, besides their existing ones, to reach their minimum sizes."""
+        """The nodes that must be bought: a group with 3 nodes and a `min_group_size` of 5 needs 2."""
         return PurchaseLimits(self.request.provisioning.catalogue, budget=None).minimum
 
     @cached_property
@@ -124,15 +122,20 @@ class ConsolidationState(BuyingState):
 
     @cached_property
     def _nodes_for_daemons(self) -> Counts:
+        """By offer, the most nodes that can be worth buying only for their DaemonSet pods.
+
+        For example, a pod with affinity to a DaemonSet may need one of its pods in the zone.
+        """
         problem, nodes = self.problem_with_sample_nodes
         one_node_per_offer = [offer_nodes[0] for offer_nodes in nodes]
-        return nodes_for_daemons(problem, one_node_per_offer, sum(self.request.min_group_size.values()))
+        # The nodes that only fill a group to its minimum run DaemonSet pods too, which spread must balance.
+        minimum_nodes = sum(self.request.min_group_size.values())
+        return nodes_for_daemons(problem, one_node_per_offer, minimum_nodes)
 
     def max_useful_nodes(self) -> Counts:
         """Return the most nodes of each offer that a plan as good as the best can use.
 
-        Each new node needs a pod, or helps one through its DaemonSet pods. Once no more pods can be placed,
-        the best plan's price is a limit too.
+        Once no more pods can be placed, the best plan's price is a limit too.
         """
         provisioning = self.request.provisioning
         catalogue = provisioning.catalogue
@@ -144,8 +147,12 @@ class ConsolidationState(BuyingState):
         for offer, min_bought, for_daemons in zip(
             catalogue.offers, self._min_purchase, self._nodes_for_daemons, strict=True
         ):
-            limits = [max(pods, for_daemons, self.request.min_group_size[offer.group])]
-            limits += [limit for limit in (offer.stock, group_limits[offer.group]) if limit is not None]
+            # A new node is useful if it hosts a pod, if its DaemonSet pods help one, or if its group needs it
+            # to keep its minimum size. That may be the whole minimum, since existing nodes can be removed.
+            useful = max(pods, for_daemons, self.request.min_group_size[offer.group])
+            limits = [
+                limit for limit in (useful, offer.stock, group_limits[offer.group]) if limit is not None
+            ]
             if places_max_pods and offer.price:
                 limits.append(max(self.value(tiers.PRICE) // offer.price, min_bought))
             max_nodes.append(min(limits))
@@ -169,7 +176,7 @@ class ConsolidationState(BuyingState):
         if counts in self.solved_purchases:
             return True
         self.announce_step(f"moves with {sum(counts)} new nodes")
-        with uninterrupted():
+        with uninterrupted():  # the outer search's deadline must not abort it; Ctrl-C still does
             start = self.plan_by_purchase.get(counts)
             round_ = (
                 PurchaseRound(self.request, counts, self.listener) if start is None else start.purchase_round
@@ -181,15 +188,14 @@ class ConsolidationState(BuyingState):
             outcome, _ = outcome_of(round_.problem, moves)
             search.run([outcome])
         self._searches += 1
-        self.interrupted |= search.state.interrupted
+        self.interrupted |= search.state.interrupted  # by Ctrl-C
         incumbent = search.state.incumbent
         plan = PurchasePlan(round_, incumbent.best, incumbent.valuation)
         if plan.costs < self.best.costs:
             self.record_improvement(improved=True)
             self.best = plan
             self.plan_by_purchase[counts] = plan
-            placeholder = Outcome()  # see `evaluate`
-            self.incumbent.offer(placeholder, self.evaluate(placeholder))
+            self.update_incumbent()
         if all(map(search.state.is_proven, search.state.names)):
             self.solved_purchases.append(counts)
         return counts in self.solved_purchases

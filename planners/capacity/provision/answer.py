@@ -1,4 +1,8 @@
-"""Choose the nodes to buy for the pending pods, and build the result document."""
+"""Choose the nodes to buy for the pending pods, and build the result document.
+
+To *steer* a pod is to make kube-scheduler bind it to its planned node. If kube-scheduler by itself places
+fewer pods on the best purchase, the document also names an *unsteered* purchase, on which it places as many.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
 """A greedy covering heuristic that chooses further nodes for pods that stay pending.
 
-It repeatedly fills one node of each offer, and adds the node that holds the most for its price. Array shapes
-use C for pod classes and K for offers.
+Each step takes the *first* class of pods that is left: that of the highest priority, and then the largest. It
+fills one node of each offer, starting with that class. Of the nodes that hold such a pod, it adds the one
+that holds the most for its price. Array shapes use C for pod classes and K for offers.
 """
 
 from __future__ import annotations
@@ -57,18 +58,20 @@ class Covering:
         # A pod's size is its share of the total demand, summed over the dimensions.
         size = self._demand @ (1 / np.maximum(pods @ self._demand, 1)) + 1e-9
         order = np.lexsort((-size, -self._priority))
-        # Among equally good offers, prefer the least bought. That spreads the nodes over zones.
         spreads_nodes = not self._colocated[pods > 0].any()
         added: list[int] = []
         while len(active := order[pods[order] > 0]):
             classes = active[:: 1 + len(active) // _MAX_CLASSES]
             contents = self._fill(classes, pods, pod_limits)
             useful = np.flatnonzero(contents[0])  # the offers that hold a pod of the first class
+            # Rounding keeps floating-point noise from deciding between equally good offers.
             price_per_size = np.round(self._prices[useful] / (size[classes] @ contents)[useful], 3)
-            tie_breaker = np.array(counts)[useful] * spreads_nodes
+            # Among those, prefer the least bought, which spreads the nodes over zones.
+            tie_breaker = np.array(counts)[useful] if spreads_nodes else np.zeros_like(useful)
             for offer in useful[np.lexsort((tie_breaker, price_per_size))].tolist():
                 larger = self._limits.with_one_node([offer], counts)
-                if larger != counts:
+                is_within_limits = larger != counts
+                if is_within_limits:
                     added.append(offer)
                     counts = larger
                     pods[classes] -= contents[:, offer]

@@ -46,8 +46,8 @@ _ATTEMPT_PER_POD: Final = 2e-5
 # A pod that no offer can run may fit on an existing node if other pending pods, which *block* it, go to new
 # nodes instead. New nodes are added for this many blocking pods per unplaced pod.
 _BLOCKING_PER_POD: Final = 4
-# The search of a tier stops at a target cost. This target exceeds every cost, so it skips the tier.
-_NO_TARGET: Final = 2**62
+# The search of a tier stops once its cost is at most a target. Every cost meets this target at once.
+_ALWAYS_MET: Final = 2**62
 # The share of the remaining time for improving a level that is not the last.
 _LEVEL_SHARE: Final = 0.7
 
@@ -102,25 +102,26 @@ class PurchaseSearch(NodeExchange):
     def _add_nodes(self, current: Packing, best: Packing, deadline: Deadline) -> tuple[Packing, bool]:
         """Run one pass of `start_from`; return the packing with the most pods, and whether to run another.
 
-        Each step adds nodes and packs again. A class of which at least half the unplaced pods are then placed
-        may go on, and any other is barred from the zones of those nodes. So the pass runs out of unplaced
-        pods or of offers. If it has gained nothing by then, it adds nodes once for *other* pods: those that
-        block or support the unplaced ones.
+        Each step adds nodes for the unplaced pods, and packs again. To stop buying where it does not help, a
+        class is barred from the zones of those nodes if over half of its unplaced pods remain unplaced.
+
+        When no allowed offer is left, a pass that has placed more pods ends. Any other pass gets one more
+        chance: it adds nodes for the pods that block or support the unplaced ones.
         """
         supply, covering = self._supply, self._covering
         zone_of_offer = self.zones[supply.sample.nodes]
         allowed = np.ones(covering.pod_limits.shape, dtype=np.bool_)  # by class and offer
-        gained_in_time = False
-        has_added_for_others = False
+        deserves_next_pass = False
+        has_had_last_chance = False
         while (unplaced := supply.unplaced_by_class(current)).any() and not self._is_too_expensive(current):
             counts = supply.counts(current.offers)
             added = covering.additional_nodes(counts, unplaced, allowed)
-            if not added and gained_in_time:
+            if not added and deserves_next_pass:
                 return best, True
-            if not added and not has_added_for_others:
+            if not added and not has_had_last_chance:
                 added = covering.additional_nodes(counts, self._blocking_pods(current, unplaced))
                 added += self._nodes_for_supporters(self._with_nodes(current, added), unplaced)
-                has_added_for_others = True
+                has_had_last_chance = True
             if not added:
                 break
             current = self._pack(self._with_nodes(current, added), self._all_placed, self._attempt_seconds)
@@ -129,7 +130,7 @@ class PurchaseSearch(NodeExchange):
             allowed[np.ix_(is_mostly_unplaced, is_in_tried_zone)] = False
             if self._level_costs(current) < self._level_costs(best):
                 best = current
-                gained_in_time = not deadline.expired  # a pass is always finished, but a late one is the last
+                deserves_next_pass = not deadline.expired
         return best, False
 
     def _with_nodes(self, packing: Packing, offers: Sequence[int]) -> Packing:
@@ -176,7 +177,8 @@ class PurchaseSearch(NodeExchange):
 
     def _is_too_expensive(self, packing: Packing) -> bool:
         """Whether the best packing places all pods, and costs no more than the used nodes of this one."""
-        *_, price, _ = self._supply.costs(self._supply.without_empty_nodes(packing))
+        used_offers = self._supply.without_empty_nodes(packing).offers
+        price = int(self._supply.prices[used_offers].sum())
         best_price, _ = self.node_costs
         return self.costs[: self._n_levels] == self._all_placed and price >= best_price
 
@@ -249,10 +251,10 @@ class PurchaseSearch(NodeExchange):
 
         def target_of_tier(costs_above: Sequence[int]) -> int:
             index = len(costs_above)
-            return targets[index] if index < len(targets) else _NO_TARGET
+            return targets[index] if index < len(targets) else _ALWAYS_MET
 
         local = LocalSearch(priced.model, self.kernel, seed=int(self.random.integers(2**24)))
-        local.lower_bound = target_of_tier  # it stops searching a tier at this cost
+        local.lower_bound = target_of_tier  # it stops a tier at its lower bound, so that serves as a target
         deadline = Deadline.after(seconds)
         all_nodes = priced.choice.always_in_use  # the purchase is fixed, so this mask is all true
         shared_devices = hint.cards

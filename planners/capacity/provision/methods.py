@@ -142,14 +142,15 @@ class AggregateBounds(_PurchaseMethod):
         if cheapest.copies_in_use is None:  # no solution: not all pods fit, or the time ran out
             placed = self._bound_placements(deadline)
             cheapest = self._solve(PRICE, placed, deadline)
-        copies_in_use = cheapest.copies_in_use
+        copies_in_use = cheapest.copies_in_use  # the purchase, as the number of copies of each node
 
-        is_infeasible = cheapest.is_exact and cheapest.bound is None
-        if is_infeasible:  # another turn would find the same
+        # An *exact* solve ran to its end. It has a bound unless the relaxation is infeasible.
+        min_price = cheapest.bound
+        if cheapest.is_exact and min_price is None:  # infeasible, and another turn would find the same
             self._solved_tiers |= {PRICE, NEW_NODES_TIER}
-        elif cheapest.is_exact and cheapest.bound is not None:
+        elif cheapest.is_exact and min_price is not None:  # optimal, so go on to the number of nodes
             share = 1.0 if state.names[tier] == NEW_NODES_TIER else _NODES_SHARE
-            fewest = self._solve(NEW_NODES_TIER, [*placed, (PRICE, cheapest.bound)], deadline.fraction(share))
+            fewest = self._solve(NEW_NODES_TIER, [*placed, (PRICE, min_price)], deadline.fraction(share))
             self._solved_tiers.add(PRICE)
             if fewest.is_exact:
                 self._solved_tiers.add(NEW_NODES_TIER)
@@ -197,7 +198,7 @@ class PurchaseLocalSearch(_PurchaseMethod):
         """Whether it has something to try. It works on all tiers at once."""
         state = self.state
         has_work = bool(self._starts) or state.costs != self._stalled_at
-        return state.local is not None and self._is_first_open(tier) and has_work
+        return state.local_search is not None and self._is_first_open(tier) and has_work
 
     def is_urgent(self, tier: int) -> bool:
         """Whether a purchase has yet to be packed."""
@@ -209,7 +210,7 @@ class PurchaseLocalSearch(_PurchaseMethod):
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Pack the starting purchases, or place more pods in the best and lower its price."""
-        state, local = self.state, self.state.local
+        state, local = self.state, self.state.local_search
         budget = deadline.remaining  # loading the kernel does not count against the turn
         assert local is not None
         state.announce_step("local search")
@@ -221,14 +222,14 @@ class PurchaseLocalSearch(_PurchaseMethod):
             local.start_from(self._starts.pop(), Deadline.after(min(budget, self.first_budget(tier))))
         else:
             deadline = min(Deadline.after(budget), state.deadline)
-            if not state.places_max_pods:
+            if not state.places_max_pods:  # starting over from the best packing adds nodes for unplaced pods
                 local.start_from(local.best, deadline.fraction(_PLACING_SHARE))
             # `bound` reads only the costs of the tiers above the one that it is asked for.
             lower_bounds = state.bound(PRICE, state.costs), state.bound(NEW_NODES_TIER, state.costs)
             has_exchanges_left = local.exchange_nodes(lower_bounds, deadline)
             if not has_exchanges_left:
-                # `state.costs` does not include this turn's gains yet, but will when `applies` compares them.
-                self._stalled_at = min(local.costs, state.costs)
+                best_costs = min(local.costs, state.costs)  # `state.costs` still lacks this turn's gains
+                self._stalled_at = best_costs
         state.record_improvement(local.costs < costs_before)
         return True
 
@@ -283,9 +284,9 @@ class PricedPurchases(PricedSearch):
     def has_model_for(self, tier: int) -> bool:
         """Whether the model has few enough nodes. It minimises new nodes only once the price is proven."""
         state = self.state
-        if state.local is None or (state.names[tier] == NEW_NODES_TIER and any(state.gaps()[:tier])):
+        if state.local_search is None or (state.names[tier] == NEW_NODES_TIER and any(state.gaps()[:tier])):
             return False
-        return 0 < sum(state.nodes_within(self._max_price(tier))) <= _MAX_NODES_FOR_SALE
+        return 0 < sum(state.max_nodes_within_price(self._max_price(tier))) <= _MAX_NODES_FOR_SALE
 
     def model(self, tier: int) -> PricedModel:
         """Return a tier's model, building it if needed. It includes the nodes of the best packing."""
@@ -293,7 +294,7 @@ class PricedPurchases(PricedSearch):
         price = self._max_price(tier)
         if price not in self._models:
             current = state.supply.counts(state.packing().offers)
-            max_nodes = tuple(map(max, state.nodes_within(price), current))
+            max_nodes = tuple(map(max, state.max_nodes_within_price(price), current))
             self._models[price] = state.supply.choice_model(max_nodes)
         return self._models[price]
 
@@ -305,6 +306,6 @@ class PricedPurchases(PricedSearch):
         """Let local search continue from a solution of the relaxation."""
         state = self.state
         packing = state.supply.from_assignment(self.model(tier), hint)
-        assert state.local is not None
+        assert state.local_search is not None
         if state.supply.limits.permit(state.supply.counts(packing.offers)):
-            state.record_improvement(state.local.start_from(packing, deadline))
+            state.record_improvement(state.local_search.start_from(packing, deadline))

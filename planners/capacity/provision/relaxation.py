@@ -71,7 +71,7 @@ class PurchaseRelaxation(AggregateRelaxation):
         budget = supply.limits.budget
         nodes = np.array([*sample.existing, *max_copies], dtype=np.int64)
         choice = OptionalNodes(
-            names=[*supply.level_tiers, tiers.PRICE, NEW_NODES_TIER],
+            tier_names=[*supply.level_tiers, tiers.PRICE, NEW_NODES_TIER],
             nodes=nodes,
             always_in_use=np.isin(nodes, sample.existing),
             prices=supply.node_prices,

@@ -54,7 +54,7 @@ class OfferSample:
 
     @cached_property
     def placeable(self) -> list[tuple[int, ...]]:
-        """The pods of each class, cut to the most that any purchase can place.
+        """For each class, as many of its pods as any purchase can place. They are equivalent, so any will do.
 
         Topology spread limits them if domains are fewer than minDomains, or if nothing is offered in one.
         """
@@ -93,10 +93,12 @@ def _max_new_pods(group: SpreadGroup, is_new: Bools) -> int | None:
     1, then the minimum over the domains is at most 3, and no domain can have more than 4.
     """
     domains = [list(group.members(d)) for d in group.domains]  # the nodes of each
-    # By node: the matching pods that run now. A new node's DaemonSet pods exist only if it is bought, and
-    # omitting them can only raise the result.
+    # By node: the matching pods that run now. Provisioning evicts no pod, so all of them are `fixed`. A new
+    # node's DaemonSet pods exist only if it is bought, and omitting them can only raise the result.
     running = np.where(is_new, 0, group.matching.fixed)
-    max_matching = sum((cls.limit for cls in group.matching.classes), start=running)  # once the node is full
+    max_matching = running.copy()  # by node, once it is full
+    for cls in group.matching.classes:
+        max_matching += cls.limit
     caps_on_minimum = [max_matching[nodes].sum() for nodes in domains if not is_new[nodes].any()]
     if not caps_on_minimum and not group.minimum_is_zero:
         return None

@@ -102,7 +102,9 @@ def search(
     supply = Supply(provisioning, sample_offers(provisioning), limits)
     pods = supply.sample.problem.cluster.pods
     provisioning.set_placeable_pods(pods[i].key for placeable in supply.sample.placeable for i in placeable)
-    autoscaler_purchases, starts, evaluation_seconds = _autoscaler_purchases(supply, deadline, begin)
+    autoscaler_purchases, autoscaler_packing, evaluation_seconds = _autoscaler_purchases(
+        supply, deadline, begin
+    )
     # Keep time after the methods, for `UnsteeredSearch` and then for building the result document.
     answer_seconds = evaluation_seconds / 2
     unsteered_seconds = min(
@@ -122,7 +124,7 @@ def search(
     )
     unsteered = None
     try:
-        _improve(state, starts)
+        _improve(state, autoscaler_packing)
         if state.best.greedy_placed < state.best.placed_by_level and not state.interrupted:
             begin("a purchase for kube-scheduler")
             unsteered_deadline = max(
@@ -150,7 +152,10 @@ def search(
 
 
 def methods(state: PurchaseState, starts: list[Packing]) -> list[Method]:
-    """Return the methods, in the order in which urgent ones get their turns."""
+    """Return the methods, in the order in which urgent ones get their turns.
+
+    `starts` is a stack of packings that two methods share: `AggregateBounds` pushes, and local search pops.
+    """
     return [
         AggregateBounds(state, starts),
         PurchaseLocalSearch(state, starts),
@@ -162,11 +167,11 @@ def methods(state: PurchaseState, starts: list[Packing]) -> list[Method]:
 
 def _autoscaler_purchases(
     supply: Supply, deadline: Deadline, begin: Callable[[str], None]
-) -> tuple[dict[Expander, PurchaseEvaluation], list[Packing], float]:
+) -> tuple[dict[Expander, PurchaseEvaluation], Packing, float]:
     """Run the autoscaler's estimator with each expander.
 
-    Return each expander's purchase with kube-scheduler's plan, a list with the estimator's best packing, and
-    the seconds that evaluating one purchase takes.
+    Return each expander's purchase with kube-scheduler's plan, the estimator's best packing, and the seconds
+    that evaluating one purchase takes.
     """
     autoscaler_purchases = {}
     packings = []
@@ -182,19 +187,20 @@ def _autoscaler_purchases(
         seconds = max(seconds, monotonic() - evaluation_start)
         if monotonic() - start > max(_SLOW_EXPANDER_SECONDS, _SLOW_EXPANDER_SHARE * deadline.remaining):
             break
-    return autoscaler_purchases, [min(packings, key=supply.costs)], seconds
+    return autoscaler_purchases, min(packings, key=supply.costs), seconds
 
 
-def _improve(state: PurchaseState, starts: list[Packing]) -> None:
+def _improve(state: PurchaseState, autoscaler_packing: Packing) -> None:
     """Run the methods. Then, even after the deadline, buy nodes for pending pods that some offer accepts."""
+    starts = [autoscaler_packing]
     try:
         schedule(state, methods(state, starts))
     except KeyboardInterrupt:
         state.interrupted = True
-    # Local search takes packings from the end of `starts`. If it never reached the first, that is the
-    # estimator's packing, which may place more pods than kube-scheduler did on the same purchase.
-    if starts and state.local is not None and not state.places_max_pods:
-        state.local.keep_if_best(starts[0])
+    is_untried = bool(starts)  # the autoscaler's packing is at the bottom of the stack
+    if is_untried and state.local_search is not None and not state.places_max_pods:
+        # It may place more pods than kube-scheduler did on the same purchase.
+        state.local_search.keep_if_best(autoscaler_packing)
     state.commit_candidate()  # evaluate the best packing, so that it can become `state.best`
     # Each of these steps may place the remaining pods, so the condition is checked again.
     if not state.places_max_pods:
@@ -208,12 +214,13 @@ def _place_with_supporters(state: PurchaseState) -> None:
 
     No offer accepts such a pod alone. The pending pods that it needs must move to the new node with it.
     """
-    local = state.local
+    local = state.local_search
     if local is None or state.tally(PurchaseLocalSearch.name).seconds >= _EXTRA_SECONDS:
         return
     supply, cluster = state.supply, state.problem.cluster
     unplaced = supply.unplaced_by_class(state.packing())
     if any(unplaced[cls.index] and required_affinity(cluster, cls.pod) for cls in state.problem.classes):
+        # Use the compiled local search. `load_kernel` returns None if it is not compiled in time.
         local.kernel = load_kernel(search_kernel, Deadline.after(_EXTRA_SECONDS)) or local.kernel
         local.start_from(state.packing(), Deadline.after(_EXTRA_SECONDS))
         state.commit_candidate()

@@ -3,10 +3,12 @@
 An *offer* is a kind of node that can be bought, and a *purchase* (`Counts`) is a number of new nodes for each
 offer. The tiers are the placed pods of each priority, then `price` and `nodes`.
 
-An *evaluation* is a purchase whose round has been solved and replayed. That takes at least `trial_seconds`,
-which is slow. Local search therefore works on *packings*, which give each pod a node without a replay. Its
-best packing is only a *candidate* until the solver's scheduler has it evaluated, through the hooks
-`refresh_costs` and `commit_candidate`.
+An *evaluation* is a purchase whose round has been solved and replayed, which is slow. Local search therefore
+works on *packings*, which give each pod a node without a replay. A packing that beats the best evaluation is
+the *candidate*, until `commit_candidate` evaluates it.
+
+So there are two results to compare with the bounds. `is_proven` looks at the best evaluation. `costs` and
+`gaps` describe the candidate if one is waiting, and otherwise the best evaluation too.
 """
 
 from __future__ import annotations
@@ -21,7 +23,6 @@ from ....models import tiers
 from ....solver.deadline import monotonic, uninterrupted
 from ....solver.kernel import search as search_kernel
 from ....solver.plans.objective import ObjectiveVector, TierValue
-from ....solver.plans.outcome import Outcome
 from ...packing.exclusion import pod_limits
 from ...packing.priced_model import NEW_NODES_TIER, has_array_model
 from ..joint_search import BuyingState
@@ -36,11 +37,12 @@ if TYPE_CHECKING:
 
     from ....framework.definitions.arrays import Ints
     from ....framework.state.state import State
+    from ....solver.plans.outcome import Outcome
     from .supply import Packing, Supply
     from .trial import Counts, PurchaseEvaluation
 
-# A candidate waits this many times the duration of one evaluation before it is evaluated. Whenever the replay
-# confirms a candidate, the wait grows by the same factor.
+# After an evaluation, the next candidate waits this many times `trial_seconds`. A candidate that the replay
+# confirms shows that local search can be trusted, so the wait then grows by the same factor.
 _EVALUATION_INTERVAL: Final = 6
 # The least time for the search of a round.
 _ROUND_SECONDS: Final = 0.3
@@ -54,12 +56,15 @@ class PurchaseState(BuyingState):
 
     Attributes
     ----------
+    supply : Supply
+        The input: the request (`provisioning`), the `sample`, and the user's `limits` on a purchase. It also
+        converts between packings and plans.
     best : PurchaseEvaluation
         The best evaluation.
     covering : Covering
         The greedy heuristic that chooses further nodes for unplaced pods.
-    local : PurchaseSearch or None
-        The local search, which holds the candidate; None if the problem has no array model.
+    local_search : PurchaseSearch or None
+        Holds the candidate; None if the problem has no array model.
     """
 
     supply: Supply
@@ -68,21 +73,18 @@ class PurchaseState(BuyingState):
 
     def __post_init__(self) -> None:
         super().__post_init__()
-        # While a candidate waits, `deadline` is earlier than this, to leave time for evaluating it.
-        self._final_deadline = self.deadline
-        self._evaluated_at = monotonic()
-        self._interval = _EVALUATION_INTERVAL
+        self._final_deadline = self.deadline  # `_reserve_time_for_evaluation` moves `deadline` before this
+        self._wait_starts_at = monotonic()
+        self._wait_in_trials = _EVALUATION_INTERVAL
         self.covering = Covering(self.supply.sample, self.supply.limits)
-        self.local: PurchaseSearch | None = None
+        self.local_search: PurchaseSearch | None = None
         if has_array_model(self.problem):
-            self.local = PurchaseSearch(self.supply, self.covering, self.packing(), search_kernel.run_task)
+            self.local_search = PurchaseSearch(
+                self.supply, self.covering, self.packing(), search_kernel.run_task
+            )
 
     def evaluate(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
-        """Return the tiers of `best`, and ignore the arguments.
-
-        An `Outcome` cannot describe a purchase. So the inherited `incumbent` holds an empty placeholder, and
-        only tracks the tiers and bounds.
-        """
+        """Return the tiers of `best`, for `update_incumbent`. The arguments cannot describe a purchase."""
         best = self.best
         placed = (
             TierValue(name, "max", n)
@@ -114,16 +116,19 @@ class PurchaseState(BuyingState):
     def max_nodes(self) -> Counts:
         """The most nodes of each offer that can help a pod, within stock, group sizes and the price limit."""
         supply, catalogue = self.supply, self.supply.provisioning.catalogue
-        useful = supply.sample.max_useful_nodes(sum(item.minimum for item in catalogue.limits))
-        maxima = []
-        groups = {item.name: item for item in catalogue.limits}
+        groups = {group.name: group for group in catalogue.limits}  # each has a minimum and a maximum size
+        useful = supply.sample.max_useful_nodes(sum(group.minimum for group in catalogue.limits))
+        max_nodes = []
         for k, offer in enumerate(catalogue.offers):
-            limits = [n for n in (offer.stock, groups[offer.group].maximum) if n is not None]
-            limits += (item.maximum // item.weights[k] for item in catalogue.shared if k in item.weights)
-            maxima.append(min((max(useful[k], groups[offer.group].minimum), *limits)))
-        return self.nodes_within(supply.limits.budget, tuple(maxima))
+            group = groups[offer.group]
+            wanted = max(useful[k], group.minimum)  # a group's minimum is bought even if it helps no pod
+            caps = [cap for cap in (offer.stock, group.maximum) if cap is not None]
+            # A limit that groups share, such as their total CPUs, has a weight for one node of each offer.
+            caps += (limit.maximum // limit.weights[k] for limit in catalogue.shared if k in limit.weights)
+            max_nodes.append(min([wanted, *caps]))
+        return self.max_nodes_within_price(supply.limits.budget, tuple(max_nodes))
 
-    def nodes_within(self, price: int | None, max_nodes: Counts | None = None) -> Counts:
+    def max_nodes_within_price(self, price: int | None, max_nodes: Counts | None = None) -> Counts:
         """Return `max_nodes`, cut to the nodes of each offer that `price` can buy; None is no limit."""
         if max_nodes is None:
             max_nodes = self.max_nodes
@@ -134,9 +139,8 @@ class PurchaseState(BuyingState):
 
     def max_useful_nodes(self) -> Counts:
         """Return `max_nodes`, limited by the best price once no more pods can be placed."""
-        return self.nodes_within(
-            self.best.price if all(map(self.is_proven, self.supply.level_tiers)) else None
-        )
+        is_placement_proven = all(map(self.is_proven, self.supply.level_tiers))
+        return self.max_nodes_within_price(self.best.price if is_placement_proven else None)
 
     def master_size(self, max_nodes: Counts) -> int:
         """Return the pairs of a class and a feasible node in the master problem.
@@ -144,7 +148,8 @@ class PurchaseState(BuyingState):
         A new node counts at least once, even if only its DaemonSet pods fit on it.
         """
         sample = self.supply.sample
-        classes_by_offer = np.maximum(self._classes_by_node[sample.nodes], 1)
+        one_node_per_offer = sample.nodes
+        classes_by_offer = np.maximum(self._classes_by_node[one_node_per_offer], 1)
         return int(self._classes_by_node[sample.existing].sum() + classes_by_offer @ max_nodes)
 
     @cached_property
@@ -163,28 +168,27 @@ class PurchaseState(BuyingState):
         return self.best.counts
 
     def solve_purchase(self, counts: Counts, seconds: float) -> bool:
-        """Try a purchase, unless it is too expensive to be better; return whether its plan is proven."""
-        too_expensive = (
-            self.places_max_pods and self.supply.provisioning.catalogue.price(counts) > self.best.price
-        )
-        return not too_expensive and self.try_purchase(counts, seconds=seconds).proven
+        """Try a purchase; return whether its round was solved to optimality."""
+        price = self.supply.provisioning.catalogue.price(counts)
+        if self.places_max_pods and price > self.best.price:
+            return False  # it cannot be better, so its round is not solved at all
+        return self.try_purchase(counts, seconds=seconds).proven
 
     def keep_unless_worse(self, evaluation: PurchaseEvaluation) -> None:
         """Keep a purchase with its round, unless it is worse than the best."""
         self.interrupted |= evaluation.plan.stats.interrupted
         if evaluation.objective <= self.best.objective:
-            self.record_improvement(evaluation.objective < self.best.objective)
+            self.record_improvement(improved=evaluation.objective < self.best.objective)
             self.best = evaluation
-            placeholder = Outcome()  # see `evaluate`
-            self.incumbent.offer(placeholder, self.evaluate(placeholder))
-            if self.local is not None:
-                self.local.keep_if_best(self._packing_of(evaluation))
+            self.update_incumbent()
+            if self.local_search is not None:
+                self.local_search.keep_if_best(self._packing_of(evaluation))
 
     def try_purchase(
         self, counts: Counts, hint: Mapping[str, str] | None = None, seconds: float = 0
     ) -> PurchaseEvaluation:
         """Solve the round after a purchase, with some seconds for its search, and keep it unless worse."""
-        with uninterrupted():
+        with uninterrupted():  # the search's deadline must not abort it; Ctrl-C still does
             evaluation = self.supply.provisioning.evaluate(
                 counts, max(seconds, _ROUND_SECONDS) + self.trial_seconds, hint
             )
@@ -221,7 +225,7 @@ class PurchaseState(BuyingState):
 
     def _candidate(self) -> Packing | None:
         """Return the best packing of local search if it beats `best` and has not been evaluated."""
-        local = self.local
+        local = self.local_search
         if (
             local is None
             or local.best is self._evaluated_packing
@@ -231,30 +235,44 @@ class PurchaseState(BuyingState):
         return local.best
 
     def refresh_costs(self) -> tuple[int, ...]:
-        """Return the costs of the best plan or candidate. A candidate is evaluated now and then."""
-        if self.local is not None and self._candidate() is not None:
-            self.costs = self.local.costs  # `gaps` reads these, so it now measures the candidate
-            # A candidate without gaps would end the search, so it is evaluated at once. Others wait.
-            if any(self.gaps()) and monotonic() - self._evaluated_at < self._interval * self.trial_seconds:
-                self.deadline = self._final_deadline.reserving(2 * self.trial_seconds)
+        """Before each turn, evaluate the candidate if it is due, and update and return `costs`."""
+        if self.local_search is not None and self._candidate() is not None:
+            self.costs = self.local_search.costs  # `gaps` reads these, so it now measures the candidate
+            # A candidate without gaps would end the search, so it is evaluated at once.
+            if any(self.gaps()) and not self._is_evaluation_due():
+                self._reserve_time_for_evaluation()
                 return self.costs
         self.commit_candidate()
         return self.costs
 
+    def _is_evaluation_due(self) -> bool:
+        return monotonic() - self._wait_starts_at >= self._wait_in_trials * self.trial_seconds
+
+    def _reserve_time_for_evaluation(self) -> None:
+        """End the search early enough to evaluate its last candidate.
+
+        The time stays reserved after the present candidate is evaluated, since any later turn, even the last,
+        may find another.
+        """
+        self.deadline = self._final_deadline.reserving(2 * self.trial_seconds)
+
     def commit_candidate(self) -> None:
         """Solve the candidate's round. If the filters reject pods, local search returns to the best plan."""
-        if self.local is not None and (packing := self._candidate()) is not None:
+        if self.local_search is not None and (packing := self._candidate()) is not None:
             self._evaluated_packing = packing
             start = monotonic()
             evaluation = self.try_purchase(
                 self.supply.counts(packing.offers), self.supply.node_name_by_pod(packing)
             )
-            is_rejected = self.local.costs < self.incumbent.valuation.costs  # the plan is worse than promised
+            is_rejected = (
+                self.local_search.costs < self.incumbent.valuation.costs
+            )  # the plan is worse than promised
             if is_rejected:
                 self.top_up(evaluation)
-                self.local.restart(self.packing())
+                self.local_search.restart(self.packing())
             else:
-                self._interval *= _EVALUATION_INTERVAL
-            # The next evaluation is delayed by as long as this one took.
-            self._evaluated_at = monotonic() + (monotonic() - start)
+                self._wait_in_trials *= _EVALUATION_INTERVAL
+            # An evaluation can take far longer than `trial_seconds`, so its duration is added to the wait.
+            now, duration = monotonic(), monotonic() - start
+            self._wait_starts_at = now + duration
         self.costs = self.incumbent.valuation.costs

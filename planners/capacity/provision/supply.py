@@ -10,6 +10,7 @@ of the sample.
 
 from __future__ import annotations
 
+from collections import deque
 from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING
@@ -50,7 +51,11 @@ class Packing:
 
 
 class Supply:
-    """Builds the models of purchases, and converts between packings, assignments and plans.
+    """The nodes on offer, with the models of purchases and conversions between three forms of a solution.
+
+    - A `Packing` has only the nodes that are bought.
+    - An `Assignment` is a solution of a `PricedModel`, which may also have nodes that are not bought.
+    - A *plan* gives each placed pod's key the name of a node.
 
     Attributes
     ----------
@@ -130,9 +135,10 @@ class Supply:
         retained = np.ones(len(self.existing) + len(packing.offers), dtype=np.bool_)
         retained[len(self.existing) + np.array(closing, dtype=np.int64)] = False
         new_number = np.where(retained, np.cumsum(retained) - 1, OUT)
-        nodes = np.append(new_number, OUT)[packing.nodes]  # `OUT` is -1, so it selects the appended entry
+        # `OUT` is -1, so it selects the appended entry.
+        node_of_pod = np.append(new_number, OUT)[packing.nodes]
         offers = np.append(packing.offers[retained[len(self.existing) :]], np.array(opening, dtype=np.int64))
-        return Packing(offers, nodes, packing.cards * (nodes != OUT))
+        return Packing(offers, node_of_pod, cards=np.where(node_of_pod == OUT, 0, packing.cards))
 
     def without_empty_nodes(self, packing: Packing) -> Packing:
         """Remove the empty new nodes, as far as the groups' minimum sizes allow."""
@@ -168,9 +174,10 @@ class Supply:
 
     def _names(self, offers: Ints) -> list[str]:
         """Return the name of each existing and each new node."""
-        existing = self.sample.problem.cluster.node_names
-        new = [iter(names) for names in self.provisioning.new_node_names(self.counts(offers))]
-        return [*(existing[n] for n in self.existing.tolist()), *(next(new[k]) for k in offers.tolist())]
+        sample_names = self.sample.problem.cluster.node_names
+        names = [sample_names[n] for n in self.existing.tolist()]
+        unused_names = [deque(of_offer) for of_offer in self.provisioning.new_node_names(self.counts(offers))]
+        return names + [unused_names[offer].popleft() for offer in offers.tolist()]
 
     # -- models --
 
@@ -191,7 +198,7 @@ class Supply:
         sample, nodes = self.sample, self.sample_nodes(offers)
         always_in_use = (np.arange(len(nodes)) < len(self.existing)) | is_fixed
         choice = OptionalNodes(
-            names=names,
+            tier_names=names,
             nodes=nodes,
             always_in_use=always_in_use,
             prices=self.node_prices,
@@ -220,13 +227,16 @@ class Supply:
 
     def assignment(self, model: PricedModel, packing: Packing) -> Assignment:
         """Convert a packing to an assignment of a model that includes its nodes. Terminating pods leave."""
-        nodes, offers = model.choice.nodes, packing.offers.tolist()
-        unused_copies = {k: iter(np.flatnonzero(nodes == self.sample.nodes[k])) for k in set(offers)}
-        new_nodes = [next(unused_copies[k]) for k in offers]
-        # The model's node for each node of the packing. The last entry maps `OUT` (-1) to itself.
-        position = np.array([*range(len(self.existing)), *new_nodes, OUT], np.int64)
-        in_use: Bools = np.isin(np.arange(len(nodes)), position)
-        return model.assignment(position[packing.nodes], in_use, cards=packing.cards)
+        sample_node_of = model.choice.nodes  # by node of the model
+        offers = packing.offers.tolist()
+        unused_copies = {
+            k: deque(np.flatnonzero(sample_node_of == self.sample.nodes[k])) for k in set(offers)
+        }
+        bought = [unused_copies[k].popleft() for k in offers]
+        # By node of the packing. The last entry maps `OUT` (-1) to itself.
+        model_node_of = np.array([*range(len(self.existing)), *bought, OUT], np.int64)
+        in_use: Bools = np.isin(np.arange(len(sample_node_of)), model_node_of)
+        return model.assignment(model_node_of[packing.nodes], in_use, cards=packing.cards)
 
     def from_assignment(self, model: PricedModel, assignment: Assignment) -> Packing:
         """Return the packing of an assignment."""

@@ -1,9 +1,11 @@
-"""First-fit decreasing for the autoscaler's estimator (`estimate`).
+"""First-fit decreasing for the autoscaler's estimator (`estimate`), with its own tally of pods by domain.
 
-Running kube-scheduler's filters would need a new cluster for each added node. This packer uses the nodes of
-the `OfferSample` instead, which has nodes of each offer that stand for any number of copies. It keeps its own
-counts of pods by topology domain. In this module, `c` is a class of equivalent pending pods, `i` is a pod,
-`n` is a node of the sample, and a *carrier* is a pod that has a constraint in its spec.
+Running kube-scheduler's filters would need a new cluster for each added node. This packer copies the nodes of
+the `OfferSample` instead, which has a template node for each offer. A *purchase* (`Counts`) is the number of
+copies for each offer.
+
+In this module, `c` is a class of equivalent pending pods, `i` is a pod, `n` is a node of the sample, and a
+*carrier* is a pod that has a constraint in its spec.
 
 It handles capacities, static filters, topology spread, pod affinity and host ports. If pods have no other
 constraints, its result equals that of kube-scheduler's filters.
@@ -37,13 +39,13 @@ if TYPE_CHECKING:
     from .sample import OfferSample
     from .trial import Counts, ProvisioningProblem
 
-Node = tuple[int, int]
-"""A node of the sample, and which copy of it."""
+NodeCopy = tuple[int, int]
+"""A node of the sample, and which copy of it. An existing node is copy 0. `Placed` maps pod keys to these."""
 
 
 @dataclass(eq=False)
 class _Counter:
-    """Describes how one constraint counts pods by domain. `FirstFitPacker` holds the counts.
+    """Describes how one constraint counts pods by domain. `FirstFitPacker` holds the tally.
 
     Attributes
     ----------
@@ -57,8 +59,9 @@ class _Counter:
     running: list[int]
     per_node: bool
 
-    def domain(self, node: Node) -> Hashable:
-        return node if self.per_node else self.domains[node[0]]
+    def domain(self, node: NodeCopy) -> Hashable:
+        n, _ = node
+        return node if self.per_node else self.domains[n]
 
 
 class _SkewLimit(NamedTuple):
@@ -87,17 +90,19 @@ class FirstFitPacker:
         self._allowed = np.array([cls.mask for cls in problem.classes])
         self._class_of = {i: cls.index for cls in problem.classes for i in cls.pods}
         self._priorities = np.array([pod.priority for pod in cluster.pods])
-        # By class: the counters that count its pods.
-        self._counted: dict[int, list[_Counter]] = defaultdict(list)
-        self._skew_limits: dict[int, list[_SkewLimit]] = defaultdict(list)  # by class
+        # By class: the counters that count its pods, and the limits that they must respect.
+        self._counters_of_class: dict[int, list[_Counter]] = defaultdict(list)
+        self._skew_limits: dict[int, list[_SkewLimit]] = defaultdict(list)
         # By class: the counters of its affinity terms, and whether it matches them itself.
         self._affinities: dict[int, tuple[list[_Counter], bool]] = {}
-        self._counts: dict[_Counter, dict[Hashable, int]] = {}  # the pods in each domain
         self._add_spread()
         self._add_conflicts()
         self._add_affinities()
-        self._counts |= {limit.counter: {} for of_class in self._skew_limits.values() for limit in of_class}
-        self._free: dict[Node, Ints] = {}
+        counters = [counter for of_class, _ in self._affinities.values() for counter in of_class]
+        counters += (limit.counter for of_class in self._skew_limits.values() for limit in of_class)
+        # By counter: the pods in each domain. A domain appears with its first node.
+        self._tally: dict[_Counter, dict[Hashable, int]] = {counter: {} for counter in counters}
+        self._free: dict[NodeCopy, Ints] = {}
         self._existing = sample.existing
         without_quota = over_quota(
             cluster, problem.state, (i for i in cluster.pending if i in self._class_of)
@@ -111,7 +116,7 @@ class FirstFitPacker:
             domains = np.where(group.eligible, group.domain_of, -1)
             counter = _Counter(domains.tolist(), group.matching.fixed.tolist(), rule.topology_key == HOSTNAME)
             for cls in group.matching.classes:
-                self._counted[cls.index].append(counter)
+                self._counters_of_class[cls.index].append(counter)
             for cls in group.carriers:
                 self._allowed[cls.index] &= group.domain_of >= 0
                 counts_itself = cls.index in group.self_matching_indices
@@ -121,21 +126,25 @@ class FirstFitPacker:
     def _add_conflicts(self) -> None:
         """Add the counters of required anti-affinity and host ports."""
         problem, cluster = self._sample.problem, self._sample.problem.cluster
-        # The masks of `conflicts` are by count class (`count_class_of`): pods that selectors cannot tell
-        # apart.
-        count_classes = cluster.count_class_of[[c.pod for c in problem.classes]]
+        # A *count class* is a set of pods that selectors cannot tell apart.
+        count_class_of_class = cluster.count_class_of[[cls.pod for cls in problem.classes]]
         running = np.array(problem.fixed_pods, dtype=int)
-        for key, ids, carriers, matching in conflicts(problem):
+        count_class_of_running = cluster.count_class_of[running]
+        node_of_running = problem.state.node_of[running]
+        # `carriers` and `matching` are masks by count class.
+        for key, domain_of, carriers, matching in conflicts(problem):
             # A conflict works both ways: each side avoids the domains that hold a pod of the other.
-            for counted, avoiding in ((carriers, matching), (matching, carriers)):
-                if avoiding[count_classes].any():
-                    nodes = problem.state.node_of[running[counted[cluster.count_class_of[running]]]]
-                    on_node = np.bincount(nodes, minlength=len(ids))
-                    counter = _Counter(ids.tolist(), on_node.tolist(), per_node=key == HOSTNAME)
-                    for c in np.flatnonzero(counted[count_classes]).tolist():
-                        self._counted[c].append(counter)
-                    for c in np.flatnonzero(avoiding[count_classes]).tolist():
-                        self._skew_limits[c].append(_SkewLimit(counter, skew=0, min_domains=np.inf))
+            for is_counted, must_avoid in ((carriers, matching), (matching, carriers)):
+                avoiding_classes = np.flatnonzero(must_avoid[count_class_of_class]).tolist()
+                if not avoiding_classes:
+                    continue
+                nodes_of_counted = node_of_running[is_counted[count_class_of_running]]
+                running_by_node = np.bincount(nodes_of_counted, minlength=len(domain_of))
+                counter = _Counter(domain_of.tolist(), running_by_node.tolist(), per_node=key == HOSTNAME)
+                for c in np.flatnonzero(is_counted[count_class_of_class]).tolist():
+                    self._counters_of_class[c].append(counter)
+                for c in avoiding_classes:
+                    self._skew_limits[c].append(_SkewLimit(counter, skew=0, min_domains=np.inf))
 
     def _add_affinities(self) -> None:
         """Add the counters of required pod affinity."""
@@ -145,34 +154,35 @@ class FirstFitPacker:
                 matched = problem.select(partial(matches_all, cluster, terms), among=terms[0].selector)
                 counters = []
                 for key in dict.fromkeys(term.topology_key for term in terms):
-                    ids = cluster.domains(key).ids
-                    self._allowed[cls.index] &= ids >= 0
-                    counters.append(_Counter(ids.tolist(), matched.fixed.tolist(), key == HOSTNAME))
-                    self._counts[counters[-1]] = {}
+                    domain_of = cluster.domains(key).ids
+                    self._allowed[cls.index] &= domain_of >= 0
+                    counters.append(
+                        _Counter(domain_of.tolist(), matched.fixed.tolist(), per_node=key == HOSTNAME)
+                    )
                 for other in matched.classes:
-                    self._counted[other.index] += counters
+                    self._counters_of_class[other.index] += counters
                 self._affinities[cls.index] = counters, cls in matched.classes
 
-    def place_on_nodes(self, counts: Counts, placed: Placed) -> tuple[Placed, list[str]]:
-        """Place pods on the first node by name that takes them; return all placements, and the other pods."""
+    def place_on_nodes(self, purchase: Counts, placed: Placed) -> tuple[Placed, list[str]]:
+        """Place pods on the first node by name that takes them; return all placements, and the other pods.
+
+        `placed` has the placements that the last call returned, plus those of the `expansion_option` that the
+        caller has chosen since. The latter are not in the tally yet.
+        """
         cluster = self._sample.problem.cluster
-        named = {cluster.node_names[n]: (n, 0) for n in self._existing.tolist()}
-        for n, new in zip(
-            self._sample.nodes.tolist(), self._provisioning.new_node_names(counts), strict=True
-        ):
-            named.update((name, (n, copy)) for copy, name in enumerate(new))
-        nodes = [named[name] for name in sorted(named)]
-        position: dict[Hashable, int] = {node: k for k, node in enumerate(nodes)}
-        rows = [self._free[node] if node in self._free else self._add_node(node) for node in nodes]
-        free = np.array(rows).reshape(len(nodes), len(self._capacity))
+        nodes = self._nodes_in_name_order(purchase)
+        for node in nodes:
+            if node not in self._free:
+                self._free[node] = self._add_node(node)
+        free = np.array([self._free[node] for node in nodes]).reshape(len(nodes), len(self._capacity))
         self._free = dict(zip(nodes, free, strict=True))  # views of the rows of `free`
         allowed = self._allowed[:, [n for n, _ in nodes]]
         placements = dict(placed)
-        # First count the pods that the caller has placed since the last call.
-        for i in self._pending:
-            if (k := position.get(placed.get(cluster.pods[i].key))) is not None:
-                self._place_pod(self._class_of[i], nodes[k], free[k])
-        for c, run in self._runs([i for i in self._pending if cluster.pods[i].key not in placed], counts):
+        for i in self._pending:  # count the pods that the caller has placed
+            chosen = placed.get(cluster.pods[i].key)
+            if chosen is not None and chosen in self._free:
+                self._place_pod(self._class_of[i], chosen, self._free[chosen])
+        for c, run in self._runs([i for i in self._pending if cluster.pods[i].key not in placed], purchase):
             for i in run:
                 fitting = np.flatnonzero(allowed[c] & (free >= self._demand[c]).all(axis=1)).tolist()
                 if (k := next((k for k in fitting if self._admits(c, nodes[k])), None)) is None:
@@ -182,20 +192,29 @@ class FirstFitPacker:
         self._pending = [i for i in self._pending if cluster.pods[i].key not in placements]
         return placements, [cluster.pods[i].key for i in self._pending]
 
-    def expansion_option(self, offer: int, counts: Counts, placed: Placed) -> ExpansionOption | None:
+    def _nodes_in_name_order(self, purchase: Counts) -> list[NodeCopy]:
+        """Return the existing nodes and those of a purchase, sorted by name."""
+        existing_names = self._sample.problem.cluster.node_names
+        by_name = {existing_names[n]: (n, 0) for n in self._existing.tolist()}
+        names_by_offer = self._provisioning.new_node_names(purchase)
+        for n, new_names in zip(self._sample.nodes.tolist(), names_by_offer, strict=True):
+            by_name.update((name, (n, copy)) for copy, name in enumerate(new_names))
+        return [by_name[name] for name in sorted(by_name)]
+
+    def expansion_option(self, offer: int, purchase: Counts, placed: Placed) -> ExpansionOption | None:
         """Fill new nodes of an offer as long as each takes a pod; None if the first takes none.
 
-        The packer's state does not change. It already includes the earlier placements, `placed`.
+        The packer's state does not change. `placed` is ignored, since `place_on_nodes` has counted it.
         """
         cluster = self._sample.problem.cluster
         n = int(self._sample.nodes[offer])
-        saved_counts = self._counts
-        self._counts = {counter: dict(by_domain) for counter, by_domain in saved_counts.items()}
+        saved_tally = self._tally
+        self._tally = {counter: dict(by_domain) for counter, by_domain in saved_tally.items()}
         pending = [i for i in self._pending if self._allowed[self._class_of[i], n]]
-        purchase = counts
-        placements: dict[int, Node] = {}
-        while pending and (larger := self._limits.with_one_node([offer], purchase)) != purchase:
-            node = n, purchase[offer]
+        grown = purchase
+        placements: dict[int, NodeCopy] = {}
+        while pending and (larger := self._limits.with_one_node([offer], grown)) != grown:
+            node = n, grown[offer]
             free = self._add_node(node)
             placed_before = len(placements)
             fits = np.all(self._demand <= free, axis=1)  # by class
@@ -208,14 +227,14 @@ class FirstFitPacker:
                     fits = np.all(self._demand <= free, axis=1)
             if len(placements) == placed_before:
                 break
-            purchase = larger
+            grown = larger
             pending = [i for i in pending if i not in placements]
-        self._counts = saved_counts
-        new_nodes = purchase[offer] - counts[offer]
+        self._tally = saved_tally
+        new_nodes = grown[offer] - purchase[offer]
         if not new_nodes:
             return None
         pods = {cluster.pods[i].key: node for i, node in placements.items()}
-        return ExpansionOption(offer, purchase, new_nodes, pods, self._waste(n, new_nodes, list(placements)))
+        return ExpansionOption(offer, grown, new_nodes, pods, self._waste(n, new_nodes, list(placements)))
 
     def _waste(self, n: int, copies: int, pods: list[int]) -> float:
         """Return the share of CPU plus that of memory that is unused on copies of node n with these pods."""
@@ -228,45 +247,49 @@ class FirstFitPacker:
         )
         return waste
 
-    def node_names(self, counts: Counts, placed: Placed) -> dict[str, str]:
+    def node_names(self, purchase: Counts, placed: Placed) -> dict[str, str]:
         """Return the name of each placed pod's node."""
         existing = self._sample.problem.cluster.node_names
-        new = dict(zip(self._sample.nodes.tolist(), self._provisioning.new_node_names(counts), strict=True))
+        new = dict(zip(self._sample.nodes.tolist(), self._provisioning.new_node_names(purchase), strict=True))
         return {pod: new[n][copy] if n in new else existing[n] for pod, (n, copy) in placed.items()}
 
-    def _add_node(self, node: Node) -> Ints:
+    def _add_node(self, node: NodeCopy) -> Ints:
         """Count the running pods of a node, and return its free capacity."""
-        for counter, counts in self._counts.items():
-            if counter.domains[node[0]] >= 0:
+        n, _ = node
+        for counter, pods_by_domain in self._tally.items():
+            if counter.domains[n] >= 0:
                 domain = counter.domain(node)
-                counts[domain] = counts.get(domain, 0) + counter.running[node[0]]
-        return self._capacity[:, node[0]].copy()
+                pods_by_domain[domain] = pods_by_domain.get(domain, 0) + counter.running[n]
+        return self._capacity[:, n].copy()
 
-    def _place_pod(self, c: int, node: Node, free: Ints) -> None:
-        """Place a pod of class c: reduce the node's `free` capacity in place, and update the counts."""
+    def _place_pod(self, c: int, node: NodeCopy, free: Ints) -> None:
+        """Place a pod of class c: reduce the node's `free` capacity in place, and update the tally."""
+        n, _ = node
         free -= self._demand[c]
-        for counter in self._counted[c]:
-            if counter.domains[node[0]] >= 0:
-                self._counts[counter][counter.domain(node)] += 1
+        for counter in self._counters_of_class[c]:
+            if counter.domains[n] >= 0:
+                self._tally[counter][counter.domain(node)] += 1
 
-    def _admits(self, c: int, node: Node) -> bool:
+    def _admits(self, c: int, node: NodeCopy) -> bool:
         """Whether spread, anti-affinity, host ports and affinity allow a pod of class c on a node."""
         for counter, skew, min_domains in self._skew_limits[c]:
-            counts = self._counts[counter]
-            excess = counts.get(counter.domain(node), 0) - skew
-            if excess > 0 and (len(counts) < min_domains or excess > min(counts.values())):
-                return False
+            pods_by_domain = self._tally[counter]
+            count = pods_by_domain.get(counter.domain(node), 0)
+            if count > skew:  # otherwise any minimum will do, and it is slow to find
+                minimum = 0 if len(pods_by_domain) < min_domains else min(pods_by_domain.values())
+                if count - minimum > skew:
+                    return False
         counters, self_matching = self._affinities.get(c, ((), False))
-        if all(self._counts[counter].get(counter.domain(node), 0) for counter in counters):
+        if all(self._tally[counter].get(counter.domain(node), 0) for counter in counters):
             return True
         # A pod that matches its own terms may be the first such pod.
-        return self_matching and not any(any(self._counts[counter].values()) for counter in counters)
+        return self_matching and not any(any(self._tally[counter].values()) for counter in counters)
 
-    def _runs(self, pods: Sequence[int], counts: Counts) -> Iterator[tuple[int, Iterator[int]]]:
+    def _runs(self, pods: Sequence[int], purchase: Counts) -> Iterator[tuple[int, Iterator[int]]]:
         """Sort pods in the estimator's order; yield each run of pods of one class, as (class, pods)."""
         cluster, chosen = self._sample.problem.cluster, np.array(pods, dtype=np.int64)
         size = cluster.allocatable.astype(float)
-        total = size[:, self._existing].sum(axis=1) + size[:, self._sample.nodes] @ counts
+        total = size[:, self._existing].sum(axis=1) + size[:, self._sample.nodes] @ purchase
         ordered = sorted_for_first_fit(
             chosen, self._priorities[chosen], cluster.usage[chosen].astype(float), total
         )
