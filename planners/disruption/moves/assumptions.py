@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 def move_assumptions(
-    snapshot: Snapshot, moving: MoveCluster, *, drain: bool = False, admit: bool = False
+    snapshot: Snapshot, move_cluster: MoveCluster, *, drain: bool = False, admit: bool = False
 ) -> Iterator[str]:
     """Yield the assumptions about the movable pods and the cluster around them.
 
@@ -35,19 +35,21 @@ def move_assumptions(
     admit : bool
         Whether the plan also schedules the pending pods, so that nothing is assumed about them.
     """
-    cluster, allowances, owners = moving.cluster, moving.rules.allowances, Owners(snapshot)
-    pods = [cluster.pods[i].pod for i in moving.replacement_by_pod]
+    cluster, allowances, owners = move_cluster.cluster, move_cluster.rules.allowances, Owners(snapshot)
+    pods = [cluster.pods[i].pod for i in move_cluster.replacement_by_pod]
     if not drain:
-        unmovable = (cluster.pods[i].key for i in moving.movable.blocking())
+        unmovable = (cluster.pods[i].key for i in move_cluster.movable.blocking())
         yield from assumption_about("unmovable pods are not forced out", unmovable)
-    blocking_predecessors = _blocking_predecessors(snapshot, moving)
-    # Unready pods whose PDB requires a healthy pod: later evictions may depend on their replacements.
+    blocking_predecessors = _blocking_predecessors(snapshot, move_cluster)
+    # Unready pods are assumed to stay so, with one exception. If a PDB counts such a pod as `unhealthy` and
+    # requires a healthy one, later evictions may have to wait for its replacement to become ready.
     expected_to_recover = [
         cluster.pods[i].key
         for i in sorted(allowances.unhealthy)
         if cluster.pods[i].key not in blocking_predecessors
         and any(budget.source.status.desired_healthy for budget in budgets_covering(cluster, i))
     ]
+    # These are unready pods of workloads, whether or not a PDB covers them.
     unready_replicas = {cluster.pods[i].key for i in allowances.replicas.unready}
     staying_unready = (blocking_predecessors | unready_replicas).difference(expected_to_recover)
     yield from assumption_about(
@@ -58,13 +60,16 @@ def move_assumptions(
     yield "replacements go to the planned nodes, which kube-scheduler may not choose, and preempt no pod"
     if not drain:
         yield "a pod moves at most once, and emptied nodes remain spread domains until the last move"
+    # Only a drain lets spread constraints with `fallbackCriteria` become soft.
     yield from of_new_pods(snapshot, pods, fall_back=drain)
     namespaces = {pod.namespace for pod in pods}
     pending = [pod for pod in snapshot.pods if not (pod.spec.node_name or pod.is_terminal)]
     ignored_pending = [] if admit else [pod.key for pod in pending if not pod.status.nominated_node_name]
     names_by_assumption = {
         "the replacements of ready pods become ready, and other pods keep their health": (
-            f"PDB {budget.key}" for i in moving.replacement_by_pod for budget in budgets_covering(cluster, i)
+            f"PDB {budget.key}"
+            for i in move_cluster.replacement_by_pod
+            for budget in budgets_covering(cluster, i)
         ),
         "the replacements of these unready pods become ready, as their PDB may wait for that": (
             expected_to_recover
@@ -76,7 +81,7 @@ def move_assumptions(
         "smaller replacements release quota before larger ones need it, and no other pod takes it": (
             quota.key for quota in snapshot.resource_quotas if quota.namespace in namespaces
         ),
-        "nominated pods keep their reservation": (cluster.pods[i].key for i in moving.rules.nominees),
+        "nominated pods keep their reservation": (cluster.pods[i].key for i in move_cluster.rules.nominees),
         "pending pods take no capacity meanwhile": ignored_pending,
         f"terminating pods {'are gone first' if drain else 'keep their capacity'}": (
             cluster.pods[i].key for i in cluster.bound if cluster.pods[i].terminating
@@ -86,11 +91,11 @@ def move_assumptions(
         yield from assumption_about(text, names)
 
 
-def _blocking_predecessors(snapshot: Snapshot, moving: MoveCluster) -> set[str]:
+def _blocking_predecessors(snapshot: Snapshot, move_cluster: MoveCluster) -> set[str]:
     """Return the unready StatefulSet pods that prevent other pods of their set from moving."""
     blocked = [
-        moving.cluster.pods[i].key
-        for i, why in moving.movable.unmovable_reasons.items()
+        move_cluster.cluster.pods[i].key
+        for i, why in move_cluster.movable.unmovable_reasons.items()
         if why == "unready-predecessor"
     ]
     predecessors = unready_predecessors(snapshot, Owners(snapshot)) if blocked else {}

@@ -37,13 +37,13 @@ class BatchMover:
     """
 
     def __init__(
-        self, moving: MoveCluster, state: State, choose: Choose, uncordoned: Bools | None = None
+        self, move_cluster: MoveCluster, state: State, choose: Choose, uncordoned: Bools | None = None
     ) -> None:
         self._uncordoned = uncordoned
-        self._allowances = moving.rules.allowances
+        self._allowances = move_cluster.rules.allowances
         self.state = state
         self.changes: list[Change] = []
-        self._moving = moving
+        self._move_cluster = move_cluster
         self._choose = choose
         # Removing a pod does not undo its volume or device bindings, so undo those by restoring a copy.
         self._undone_by_copy = state.volumes is not None or state.claims is not None
@@ -69,6 +69,7 @@ class BatchMover:
                 if len(moved) < len(allowed):
                     return _without(waiting, moved)
             if not moved:
+                # The batch had only the first pods that the budgets allow. A later pod may still find a node.
                 moved = self._move_first_possible(waiting)
             if not moved:
                 break
@@ -86,7 +87,7 @@ class BatchMover:
         return True
 
     def undo(self) -> State:
-        """Undo all moves; return the initial state."""
+        """Return the initial state, with all moves undone. The mover must not be used afterwards."""
         if self._start is not None:
             return self._start
         state = self.state
@@ -120,20 +121,22 @@ class BatchMover:
 
         Return the target node of each pod whose replacement found one.
         """
-        moving, state = self._moving, self.state
+        move_cluster, state = self._move_cluster, self.state
         before = state.copy() if self._undone_by_copy else None
         sources = {pod: int(state.node_of[pod]) for pod in batch}
         steps: list[Change] = []
         for pod in batch:
             steps += remove_pod(state, pod)
         bound: dict[int, int] = {}
-        original_of = {moving.replacement_of(pod): pod for pod in batch}
+        original_of = {move_cluster.replacement_of(pod): pod for pod in batch}
         # A replacement avoids the node that its pod left, unless its whole group restarts (-1).
         avoided = {
             pod: -1 if pod in self._allowances.restarted_with else source for pod, source in sources.items()
         }
-        while pending := {new: avoided[pod] for new, pod in original_of.items() if pod not in bound}:
-            binds = place_replacements(moving.rules, state, pending, self._choose, self._uncordoned)
+        # Repeat while any is bound, since it may satisfy the affinity or spread of another.
+        while len(bound) < len(original_of):
+            pending = {new: avoided[pod] for new, pod in original_of.items() if pod not in bound}
+            binds = place_replacements(move_cluster.rules, state, pending, self._choose, self._uncordoned)
             if not binds:
                 break
             steps += binds
@@ -145,7 +148,7 @@ class BatchMover:
             self.state = before
         else:
             for pod in reversed(bound):
-                state.remove(moving.replacement_of(pod))
+                state.remove(move_cluster.replacement_of(pod))
             for pod, source in sources.items():
                 state.place(pod, source)
         return bound

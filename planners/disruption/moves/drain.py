@@ -240,7 +240,11 @@ class _DrainSearch:
             self.changes = replicas.with_fewest_outages(self.changes, self._reorder)
 
     def _reorder(self) -> Sequence[Change] | None:
-        """Search for another order, or return None. Only the first call may start after the deadline."""
+        """Search for an order that keeps a ready replica of each workload in `replicas.kept`, or return None.
+
+        `with_fewest_outages` sets that attribute before each call, and the move rules read it, so the same
+        search finds another order. Only the first call may start after the deadline.
+        """
         task = self.task
         if self._has_reordered and self._deadline.expired:
             return None

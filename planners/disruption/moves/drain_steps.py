@@ -39,8 +39,8 @@ def check_drained(task: DrainTask, changes: Sequence[Change], watch: ProgressLis
 
 def drain_errors(task: DrainTask, changes: Sequence[Change]) -> Iterator[str]:
     """Yield the reasons why individually valid steps do not drain the task's nodes."""
-    moving = task.move_cluster
-    node_of = {i: moving.cluster.pods[i].initial_node for i in moving.replacement_by_pod}
+    move_cluster = task.move_cluster
+    node_of = {i: move_cluster.cluster.pods[i].initial_node for i in move_cluster.replacement_by_pod}
     pod_counts = Counter(node_of.values())
     cordoned = set(task.initially_cordoned)
     # Unless the drain is rolling, a gang may move as a whole, even its members on nodes that are not drained.
@@ -60,12 +60,12 @@ def drain_errors(task: DrainTask, changes: Sequence[Change]) -> Iterator[str]:
                 pod_counts[source] -= 1
                 # When one member of a restarting group is evicted, its controller deletes the others
                 # wherever they run. So such a departure neither needs a cordon nor starts a node's drain.
-                if pod in moving.rules.allowances.restarted_with:
+                if pod in move_cluster.rules.allowances.restarted_with:
                     continue
                 started.add(source)
                 if source not in cordoned and pod not in gang_members_elsewhere:
                     yield (
-                        f"step {number} evicts {moving.cluster.pods[pod].key} from a node that is not "
+                        f"step {number} evicts {move_cluster.cluster.pods[pod].key} from a node that is not "
                         "cordoned"
                     )
             case Bind(pod, node):

@@ -39,9 +39,9 @@ if TYPE_CHECKING:
     Placing = Callable[[State, Collection[int], Collection[int]], dict[int, int]]
     """The targets of pods in a state, given the cordoned nodes; pods without one are omitted."""
 
-# A rolling drain tries every method on a few of the least loaded nodes before it tries the others. These are
-# the upper limit on the number of those nodes, and how many of them are tried with the solver.
+# A rolling drain tries every method on at most this many of the least loaded nodes, before the others.
 _MAX_CANDIDATES: Final = 16
+# How many of those nodes are tried with the solver.
 _MAX_SOLVER_ATTEMPTS: Final = 4
 
 
@@ -77,21 +77,21 @@ class NodeEmptier:
     def __init__(
         self, task: DrainTask, placing: Placing, deadline: Deadline, watch: ProgressListener
     ) -> None:
-        moving = task.move_cluster
+        move_cluster = task.move_cluster
         self._task = task
-        self._moving = moving
+        self._move_cluster = move_cluster
         self._state = task.start()
         self._nodes = task.nodes
         self._initially_cordoned = task.initially_cordoned
         self._solve_for_targets = placing
         self._deadline = deadline
         self._watch = watch
-        # How many nodes are tried, and how many together: fewer after a failure, more after a success.
-        self._n_candidates = _MAX_CANDIDATES
-        self._group_size = task.nodes_at_a_time or 1
+        # These two shrink after a failure, and grow after a success.
+        self._n_candidates = _MAX_CANDIDATES  # how many nodes are tried first
+        self._group_size = task.nodes_at_a_time or 1  # how many nodes are emptied together
         # How often each node has failed on its own; nodes with fewer failures come first.
         self._failures: Counter[int] = Counter()
-        n = moving.cluster.n_nodes
+        n = move_cluster.cluster.n_nodes
         self._uncordoned = np.ones(n, dtype=np.bool_)
         self._uncordoned[list(task.initially_cordoned)] = False
         self._needs_no_drain = np.ones(n, dtype=np.bool_)
@@ -103,13 +103,13 @@ class NodeEmptier:
     def run(self) -> EmptyingResult:
         """Empty the nodes."""
         if not self._task.is_rolling:
-            steps = self._empty_greedily(self._nodes)
+            steps = self._empty_greedily(self._nodes, thoroughly=True)
             steps = self._empty_with_solver(self._nodes) if steps is None else steps
             if steps is None:
                 return EmptyingResult(changes=(), remaining=self._nodes)
             return EmptyingResult(changes=steps, remaining=())
         changes: list[Change] = []
-        names = self._moving.cluster.node_names
+        names = self._move_cluster.cluster.node_names
         todo = sorted(self._nodes, key=lambda n: (len(self._pods_on(n)), names[n]))
         while todo:
             self._watch("draining: nodes", len(self._nodes) - len(todo), len(self._nodes))
@@ -133,7 +133,7 @@ class NodeEmptier:
     def _pods_to_move(self, nodes: Sequence[int]) -> list[int]:
         if not self._task.is_rolling:
             return list(self._task.pods)
-        evicted_with = partial(self._moving.rules.allowances.evicted_with, self._state)
+        evicted_with = partial(self._move_cluster.rules.allowances.evicted_with, self._state)
         return list(dict.fromkeys(i for n in nodes for pod in self._pods_on(n) for i in evicted_with(pod)))
 
     def _next_stage(self, todo: Sequence[int]) -> tuple[tuple[int, ...], tuple[Change, ...]] | None:
@@ -146,9 +146,9 @@ class NodeEmptier:
         n_first = max(self._n_candidates, self._group_size)
         for nodes in (todo[:n_first], todo[n_first:]):
             candidates = [n for n in nodes if self._may_have_capacity((n,))]
-            stage = self._empty_first_group(self._groups(candidates)) or self._empty_first_group(
-                ((node,) for node in candidates), thoroughly=True
-            )
+            stage = self._empty_first_group(self._groups(candidates), thoroughly=False)
+            if stage is None:
+                stage = self._empty_first_group(((node,) for node in candidates), thoroughly=True)
             if stage is not None:
                 emptied, _ = stage
                 self._adapt_to_success(len(emptied))
@@ -175,7 +175,7 @@ class NodeEmptier:
         self._group_size = 1
 
     def _empty_first_group(
-        self, groups: Iterable[tuple[int, ...]], *, thoroughly: bool = False
+        self, groups: Iterable[tuple[int, ...]], *, thoroughly: bool
     ) -> tuple[tuple[int, ...], tuple[Change, ...]] | None:
         """Empty the first group of nodes for which greedy placement succeeds; None if all fail."""
         for group in groups:
@@ -199,14 +199,13 @@ class NodeEmptier:
         pods = [i for n in nodes for i in self._pods_on(n)]
         receiving_nodes = self._uncordoned.copy()
         receiving_nodes[list(nodes)] = False
-        shortage = slot_shortage(self._moving, self._state, pods, len(pods), receiving_nodes)
+        shortage = slot_shortage(self._move_cluster, self._state, pods, len(pods), receiving_nodes)
         return (
-            shortage is None and capacity_shortage(self._moving, self._state, pods, receiving_nodes) is None
+            shortage is None
+            and capacity_shortage(self._move_cluster, self._state, pods, receiving_nodes) is None
         )
 
-    def _empty_greedily(
-        self, nodes: tuple[int, ...], *, thoroughly: bool = True
-    ) -> tuple[Change, ...] | None:
+    def _empty_greedily(self, nodes: tuple[int, ...], *, thoroughly: bool) -> tuple[Change, ...] | None:
         """Move all pods of some nodes greedily; None if that does not move them all.
 
         Parameters
@@ -218,8 +217,8 @@ class NodeEmptier:
         was_uncordoned = self._uncordoned[list(nodes)].copy()
         self._uncordoned[list(nodes)] = False
         for choose in self._node_choosers if thoroughly else self._node_choosers[:1]:
-            batches = BatchMover(self._moving, self._state, choose, self._uncordoned)
-            order = largest_first(self._moving.cluster, pods)
+            batches = BatchMover(self._move_cluster, self._state, choose, self._uncordoned)
+            order = largest_first(self._move_cluster.cluster, pods)
             if thoroughly:
                 unmoved = batches.run(order, stop_if_stuck=True)
                 moved_all = not unmoved
@@ -241,7 +240,7 @@ class NodeEmptier:
         targets = self._solve_for_targets(self._state, pods, closed)
         if len(targets) < len(pods):
             return None
-        ordered = sequence(self._moving, self._state, targets, closed=closed)
+        ordered = sequence(self._move_cluster, self._state, targets, closed=closed)
         if ordered.changes is None:
             return None
         self._state = ordered.state
@@ -259,21 +258,24 @@ class NodeEmptier:
         was_uncordoned = bool(self._uncordoned[node])
         self._uncordoned[node] = False
         highest_score, best_fit = self._node_choosers
-        batches = BatchMover(self._moving, self._state, best_fit, self._uncordoned)
-        rules = self._moving.rules
-        order = largest_first(self._moving.cluster, pods)
+        batches = BatchMover(self._move_cluster, self._state, best_fit, self._uncordoned)
+        rules = self._move_cluster.rules
+        order = largest_first(self._move_cluster.cluster, pods)
         # Virtual machines that migrate live cannot stay pending, so they get the free capacity first.
         unplaced = batches.run(sorted(order, key=lambda i: i not in rules.migrating))
         state = batches.state
         steps = [*self._cordons((node,)), *batches.changes]
         can_stay_pending = rules.migrating.isdisjoint(unplaced)
-        budgets_allow_all = rules.allowances.evictable_together(state, unplaced) == unplaced
-        if can_stay_pending and budgets_allow_all:
+        # Only `unplaced` is removed below, so it must also be all that those evictions restart.
+        can_evict_exactly_these = rules.allowances.evictable_together(state, unplaced) == unplaced
+        if can_stay_pending and can_evict_exactly_these:
             for pod in unplaced:
                 steps += remove_pod(state, pod)
             self._uncordoned[node] = True
             steps.append(Uncordon(node))
-            pending = dict.fromkeys(map(self._moving.replacement_of, unplaced), -1)  # -1: no node to avoid
+            pending = dict.fromkeys(
+                map(self._move_cluster.replacement_of, unplaced), -1
+            )  # -1: no node to avoid
             binds = place_replacements(rules, state, pending, highest_score, self._uncordoned)
             if len(binds) == len(unplaced):
                 self._state = state

@@ -88,14 +88,14 @@ class EveryOrder:
 
     def successors(self, position: _Position) -> Iterator[tuple[Sequence[Change], _Position]]:
         """Try to bind, uncordon, evict and cordon, in that order."""
-        task, moving = self._task, self._task.move_cluster
+        task, move_cluster = self._task, self._task.move_cluster
         unschedulable = position.draining | (position.todo & task.initially_cordoned)
-        uncordoned = moving.nodes_except(unschedulable)
-        for new, node in product(sorted(position.pending), range(moving.cluster.n_nodes)):
-            if node not in unschedulable and fits(moving, position.state, new, node, uncordoned):
+        uncordoned = move_cluster.nodes_except(unschedulable)
+        for new, node in product(sorted(position.pending), range(move_cluster.cluster.n_nodes)):
+            if node not in unschedulable and fits(move_cluster, position.state, new, node, uncordoned):
                 rest = {i: origin for i, origin in position.pending.items() if i != new}
                 after = applied(position.state, [Bind(new, node)])
-                below_quorum = moving.rules.below_quorum(after, {*position.below_quorum, new})
+                below_quorum = move_cluster.rules.below_quorum(after, {*position.below_quorum, new})
                 yield (
                     [Bind(new, node)],
                     position._replace(state=after, pending=rest, below_quorum=below_quorum),
@@ -105,12 +105,12 @@ class EveryOrder:
             return
         node_of = {pod: n for n in sorted(position.draining) for pod in task.movable_on(position.state, n)}
         # A virtual machine that migrates live cannot wait for a node, so none is uncordoned meanwhile.
-        is_migrating = not moving.rules.migrating.isdisjoint(position.pending)
+        is_migrating = not move_cluster.rules.migrating.isdisjoint(position.pending)
         if task.is_rolling and not is_migrating:
             for node in sorted(position.draining.difference(node_of.values())):
                 yield [Uncordon(node)], position._replace(draining=position.draining - {node})
-        for pod, steps, after in evictions(moving, position.state, node_of):
-            pending = {**position.pending, moving.replacement_of(pod): (pod, node_of[pod])}
+        for pod, steps, after in evictions(move_cluster, position.state, node_of):
+            pending = {**position.pending, move_cluster.replacement_of(pod): (pod, node_of[pod])}
             yield steps, position._replace(state=after, pending=pending)
         max_draining = task.nodes_at_a_time or 0  # only a rolling drain has nodes left to start
         if len(position.draining) < max_draining:

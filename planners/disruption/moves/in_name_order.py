@@ -59,12 +59,12 @@ class InNameOrder:
     """Simulates the drain in name order."""
 
     def __init__(self, task: DrainTask) -> None:
-        self._moving = task.move_cluster
+        self._move_cluster = task.move_cluster
         self._task = task
         self._state = task.start()
         self._uncordoned = np.ones(task.move_cluster.cluster.n_nodes, dtype=np.bool_)
         self._uncordoned[list(task.initially_cordoned)] = False
-        # The baseline has no preferred nodes.
+        # All uncordoned nodes count as preferred, so only scores decide. The mask is later changed in place.
         self._choose = preferring_nodes(by_scores, self._uncordoned)
         # For each replacement that is not bound yet: the evicted pod, and the node that it left.
         self._in_transit: dict[int, tuple[int, int]] = {}
@@ -73,12 +73,12 @@ class InNameOrder:
 
     def run(self) -> NameOrderResult:
         """Drain, and return the result."""
-        run, nodes, rolling = self._result, self._task.nodes, self._task.nodes_at_a_time
-        if not rolling:
+        result, nodes, is_rolling = self._result, self._task.nodes, self._task.is_rolling
+        if not is_rolling:
             self._cordon(nodes)
-        size = rolling or 1
+        size = self._task.nodes_at_a_time or 1
         for group in (nodes[first : first + size] for first in range(0, len(nodes), size)):
-            if rolling:
+            if is_rolling:
                 self._cordon(group)
             # Evict and schedule until neither makes progress. With `|`, both run in every iteration.
             while self._evict(group) | self._schedule():
@@ -88,20 +88,20 @@ class InNameOrder:
             hosts = {node for pod, node in self._in_transit.values() if pod in self._rules.migrating}
             if remaining or hosts:
                 self._refuse(remaining)
-                run.emptied += [n for n in group if not self._pods_on(n) and n not in hosts]
+                result.emptied += [n for n in group if not self._pods_on(n) and n not in hosts]
                 break
-            run.emptied += group
-            if rolling:
+            result.emptied += group
+            if is_rolling:
                 self._uncordoned[list(group)] = True
-                run.changes += [Uncordon(n) for n in group]
+                result.changes += [Uncordon(n) for n in group]
                 self._schedule()
-        run.stranded = dict(self._in_transit.values())
-        run.finished = not run.refused and not run.stranded
-        return run
+        result.stranded = dict(self._in_transit.values())
+        result.finished = not result.refused and not result.stranded
+        return result
 
     def message(self, old: int) -> str:
         """Return kube-scheduler's message for a stranded pod's replacement at the end."""
-        cluster, new = self._moving.cluster, self._moving.replacement_of(old)
+        cluster, new = self._move_cluster.cluster, self._move_cluster.replacement_of(old)
         with self._rules.reserving_nominees(self._state):
             cycle = find_node(framework_for(cluster, new), self._state, new, self._uncordoned)
         if cycle.outcome != "bound":
@@ -116,7 +116,7 @@ class InNameOrder:
         self._uncordoned[list(nodes)] = False
 
     def _pods_on(self, node: int) -> list[int]:
-        pods = self._moving.cluster.pods
+        pods = self._move_cluster.cluster.pods
         return sorted(self._task.movable_on(self._state, node), key=lambda i: pods[i].key)
 
     def _evict(self, nodes: Sequence[int]) -> bool:
@@ -125,14 +125,14 @@ class InNameOrder:
         for node in nodes:
             for pod in self._pods_on(node):
                 if self._rules.allowances.refusing_budget(self._state, pod) is None:
-                    self._in_transit[self._moving.replacement_of(pod)] = pod, node
+                    self._in_transit[self._move_cluster.replacement_of(pod)] = pod, node
                     self._result.changes += remove_pod(self._state, pod)
                     any_evicted = True
         return any_evicted
 
     def _schedule(self) -> bool:
         """Place the pending pods by priority; return whether any was placed."""
-        pods = self._moving.cluster.pods
+        pods = self._move_cluster.cluster.pods
         queue = sorted(self._in_transit, key=lambda i: (-pods[i].priority, i))
         pending = dict.fromkeys(queue, -1)  # -1: no node to avoid
         binds = place_replacements(self._rules, self._state, pending, self._choose, self._uncordoned)

@@ -42,11 +42,11 @@ if TYPE_CHECKING:
 _PODS: Final = "pods"
 
 
-def unmovable(moving: MoveCluster, nodes: Collection[int]) -> Iterator[Obstacle]:
+def unmovable(move_cluster: MoveCluster, nodes: Collection[int]) -> Iterator[Obstacle]:
     """Yield the pods that keep nodes from being emptied, an obstacle for each node."""
-    cluster = moving.cluster
+    cluster = move_cluster.cluster
     on_nodes: dict[int, list[int]] = defaultdict(list)
-    for i in moving.movable.blocking():
+    for i in move_cluster.movable.blocking():
         on_nodes[cluster.pods[i].initial_node].append(i)
     for node in nodes:
         if node in on_nodes:
@@ -54,9 +54,9 @@ def unmovable(moving: MoveCluster, nodes: Collection[int]) -> Iterator[Obstacle]
             yield Obstacle(kind="unmovable", pods=pods, nodes=(cluster.node_names[node],))
 
 
-def closed_budgets(moving: MoveCluster, pods: Iterable[int]) -> Iterator[Obstacle]:
+def closed_budgets(move_cluster: MoveCluster, pods: Iterable[int]) -> Iterator[Obstacle]:
     """Yield the budgets that allow no disruption and cover pods that must move, with their remedies."""
-    cluster = moving.cluster
+    cluster = move_cluster.cluster
     pods_by_budget: dict[str, list[int]] = defaultdict(list)
     sources = {}
     for i, budget in never_evictable(cluster, list(pods)).items():
@@ -64,17 +64,19 @@ def closed_budgets(moving: MoveCluster, pods: Iterable[int]) -> Iterator[Obstacl
         sources[budget.key] = budget.source
     if not pods_by_budget:
         return
-    pods_of_input = tuple(pod for pod in cluster.snapshot.pods if not _is_replacement(moving, pod.key))
+    pods_of_input = tuple(pod for pod in cluster.snapshot.pods if not _is_replacement(move_cluster, pod.key))
     snapshot = replace(cluster.snapshot, pods=pods_of_input)
     kinds, owners = KindTable(snapshot.custom_resources), Owners(snapshot)
     remedies, siblings = BudgetRemedies(snapshot), pods_by_owner(pods_of_input)
     for key, covered in pods_by_budget.items():
         nodes = dict.fromkeys(cluster.node_names[cluster.pods[i].initial_node] for i in covered)
         members = [cluster.pods[i].pod for i in covered]
-        # The kind of an operator that may open the budget by itself; empty if there is none.
+        # The kind of an operator that may open the budget by itself as things are; empty if there is none.
         operator = operator_kind_for_budget(
             kinds, owners, sources[key], members, siblings[owner_key(members[0])]
         )
+        # How the pods' controller opens budgets in general. It is set even if it cannot do so now, as with a
+        # database that has a single instance.
         controller = budget_opening_controller(kinds, members[0])
         fixes: tuple[Remedy, ...]
         if controller and controller.switches_over:
@@ -104,12 +106,12 @@ def pods_by_owner(pods: Iterable[Pod]) -> defaultdict[tuple[str, str], list[Pod]
     return groups
 
 
-def _is_replacement(moving: MoveCluster, key: str) -> bool:
-    return moving.cluster.pod_index.get(key) in moving.original_by_replacement
+def _is_replacement(move_cluster: MoveCluster, key: str) -> bool:
+    return move_cluster.cluster.pod_index.get(key) in move_cluster.original_by_replacement
 
 
 def slot_shortage(
-    moving: MoveCluster, state: State, pods: Sequence[int], number: int, uncordoned: Bools
+    move_cluster: MoveCluster, state: State, pods: Sequence[int], number: int, uncordoned: Bools
 ) -> Shortage | None:
     """Return a shortage if fewer than `number` of the pods fit; else None.
 
@@ -125,10 +127,10 @@ def slot_shortage(
     uncordoned : bool[N]
         The nodes that take replacements.
     """
-    cluster = moving.cluster
+    cluster = move_cluster.cluster
     total = 0
     feasible = np.zeros(cluster.n_nodes, dtype=np.bool_)
-    for replacement, members in _by_class(moving, pods):
+    for replacement, members in _by_class(move_cluster, pods):
         mask = _feasible_nodes(cluster, replacement, uncordoned)
         feasible |= mask
         total += min(len(members), _count_fitting(cluster, state, replacement, mask))
@@ -136,7 +138,7 @@ def slot_shortage(
 
 
 def capacity_shortage(
-    moving: MoveCluster, state: State, pods: Sequence[int], uncordoned: Bools
+    move_cluster: MoveCluster, state: State, pods: Sequence[int], uncordoned: Bools
 ) -> tuple[list[int], Shortage] | None:
     """Find pods whose replacements together request more than their feasible nodes have free.
 
@@ -147,27 +149,27 @@ def capacity_shortage(
     tuple or None
         The pods and their shortage, if there is one.
     """
-    cluster = moving.cluster
+    cluster = move_cluster.cluster
     groups: dict[bytes, tuple[Bools, list[int]]] = {}
-    for replacement, members in _by_class(moving, pods):
+    for replacement, members in _by_class(move_cluster, pods):
         mask = _feasible_nodes(cluster, replacement, uncordoned)
         groups.setdefault(mask.tobytes(), (mask, []))[1].extend(members)
     # For each set of feasible nodes, smallest first, add up the pods that can go nowhere else.
     for mask in sorted((mask for mask, _ in groups.values()), key=np.count_nonzero):
         confined = [i for other, members in groups.values() if not (other & ~mask).any() for i in members]
-        shortage = _first_shortage(cluster, state, [moving.replacement_of(i) for i in confined], mask)
+        shortage = _first_shortage(cluster, state, [move_cluster.replacement_of(i) for i in confined], mask)
         if shortage is not None:
             return confined, shortage
     return None
 
 
-def _by_class(moving: MoveCluster, pods: Sequence[int]) -> Iterator[tuple[int, list[int]]]:
+def _by_class(move_cluster: MoveCluster, pods: Sequence[int]) -> Iterator[tuple[int, list[int]]]:
     """Yield a replacement of each class, with the running pods that this class replaces."""
     by_class: dict[int, list[int]] = defaultdict(list)
     for old in pods:
-        by_class[moving.cluster.pods[moving.replacement_of(old)].cls].append(old)
+        by_class[move_cluster.cluster.pods[move_cluster.replacement_of(old)].cls].append(old)
     for members in by_class.values():
-        yield moving.replacement_of(members[0]), members
+        yield move_cluster.replacement_of(members[0]), members
 
 
 def _feasible_nodes(cluster: Cluster, replacement: int, uncordoned: Bools) -> Bools:
@@ -247,8 +249,8 @@ class BudgetRemedies:
     def of(self, budget: PodDisruptionBudget) -> tuple[Remedy, ...]:
         """Return single changes after which a budget allows one disruption, if any exist.
 
-        Each is the smallest sufficient change of one field, verified with the disruption controller's
-        arithmetic (`models.kubernetes.budgets`).
+        Each is the smallest sufficient change of one field. A change of the budget itself is verified with
+        the disruption controller's arithmetic (`models.kubernetes.budgets`); a change of its pods is not.
         """
         snapshot, selector = self._snapshot, budget.spec.selector
         numbers = () if selector is None else self._index.select((budget.namespace,), selector.compiled)

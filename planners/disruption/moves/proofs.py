@@ -1,8 +1,8 @@
 """Prove that no order of steps completes a drain: by counting, with the solver, or by exhaustive search.
 
 In a rolling drain, some node is the first to be uncordoned again. Until then, only pods on cordoned nodes
-move, and leaving a cordoned node frees no usable capacity. So no order exists if every node has more pods
-that fit nowhere else than their PodDisruptionBudgets allow to be unavailable.
+move, and leaving a cordoned node frees no usable capacity. The node's pods that fit nowhere else must thus
+all be unavailable at once. If PodDisruptionBudgets forbid that for every node, no order exists.
 
 All three proofs assume that pods leave only the drained nodes. They are skipped if `task.restarts_groups`:
 an eviction then makes a controller delete the pod's whole group, which frees capacity on other nodes too.
@@ -48,21 +48,21 @@ class PlacementNeed(NamedTuple):
 
 def certain_obstacles(task: DrainTask) -> tuple[Obstacle, ...]:
     """Return the obstacles that counting alone proves: unmovable pods, budgets, total capacity."""
-    moving = task.move_cluster
+    move_cluster = task.move_cluster
     obstacles: list[Obstacle] = []
     if not task.options.leave_unmovable:
-        obstacles += unmovable(moving, task.nodes)
-    obstacles += closed_budgets(moving, task.pods)
+        obstacles += unmovable(move_cluster, task.nodes)
+    obstacles += closed_budgets(move_cluster, task.pods)
 
     def prove_by_counting(state: State, nodes: tuple[int, ...], need: PlacementNeed) -> Obstacle | None:
-        uncordoned = np.ones(moving.cluster.n_nodes, dtype=np.bool_)
+        uncordoned = np.ones(move_cluster.cluster.n_nodes, dtype=np.bool_)
         uncordoned[[*nodes, *task.initially_cordoned]] = False
-        shortage = slot_shortage(moving, state, need.pods, need.number, uncordoned)
+        shortage = slot_shortage(move_cluster, state, need.pods, need.number, uncordoned)
         if shortage is not None:
             return _capacity_obstacle(task, nodes, need).model_copy(update={"shortage": shortage})
         if need.number < len(need.pods):  # summing the requests is valid only if all pods must be placed
             return None
-        overflow = capacity_shortage(moving, state, need.pods, uncordoned)
+        overflow = capacity_shortage(move_cluster, state, need.pods, uncordoned)
         if overflow is None:
             return None
         pods, shortage = overflow
@@ -136,18 +136,17 @@ def _terminating_pods_may_help(task: DrainTask) -> bool:
 def _slow_evictions_may_help(task: DrainTask) -> bool:
     """Whether a valid order might bind a pod while an evicted one is still terminating.
 
-    The exhaustive search removes each evicted pod at once. A terminating pod can help more than a running or
-    an absent one only if it satisfies an affinity while a spread constraint no longer counts it.
+    The exhaustive search removes each evicted pod at once. A terminating pod satisfies affinity, like a
+    running pod, but spread constraints ignore it, like an absent one. So it can help only if both matter.
     """
     cluster = task.move_cluster.cluster
     replacements = task.move_cluster.replacement_by_pod.values()
     terms = [term for new in replacements for term in cluster.pods[new].terms.required_affinity]
     evictable = (cluster.pods[i] for i in (*task.pods, *replacements))
     # The spread constraints that a drain affects are checked by `rules.spread`, and the others by the filter.
-    has_spread = task.move_cluster.rules.spread.original_pods or any(
-        hard_constraints(cluster, i) for i in replacements
-    )
-    return bool(has_spread) and any(
+    has_spread_in_rules = bool(task.move_cluster.rules.spread.original_pods)
+    has_spread = has_spread_in_rules or any(hard_constraints(cluster, i) for i in replacements)
+    return has_spread and any(
         term.matches_existing_pod(i.namespace, i.labels) for i in evictable for term in terms
     )
 

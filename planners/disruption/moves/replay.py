@@ -35,7 +35,7 @@ class MoveReplay(NamedTuple):
 
 
 def replay(
-    moving: MoveCluster,
+    move_cluster: MoveCluster,
     steps: Sequence[MoveStep],
     closed: Iterable[str] = (),
     watch: ProgressListener = ignore_progress,
@@ -56,14 +56,14 @@ def replay(
     ReplayFailure
         Naming the first invalid step.
     """
-    nodes = [moving.cluster.node_index[name] for name in closed]
-    run = replay_changes(moving, changes_of(moving, steps), nodes, watch, admit=admit)
+    nodes = [move_cluster.cluster.node_index[name] for name in closed]
+    run = replay_changes(move_cluster, changes_of(move_cluster, steps), nodes, watch, admit=admit)
     if run.fault:
         raise ReplayFailure(f"the moves fail their replay: {run.fault}")
     return run.end
 
 
-def changes_of(moving: MoveCluster, steps: Sequence[MoveStep]) -> list[Change | Deallocate]:
+def changes_of(move_cluster: MoveCluster, steps: Sequence[MoveStep]) -> list[Change | Deallocate]:
     """Convert a document's steps to changes with indices.
 
     Raises
@@ -71,7 +71,7 @@ def changes_of(moving: MoveCluster, steps: Sequence[MoveStep]) -> list[Change | 
     ReplayFailure
         If a step has no action or several, or names an unknown pod or node.
     """
-    cluster = moving.cluster
+    cluster = move_cluster.cluster
     changes: list[Change | Deallocate] = []
     claims = {key: claim for claim, key in enumerate(claim_keys(cluster))}
     for number, step in enumerate(steps):
@@ -103,7 +103,7 @@ def changes_of(moving: MoveCluster, steps: Sequence[MoveStep]) -> list[Change | 
 
 
 def replay_changes(
-    moving: MoveCluster,
+    move_cluster: MoveCluster,
     changes: Sequence[Change | Deallocate],
     closed: Collection[int] = (),
     watch: ProgressListener = ignore_progress,
@@ -120,9 +120,11 @@ def replay_changes(
         Whether pods that are pending in the input may be bound as well.
     """
     waiting = (
-        {i for i in moving.cluster.pending if i not in moving.original_by_replacement} if admit else set()
+        {i for i in move_cluster.cluster.pending if i not in move_cluster.original_by_replacement}
+        if admit
+        else set()
     )
-    run = _ReplayState(moving, State.initial(moving.cluster), set(closed), waiting)
+    run = _ReplayState(move_cluster, State.initial(move_cluster.cluster), set(closed), waiting)
     for number, change in enumerate(changes):
         watch("replaying: steps", number, len(changes))
         error = run.step(change)
@@ -138,10 +140,10 @@ class _ReplayState:
     that terminates in the input may leave at any time, and is not replaced.
     """
 
-    def __init__(self, moving: MoveCluster, state: State, closed: set[int], waiting: set[int]) -> None:
+    def __init__(self, move_cluster: MoveCluster, state: State, closed: set[int], waiting: set[int]) -> None:
         self.state = state
-        self._moving = moving
-        self._cluster = moving.cluster
+        self._move_cluster = move_cluster
+        self._cluster = move_cluster.cluster
         self._closed = closed
         self._waiting = waiting  # pods that are pending in the input, and may still be bound
         self._admitted: set[int] = set()  # those of them that have been bound
@@ -149,7 +151,7 @@ class _ReplayState:
         # For each unbound replacement: the evicted pod, and the node that it left and must avoid. That node
         # becomes -1 once it is uncordoned, since the replacement may then return to it.
         self._in_transit: dict[int, tuple[int, int]] = {}
-        self._rules = moving.rules
+        self._rules = move_cluster.rules
         self._failures: Counter[str] = Counter()  # evictions by Job
         self._below_quorum: frozenset[int] = frozenset()  # bound members of incomplete gangs
         self._restarted: set[int] = set()  # deleted by their controller, but not marked yet
@@ -203,10 +205,13 @@ class _ReplayState:
             return f"marks {key}, which is not running"
         if self.state.terminating[pod]:
             return f"marks {key}, which is already terminating"
-        reason = self._moving.movable.unmovable_reasons.get(pod)
+        reason = self._move_cluster.movable.unmovable_reasons.get(pod)
         if reason is not None:
             return f"marks {key}, which may not move: {DESCRIPTIONS[reason]}"
-        if pod not in self._moving.replacement_by_pod and pod not in self._moving.original_by_replacement:
+        if (
+            pod not in self._move_cluster.replacement_by_pod
+            and pod not in self._move_cluster.original_by_replacement
+        ):
             return f"marks {key}, which nothing replaces"
         if partly_bound := self._rules.below_quorum(self.state, self._below_quorum):
             member = next(iter(partly_bound))
@@ -233,7 +238,7 @@ class _ReplayState:
         if pod not in self._marked:
             return f"removes {self._cluster.pods[pod].key} before it is marked"
         self._marked.remove(pod)
-        self._in_transit[self._moving.replacement_of(pod)] = pod, int(self.state.node_of[pod])
+        self._in_transit[self._move_cluster.replacement_of(pod)] = pod, int(self.state.node_of[pod])
         self.state.remove(pod)
         return ""
 
@@ -254,7 +259,7 @@ class _ReplayState:
         if not status.ok:
             return f"{action}: {status.plugin}: {', '.join(status.reasons)}"
         if rejection := self._rules.why_binding_refused(
-            state, pod, node, self._moving.nodes_except(self._closed)
+            state, pod, node, self._move_cluster.nodes_except(self._closed)
         ):
             return f"{action}, where {rejection}"
         apply_moves(cluster, state, [Bind(pod, node)])
@@ -283,8 +288,8 @@ class _ReplayState:
             old, _ = next(iter(self._in_transit.values()))
             return f"{pods[old].key} is evicted but never rescheduled"
         replacements = {
-            i: int(n) for i in self._moving.original_by_replacement if (n := self.state.node_of[i]) >= 0
+            i: int(n) for i in self._move_cluster.original_by_replacement if (n := self.state.node_of[i]) >= 0
         }
-        replaced = {self._moving.original_by_replacement[i] for i in replacements}
+        replaced = {self._move_cluster.original_by_replacement[i] for i in replacements}
         placed = replacements | {i: int(self.state.node_of[i]) for i in self._admitted}
         return next(group_violation_messages(self._cluster, placed, replaced), "")

@@ -41,7 +41,7 @@ _COMMON_PRIORITY: Final = 0
 
 
 def find_targets(
-    moving: MoveCluster,
+    move_cluster: MoveCluster,
     state: State,
     pods: Collection[int],
     closed: Collection[int],
@@ -55,22 +55,22 @@ def find_targets(
     dict
         Maps each running pod whose replacement is placed to that node, in the plan's order of bindings.
     """
-    cluster = moving.cluster
+    cluster = move_cluster.cluster
     # Only the placement of all replacements matters: one tier for each of their priorities.
     levels = len({cluster.pods[i].priority for i in pods})
     options = replace(options, tiers=levels)
     lowest = min((cluster.pods[i].priority for i in pods), default=0)
     # A nominated pod keeps its capacity against pods of the same or a lower priority.
-    reserved = {i for i in moving.rules.nominees if cluster.pods[i].priority >= lowest}
-    plan = _solved(moving, round_of(moving, state, pods, closed, reserved), options, progress)
+    reserved = {i for i in move_cluster.rules.nominees if cluster.pods[i].priority >= lowest}
+    plan = _solved(move_cluster, round_of(move_cluster, state, pods, closed, reserved), options, progress)
     node_of = plan.placed()
-    old = {cluster.pods[moving.replacement_of(i)].key: i for i in pods}
+    old = {cluster.pods[move_cluster.replacement_of(i)].key: i for i in pods}
     order = [step.bind for step in plan.steps if step.bind is not None]
     return {old[key]: cluster.node_index[node_of[key]] for key in order if key in old and key in node_of}
 
 
 def max_placeable(
-    moving: MoveCluster,
+    move_cluster: MoveCluster,
     state: State,
     pods: Collection[int],
     closed: Collection[int],
@@ -87,26 +87,24 @@ def max_placeable(
         Whether all other pods of `state` stay in place until these are placed.
     """
     # Default spread constraints would apply to the pods whose own ones are removed below.
-    if _has_hard_defaults(moving.cluster):
+    if _has_hard_defaults(move_cluster.cluster):
         return len(pods)
-    snapshot = round_of(moving, state, pods, closed)
+    snapshot = round_of(move_cluster, state, pods, closed)
     bound_claims = {item.key for item in snapshot.persistent_volume_claims if item.spec.volume_name}
-    keys = {moving.cluster.pods[moving.replacement_of(i)].key for i in pods}
-    relaxed = [
-        _without_transient_rules(pod, bound_claims) if pod.key in keys else pod for pod in snapshot.pods
-    ]
+    keys = {move_cluster.cluster.pods[move_cluster.replacement_of(i)].key for i in pods}
+    relaxed = [_relaxed_for_counting(pod, bound_claims) if pod.key in keys else pod for pod in snapshot.pods]
     if not others_stay:
         relaxed = list(map(_without_anti_affinity, relaxed))
-    plan = _solved(moving, replace(snapshot, pods=tuple(relaxed)), options, progress)
+    plan = _solved(move_cluster, replace(snapshot, pods=tuple(relaxed)), options, progress)
     limits = [tier.bound for tier in plan.tiers if tier.name == scheduled(_COMMON_PRIORITY)]
     return min([len(pods), *(limit for limit in limits if limit is not None)])
 
 
 def _solved(
-    moving: MoveCluster, snapshot: Snapshot, options: SolveOptions, progress: ProgressCallback | None
+    move_cluster: MoveCluster, snapshot: Snapshot, options: SolveOptions, progress: ProgressCallback | None
 ) -> Plan:
     """Solve a round; Ctrl-C aborts it, since a partial drain is of no use."""
-    plan = solve_round(snapshot, options, progress, like=moving.cluster).plan
+    plan = solve_round(snapshot, options, progress, like=move_cluster.cluster).plan
     if plan.stats.interrupted:
         raise KeyboardInterrupt
     return plan
@@ -124,7 +122,7 @@ def _has_hard_defaults(cluster: Cluster) -> bool:
 
 
 def round_of(
-    moving: MoveCluster,
+    move_cluster: MoveCluster,
     state: State,
     pods: Iterable[int],
     closed: Collection[int],
@@ -132,12 +130,13 @@ def round_of(
 ) -> Snapshot:
     """Return the round of a state's placed pods, with the departing ones swapped for replacements.
 
-    The nominated pods in `reserved` are put on their nodes.
+    The nominated pods in `reserved` are put on their nodes. The `closed` nodes are cordoned and lose their
+    pod slots, so that they take no pod at all. The round allows no eviction.
     """
-    cluster = moving.cluster
+    cluster = move_cluster.cluster
     departing = frozenset(pods)
     node_names = cluster.node_names
-    replacements = {moving.replacement_of(i) for i in departing}
+    replacements = {move_cluster.replacement_of(i) for i in departing}
     round_pods: list[Pod] = []
     removed: set[str] = set()
     for pod in cluster.snapshot.pods:
@@ -148,9 +147,9 @@ def round_of(
         if i in replacements:
             # The index has some hard spread constraints softened, because the move rules check them. The
             # solver does not know those rules, so it gets the pod with its original constraints.
-            round_pods.append(moving.rules.spread.original_pods.get(i, pod))
+            round_pods.append(move_cluster.rules.spread.original_pods.get(i, pod))
         elif i in reserved:
-            round_pods.append(with_spec(pod, node_name=node_names[moving.rules.nominees[i]]))
+            round_pods.append(with_spec(pod, node_name=node_names[move_cluster.rules.nominees[i]]))
         elif i in departing or node < 0:
             # `without_pods` removes it below. It must find the pod there to release its claims and quota.
             removed.add(pod.key)
@@ -181,8 +180,13 @@ def _without_pod_slots(node: Node) -> Node:
     return node.model_copy(update={"status": node.status.model_copy(update={"allocatable": offered})})
 
 
-def _without_transient_rules(pod: Pod, bound_claims: Collection[str]) -> Pod:
-    """Return a copy of a pod without the rules that the presence of other pods could help to satisfy."""
+def _relaxed_for_counting(pod: Pod, bound_claims: Collection[str]) -> Pod:
+    """Return a copy of a pod with fewer rules, for an upper bound on the replacements that fit.
+
+    It lacks the rules that other pods could help to satisfy: affinity, spread and its gang. It also lacks its
+    ResourceClaims and unbound volumes, which only relaxes the round. It gets `_COMMON_PRIORITY`, so that one
+    tier counts all replacements.
+    """
     spec, affinity = pod.spec, pod.spec.affinity
     if affinity is not None:
         affinity = affinity.model_copy(update={"pod_affinity": None})

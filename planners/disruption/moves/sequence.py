@@ -51,7 +51,7 @@ class MoveOrder:
 
 
 def sequence(
-    moving: MoveCluster,
+    move_cluster: MoveCluster,
     state: State,
     targets: Mapping[int, int],
     *,
@@ -72,25 +72,27 @@ def sequence(
     closed : collection of int
         Cordoned nodes.
     """
-    if never_evictable(moving.cluster, moving.replacement_by_pod).keys() & targets.keys():
+    if never_evictable(move_cluster.cluster, move_cluster.replacement_by_pod).keys() & targets.keys():
         return MoveOrder(None, state, proven=True)
-    uncordoned = moving.nodes_except(closed)
-    target_of = {moving.replacement_of(pod): node for pod, node in targets.items()}
+    uncordoned = move_cluster.nodes_except(closed)
+    target_of = {move_cluster.replacement_of(pod): node for pod, node in targets.items()}
 
     def target(current: State, new: int, allowed: Bools) -> int:
         node = target_of[new]
-        return node if allowed[node] and fits(moving, current, new, node, uncordoned) else -1
+        return node if allowed[node] and fits(move_cluster, current, new, node, uncordoned) else -1
 
-    batches = BatchMover(moving, state.copy(), target, uncordoned)
+    batches = BatchMover(move_cluster, state.copy(), target, uncordoned)
     unmoved = batches.run(targets)
     if not unmoved:
         return MoveOrder(tuple(batches.changes), batches.state)
-    if (
-        len(targets) > _MAX_SEARCHED or moving.rules.allowances.restarted_with
-    ):  # the search evicts single pods
+    # Some workloads restart all their pods if one is evicted. The search cannot express that.
+    has_group_restarts = bool(move_cluster.rules.allowances.restarted_with)
+    if len(targets) > _MAX_SEARCHED or has_group_restarts:
         return MoveOrder(None, state)
     result = depth_first(
-        _FixedTargets(moving, targets, uncordoned), _Position(state, frozenset(), frozenset(targets)), effort
+        _FixedTargets(move_cluster, targets, uncordoned),
+        _Position(state, frozenset(), frozenset(targets)),
+        effort,
     )
     if result.verdict is not Verdict.FOUND:
         return MoveOrder(None, state, proven=result.verdict is Verdict.NONE_EXISTS)
@@ -99,10 +101,12 @@ def sequence(
     )
 
 
-def fits(moving: MoveCluster, state: State, pod: int, node: int, uncordoned: Bools | None = None) -> bool:
+def fits(
+    move_cluster: MoveCluster, state: State, pod: int, node: int, uncordoned: Bools | None = None
+) -> bool:
     """Whether a pod may be bound to a node now, by every filter and by the move rules."""
-    status = framework_for(moving.cluster, pod).filter_node(state, pod, node)
-    return status.ok and not moving.rules.why_binding_refused(state, pod, node, uncordoned)
+    status = framework_for(move_cluster.cluster, pod).filter_node(state, pod, node)
+    return status.ok and not move_cluster.rules.why_binding_refused(state, pod, node, uncordoned)
 
 
 def applied(state: State, moves: Iterable[Move]) -> State:
@@ -113,11 +117,11 @@ def applied(state: State, moves: Iterable[Move]) -> State:
 
 
 def evictions(
-    moving: MoveCluster, state: State, pods: Iterable[int]
+    move_cluster: MoveCluster, state: State, pods: Iterable[int]
 ) -> Iterator[tuple[int, Sequence[Change], State]]:
     """Yield each eviction that budgets and Jobs allow now."""
     for pod in pods:
-        if moving.rules.allowances.may_evict(state, pod):
+        if move_cluster.rules.allowances.may_evict(state, pod):
             after = state.copy()
             yield pod, remove_pod(after, pod), after
 
@@ -139,7 +143,7 @@ class _Position(NamedTuple):
 class _FixedTargets:
     """The search space of moves to given nodes; bindings are tried before evictions."""
 
-    moving: MoveCluster
+    move_cluster: MoveCluster
     targets: Mapping[int, int]
     uncordoned: Bools
 
@@ -151,11 +155,15 @@ class _FixedTargets:
 
     def successors(self, position: _Position) -> Iterator[tuple[Sequence[Change], _Position]]:
         for pod, node in self.targets.items():
-            bind = Bind(self.moving.replacement_of(pod), node)
-            if pod in position.away and fits(self.moving, position.state, bind.pod, node, self.uncordoned):
+            bind = Bind(self.move_cluster.replacement_of(pod), node)
+            if pod in position.away and fits(
+                self.move_cluster, position.state, bind.pod, node, self.uncordoned
+            ):
                 after = applied(position.state, [bind])
-                below_quorum = self.moving.rules.below_quorum(after, {*position.below_quorum, bind.pod})
+                below_quorum = self.move_cluster.rules.below_quorum(after, {*position.below_quorum, bind.pod})
                 yield [bind], _Position(after, position.away - {pod}, position.todo, below_quorum)
-        evictable = (p for p in self.targets if p in position.todo and not position.below_quorum)
-        for pod, steps, after in evictions(self.moving, position.state, evictable):
+        if position.below_quorum:
+            return  # no pod may be evicted while a gang is partly bound
+        evictable = (pod for pod in self.targets if pod in position.todo)
+        for pod, steps, after in evictions(self.move_cluster, position.state, evictable):
             yield steps, _Position(after, position.away | {pod}, position.todo - {pod})

@@ -112,11 +112,11 @@ class DrainTask:
 
     def movable_on(self, state: State, node: int) -> list[int]:
         """Return the pods on a node that have to leave it, including replacements that were bound there."""
-        moving = self.move_cluster
+        move_cluster = self.move_cluster
         return [
             i
             for i in state.pods_on(node)
-            if i in moving.replacement_by_pod or i in moving.original_by_replacement
+            if i in move_cluster.replacement_by_pod or i in move_cluster.original_by_replacement
         ]
 
     def name(self, node: int) -> str:
@@ -149,7 +149,7 @@ def task_of(
         cordoned(node, on=not options.rolling) if node.name in names else node for node in snapshot.nodes
     )
     before = build_cluster(replace(snapshot, nodes=tuple(changed)), watch)
-    moving = move_cluster_from(
+    move_cluster = move_cluster_from(
         before,
         options.moves,
         lambda pod, node: node in names or pod in companions,
@@ -157,10 +157,10 @@ def task_of(
         drain=True,
         rolling=bool(options.rolling),
     )
-    cluster = moving.cluster
+    cluster = move_cluster.cluster
     require_supported(cluster)
     return DrainTask(
-        moving,
+        move_cluster,
         tuple(cluster.node_index[name] for name in sorted(names)),
         frozenset(cluster.node_index[name] for name in cordoned_names),
         options,

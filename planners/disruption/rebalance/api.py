@@ -194,7 +194,7 @@ def _build_answer(
             round_, baseline, tiers_of(_objective_value(problem, baseline, options)), watch
         ),
         front=found.frontier,
-        assumptions=tuple(move_assumptions(snapshot, round_.moving, admit=mobility.schedules_pending)),
+        assumptions=tuple(move_assumptions(snapshot, round_.move_cluster, admit=mobility.schedules_pending)),
         stats=Stats(
             variables=n_variables,
             constraints=n_constraints,

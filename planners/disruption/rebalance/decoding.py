@@ -115,14 +115,18 @@ def in_batches(problem: Problem, outcome: Outcome) -> Outcome:
     )
 
     def reorder() -> Sequence[Move] | None:
-        """Find another order. `with_fewest_outages` calls this while it forbids some workloads' outages."""
+        """Find an order that keeps a ready replica of each workload in `replicas.kept`.
+
+        `with_fewest_outages` sets that attribute before each call, and the move rules read it.
+        """
         greedy_only = Deadline.after(0)  # the deadline stops only the exhaustive search
         deadline = NEVER if len(target.victims) <= _MAX_SEARCHED_MOVES else greedy_only
         moves = _find_order(problem, target, deadline).moves
         return moves if moves is not None and passes_replay(problem, moves) else None
 
     first: Sequence[Move] = order.moves if has_fewer_batches else outcome.moves
-    moves = problem.mobility.rules.allowances.replicas.with_fewest_outages(first, reorder)
+    replicas = problem.mobility.rules.allowances.replicas
+    moves = replicas.with_fewest_outages(first, reorder)
     return outcome if moves is outcome.moves else outcome_of(problem, moves)[0]
 
 
@@ -148,9 +152,9 @@ def outcome_of(problem: Problem, moves: Sequence[Move]) -> tuple[Outcome, State]
     """Return the plan that takes some steps, and the state in which they end."""
     end = problem.state.copy()
     apply_moves(problem.cluster, end, moves)
-    victims = dict.fromkeys(sorted(pods_leaving(moves)))
+    victims = dict.fromkeys(sorted(pods_leaving(moves)))  # each maps to None, since it has no preemptor
     allocations = new_allocations(problem.state, end)
-    return Outcome(tuple(moves), bound_nodes(moves), {}, victims, allocations), end
+    return Outcome(tuple(moves), placed=bound_nodes(moves), victims=victims, allocations=allocations), end
 
 
 def _find_order(problem: Problem, target: Relocations, deadline: Deadline) -> _OrderResult:
@@ -173,11 +177,21 @@ def _find_order(problem: Problem, target: Relocations, deadline: Deadline) -> _O
 def _conflict(problem: Problem, solution: Solution) -> tuple[Component, Component]:
     """Return the pods that contain the conflict of a solution without an order, and those that may help.
 
-    The first value has the classes that the solution moves or binds, and all that are coupled to them by
-    filters, cohorts or PodDisruptionBudgets. The second has the other victims on the target nodes, which
-    could help by leaving.
+    The cut is valid only if no pod outside the conflict can change whether an order exists, except by freeing
+    capacity. So the conflict has all pods that filters, cohorts or PodDisruptionBudgets couple to the moves,
+    and the helpers are the other victims on the target nodes.
     """
-    # Start from the classes that the solution binds or evicts.
+    classes = _coupled_classes(problem, solution)
+    victims = _coupled_victims(problem, classes)
+    target_nodes = {node for _, node in solution.counts}
+    on_target_nodes = frozenset(v.index for node in target_nodes for v in problem.victims_on.get(node, ()))
+    conflict = Component(classes=classes, victims=victims)
+    helpers = Component(classes=frozenset(), victims=on_target_nodes - victims)
+    return conflict, helpers
+
+
+def _coupled_classes(problem: Problem, solution: Solution) -> frozenset[int]:
+    """Return the pod classes that a solution binds or evicts, and those that are coupled to them."""
     involved = {index for index, _ in solution.counts}
     for index, movable in movable_by_class(problem).items():
         if any(solution.evictions.get(v.index) for v in movable):
@@ -187,26 +201,26 @@ def _conflict(problem: Problem, solution: Solution) -> tuple[Component, Componen
     # Add their cohorts, all nominated pods, and the classes that filters couple to any of these.
     cohorts = {rules.cohort.get(problem.classes[index].pod) for index in involved} - {None}
     involved |= {
-        c.index for c in problem.classes if c.pod in rules.nominees or rules.cohort.get(c.pod) in cohorts
+        cls.index
+        for cls in problem.classes
+        if cls.pod in rules.nominees or rules.cohort.get(cls.pod) in cohorts
     }
     classes = frozenset(involved)
-    relations = relations_of(problem)
-    for component in relations.components:
+    for component in relations_of(problem).components:
         if not classes.isdisjoint(component.classes):
             classes |= component.classes
-    # The victims in conflict belong to those classes, share a PDB with them, or count for their filters.
-    charged_pdbs = {
-        b for index in classes for v in movable_by_class(problem).get(index, ()) for b in v.pdb_indices
-    }
-    victims = {
-        v.index
-        for index, movable in movable_by_class(problem).items()
-        for v in movable
-        if index in classes or not charged_pdbs.isdisjoint(v.pdb_indices)
-    }
-    victims |= {v for c in relations.components if not classes.isdisjoint(c.classes) for v in c.victims}
-    target_nodes = {n for _, n in solution.counts}
-    on_target_nodes = {v.index for n in target_nodes for v in problem.victims_on.get(n, ())}
-    return Component(classes, frozenset(victims)), Component(
-        frozenset(), frozenset(on_target_nodes - victims)
-    )
+    return classes
+
+
+def _coupled_victims(problem: Problem, classes: frozenset[int]) -> frozenset[int]:
+    """Return the victim classes that belong to some classes, share their PDBs, or affect their filters."""
+    movable = movable_by_class(problem)
+    own = [victim for index in classes for victim in movable.get(index, ())]
+    pdbs = {pdb for victim in own for pdb in victim.pdb_indices}
+    coupled = {victim.index for victim in own}
+    for victims in movable.values():
+        coupled.update(victim.index for victim in victims if not pdbs.isdisjoint(victim.pdb_indices))
+    for component in relations_of(problem).components:
+        if not classes.isdisjoint(component.classes):
+            coupled.update(component.victims)
+    return frozenset(coupled)

@@ -34,9 +34,9 @@ def replay_to_document(
     cluster, mobility = round_.cluster, round_.mobility
     keys, names = [info.key for info in cluster.pods], cluster.node_names
     steps = steps_of(cluster, outcome.moves)
-    end = replay(round_.moving, steps, watch=listener, admit=mobility.schedules_pending)
+    end = replay(round_.move_cluster, steps, watch=listener, admit=mobility.schedules_pending)
     before, after = freed_nodes(cluster, mobility, round_.state), freed_nodes(cluster, mobility, end)
-    origin = round_.moving.original_by_replacement  # replacement -> the running pod that it replaces
+    origin = round_.move_cluster.original_by_replacement  # replacement -> the running pod that it replaces
     return Rebalancing(
         tiers=tiers,
         moves=tuple(

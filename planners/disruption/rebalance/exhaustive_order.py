@@ -51,21 +51,23 @@ class ExhaustiveOrder:
         self._replacement_of = problem.mobility.replacement_by_pod
         self._original_of = {self._replacement_of[pod]: pod for pod in target.victims}
         movable = movable_by_class(problem)
-        # By victim class: the pods that still run, those that are terminating, and their replacements' class.
         victim_class_of = {pod: victims.index for victims in problem.victims for pod in victims.pods}
-        self._to_evict: dict[int, list[int]] = {}
+        self._to_evict: dict[int, list[int]] = {}  # by victim class: the pods that still run
         for pod in reversed(target.victims):
             self._to_evict.setdefault(victim_class_of[pod], []).append(pod)
+        # By victim class: the pods that are terminating.
         self._marked: dict[int, list[int]] = {victim_class: [] for victim_class in self._to_evict}
+        # By victim class: the pod class of its replacements.
         self._replacement_class = {
             victims.index: pod_class for pod_class, replaced in movable.items() for victims in replaced
         }
-        # By pod class: the input's pending pods, and the replacements of evicted pods, that are not bound.
         replacements = set(self._replacement_of.values())
+        # By pod class: the pods that are pending in the input, and not bound yet.
         self._pending = {
             c.index: [i for i in reversed(c.pods) if i not in replacements] for c in problem.classes
         }
-        self._unbound: dict[int, list[int]] = {c.index: [] for c in problem.classes}
+        # By pod class: the replacements whose pod has left, and that are not bound yet.
+        self._unbound_replacements: dict[int, list[int]] = {c.index: [] for c in problem.classes}
         self._bindings_left = Counter(target.counts)  # (pod class, node) -> the pods still to bind
         self._below_quorum: frozenset[int] = frozenset()  # bound replacements whose gang is not complete
         # The victim classes that some constraint between pods counts.
@@ -102,13 +104,13 @@ class ExhaustiveOrder:
         return (
             tuple(map(len, pods)),
             tuple(self._bindings_left.values()),
-            state.bindings(),
+            state.bindings(),  # of volumes and devices
             self._below_quorum,
         )
 
     def successors(self, state: State) -> Iterator[tuple[list[Move], State]]:
         """Try bindings first, then evictions, then marking a pod as terminating."""
-        if self._below_quorum:
+        if self._below_quorum:  # no pod may be evicted while a gang is partly bound
             return self._binds(state)
         return chain(self._binds(state), self._evictions(state), self._marks(state))
 
@@ -125,7 +127,7 @@ class ExhaustiveOrder:
         pending in the input may take only a binding that no replacement needs.
         """
         initial_node = self._problem.state.node_of
-        unbound = self._unbound[pod_class]
+        unbound = self._unbound_replacements[pod_class]
         replacement = next(
             (
                 i
@@ -154,7 +156,7 @@ class ExhaustiveOrder:
             if pod is None or not self._passes(state, pod, node):
                 continue
             is_replacement = pod in self._original_of
-            queue = self._unbound[pod_class] if is_replacement else self._pending[pod_class]
+            queue = self._unbound_replacements[pod_class] if is_replacement else self._pending[pod_class]
             apply_moves(self._cluster, state, [Bind(pod, node)])
             self._bindings_left[pod_class, node] -= 1
             queue.remove(pod)
@@ -177,7 +179,7 @@ class ExhaustiveOrder:
                     continue
                 after = state.copy()
                 pod = pods.pop()
-                unbound = self._unbound[self._replacement_class[victim_class]]
+                unbound = self._unbound_replacements[self._replacement_class[victim_class]]
                 steps: list[Move] = [Leave(pod)] if is_marked else [Mark(pod), Leave(pod)]
                 apply_moves(self._cluster, after, steps)
                 unbound.append(self._replacement_of[pod])

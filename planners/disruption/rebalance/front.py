@@ -3,6 +3,8 @@
 The *gain* is the value of the goal's tiers, which rank above the number of moves. Each point is a search of
 its own, and starts from the plan of the previous point. A large round has no time for that: its points come
 from heuristics, and their bounds from the *aggregate relaxation*, which only compares sums of capacity.
+
+Each moved pod is a *victim* of its plan, so `len(plan.victims)` is the number of moves.
 """
 
 from __future__ import annotations
@@ -52,18 +54,19 @@ def move_limits(moves: int) -> list[int]:
 
 def search_frontier(
     problem: Problem,
-    best: MoveSearch,
+    full_search: MoveSearch,
     plans: list[Outcome],
     options: SolveOptions,
     deadline: Deadline,
     listener: ProgressListener = ignore_progress,
 ) -> tuple[FrontPoint, ...]:
-    """Search the best gain for each number of moves. Ctrl-C skips the rest, and marks `best` interrupted.
+    """Search the best gain for each number of moves. Ctrl-C skips the remaining points.
 
     Parameters
     ----------
-    best : MoveSearch
+    full_search : MoveSearch
         The search with the full move limit. Its plan is the last point, and its bound is valid for all.
+        Ctrl-C is recorded in its state.
     plans : list of Outcome
         Starting plans; one with too many moves is truncated.
     deadline : Deadline
@@ -71,9 +74,9 @@ def search_frontier(
     """
     mobility = problem.mobility
     assert mobility is not None
-    n_moves = len(best.state.incumbent.best.victims)
+    n_moves = len(full_search.state.incumbent.best.victims)
     limits = move_limits(n_moves)
-    starts = list(plans)
+    previous_plan: Outcome | None = None
     points: list[FrontPoint] = []
     try:
         for position, max_moves in enumerate(limits[:-1]):
@@ -84,59 +87,69 @@ def search_frontier(
                 problem,
                 mobility=replace(mobility, requested_max_moves=max_moves, minimises_moved_memory=False),
             )
-            if _uses_aggregate_bound(best):
+            starts = plans if previous_plan is None else [*plans, previous_plan]
+            if _uses_aggregate_bound(full_search):
                 seconds = max(time_share, _MIN_SECONDS)
-                point, plan = _aggregate_point(best, capped, starts, max_moves, seconds)
-                points.append(point)
-                starts = [*plans, plan]
-                continue
-            timed = replace(options, prefer="none", time_limit=max(time_share, _INSTANT))
-            search = MoveSearch(capped, timed, None, listener)
-            search.run(
-                outcome_of(problem, longest_prefix(problem, outcome, max_moves))[0] for outcome in starts
-            )
-            starts = [*plans, search.state.incumbent.best]
-            points.append(_point(search, max_moves))
-            if search.state.interrupted:
+                point, previous_plan = _aggregate_point(full_search, capped, starts, max_moves, seconds)
+                is_interrupted = False
+            else:
+                timed = replace(options, prefer="none", time_limit=max(time_share, _INSTANT))
+                search = MoveSearch(capped, timed, None, listener)
+                search.run(_truncated(problem, plan, max_moves) for plan in starts)
+                point, previous_plan = _point(search, max_moves), search.state.incumbent.best
+                is_interrupted = search.state.interrupted
+            points.append(point)
+            if is_interrupted:
                 raise KeyboardInterrupt
     except BaseException as error:
         if not is_interrupt(error):
             raise
-        best.state.interrupted = True
-    points.append(_point(best, limits[-1]))
+        full_search.state.interrupted = True
+    points.append(_point(full_search, limits[-1]))
     return tuple(_tightened(points))
 
 
-def _uses_aggregate_bound(best: MoveSearch) -> bool:
+def _truncated(problem: Problem, plan: Outcome, max_moves: int) -> Outcome:
+    outcome, _ = outcome_of(problem, longest_prefix(problem, plan, max_moves))
+    return outcome
+
+
+def _uses_aggregate_bound(full_search: MoveSearch) -> bool:
     """Whether the round is too large to search each point, and the aggregate relaxation models its gain."""
-    state = best.state
+    state = full_search.state
     return state.is_large and state.incumbent.valuation.tiers[0].name in state.relaxation.goals
 
 
 def _aggregate_point(
-    best: MoveSearch, capped: Problem, starts: list[Outcome], max_moves: int, seconds: float
+    full_search: MoveSearch, capped: Problem, starts: list[Outcome], max_moves: int, seconds: float
 ) -> tuple[FrontPoint, Outcome]:
     """Return a large round's point and its plan, from heuristics and the aggregate relaxation bound."""
-    relaxation, mobility = best.state.relaxation, capped.mobility
+    relaxation, mobility = full_search.state.relaxation, capped.mobility
     assert mobility is not None
+    # The relaxation admits only plans that are no worse than some tier values, so this limits the moves.
     move_limit = [(tiers.MOVES, max_moves)]
-    plans: list[Sequence[Move]] = [(), *(longest_prefix(capped, outcome, max_moves) for outcome in starts)]
+    move_lists: list[Sequence[Move]] = [
+        (),
+        *(longest_prefix(capped, outcome, max_moves) for outcome in starts),
+    ]
     goal_frees_nodes = bool(relaxation.variables.used)  # it has a variable for each node that may be freed
     if goal_frees_nodes:
         deadline = Deadline.after(seconds)
         nodes = relaxation.nodes_to_free(deadline, move_limit)
-        plans.append(empty_nodes_greedily(capped, tightest_node, deadline, only=nodes))
+        move_lists.append(empty_nodes_greedily(capped, tightest_node, deadline, only=nodes))
     candidates = []
-    for moves in plans:
+    for moves in move_lists:
         outcome, end = outcome_of(capped, moves)
         value = value_of(capped.cluster, mobility, outcome, end)
         if value.within_limits:
             candidates.append((value.costs, value, outcome))
     _, value, plan = min(candidates, key=lambda item: item[0])
     first_tier = value.tiers[0].name
-    optimum = relaxation.solve(first_tier, move_limit, best.state.options, Deadline.after(seconds / 2))
+    optimum = relaxation.solve(first_tier, move_limit, full_search.state.options, Deadline.after(seconds / 2))
     known_bounds = [
-        bound for bound in (optimum.bound, best.state.incumbent.bound(first_tier, ())) if bound is not None
+        bound
+        for bound in (optimum.bound, full_search.state.incumbent.bound(first_tier, ()))
+        if bound is not None
     ]
     tightest_of = min if value.tiers[0].sense == "max" else max
     bounds = {first_tier: tightest_of(known_bounds)} if known_bounds else {}

@@ -84,7 +84,10 @@ class LocalMoves(Method):
         return _FIRST_TURN_SECONDS + _SECONDS_PER_POD * self._n_pods
 
     def run(self, tier: int, deadline: Deadline) -> bool:
-        """Improve a tier. After a gain, a shorter search lowers the moves before the plan is built."""
+        """Improve a tier; return True, since the steps are random and another turn may always help.
+
+        After a gain, a shorter search lowers the moves before the plan is built.
+        """
         state, seconds = self.state, deadline.remaining
         search = self._prepared_search()
         end = state.deadline.reserving(_PLANNING_RESERVE * self._planning_seconds)
@@ -119,19 +122,20 @@ class LocalMoves(Method):
     def _improve(self, search: MoveLocalSearch, tier: int, deadline: Deadline) -> None:
         """Take the steps that suit a tier, until it meets its bound or they have nothing left to try."""
         state, name = self.state, self.state.names[tier]
-        position = search.names.index(name)
+        modelled_tier = search.names.index(name)  # `search.costs` omits the tiers that it does not model
         lower_bound = state.costs[tier] - state.gaps()[tier]  # the lower bound on the tier's cost
         price, _ = search.node_costs
-        is_first_node_tier = position == len(search.placement.scheduled_tiers)
+        is_first_node_tier = modelled_tier == len(search.placement.scheduled_tiers)
         if name == tiers.MOVES:
             self._improve_moves(search, tier, lower_bound, deadline)
         elif name in search.placement.scheduled_tiers:
-            while search.costs[position] > lower_bound and not deadline.expired:
-                has_pods_left = search.admit(deadline)
-                if not has_pods_left:
+            while search.costs[modelled_tier] > lower_bound and not deadline.expired:
+                search.try_placing_pending(deadline)
+                if not search.has_pods_to_place:
                     break
         elif is_first_node_tier:
-            max_saving = search.costs[position] - lower_bound
+            # The tier may count free nodes, so its bound need not be a price. Its gap is always a saving.
+            max_saving = search.costs[modelled_tier] - lower_bound
             # No plan has more moves than pods, so only the price decides when to stop.
             if not _exchange_until(search, deadline, price=price - max_saving, n_moves=self._n_pods):
                 self._try_relaxed_optimum(search, tier, deadline)
@@ -141,20 +145,24 @@ class LocalMoves(Method):
     def _improve_moves(
         self, search: MoveLocalSearch, tier: int, lower_bound: int, deadline: Deadline
     ) -> None:
-        """Lower the moves. The relaxation's nodes are tried first, and again when no other step is left."""
+        """Lower the moves, by local steps and by trying the relaxation's nodes.
+
+        Those nodes go first if the higher tiers have changed since the last turn, and otherwise last.
+        """
         higher_costs = self.state.costs[:tier]
-        is_first_turn = higher_costs != self._costs_above_moves
+        have_higher_tiers_changed = higher_costs != self._costs_above_moves
         self._costs_above_moves = higher_costs
-        if is_first_turn:
+        if have_higher_tiers_changed:
             self._try_relaxed_optimum(search, tier, deadline)
         self._lower_moves(search, lower_bound, deadline)
-        if not is_first_turn and search.placement.n_moves > lower_bound and not deadline.expired:
+        if not have_higher_tiers_changed and search.placement.n_moves > lower_bound and not deadline.expired:
             self._try_relaxed_optimum(search, tier, deadline)
 
     def _try_relaxed_optimum(self, search: MoveLocalSearch, tier: int, deadline: Deadline) -> None:
         """Try the set of nodes that the relaxation finds best; small exchanges might never reach it."""
         state = self.state
-        if not state.relaxation.variables.used:  # the goal frees no nodes
+        goal_frees_nodes = bool(state.relaxation.variables.used)  # a variable for each node that may be freed
+        if not goal_frees_nodes:
             return
         options = replace(state.options, seed=int(search.random.integers(2**30)))
         optimum = state.relaxation.solve(
@@ -169,7 +177,7 @@ class LocalMoves(Method):
         can_gain = True
         while can_gain and search.placement.n_moves > lower_bound and not deadline.expired:
             start = monotonic()
-            had_pods_to_return = search.cancel_moves(deadline)
+            had_pods_to_return = search.try_returning_pods(deadline) > 0
             # Exchanges get as long as the returns took, or all remaining time if no pod can return.
             end = min(Deadline.after(monotonic() - start), deadline) if had_pods_to_return else deadline
             price, _ = search.node_costs
@@ -179,7 +187,7 @@ class LocalMoves(Method):
     def _modelled_costs(self, value: ObjectiveVector) -> tuple[int, ...]:
         """Return a plan's costs in the tiers that local search models, which are the relaxation's too."""
         costs = {tier.name: tier.cost for tier in value.tiers}
-        return tuple(costs[name] for name in self.state.relaxation.choice.names)
+        return tuple(costs[name] for name in self.state.relaxation.choice.tier_names)
 
     def _load_best_plan(self, search: MoveLocalSearch) -> None:
         search.load(_nodes_in(search.placement, self.state.incumbent.best), self.state.nodes_in_use())

@@ -3,14 +3,16 @@
 They work on a `Placement`, and `local_method` chooses among them. In the cluster, each movable pod has a
 second, pending pod as its *replacement*. In the placement's arrays, the two share one *position*.
 
-A pod without a node (`OUT`) is *absent*. A *cohort* is a set of pods whose moves depend on each other, such
-as a gang. A step's *effort* sets how long its repairs may search, and how many further pods they may move.
+A pod's *origin* is its node in the input, and a pod without a node (`OUT`) is *absent*. Its *rank* is 0 if it
+is running, and 1, 2, ... for the priorities of pending pods, highest first. A *cohort* is a set of pods whose
+moves depend on each other, such as a gang.
+
+A node is *in use* if it may hold pods, and then costs its price. To *close* a node is to free it, and to
+*open* it is to put it back in use. The base class `NodeExchange` proposes nodes to close and open.
 
 The *kernel* is the compiled search behind `Placement`. It inserts a pod by overloading a node, and *repairs*
-the overload by relocating other pods; its *patience* is the number of steps without a gain after which it
-gives up. A pod's *origin* is its node in the input. Its *rank* is 0 if it is running, and 1, 2, ... for the
-priorities of pending pods, highest first. A node is *open* if it may hold pods, and *closed* if it is freed.
-The base class `NodeExchange` proposes nodes to close and open, and calls `layout`, `permits` and `attempt`.
+the overload by relocating other pods. A step's *effort* sets how many pods a repair may relocate, and its
+*patience*: the number of tries without a gain after which it gives up.
 """
 
 from __future__ import annotations
@@ -33,6 +35,7 @@ from .starts import try_moving
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
+    from ....encoders.mobility import Mobility
     from ....encoders.problem import Problem
     from ....framework.definitions.arrays import Bools, Ints
     from ....solver.deadline import Deadline
@@ -55,13 +58,13 @@ _WHOLE_NODE_SHARE: Final = 0.2
 class _Checkpoint(NamedTuple):
     """A copy of the placement before a step.
 
-    `absent` counts the pods of each rank without a node, and `breaches` the broken constraints between pods.
+    `breaches` counts the broken constraints between pods.
     """
 
     nodes: Ints
     in_use: Bools
     costs: tuple[int, ...]
-    absent: tuple[int, ...]
+    n_absent_by_rank: tuple[int, ...]
     breaches: int
 
     @property
@@ -78,6 +81,37 @@ class _Start(NamedTuple):
     @property
     def n_moves(self) -> int:
         return int((self.targets != OUT).sum())
+
+
+class _Insertion(NamedTuple):
+    """The settings of one try to insert pods: its patience, and how many further pods it may move."""
+
+    patience: int
+    extra_moves: int
+
+
+class _EvictionLimits:
+    """The retry limits of Jobs and the quotas, of which moving a pod uses some amount."""
+
+    def __init__(self, mobility: Mobility, position_of: Mapping[int, int]) -> None:
+        maxima, limit_indices, positions, amounts = [], [], [], []
+        for index, (amount_by_pod, maximum) in enumerate(eviction_limits(mobility)):
+            maxima.append(maximum)
+            for pod, amount in amount_by_pod.items():
+                limit_indices.append(index)
+                positions.append(position_of[pod])
+                amounts.append(amount)
+        self._maxima = np.array(maxima)
+        # These three have an entry for each pair of a limit and a pod that it covers.
+        self._limit_indices = np.array(limit_indices, dtype=np.int64)
+        self._positions = np.array(positions, dtype=np.int64)
+        self._amounts = np.array(amounts, dtype=np.int64)
+
+    def allow(self, moved: Bools) -> bool:
+        """Whether the pods at some positions may all move."""
+        used = np.zeros(len(self._maxima), dtype=np.int64)
+        np.add.at(used, self._limit_indices, np.where(moved[self._positions], self._amounts, 0))
+        return bool((used <= self._maxima).all())
 
 
 class MoveLocalSearch(NodeExchange):
@@ -97,7 +131,7 @@ class MoveLocalSearch(NodeExchange):
         self._problem = problem
         self._mobility = problem.mobility
         self._relaxation = relaxation
-        self.names = relaxation.choice.names
+        self.names = relaxation.choice.tier_names
         self._never_freed = relaxation.choice.always_in_use  # the nodes that cannot be freed
         prices = relaxation.choice.prices
         if tiers.PRICE not in self.names:
@@ -105,6 +139,9 @@ class MoveLocalSearch(NodeExchange):
         super().__init__(base_model(problem), prices, seed)
         placement = Placement(problem, kernel, seed)
         self.placement = placement
+        self._in_use = (
+            placement.may_receive_pods
+        )  # by node; the kernel's own array, so it is changed in place
         # The position of each running pod in the placement's arrays.
         self._position = {
             pod: placement.position[replacement]
@@ -112,11 +149,7 @@ class MoveLocalSearch(NodeExchange):
         }
         self._cohorts = self._find_cohorts()
         placement.kernel_may_move[[self._position[pod] for cohort in self._cohorts for pod in cohort]] = False
-        # The limits of Jobs and quotas. Each charge is a limit, a pod, and the amount that its move uses.
-        limits = list(eviction_limits(self._mobility))
-        charges = [(k, self._position[i], n) for k, (pods, _) in enumerate(limits) for i, n in pods.items()]
-        self._charges = np.array(charges, dtype=np.int64).reshape(-1, 3).T
-        self._allowances = np.array([limit for _, limit in limits])
+        self._eviction_limits = _EvictionLimits(self._mobility, self._position)
         self._n_efforts_drawn = 0
 
     def _find_cohorts(self) -> list[list[int]]:
@@ -135,10 +168,10 @@ class MoveLocalSearch(NodeExchange):
     def costs(self) -> tuple[int, ...]:
         """The value of each tier, negated if it is maximised."""
         placement = self.placement
-        n_in_use = int(placement.may_receive_pods.sum())
+        n_in_use = int(self._in_use.sum())
         costs = {
-            tiers.PRICE: int(self.prices @ placement.may_receive_pods),
-            tiers.FREE_NODES: n_in_use - len(placement.may_receive_pods),
+            tiers.PRICE: int(self.prices @ self._in_use),
+            tiers.FREE_NODES: n_in_use - len(self._in_use),
             "pack": n_in_use,
             tiers.MOVES: placement.n_moves,
         }
@@ -150,18 +183,22 @@ class MoveLocalSearch(NodeExchange):
 
     def start(self, deadline: Deadline) -> None:
         """Start from the input: admit the pending pods, and free the nodes that the relaxation suggests."""
-        closing = [] if self._never_freed.all() else self._move_cohorts(deadline.fraction(0.5))
-        self.admit(deadline.fraction(0.5) if closing else deadline, _FIRST_EFFORT)
+        closing: list[int] = []
+        if not self._never_freed.all():
+            in_use, cohort_targets = self._best_start(deadline.fraction(0.5))
+            placement = self.placement
+            placement.assign_despite_overload(np.where(cohort_targets == OUT, placement.node, cohort_targets))
+            closing = np.flatnonzero(~in_use).tolist()
+        self.try_placing_pending(deadline.fraction(0.5) if closing else deadline, _FIRST_EFFORT)
         self._close_in_batches(closing, deadline)
 
     def load(self, nodes: Ints, in_use: Bools) -> None:
         """Continue from a plan, given the node of each pod and the nodes in use."""
         self.placement.assign_despite_overload(nodes)  # the filters accepted the plan, so trust its nodes
-        self.placement.may_receive_pods[:] = in_use
+        self._in_use[:] = in_use
 
-    def _move_cohorts(self, deadline: Deadline) -> list[int]:
-        """Move the cohorts off a suggested set of nodes; return the nodes that none of them stays on."""
-        placement = self.placement
+    def _best_start(self, deadline: Deadline) -> _Start:
+        """Choose nodes to free among the relaxation's suggestions, with the moves of the cohorts on them."""
         blocked: list[int] = []  # suggested nodes that a cohort could not leave
         starts: list[_Start] = []
         for _ in range(_MAX_STARTS):
@@ -173,9 +210,7 @@ class MoveLocalSearch(NodeExchange):
             if not still_in_use or deadline.expired:
                 break
         # Take the cheapest start, and of those the one with the fewest moves.
-        in_use, targets = min(starts, key=lambda start: (self.prices @ start.in_use, start.n_moves))
-        placement.assign_despite_overload(np.where(targets == OUT, placement.node, targets))
-        return [*np.flatnonzero(~in_use).tolist()]
+        return min(starts, key=lambda start: (self.prices @ start.in_use, start.n_moves))
 
     def _start_without(self, nodes: Sequence[int], deadline: Deadline) -> _Start:
         """Return the start in which the cohorts' pods have left some nodes, as far as they can.
@@ -212,85 +247,93 @@ class MoveLocalSearch(NodeExchange):
 
     # -- pending pods --
 
-    def admit(self, deadline: Deadline, effort: int | None = None) -> bool:
-        """Try once to place each absent pending pod, the small ones first; return whether any is left.
-
-        A pod may go to a closed node, which opens it.
-        """
+    def try_placing_pending(self, deadline: Deadline, effort: int | None = None) -> None:
+        """Try once to place each absent pending pod, the small ones first."""
         placement = self.placement
         if effort is None:
             effort = self._next_effort()
         for rank in range(1, len(placement.n_absent_by_rank)):
-            for patience, extra_moves in _escalation(effort):
+            for insertion in _escalation(effort):
                 absent = self._absent_pods(rank)
                 failed: set[int] = set()  # classes of equivalent pods, which are not tried again
                 # Random factors on the sizes vary the order from one call to the next.
                 noise = self.random.uniform(1, 1.5, len(self.model.class_size))[placement.pod_class[absent]]
                 for position in absent[np.argsort(placement.size[absent] * noise, kind="stable")].tolist():
                     if deadline.expired:
-                        return True
+                        return
                     if placement.node[position] != OUT or placement.pod_class[position] in failed:
                         continue
-                    before = self._checkpoint()
-                    placement.may_receive_pods[:] = True
-                    spare_moves = self._mobility.max_moves - placement.n_moves
-                    placement.insert(
-                        np.array([position]),
-                        max_absent=0,
-                        patience=patience,
-                        extra_moves=min(extra_moves, spare_moves),
-                        deadline=deadline,
-                    )
-                    placement.may_receive_pods[:] = before.in_use
-                    placement.may_receive_pods[placement.node[placement.node != OUT]] = True
-                    if (
-                        not self._keep_or_restore(before)
-                        or placement.n_absent_by_rank[rank] == before.absent[rank]
-                    ):
+                    if not self._try_inserting(position, rank, insertion, deadline):
                         failed.add(placement.pod_class[position])
-        return bool(((placement.node == OUT) & placement.kernel_may_move).any())
+
+    @property
+    def has_pods_to_place(self) -> bool:
+        """Whether a pod that the kernel may place is absent."""
+        return bool(((self.placement.node == OUT) & self.placement.kernel_may_move).any())
+
+    def _try_inserting(self, position: int, rank: int, insertion: _Insertion, deadline: Deadline) -> bool:
+        """Insert a pending pod; return whether fewer pods of its rank are absent afterwards."""
+        placement = self.placement
+        before = self._checkpoint()
+        self._in_use[:] = True  # placing a pod matters more than freeing a node, so it may go anywhere
+        spare_moves = self._mobility.max_moves - placement.n_moves
+        placement.insert(
+            np.array([position]),
+            max_absent=0,
+            patience=insertion.patience,
+            extra_moves=min(insertion.extra_moves, spare_moves),
+            deadline=deadline,
+        )
+        # Close the nodes again, except those that now hold a pod.
+        self._in_use[:] = before.in_use
+        self._in_use[placement.node[placement.node != OUT]] = True
+        is_kept = self._keep_or_restore(before)
+        return is_kept and placement.n_absent_by_rank[rank] != before.n_absent_by_rank[rank]
 
     # -- nodes --
 
     @property
     def node_costs(self) -> tuple[int, int]:
         """The price of the nodes in use, and the number of moves. Without prices, each node costs 1."""
-        return int(self.prices @ self.placement.may_receive_pods), self.placement.n_moves
+        return int(self.prices @ self._in_use), self.placement.n_moves
 
     def layout(self) -> Layout:
-        """Describe the placement to `NodeExchange`.
-
-        The *tie cost* decides between node sets of equal price. It is minus the number of moves that using
-        a node saves.
-        """
+        """Describe the placement to `NodeExchange`."""
         placement = self.placement
-        nodes = np.flatnonzero(placement.may_receive_pods)
+        nodes = np.flatnonzero(self._in_use)
         is_placed = placement.node != OUT
         closable = ~self._never_freed
         closable[placement.node[is_placed & ~placement.kernel_may_move]] = False
-        is_running = (placement.origin != OUT) & placement.kernel_may_move
-        # Using a node saves the moves of the pods that are still on it, or could return once it opens.
-        saved = is_running & (~placement.moved | ~placement.may_receive_pods[placement.origin])
-        tie_costs = -np.bincount(placement.origin[saved], minlength=len(self._never_freed))
-        if {tiers.PRICE, tiers.FREE_NODES} <= set(self.names):
-            # Free nodes rank between price and moves, so each node in use costs more than all moves together.
-            more_than_all_moves = len(placement.pods) + 1
-            tie_costs += more_than_all_moves
         return Layout(
             nodes=nodes,
             closable=closable[nodes],
             pod_class=placement.pod_class[is_placed],
             pod_position=np.searchsorted(nodes, placement.node[is_placed]),
-            max_openable=(~placement.may_receive_pods).astype(
-                np.int64
-            ),  # each closed node can be opened once
-            tie_costs=tie_costs,
+            max_openable=np.where(self._in_use, 0, 1),  # each closed node can be opened once
+            tie_costs=self._tie_costs(),
         )
+
+    def _tie_costs(self) -> Ints:
+        """Return the cost of using each node, which decides between sets of nodes of equal price.
+
+        A pod that can be on its origin needs no move, so a node with 3 such pods costs -3.
+        """
+        placement = self.placement
+        is_running = (placement.origin != OUT) & placement.kernel_may_move
+        is_on_origin = ~placement.moved
+        could_return_if_opened = ~self._in_use[placement.origin]
+        origins = placement.origin[is_running & (is_on_origin | could_return_if_opened)]
+        tie_costs = -np.bincount(origins, minlength=len(self._in_use))
+        if {tiers.PRICE, tiers.FREE_NODES} <= set(self.names):
+            # At equal price, one more free node is then worth any number of moves.
+            more_than_all_moves = len(placement.pods) + 1
+            tie_costs += more_than_all_moves
+        return tie_costs
 
     def permits(self, layout: Layout, exchange: Exchange) -> bool:
         """Whether the limits allow the nodes after an exchange, and the moves off all closed nodes."""
         placement = self.placement
-        in_use = placement.may_receive_pods.copy()
+        in_use = self._in_use.copy()
         in_use[layout.nodes[exchange.closing]] = False
         in_use[exchange.opening] = True
         must_move = (placement.origin != OUT) & ~in_use[placement.origin]
@@ -301,19 +344,21 @@ class MoveLocalSearch(NodeExchange):
         closing = layout.nodes[exchange.closing].tolist()
         return self._exchange(closing, exchange.opening, max(failures, self._next_effort()), deadline)
 
-    def switch_nodes(self, used: Mapping[int, float], deadline: Deadline) -> bool:
-        """Try to open and close the optional nodes as in `used`; return whether that is no worse."""
-        is_open = self.placement.may_receive_pods
-        closing = [node for node, count in used.items() if is_open[node] and not count]
-        opening = [node for node, count in used.items() if count and not is_open[node]]
+    def switch_nodes(self, usage_by_node: Mapping[int, float], deadline: Deadline) -> bool:
+        """Try a solution of the relaxation; return whether it is no worse.
+
+        `usage_by_node` has the nodes that may be freed: 0 to close one, and any other value to use it.
+        """
+        closing = [node for node, usage in usage_by_node.items() if usage == 0 and self._in_use[node]]
+        opening = [node for node, usage in usage_by_node.items() if usage != 0 and not self._in_use[node]]
         return self._exchange(closing, opening, max(_FIRST_EFFORT, self._next_effort()), deadline)
 
     def _exchange(self, closing: list[int], opening: list[int], effort: int, deadline: Deadline) -> bool:
         """Empty the `closing` nodes and return pods to the `opening` ones; keep that if it is no worse."""
         placement = self.placement
         before = self._checkpoint()
-        placement.may_receive_pods[closing] = False
-        placement.may_receive_pods[opening] = True
+        self._in_use[closing] = False
+        self._in_use[opening] = True
         nodes = np.where(np.isin(before.nodes, closing), OUT, before.nodes)
         returning = np.isin(placement.origin, opening) & placement.kernel_may_move
         placement.assign(np.where(returning, placement.origin, nodes))
@@ -322,43 +367,47 @@ class MoveLocalSearch(NodeExchange):
 
     # -- moves --
 
-    def cancel_moves(self, deadline: Deadline) -> bool:
-        """Try once to put each moved pod back on its origin, if that is open.
-
-        Return whether there was such a pod.
-        """
+    def try_returning_pods(self, deadline: Deadline) -> int:
+        """Try once to put each moved pod back on its origin, if that is in use; count the pods that could."""
         placement = self.placement
         effort = self._next_effort()
-        moved = np.flatnonzero(
-            placement.moved & placement.may_receive_pods[placement.origin] & placement.kernel_may_move
-        )
+        moved = np.flatnonzero(placement.moved & self._in_use[placement.origin] & placement.kernel_may_move)
         pod_sets = [[position] for position in self.random.permutation(moved).tolist()]
         pod_sets += ([self._position[pod] for pod in cohort] for cohort in self._cohorts)
         for pods in pod_sets:
             if deadline.expired:
                 break
             origins = placement.origin[pods]
-            if (placement.node[pods] == origins).all() or not placement.may_receive_pods[origins].all():
+            if (placement.node[pods] == origins).all() or not self._in_use[origins].all():
                 continue
-            before = self._checkpoint()
-            nodes = before.nodes.copy()
-            if len(pods) == 1 and self.random.random() < _WHOLE_NODE_SHARE:
-                belongs_there = placement.origin == origins[0]
-                moved_there = (nodes == origins[0]) & ~belongs_there
-                nodes[moved_there & placement.kernel_may_move] = OUT
-                nodes[belongs_there & placement.kernel_may_move] = origins[0]
-            nodes[pods] = origins
-            placement.assign(nodes)
-            spare_moves = before.n_moves - placement.n_moves
-            is_repaired = placement.repair(_RETURN_PATIENCE, extra_moves=0)
-            if not is_repaired:
-                is_repaired = placement.repair(_RETURN_PATIENCE << effort, spare_moves)
-            if is_repaired:
-                self._reinsert(before, effort, deadline)
-                self._keep_or_restore(before)
-            else:
-                placement.assign(before.nodes)
-        return bool(len(moved))
+            self._try_returning(pods, effort, deadline)
+        return len(moved)
+
+    def _try_returning(self, positions: list[int], effort: int, deadline: Deadline) -> None:
+        """Put some pods back on their origins, and repair the overload; keep that if it is no worse."""
+        placement = self.placement
+        origins = placement.origin[positions]
+        before = self._checkpoint()
+        nodes = before.nodes.copy()
+        if len(positions) == 1 and self.random.random() < _WHOLE_NODE_SHARE:
+            # Restore the pod's whole node: the pods that came to it leave, and all of its own return.
+            (origin,) = origins
+            belongs_there = placement.origin == origin
+            moved_there = (nodes == origin) & ~belongs_there
+            nodes[moved_there & placement.kernel_may_move] = OUT
+            nodes[belongs_there & placement.kernel_may_move] = origin
+        nodes[positions] = origins
+        placement.assign(nodes)
+        saved_moves = before.n_moves - placement.n_moves
+        # First try a quick repair that adds no move, and then a longer one that may spend the saved moves.
+        is_repaired = placement.repair(_RETURN_PATIENCE, extra_moves=0)
+        if not is_repaired:
+            is_repaired = placement.repair(_RETURN_PATIENCE << effort, extra_moves=saved_moves)
+        if is_repaired:
+            self._reinsert(before, effort, deadline)
+            self._keep_or_restore(before)
+        else:
+            placement.assign(before.nodes)
 
     # -- steps --
 
@@ -375,20 +424,20 @@ class MoveLocalSearch(NodeExchange):
     def _reinsert(self, before: _Checkpoint, effort: int, deadline: Deadline) -> None:
         """Insert absent pods, the large ones first, until as many of each rank are placed as before."""
         placement = self.placement
-        is_cheaper = self.prices @ placement.may_receive_pods < self.prices @ before.in_use
+        is_cheaper = self.prices @ self._in_use < self.prices @ before.in_use
         max_moves = self._mobility.max_moves if is_cheaper else before.n_moves
-        settings = list(_escalation(effort))
-        for rank, n_absent_before in enumerate(before.absent):
-            attempt = 0  # the position in `settings`; it rises after each failure
+        insertions = list(_escalation(effort))
+        for rank, n_absent_before in enumerate(before.n_absent_by_rank):
+            n_failures = 0  # in a row; each leads to a more thorough insertion
             while (n_absent := placement.n_absent_by_rank[rank]) > n_absent_before:
                 pods = self._absent_pods(rank)
                 spare_moves = max_moves - placement.n_moves
-                if attempt == len(settings) or spare_moves < 0 or not len(pods) or deadline.expired:
+                if n_failures == len(insertions) or spare_moves < 0 or not len(pods) or deadline.expired:
                     return
                 # Pods that had a node before the step come first, and among those the largest.
                 pods = pods[np.lexsort((-placement.size[pods], before.nodes[pods] == OUT))]
-                patience, extra_moves = settings[attempt]
-                # Extra moves are granted for one pod only; the next pod starts again without them.
+                patience, extra_moves = insertions[n_failures]
+                # With extra moves, stop after one pod: the next may fit without any.
                 max_absent = n_absent - 1 if extra_moves else n_absent_before
                 placement.insert(
                     pods,
@@ -397,11 +446,12 @@ class MoveLocalSearch(NodeExchange):
                     extra_moves=min(extra_moves, spare_moves),
                     deadline=deadline,
                 )
-                attempt = 0 if placement.n_absent_by_rank[rank] < n_absent else attempt + 1
+                has_placed_a_pod = placement.n_absent_by_rank[rank] < n_absent
+                n_failures = 0 if has_placed_a_pod else n_failures + 1
 
     def _checkpoint(self) -> _Checkpoint:
         placement = self.placement
-        nodes, in_use = placement.node.copy(), placement.may_receive_pods.copy()
+        nodes, in_use = placement.node.copy(), self._in_use.copy()
         return _Checkpoint(nodes, in_use, self.costs, placement.n_absent_by_rank, placement.breaches)
 
     def _keep_or_restore(self, before: _Checkpoint) -> bool:
@@ -409,34 +459,27 @@ class MoveLocalSearch(NodeExchange):
         placement = self.placement
         # Rank 0 has the running pods, which must all have a node.
         is_valid = not placement.n_absent_by_rank[0] and placement.breaches <= before.breaches
-        if (
-            is_valid
-            and self.costs <= before.costs
-            and self._within_limits(placement.may_receive_pods, placement.moved)
-        ):
+        if is_valid and self.costs <= before.costs and self._within_limits(self._in_use, placement.moved):
             return True
-        placement.may_receive_pods[:] = before.in_use
+        self._in_use[:] = before.in_use
         placement.assign(before.nodes)
         return False
 
     def _within_limits(self, in_use: Bools, moved: Bools) -> bool:
         """Whether the limits on moves, on the sizes of node groups, and of Jobs and quotas all hold."""
-        limits, pods, amounts = self._charges
-        used = np.zeros(len(self._allowances), dtype=np.int64)
-        np.add.at(used, limits, moved[pods] * amounts)
         return (
             int(moved.sum()) <= self._mobility.max_moves
             and all(
                 (~in_use[list(nodes)]).sum() <= max_freed
                 for nodes, max_freed in self._mobility.max_emptied_by_group
             )
-            and bool((used <= self._allowances).all())
+            and self._eviction_limits.allow(moved)
         )
 
 
-def _escalation(effort: int) -> Iterator[tuple[int, int]]:
-    """Yield the patience and the extra moves of successive insertions. The first ones move no further pod."""
-    yield _PATIENCE // 8, 0
-    yield _PATIENCE << effort, 0
+def _escalation(effort: int) -> Iterator[_Insertion]:
+    """Yield ever more thorough insertions."""
+    yield _Insertion(_PATIENCE // 8, extra_moves=0)
+    yield _Insertion(_PATIENCE << effort, extra_moves=0)
     for step in range(effort + 1):
-        yield _PATIENCE << step, 2 << step
+        yield _Insertion(_PATIENCE << step, extra_moves=2 << step)

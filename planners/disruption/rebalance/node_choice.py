@@ -34,7 +34,7 @@ def move_choice(problem: Problem, names: Sequence[str]) -> OptionalNodes:
     assert mobility is not None
     modelled = [name for name in names if is_modelled(name)]
     return OptionalNodes(
-        names=modelled[: modelled.index(tiers.MOVES) + 1],
+        tier_names=modelled[: modelled.index(tiers.MOVES) + 1],
         nodes=np.arange(count),
         always_in_use=_kept_nodes(problem),
         prices=np.zeros(count, dtype=np.int64) if mobility.prices is None else mobility.prices,

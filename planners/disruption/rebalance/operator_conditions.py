@@ -77,7 +77,7 @@ def _by_budget(round_: MoveRound) -> dict[str, VerdictCondition]:
     blocked_pods = defaultdict(list)
     for i in round_.unmovable:
         # `unmovable_reasons` has every reason except a closed budget.
-        is_kept_only_by_budget = i not in round_.moving.movable.unmovable_reasons
+        is_kept_only_by_budget = i not in round_.move_cluster.movable.unmovable_reasons
         if is_kept_only_by_budget:
             # Several budgets on one pod would be a reason of their own, since the eviction API refuses it.
             only_budget = budgets_covering(cluster, i)[0]

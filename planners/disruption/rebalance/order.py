@@ -98,7 +98,10 @@ class MoveOrder:
         self._n_unbound += 1
 
     def candidate(self, class_index: int, node: int) -> int | None:
-        """Return the pod of a class to bind to a node next; None if there is none."""
+        """Return the pod of a class to bind to a node next; None if there is none.
+
+        A replacement comes first. It must not go to the node that its pod left, unless `may_return` says so.
+        """
         unbound, pending = self.unbound[class_index], self.pending[class_index]
         node_of = self.problem.state.node_of
         replacement = next(
@@ -129,10 +132,11 @@ class MoveOrder:
         if pod in self._original_of:
             self.unbound[class_index].remove(pod)
             self._n_unbound -= 1
-            self.below_quorum |= {pod}
+            to_recheck = self.below_quorum | {pod}
         else:
             self.pending[class_index].remove(pod)
-        self.below_quorum = self.rules.below_quorum(self.state, self.below_quorum)
+            to_recheck = self.below_quorum
+        self.below_quorum = self.rules.below_quorum(self.state, to_recheck)  # those in an incomplete gang
         if not self._n_unbound and not self.below_quorum:
             self.prefix_length = len(self.moves)
 
@@ -177,7 +181,8 @@ class _GreedyOrder:
         """Continue until every pod is placed or no step is possible."""
         order = self._order
         while True:
-            # Any eviction can unblock a cohort. So recheck its places for which a replacement is waiting.
+            # A gang is bound only if all its members fit, so an eviction on one node can unblock its places
+            # on others. Recheck all places of cohorts for which a replacement is waiting.
             self._stale.update(
                 (class_index, node)
                 for places in self._in_cohort.values()
@@ -226,12 +231,13 @@ class _GreedyOrder:
         No pod may be evicted while a gang is partly bound, so the order would be stuck otherwise.
         """
         order, rules, state = self._order, self._order.rules, self._order.state
-        if order.below_quorum & {i for group in rules.groups_of(pod) for i in group.members}:
+        gangs = rules.groups_of(pod)
+        if order.below_quorum & {i for gang in gangs for i in gang.members}:
             return True  # the gang was checked when its first member was bound
-        is_replacement_in_gang = rules.groups_of(pod) and pod in order.unbound[order.class_of[pod]]
+        is_replacement_in_gang = bool(gangs) and pod in order.unbound[order.class_of[pod]]
         if not is_replacement_in_gang:
             return True
-        # Try binding the rest of the cohort to its places, and undo that afterwards.
+        # The pod's cohort includes its gang. Try binding the rest of it, and undo that afterwards.
         places = Counter({place: order.places[place] for place in self._in_cohort[rules.cohort[pod]]})
         places[order.class_of[pod], node] -= 1
         placed = [pod]

@@ -96,13 +96,15 @@ class Placement:
         self.pod_class = model.item_class[:n_positions]
         self.position = {pod: position for position, pod in enumerate(self.pods.tolist())}
         initial_class = self._initial_classes(model, problem.mobility.replacement_by_pod)
-        self.origin = model.victim_node[initial_class]
+        self.origin = model.victim_node[initial_class]  # `OUT` for a class that is no victim class
 
+        # The ranks, and the tiers that count their placed pods.
         priorities = sorted(pending_by_priority(problem.cluster, problem.mobility), reverse=True)
         self.scheduled_tiers = [tiers.scheduled(priority) for priority in priorities]
         rank_by_class = _ranks_by_class(problem, priorities)
         self.rank = np.array(rank_by_class, dtype=np.int64)[initial_class]
 
+        # The kernel's state, with one item for each position.
         counters = [counter for counter in model.counters if _is_enforced(counter)]
         self.allowed = _allowed_nodes(model, counters)
         items = Items(initial_class, self.pod_class, self.origin)
@@ -172,15 +174,16 @@ class Placement:
         state = self._state
         tier = _tier_of_rank(int(self.rank[pods[0]]))
         state.lower_bound[tier] = max_absent  # the kernel stops once the tier's cost is this low
-        # The kernel counts an inserted running pod as a move too.
-        state.scalars[EXTRA_MOVES] = extra_moves + 1 if tier == _RUNNING_TIER else extra_moves
+        if tier == _RUNNING_TIER:
+            extra_moves += 1  # the kernel counts the inserted pod itself as a move too
+        state.scalars[EXTRA_MOVES] = extra_moves
         patience = self._capped(patience)
         while len(pods) and state.cost[tier] > max_absent:
             n_absent = state.cost[tier]
             # The kernel cannot read the clock, so it returns after about `limit` steps.
             n_tried = self._run(search.INSERT, pods, tier=tier, patience=patience, limit=patience)
             if state.cost[tier] == n_absent or deadline.expired:
-                return
+                return  # the patience is for all pods together; the caller may try again with more
             pods = pods[n_tried:]
 
     def repair(self, patience: int, extra_moves: int) -> bool:

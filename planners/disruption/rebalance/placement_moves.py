@@ -91,7 +91,10 @@ class _PlanBuilder:
             # A move to an unplanned node is worthwhile only if it helps to free a node.
             if deadline.expired or (not self.follows_plan and self._in_use[origins].all()):
                 continue
-            self._state, steps = try_moving(self._problem, self._state, pods, self._in_use, self._choose)
+            # Continue from the state that is returned; after a failure, that has none of the cohort's moves.
+            self._state, steps = try_moving(
+                self._problem, self._state, pods, self._in_use, self._choose_and_reserve
+            )
             if steps is not None:
                 self.moves += steps
                 del self._cohorts[cohort]
@@ -105,11 +108,16 @@ class _PlanBuilder:
         # The pods that the placement leaves without a node are tried only in the last pass, if there is time.
         if self.follows_plan or deadline.expired:
             positions = positions[placement.node[positions] != OUT]
-        node_to_avoid = dict.fromkeys(placement.pods[positions].tolist(), OUT)  # they have left no node
+        # A pending pod is bound like a replacement that has no node to avoid. This changes `_state` in place.
+        node_to_avoid = dict.fromkeys(placement.pods[positions].tolist(), OUT)
         self.moves += place_replacements(self._rules, self._state, node_to_avoid, self._choose_for_pending)
 
-    def _choose(self, state: State, pod: int, nodes: Ints) -> int:
-        """Choose among the feasible `nodes`: the pod's planned node, or else one planned for its class."""
+    def _choose_and_reserve(self, state: State, pod: int, nodes: Ints) -> int:
+        """Choose among the feasible `nodes`: the pod's planned node, or else one planned for its class.
+
+        That uses up the planned binding. The caller may undo the pod's move without notice, so each call
+        first releases the bindings that are no longer in `state`.
+        """
         self._release_undone_bindings(state)
         placement, feasible = self._placement, set(nodes.tolist())
         position = placement.position[pod]
@@ -134,9 +142,9 @@ class _PlanBuilder:
     def _choose_for_pending(self, state: State, pod: int, allowed: Bools) -> int:
         """Choose a node in use for a pending pod. In the last pass, fall back on the other nodes."""
         # `groups=False` skips the rules of pod groups, since `place_replacements` has applied them.
-        node = choose_node(state, pod, self._choose, allowed & self._in_use, groups=False)
+        node = choose_node(state, pod, self._choose_and_reserve, allowed & self._in_use, groups=False)
         if node == OUT and not self.follows_plan and not self._in_use.all():
-            return choose_node(state, pod, self._choose, allowed, groups=False)
+            return choose_node(state, pod, self._choose_and_reserve, allowed, groups=False)
         return node
 
 

@@ -69,12 +69,15 @@ class MoveRelaxation(AggregateRelaxation):
         has_own_bound = self._mobility.goal == "spread" and not self._mobility.places_pending_first
         if not has_own_bound:
             return super().solve(name, above, options, deadline)
-        bounds = self._min_spread_by_moves
+        min_spread_by_moves = self._min_spread_by_moves
+        if name == "spread":
+            return Optimum(bound=min_spread_by_moves[-1])
         if name == tiers.MOVES:
+            # If 0, 1 and 2 moves leave a spread of at least 20, 14 and 12, then reaching 13 takes 2 moves.
             spread = dict(above)["spread"]
-            sufficient_moves = (n_moves for n_moves, bound in enumerate(bounds) if bound <= spread)
+            sufficient_moves = (n for n, min_spread in enumerate(min_spread_by_moves) if min_spread <= spread)
             return Optimum(bound=next(sufficient_moves, None))
-        return Optimum(bound=bounds[-1] if name == "spread" else None)
+        return Optimum(bound=None)  # nothing is known about other tiers
 
     @cached_property
     def _min_spread_by_moves(self) -> list[int]:
@@ -97,6 +100,7 @@ class MoveRelaxation(AggregateRelaxation):
         rows = rows_of(self.restricted(self._model_within_domains, above))
         columns_of_kept = [self.variables.used[node].index for node in keep]
         rows.variable_lower[columns_of_kept] = 1
+        # Take the most important tier about nodes. `FREE_NODES` has -1 for a node in use, hence the `abs`.
         goal = self.goals.get(tiers.PRICE) or self.goals.get("pack") or self.goals[tiers.FREE_NODES]
         weights = np.abs(self.cost_vector(goal.terms, len(rows.variable_lower)))
         cost = (_NODE_WEIGHT * (weights / weights.max(initial=1))).astype(np.int64)

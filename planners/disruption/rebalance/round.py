@@ -79,7 +79,7 @@ class MoveRound:
     ----------
     input_cluster : Cluster
         The cluster without replacements. Each of its pods has the same index in `cluster`.
-    moving : MoveCluster
+    move_cluster : MoveCluster
         The cluster with replacements, the movable pods, and the rules for moving them.
     mobility : Mobility
         The encoders' input: the movable pods and their rules, with the request's goal, limit and prices.
@@ -92,7 +92,7 @@ class MoveRound:
     """
 
     input_cluster: Cluster
-    moving: MoveCluster
+    move_cluster: MoveCluster
     mobility: Mobility
     unmovable: Mapping[int, str]
     price_unit: str | None = None
@@ -101,7 +101,7 @@ class MoveRound:
     @property
     def cluster(self) -> Cluster:
         """The cluster with replacements."""
-        return self.moving.cluster
+        return self.move_cluster.cluster
 
     @cached_property
     def state(self) -> State:
@@ -135,40 +135,49 @@ def move_round(
     snapshot = replace(snapshot, limits=EvictionLimits(evictions=0))
     input_cluster = build_cluster(snapshot, listener)
     require_supported(input_cluster)
-    blocked = _blocked_by_pdbs(input_cluster, request.options)
-    moving = move_cluster_from(
-        input_cluster,
-        request.options,
-        lambda pod, node: input_cluster.pod_index[pod] not in blocked,
-        listener,
-    )
-    blocking = moving.movable.blocking()
-    unmovable = {i: DESCRIPTIONS[reason] for i, reason in blocking.items()}
-    unmovable |= {i: message for i, message in blocked.items() if i not in moving.movable.unmovable_reasons}
-    for name, reason in _nodes_held_by_rules(input_cluster, moving, admits=admits):
+    held_by_pdb = _blocked_by_pdbs(input_cluster, request.options)
+
+    def gets_replacement(pod: str, _node: str) -> bool:
+        return input_cluster.pod_index[pod] not in held_by_pdb
+
+    move_cluster = move_cluster_from(input_cluster, request.options, gets_replacement, listener)
+    unmovable = _unmovable_pods(move_cluster, held_by_pdb)
+    for name, reason in _nodes_held_by_rules(input_cluster, move_cluster, admits=admits):
         protected.setdefault(name, reason)
     mobility = Mobility(
         goal=request.goal,
-        replacement_by_pod=moving.replacement_by_pod,
+        replacement_by_pod=move_cluster.replacement_by_pod,
         pdbs_by_pod={
-            i: tuple(b.index for b in budgets_covering(input_cluster, i)) for i in moving.replacement_by_pod
+            i: tuple(b.index for b in budgets_covering(input_cluster, i))
+            for i in move_cluster.replacement_by_pod
         },
-        rules=moving.rules,
+        rules=move_cluster.rules,
         cannot_be_freed=_kept_nodes(input_cluster, unmovable, protected),
         prices=prices,
         requested_max_moves=request.max_moves,
         minimises_moved_memory=request.memory,
         places_pending_first=request.waiting,
     )
-    return MoveRound(input_cluster, moving, mobility, unmovable, unit, protected)
+    return MoveRound(input_cluster, move_cluster, mobility, unmovable, unit, protected)
 
 
-def _nodes_held_by_rules(cluster: Cluster, moving: MoveCluster, *, admits: bool) -> Iterator[tuple[str, str]]:
+def _unmovable_pods(move_cluster: MoveCluster, held_by_pdb: Mapping[int, str]) -> dict[int, str]:
+    """Return the pods that keep their node in use, each with the reason."""
+    reasons = {i: DESCRIPTIONS[reason] for i, reason in move_cluster.movable.blocking().items()}
+    # `_blocked_by_pdbs` looks at each pod alone, so `movable` may know another reason, which then wins.
+    return reasons | {
+        i: text for i, text in held_by_pdb.items() if i not in move_cluster.movable.unmovable_reasons
+    }
+
+
+def _nodes_held_by_rules(
+    cluster: Cluster, move_cluster: MoveCluster, *, admits: bool
+) -> Iterator[tuple[str, str]]:
     """Yield the name of each node that a nomination or a Job's retry limit keeps in use, and the reason."""
     if not admits:
-        for i, node in moving.rules.nominees.items():
+        for i, node in move_cluster.rules.nominees.items():
             yield cluster.node_names[node], f"{cluster.pods[i].key} is nominated to it"
-    for limit in moving.rules.allowances.jobs.values():
+    for limit in move_cluster.rules.allowances.jobs.values():
         for node, count in Counter(cluster.pods[i].initial_node for i in limit.pods).items():
             if count > limit.retries:
                 yield cluster.node_names[node], f"evicting its pods would fail Job {limit.job}"

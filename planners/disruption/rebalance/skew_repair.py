@@ -72,16 +72,20 @@ class SkewRepair(Method):
         return SkewBounds(self.state.problem)
 
     def run(self, tier: int, deadline: Deadline) -> bool:
-        """Run the descent if this is the first turn. Then bound the moves for the best plan's excess."""
+        """Run the descent if this is the first turn. Then bound the moves for the best plan's excess.
+
+        Return True, since a plan with less excess will need a new bound.
+        """
         state, problem = self.state, self.state.problem
-        if not self._bounded:
+        is_first_turn = not self._bounded
+        if is_first_turn:
             state.add_bound(tiers.SKEW, self._bounds.min_total_excess, ())
             moves = Descent(problem).run(state.deadline.fraction(0.7))
             if passes_replay(problem, moves):
                 state.offer(*outcome_of(problem, moves))
         total_excess = state.refresh_costs()[0]  # of the best plan, whose first tier it is
         self._bounded.add(total_excess)
-        given_that_excess = state.values_above(1)
+        given_that_excess = [(tiers.SKEW, total_excess)]
         state.add_bound(tiers.MOVES, self._bounds.min_moves(total_excess), given_that_excess)
         return True
 
@@ -304,18 +308,21 @@ def _constraint_bounds(problem: Problem, skew: Skew, movers: set[int]) -> tuple[
     """
     movable = movable_by_class(problem)
     max_arrivals = np.zeros(len(skew.running) + 1, dtype=np.int64)
-    always_counted = int(skew.fixed.sum())  # pods that count wherever they go
-    counted = {v.index for v in skew.matching.victims if skew.domain_of[v.node] >= 0}
+    # The final number of pods in all domains together lies between `min_total` and `max_total`.
+    min_total = int(skew.fixed.sum())
+    max_total = int(skew.fixed.sum()) + sum(problem.victims[v].size for v in movers)
+    counted_now = {v.index for v in skew.matching.victims if skew.domain_of[v.node] >= 0}
     for cls in skew.matching.classes:
-        max_arrivals[np.unique(skew.domain_of[cls.mask])] += cls.size
-        if (skew.domain_of[cls.mask] >= 0).all():
-            always_counted += sum(v.size for v in movable.get(cls.index, ()) if v.index in counted)
+        reachable_domains = np.unique(skew.domain_of[cls.mask])
+        max_arrivals[reachable_domains] += cls.size  # the last entry takes -1, which means no domain
+        counts_on_every_node = (reachable_domains >= 0).all()
+        if counts_on_every_node:
+            min_total += sum(v.size for v in movable.get(cls.index, ()) if v.index in counted_now)
     ceilings = skew.running + max_arrivals[:-1]  # the most pods in each domain
-    n_pods = int(skew.fixed.sum()) + sum(problem.victims[v].size for v in movers)
     # The minimum count exceeds neither the lowest ceiling nor the average.
-    highest_minimum = 0 if skew.counts_from_zero else min(int(ceilings.min()), n_pods // len(ceilings))
+    highest_minimum = 0 if skew.counts_from_zero else min(int(ceilings.min()), max_total // len(ceilings))
     allowed = highest_minimum + skew.constraint.max_skew
     # Unmovable pods above the allowed count are excess, and so are pods that no domain can take.
     unmovable_excess = np.maximum(skew.fixed - allowed, 0).sum()
-    overflow = always_counted - np.minimum(ceilings, allowed).sum()
+    overflow = min_total - np.minimum(ceilings, allowed).sum()
     return highest_minimum, int(max(unmovable_excess, overflow))

@@ -91,13 +91,10 @@ class MoveState(SearchState):
         value = self.evaluate(outcome, end)
         if value.within_limits and value.costs < self.incumbent.valuation.costs:
             if error := replay_error(self.problem, outcome.moves):
-                with containing_errors():  # reports an internal error, and lets the search continue
-                    raise RuntimeError(f"a candidate plan failed its replay: {error}")
-            is_valid = not error
-            # The incumbent, like the callers, ignores a plan whose value is not `within_limits`.
-            value = replace(value, within_limits=is_valid)
+                _report_failed_replay(error)
+                return replace(value, within_limits=False)  # so that the callers ignore the plan
             self.incumbent.offer(outcome, value)
-            self.record_improvement(improved=is_valid)
+            self.record_improvement(improved=True)
         return value
 
     def decode(self, solution: Solution, names: Sequence[str]) -> Decoded:
@@ -115,6 +112,7 @@ class MoveState(SearchState):
         costs = {t.name: t.cost for t in value.tiers}
         modelled = [n for n in names if n in solution.goals]
         expected = [self.incumbent.cost_of_value(n, solution.goals[n]) for n in modelled]
+        # The plan must be at least as good as the model claimed, comparing the tiers in order.
         attained = value.within_limits and [costs[n] for n in modelled] <= expected
         return Decoded.ATTAINED if attained else Decoded.FELL_SHORT
 
@@ -158,3 +156,9 @@ class MoveState(SearchState):
         mobility = self.problem.mobility
         assert mobility is not None
         return value_of(self.problem.cluster, mobility, outcome, end, self.options.prefer)
+
+
+def _report_failed_replay(error: str) -> None:
+    """Report an internal error, and let the search continue."""
+    with containing_errors():
+        raise RuntimeError(f"a candidate plan failed its replay: {error}")

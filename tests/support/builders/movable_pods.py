@@ -31,7 +31,7 @@ def parse_steps(text):
     return parsed
 
 
-def targets(moving, **nodes):
-    """Map pod indices to target node indices; `targets(moving, v="b")` moves pod `v` to node `b`."""
-    index = moving.cluster.node_index
-    return {moving.cluster.pod_index[f"default/{name}"]: index[node] for name, node in nodes.items()}
+def targets(move_cluster, **nodes):
+    """Map pod indices to target node indices; `targets(move_cluster, v="b")` moves pod `v` to node `b`."""
+    index = move_cluster.cluster.node_index
+    return {move_cluster.cluster.pod_index[f"default/{name}"]: index[node] for name, node in nodes.items()}

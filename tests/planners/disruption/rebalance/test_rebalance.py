@@ -281,7 +281,7 @@ def test_prefix_of_a_plan_leaves_no_pod_terminating():
     round_ = move_round(cluster(*HALF), MoveRequest(goal="pack"))
     problem = build_problem(round_.cluster, mobility=round_.mobility)
     order = parse_steps("mark web, mark api, leave api, bind api' c, leave web, bind web' c")
-    plan, _ = outcome_of(problem, changes_of(round_.moving, order))
+    plan, _ = outcome_of(problem, changes_of(round_.move_cluster, order))
     assert passes_replay(problem, plan.moves)
     steps_by_max_moves = {n: len(front.longest_prefix(problem, plan, n)) for n in (1, 2)}
     assert steps_by_max_moves == {1: 0, 2: len(order)}
