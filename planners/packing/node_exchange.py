@@ -104,7 +104,8 @@ class NodeExchange(ABC):
         self._failures: Counter[_FailureKey] = Counter()
         self._successes: set[_FailureKey] = set()
         # How many of the emptiest nodes to close at once. It doubles with each success and halves with each
-        # failure. Below 2, no such batch is proposed; `_next_exchange` lifts 0 to 1, so it can grow again.
+        # failure. Below 2, no such batch is proposed; At 0, doubling has no effect, so batches stay off until
+        # `_next_exchange` has to draw a random exchange, and resets it to 1.
         self._batch_size = 1
 
     @property
@@ -204,7 +205,8 @@ class _Proposals:
         by_position = np.argsort(layout.pod_position, kind="stable")
         starts = np.searchsorted(layout.pod_position[by_position], np.arange(1, len(layout.nodes)))
         self._classes_on = np.split(layout.pod_class[by_position], starts)
-        # A node's size weights each dimension by a high power of its utilisation, so the scarcest dominates.
+        # The *size* of each node of the problem adds up the shares of the total load that it could hold in
+        # each dimension. They are weighted by a high power of the utilisation, so the scarcest dominates.
         total_load = np.maximum(self._load.sum(axis=0), 1)
         utilisation = total_load / np.maximum(self._capacity.sum(axis=0), 1)
         size = self._model.capacity @ (utilisation**4 / total_load)
@@ -253,6 +255,7 @@ class _Proposals:
     def closing_emptiest(self, count: int) -> Exchange | None:
         """Close at least two and at most `count` of the emptiest nodes, and open none."""
         positions = self._closable[np.argsort(-self._closing_weights, kind="stable")[:count]]
+        # Take them in order, as long as their total capacity is within what is free on all nodes together.
         is_spare = (np.cumsum(self._capacity[positions], axis=0) <= self._free.sum(axis=0)).all(axis=1)
         return Exchange(positions[is_spare].tolist(), []) if is_spare.sum() > 1 else None
 

@@ -72,8 +72,8 @@ class OptionalNodes:
 
     Attributes
     ----------
-    names : sequence of str
-        The tiers: any of `scheduled[...]`, `price`, one that counts nodes, and `moves`.
+    tier_names : sequence of str
+        Any of `scheduled[...]`, `price`, one that counts nodes, and `moves`.
     nodes : int64[N']
         The problem's node behind each node of the model. Without `second_copy_of`, all nodes in order.
     always_in_use : bool[N']
@@ -87,7 +87,7 @@ class OptionalNodes:
         The user's limits on the nodes in use.
     """
 
-    names: Sequence[str]
+    tier_names: Sequence[str]
     nodes: Ints
     always_in_use: Bools
     prices: Ints
@@ -263,7 +263,7 @@ class PricedModel:
             c
             for c in problem.classes
             if c.size > sum(v.size for v in movable.get(c.index, ()))
-            and tiers.scheduled(c.priority) in self.choice.names
+            and tiers.scheduled(c.priority) in self.choice.tier_names
         ]
 
     def _renumber_classes(self, classes: Iterable[int]) -> list[int]:
@@ -378,6 +378,7 @@ class PricedModel:
         A counter is `necessary` if every valid plan satisfies it, and bounds use only such counters. The copy
         treats all nodes as present, so it stays necessary only if unbought nodes cannot make it stricter.
         """
+        # Without placeholders (`groups`), renumbering would change nothing, so it is skipped to save time.
         matching = self._renumber_classes(counter.matching) if self.groups else counter.matching
         if not self.choice.second_copy_of:  # nothing can be bought, so the nodes are those of the problem
             return replace(counter, matching=matching) if self.groups else counter
@@ -392,17 +393,17 @@ class PricedModel:
             necessary &= keys.is_per_node(key) or not self._may_not_exist[fixed_nodes].any()
         if isinstance(counter.source, SpreadConstraint):
             n_pods = len(fixed_nodes) + int(self._base.class_size[list(counter.matching)].sum())
-            n_domains = keys.sizes[key]
-            # Skew is measured from the minimum count of a domain. If that is always 0, maxSkew is a ceiling.
+            n_domains = keys.sizes[key]  # if every node is bought
+            n_certain = self._n_certain_domains(keys, key)  # those that exist whatever is bought
+            # Skew is measured from the minimum count of a domain. That is 0 with fewer domains than
+            # minDomains or with fewer pods than domains, and maxSkew is then a plain ceiling.
             is_below_min_domains = n_domains < counter.source.min_domains
-            some_domain_stays_empty = n_pods < n_domains
-            rule = Rule.CEILING if is_below_min_domains or some_domain_stays_empty else Rule.SPREAD
-            # A domain of unbought nodes is empty, and would wrongly lower the minimum to 0. That is harmless
-            # if there is no such domain, or if the true minimum is 0 too.
-            n_certain = self._n_certain_domains(keys, key)
+            minimum_is_zero_in_model = is_below_min_domains or n_pods < n_domains
+            minimum_is_zero_in_every_plan = is_below_min_domains or n_pods < n_certain
+            rule = Rule.CEILING if minimum_is_zero_in_model else Rule.SPREAD
+            # A domain of unbought nodes is empty in the model, and may wrongly lower the minimum to 0.
             all_domains_exist = n_certain >= n_domains
-            certain_domain_stays_empty = n_pods < n_certain
-            necessary &= all_domains_exist or is_below_min_domains or certain_domain_stays_empty
+            necessary &= all_domains_exist or minimum_is_zero_in_every_plan
         return replace(
             counter,
             rule=rule,
@@ -442,7 +443,7 @@ class PricedModel:
 
     def _costs(self) -> Costs:
         """Return the costs of an absent pod, placeholder or victim, each as pairs of a tier and an amount."""
-        problem, names = self.problem, self.choice.names
+        problem, names = self.problem, self.choice.tier_names
         # `Costs` numbers the tiers from 1, because 0 is its implicit tier for breaches of hard limits.
         tier_number = {name: number for number, name in enumerate(names, start=1)}
         pod_costs: list[Cost] = [()] * len(problem.classes)
@@ -460,10 +461,11 @@ class PricedModel:
         move_cost = ((tier_number[tiers.MOVES], 1),) if tiers.MOVES in tier_number else ()
         for index, victims in movable_by_class(problem).items():
             for victim in victims:
-                # Placing the replacement saves the cost of one absent pod. The eviction charges that cost
-                # again, so that a move does not count as scheduling a pending pod.
+                # Replacements share their class with equivalent pending pods, so placing one saves the cost
+                # of an absent pod. The eviction charges that cost, so that a move gains nothing in that tier.
                 victim_costs[victim.index] = (*pod_costs[index], *move_cost)
         all_names = [*names, tiers.FALLBACK]  # the engines reserve the last tier for soft constraints
+        # This model has no costs or limits for PDBs and gangs, so those fields are empty.
         return Costs(
             names=all_names,
             ideal=[0] * len(all_names),

@@ -3,6 +3,9 @@
 The *node relaxation* is the solver's column generation over the packings of single nodes. It runs in a
 compiled *kernel*, and minimises the costs of a `PricedModel`. This class converts between those costs and the
 planner's *tiers*, the terms of its lexicographic objective. Subclasses supply the model.
+
+A tier's *value* is what the planner reports, such as placed pods or a price. The model's *cost* is always
+minimised, and its prices are rounded down to a coarser unit. So a value only limits the cost from above.
 """
 
 from __future__ import annotations
@@ -66,8 +69,9 @@ class PricedSearch(RelaxedProblem):
     def costs(self, tier: int) -> tuple[int, ...]:
         """Return the best plan's costs in the model's tiers, down to and including `tier`."""
         priced = self.model(tier)
-        modelled_tiers = priced.choice.names
-        values = self.state.values_above(tier + 1)
+        modelled_tiers = priced.choice.tier_names
+        next_tier = tier + 1
+        values = self.state.values_above(next_tier)
         return tuple(
             priced.max_cost_of_value(name, value) for name, value in values if name in modelled_tiers
         )
@@ -81,4 +85,5 @@ class PricedSearch(RelaxedProblem):
         has_candidate = state.costs != state.incumbent.valuation.costs
         if has_candidate:
             cost = min(cost, self.costs(tier)[-1])
-        state.add_bound(name, self.model(tier).bound(name, cost), state.values_above(tier))
+        value_bound = self.model(tier).bound(name, cost)
+        state.add_bound(name, value_bound, state.values_above(tier))

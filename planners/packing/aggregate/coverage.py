@@ -69,45 +69,56 @@ class Coverage:
     def __init__(self, problem: Problem, variables: Variables, *, within_domains: bool = False) -> None:
         self._variables = variables
         regions = MaskTable()
-        self._pending = np.flatnonzero(variables.max_placed)
+        self._pending_classes = np.flatnonzero(variables.max_placed)
         running = list(_running_groups(problem, variables.existing, within_domains=within_domains))
-        masks = [problem.classes[c].mask for c in self._pending.tolist()]
+        masks = [problem.classes[c].mask for c in self._pending_classes.tolist()]
         masks += [group.region for group in running]
-        # The region number of each group, and the nodes of each region as a mask and as packed bits.
-        self._region = np.array([regions.index_of(mask) for mask in with_checkpoints(masks)], dtype=np.int64)
-        self._masks = np.array(regions.masks, dtype=np.bool_).reshape(-1, problem.cluster.n_nodes)
-        self._masks &= variables.copies > 0
-        self._bits = np.packbits(self._masks, axis=1)
+        self._region_of_group = np.array(
+            [regions.index_of(mask) for mask in with_checkpoints(masks)], dtype=np.int64
+        )
+        # The nodes of each region, as a mask and as packed bits.
+        self._mask_of_region = np.array(regions.masks, dtype=np.bool_).reshape(-1, problem.cluster.n_nodes)
+        self._mask_of_region &= variables.copies > 0
+        self._bits_of_region = np.packbits(self._mask_of_region, axis=1)
         # The victim classes of all running groups in one array, and where each group starts in it.
         self._victims = np.array([victim for group in running for victim in group.victims], dtype=np.int64)
         self._first_victim = np.cumsum([0, *(len(group.victims) for group in running)])[:-1]
         running_pods = [group.pods for group in running]
-        self._pods = np.append(variables.max_placed[self._pending], running_pods).astype(int)
+        self._n_pods_of_group = np.append(variables.max_placed[self._pending_classes], running_pods).astype(
+            int
+        )
 
     def add_rows(self, dimension: Dimension) -> None:
         """Add a dimension's rows."""
         variables = self._variables
         # The smallest usage among the victim classes of each running group.
+        # `dimension.usage` is by victim class, and `dimension.demand` by class.
         usage = np.minimum.reduceat(dimension.usage[self._victims], self._first_victim)
-        amounts = np.append(dimension.demand[self._pending], usage)
+        amounts = np.append(dimension.demand[self._pending_classes], usage)
         groups = np.flatnonzero(amounts)  # those that consume this dimension
         for nodes in with_checkpoints(self._node_sets(groups)):
-            nodes_outside = self._bits[self._region[groups]] & ~np.packbits(nodes)
+            nodes_outside = self._bits_of_region[self._region_of_group[groups]] & ~np.packbits(nodes)
             confined = groups[~nodes_outside.any(axis=1)]
-            is_pending = confined < len(self._pending)
+            is_pending = confined < len(self._pending_classes)
             supply = dimension.supply * nodes
-            for unit in 1, *_rounding_units(supply[nodes], amounts[confined], self._pods[confined]):
+            for unit in (
+                1,
+                *_rounding_units(supply[nodes], amounts[confined], self._n_pods_of_group[confined]),
+            ):
                 demand = amounts[confined] // unit
-                running = int(demand[~is_pending] @ self._pods[confined[~is_pending]])
-                load = variables.placed_terms(self._pending[confined[is_pending]], demand[is_pending])
-                load.constant = running
+                # The solver decides how many pending pods are placed, but every running pod needs capacity.
+                running_demand = int(demand[~is_pending] @ self._n_pods_of_group[confined[~is_pending]])
+                load = variables.placed_terms(self._pending_classes[confined[is_pending]], demand[is_pending])
+                load.constant = running_demand
                 variables.add_covering_row(load, supply // unit)
 
     def _node_sets(self, groups: Ints) -> list[Bools]:
         """Return the union of some groups' regions, and the regions with the most pods."""
-        pods = np.bincount(self._region[groups], weights=np.maximum(self._pods[groups], 0))
+        pods = np.bincount(
+            self._region_of_group[groups], weights=np.maximum(self._n_pods_of_group[groups], 0)
+        )
         regions = np.flatnonzero(pods)
-        masks = self._masks[regions[np.argsort(-pods[regions], kind="stable")]]
+        masks = self._mask_of_region[regions[np.argsort(-pods[regions], kind="stable")]]
         sets = np.vstack((masks.any(axis=0), masks[:_MAX_SETS]))
         return list({nodes.tobytes(): nodes for nodes in sets}.values())
 
@@ -119,7 +130,9 @@ def _running_groups(problem: Problem, existing: Bools, *, within_domains: bool) 
     for index, victims in movable_by_class(problem).items():
         cls = problem.classes[index]
         region = cls.mask.copy()
-        region[[victim.node for victim in victims]] = True
+        region[[victim.node for victim in victims]] = (
+            True  # a pod may stay, even on a node that now rejects it
+        )
         keys = [c.topology_key for c in hard_constraints(cluster, cls.pod) if c.topology_key != HOSTNAME]
         # `within_domains` only guides a proposal, so one topology key is enough if there are several.
         domains = cluster.domains(keys[0]).ids if keys and within_domains else None

@@ -68,11 +68,13 @@ def add_pool_rows(problem: Problem, variables: Variables) -> None:
     # Pods can use only multiples of the greatest common divisor of their demands.
     divisors = np.maximum(np.gcd.reduce(demand, axis=0, initial=0), 1)
     supply = supply - supply % divisors[:, None]
-    pools = [*variables.optional[:, None], *_permanent_pools(problem, variables, node_limits)]
+    optional_pools = [np.array([node]) for node in variables.optional]
+    pools = [*optional_pools, *_permanent_pools(problem, variables, node_limits)]
     # The most pods of each class in each pool, for one copy of its nodes; shape (C, pools).
     class_limits = np.array([node_limits[:, nodes].sum(axis=1) for nodes in pools], dtype=np.int64)
     class_limits = class_limits.reshape(len(pools), len(problem.classes)).T
     members = _group_classes(variables, demand, class_limits)
+    # `_add_pool` subtracts its variables from these sums, in place.
     placed = [variables.placed_terms(classes, weights=np.ones_like(classes)) for classes in members]
     groups = _ClassGroups(
         demand=demand[[classes[0] for classes in members]],
@@ -103,13 +105,12 @@ def _add_pool(variables: Variables, groups: _ClassGroups, nodes: Ints, supply: I
         if copies_in_use is None:
             variables.add_at_most(load, capacity_per_copy)
         else:
-            variables.add_at_most(
-                load.add(copies_in_use, upper=max_copies, coefficient=-capacity_per_copy), 0
-            )
+            load.add(copies_in_use, upper=max_copies, coefficient=-capacity_per_copy)
+            variables.add_at_most(load, 0)
 
     for group, variable, upper in zip(accepted.tolist(), assigned, upper_bounds.tolist(), strict=True):
         groups.unassigned[group].add(variable, upper=upper, coefficient=-1)
-        add_row(Terms().add(variable, upper=upper), int(limits[group]))
+        add_row(Terms([variable], coefficients=[1], uppers=[upper]), int(limits[group]))
     for free, amounts in zip(supply, groups.demand[accepted].T, strict=True):
         for unit in 1, *_stranding_units(free, amounts, upper_bounds):
             load = Terms(
@@ -134,17 +135,21 @@ def _permanent_pools(problem: Problem, variables: Variables, limits: Ints) -> li
 
 
 def _group_classes(variables: Variables, demand: Ints, limits: Ints) -> list[Ints]:
-    """In a large model, group the classes with equal demands and pools. `limits` has shape (C, pools)."""
+    """In a large model, group the classes with equal demands and pools.
+
+    `limits` has shape (C, pools), with the pools of the optional nodes first.
+    """
     groups: dict[Hashable, list[int]] = defaultdict(list)
     optional_limits, permanent_limits = np.split(limits, [len(variables.optional)], axis=1)
-    for c in variables.placed:
+    for c in variables.placed:  # the classes with pending pods
         # A group's limit is the sum over its classes, so merging would hide that a class needs a node for
         # each pod. That matters only if two or more of its pods need optional nodes.
         pods_on_optional_nodes = variables.max_placed[c] - permanent_limits[c].sum()
         needs_node_per_pod = pods_on_optional_nodes >= 2 and optional_limits[c].max(initial=0) <= 1
         is_separate = needs_node_per_pod or limits.size <= _MAX_PAIRS
         usable_pools = (limits[c] > 0).tobytes()
-        groups[c if is_separate else None, usable_pools, *demand[c].tolist()].append(c)
+        key: Hashable = c if is_separate else (usable_pools, *demand[c].tolist())
+        groups[key].append(c)
     return [np.array(classes) for classes in groups.values()]
 
 

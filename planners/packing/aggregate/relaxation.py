@@ -104,7 +104,7 @@ class AggregateRelaxation:
             by_node = np.zeros(len(variables.copies), dtype=np.int64)
             by_node[list(weights)] = list(weights.values())
             variables.add_at_most(variables.node_terms(by_node), limit)
-        self.goals = {name: self._goal(name) for name in choice.names}
+        self.goals = {name: self._goal(name) for name in choice.tier_names}
 
     def _goal(self, name: str) -> Goal:
         variables, problem = self.variables, self.problem

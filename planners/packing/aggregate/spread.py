@@ -5,8 +5,8 @@ so the emptiest domain has at most (T − 1) // D. No domain grows beyond that p
 *ceiling*. Each domain must also hold the pods that the others cannot, which is its *floor*. The aggregate
 relaxation uses ceilings for nodes, and floors for zones.
 
-A *class* is a set of equivalent pods. A *victim* is a set of equivalent movable pods on one node. A
-`SpreadGroup` is one constraint, with its domains and the pods that it matches.
+A *class* is a set of equivalent pods. A *victim class* is a set of equivalent movable pods on one node.
+A `SpreadGroup` is one constraint, with its domains and the pods that it matches.
 """
 
 from __future__ import annotations
@@ -68,7 +68,7 @@ def spread_floors(problem: Problem, existing: Bools) -> dict[int, list[tuple[Boo
 
 
 def host_ceilings(problem: Problem, existing: Bools) -> Iterator[tuple[PodClass, Ints, list[int]]]:
-    """Yield each class that spreads over nodes, its limit on each node, and the victims that count."""
+    """Yield each class that spreads over nodes, its limit on each node, and its counted victim classes."""
     for group, cls, counted_domain_of, victims, ceiling in _ceilings(problem, existing):
         if group.constraint.topology_key == HOSTNAME:
             limits = np.where(cls.mask & (counted_domain_of >= 0), ceiling, 0)
@@ -84,12 +84,15 @@ def _ceilings(problem: Problem, existing: Bools) -> Iterator[_Ceiling]:
         n_domains = len(np.unique(counted_domain_of[existing & (counted_domain_of >= 0)]))
         if not n_domains or matching.fixed[~existing].any():
             continue  # if new nodes bring matching DaemonSet pods, the total is unknown
-        counted = {v.index for v in matching.victims}
-        replaced = {v.index for cls in matching.classes for v in movable.get(cls.index, ())}
-        # A class's size includes the replacements of its movable pods, so those victims are not added again.
-        total = int(matching.fixed.sum()) + sum(cls.size for cls in matching.classes)
-        total += sum(problem.victims[v].size for v in counted - replaced)
-        ceiling = (total - 1) // n_domains + group.constraint.max_skew
+        matching_victims = {v.index for v in matching.victims}
+        # A class's size includes the replacements of its movable pods, so those are not added again.
+        in_class_sizes = {v.index for cls in matching.classes for v in movable.get(cls.index, ())}
+        max_matching_pods = (  # T
+            int(matching.fixed.sum())
+            + sum(cls.size for cls in matching.classes)
+            + sum(problem.victims[v].size for v in matching_victims - in_class_sizes)
+        )
+        ceiling = (max_matching_pods - 1) // n_domains + group.constraint.max_skew
         # The ceiling limits the classes that have the constraint, match its selector, and run its filter.
         limited_classes = problem.classes_filtered_by(names.POD_TOPOLOGY_SPREAD, group.self_matching_carriers)
         for cls in limited_classes:
@@ -99,6 +102,8 @@ def _ceilings(problem: Problem, existing: Bools) -> Iterator[_Ceiling]:
             if uncounted_nodes.any():
                 continue
             victims = [
-                v for v in movable.get(cls.index, ()) if v.index in counted and counted_domain_of[v.node] >= 0
+                v
+                for v in movable.get(cls.index, ())
+                if v.index in matching_victims and counted_domain_of[v.node] >= 0
             ]
             yield _Ceiling(group, cls, counted_domain_of, victims, ceiling)
