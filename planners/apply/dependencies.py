@@ -79,9 +79,9 @@ def related_workloads(cluster: Cluster, workloads: Mapping[int, str]) -> dict[st
     return {workload: tuple(sorted(others)) for workload, others in sorted(related.items())}
 
 
-def blocked_bindings(moving: MoveCluster, changes: Iterable[object]) -> Iterator[BlockedBinding]:
+def blocked_bindings(move_cluster: MoveCluster, changes: Iterable[object]) -> Iterator[BlockedBinding]:
     """Yield the bindings that need pods of their batch to be gone."""
-    cluster, conflicts = moving.cluster, _Conflicts(moving)
+    cluster, conflicts = move_cluster.cluster, _Conflicts(move_cluster)
     state = State.initial(cluster)
     location = state.node_of.copy()
     requested = state.requested.copy()
@@ -113,9 +113,9 @@ def blocked_bindings(moving: MoveCluster, changes: Iterable[object]) -> Iterator
 class _Conflicts:
     """Finds the terminating pods of a batch that keep a new pod off its node."""
 
-    def __init__(self, moving: MoveCluster) -> None:
-        self._cluster = cluster = moving.cluster
-        self._cohort = moving.rules.cohort  # pod -> its set of pods that move together, such as a gang
+    def __init__(self, move_cluster: MoveCluster) -> None:
+        self._cluster = cluster = move_cluster.cluster
+        self._cohort = move_cluster.rules.cohort  # pod -> its set of pods that move together, such as a gang
         claims, slices = cluster.snapshot.persistent_volume_claims, cluster.snapshot.resource_slices
         self._shareable = {claim.key for claim in claims if _SHARED_MODES & set(claim.spec.access_modes)}
         self._remote_devices = any(not item.spec.node_name for item in slices)

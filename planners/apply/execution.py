@@ -4,8 +4,8 @@ It has everything that `apply-plan` needs besides the steps: the pods' identitie
 nodes, and which pods must be *steered*. To steer a recreated pod is to make kube-scheduler bind it to its
 planned node, with a scheduling gate or with cordons. `Execution` and `InvolvedPod` document the fields.
 
-`moving`, a `MoveCluster`, is the indexed cluster with a pending *replacement* for each pod that the steps
-evict. A *rolling* drain empties a few nodes at a time, and uncordons them again after their maintenance.
+A `MoveCluster` is the indexed cluster with a pending *replacement* for each pod that the steps evict. A
+*rolling* drain empties a few nodes at a time, and uncordons them again after their maintenance.
 """
 
 from __future__ import annotations
@@ -46,13 +46,20 @@ def with_execution(answer: MoveAnswer, snapshot: Snapshot) -> MoveAnswer:
     """Return the answer with its `execution`, if it has anything to apply."""
     execution = _build_execution(answer, snapshot)
     answer = answer.model_copy(update={"execution": execution})
-    # Read the answer as `apply-plan` would, only to record now why that would refuse it.
+    refusal = _refusal_of(answer)
+    if execution is None or refusal is None:
+        return answer
+    refused = execution.model_copy(update={"command": "", "refusal": refusal})
+    return answer.model_copy(update={"execution": refused})
+
+
+def _refusal_of(answer: Drain | Rebalance | Consolidation) -> str | None:
+    """Read an answer as `apply-plan` does; return why that would refuse it, or None."""
     try:
         moves_of(file="", answer=answer, steering="gates", names={})
     except InputError as error:
-        update = {"command": "", "refusal": f"{error.object}: {error.field}: {error.message}".strip(": ")}
-        return answer.model_copy(update={"execution": execution and execution.model_copy(update=update)})
-    return answer
+        return f"{error.object}: {error.field}: {error.message}".strip(": ")
+    return None
 
 
 def _build_execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapshot) -> Execution | None:
@@ -64,24 +71,26 @@ def _build_execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapsh
     existing = {node.name for node in snapshot.nodes}
     if isinstance(answer, Consolidation):
         snapshot = with_purchases(snapshot, answer)
-    moving = move_cluster_for_steps(snapshot, steps, drain=isinstance(answer, Drain))
-    cluster = moving.cluster
+    move_cluster = move_cluster_for_steps(snapshot, steps, drain=isinstance(answer, Drain))
+    cluster = move_cluster.cluster
     # `emptied` nodes stay cordoned in the end. Those of a rolling drain are `maintained` instead.
     maintained = {step.uncordon for step in steps if step.uncordon}
     drained = {*emptied, *maintained}
     already_cordoned = {n.name for n in snapshot.nodes if n.name in maintained and n.spec.unschedulable}
     cordoned_from_start = {*emptied, *already_cordoned}
-    pods, has_ungated_competitors = _involved_pods(moving, steps)
+    pods, has_ungated_competitors = _involved_pods(move_cluster, steps)
     by_name = pods_by_step_name(pods)
-    # Predict what kube-scheduler would do if the pods were only evicted, without steering.
+    # Simulate kube-scheduler once, without steering. `mismatch` says how it misses the plan, if it does.
     placement_is_goal = isinstance(answer, Rebalance) and answer.goal in ("spread", "pack", "skew")
     exact = bool(maintained) or placement_is_goal  # whether each pod must reach its planned node
-    mismatch = describe_deviation(moving, steps, cordoned_from_start, exact=exact)
+    mismatch = describe_deviation(move_cluster, steps, cordoned_from_start, exact=exact)
     new_nodes = set(cluster.node_names) - existing
     nodes = preconditions(cluster.snapshot, steps, drained=drained, new=new_nodes)
-    changes = changes_of(moving, steps)
+    changes = changes_of(move_cluster, steps)
     workload_by_pod = {cluster.pod_index[s.bind]: workload_of(by_name[s.bind]) for s in steps if s.bind}
-    unsteered = unsteered_workloads(moving, changes, emptied, workload_by_pod)
+    # The workloads that provably need no steering, however kube-scheduler chooses. Each maps to some nodes,
+    # one of which always has room for it.
+    unsteered = unsteered_workloads(move_cluster, changes, emptied, workload_by_pod)
     any_node_will_do = bool(unsteered) and unsteered.keys() == set(workload_by_pod.values())
     if not mismatch and any_node_will_do:
         outcome = "places every pod, whichever nodes it chooses"
@@ -91,7 +100,7 @@ def _build_execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapsh
         needs_steering=bool(mismatch),
         reason=f"by itself, kube-scheduler {outcome}",
         command="kubestow apply-plan ANSWER.json -o script",
-        cordons_suffice=_cordons_suffice(moving, steps, pods, already_cordoned),
+        cordons_suffice=_cordons_suffice(move_cluster, steps, pods, already_cordoned),
         contested=has_ungated_competitors,
         emptied=emptied,
         pods=tuple(pods),
@@ -99,23 +108,27 @@ def _build_execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapsh
             node.model_copy(update={"cordoned": True}) if node.node in already_cordoned else node
             for node in nodes
         ),
-        outages=tuple(sorted(moving.rules.allowances.replicas.outages(changes))),
-        stopped=_pods_stopping_with(moving, drained),
+        outages=tuple(sorted(move_cluster.rules.allowances.replicas.outages(changes))),
+        stopped=_pods_stopping_with(move_cluster, drained),
         unsteered=unsteered,
         node_count=cluster.n_nodes,
         related=related_workloads(cluster, workload_by_pod),
-        blocked=tuple(blocked_bindings(moving, changes)),
+        blocked=tuple(blocked_bindings(move_cluster, changes)),
     )
 
 
-def _involved_pods(moving: MoveCluster, steps: Sequence[MoveStep]) -> tuple[list[InvolvedPod], bool]:
+def _involved_pods(move_cluster: MoveCluster, steps: Sequence[MoveStep]) -> tuple[list[InvolvedPod], bool]:
     """Return the pods that the script handles, and whether pending pods without a gate compete with them."""
-    cluster = moving.cluster
+    cluster = move_cluster.cluster
     keys = filter(None, (step.mark or step.leave or step.bind for step in steps))
     indices = dict.fromkeys(cluster.pod_index[key] for key in keys)
-    in_steps = list(_describe_pods(moving, (i for i in indices if i not in moving.original_by_replacement)))
+    in_steps = list(
+        _describe_pods(move_cluster, (i for i in indices if i not in move_cluster.original_by_replacement))
+    )
     pending = list(
-        _describe_pods(moving, (i for i in cluster.pending if i not in moving.original_by_replacement))
+        _describe_pods(
+            move_cluster, (i for i in cluster.pending if i not in move_cluster.original_by_replacement)
+        )
     )
     # The script recreates a pending pod that it binds, to give it a scheduling gate. A gate applies to a
     # whole workload, so the other pending pods of that workload are involved too.
@@ -125,26 +138,25 @@ def _involved_pods(moving: MoveCluster, steps: Sequence[MoveStep]) -> tuple[list
     return list(dict.fromkeys((*in_steps, *gated_pending))), has_ungated_competitors
 
 
-def _pods_stopping_with(moving: MoveCluster, node_names: Iterable[str]) -> tuple[InvolvedPod, ...]:
+def _pods_stopping_with(move_cluster: MoveCluster, node_names: Iterable[str]) -> tuple[InvolvedPod, ...]:
     """Return the pods that serve only one of these nodes, and so are evicted without a replacement."""
-    cluster = moving.cluster
+    cluster = move_cluster.cluster
     nodes = {cluster.node_index[name] for name in node_names}
     indices = (
         i
-        for i, reason in moving.movable.unmovable_reasons.items()
+        for i, reason in move_cluster.movable.unmovable_reasons.items()
         if reason == "stops-with-node" and cluster.pods[i].initial_node in nodes
     )
-    return tuple(_describe_pods(moving, indices))
+    return tuple(_describe_pods(move_cluster, indices))
 
 
-def _describe_pods(moving: MoveCluster, indices: Iterable[int]) -> Iterator[InvolvedPod]:
+def _describe_pods(move_cluster: MoveCluster, indices: Iterable[int]) -> Iterator[InvolvedPod]:
     """Describe each of the given pods for the script."""
-    cluster = moving.cluster
+    cluster = move_cluster.cluster
     parallel = {s.key for s in cluster.snapshot.stateful_sets if s.spec.pod_management_policy == "Parallel"}
     kinds = KindTable(cluster.snapshot.custom_resources)
-    restarts = (
-        moving.rules.allowances.restarted_with
-    )  # pods whose whole group restarts if one member is evicted
+    # The pods whose whole group restarts if one member is evicted.
+    restarts = move_cluster.rules.allowances.restarted_with
     for i in indices:
         pod = cluster.pods[i].pod
         owner = pod.metadata.controller
@@ -155,8 +167,8 @@ def _describe_pods(moving: MoveCluster, indices: Iterable[int]) -> Iterator[Invo
             uid=pod.metadata.uid,
             node=pod.spec.node_name or "",
             owner=f"{owner.kind}/{owner.name}" if owner else "",
-            replacement=cluster.pods[moving.replacement_by_pod[i]].key
-            if i in moving.replacement_by_pod
+            replacement=cluster.pods[move_cluster.replacement_by_pod[i]].key
+            if i in move_cluster.replacement_by_pod
             else "",
             ordinal=int(suffix) if ordered and suffix.isdecimal() else None,
             grouped=bool(pod.spec.scheduling_group or pod.spec.workload_ref) or i in restarts,
@@ -165,7 +177,7 @@ def _describe_pods(moving: MoveCluster, indices: Iterable[int]) -> Iterator[Invo
             or bool(budget_opening_controller(kinds, pod)),
             needs_admission=NEEDS_ADMISSION in pod.metadata.annotations,
             restarts=i in restarts,
-            requests=_requests(cluster, moving.replacement_by_pod.get(i, i)),
+            requests=_requests(cluster, move_cluster.replacement_by_pod.get(i, i)),
         )
 
 
@@ -176,13 +188,16 @@ def _requests(cluster: Cluster, i: int) -> dict[str, float]:
 
 
 def _cordons_suffice(
-    moving: MoveCluster, steps: Sequence[MoveStep], pods: Sequence[InvolvedPod], cordoned: Collection[str]
+    move_cluster: MoveCluster,
+    steps: Sequence[MoveStep],
+    pods: Sequence[InvolvedPod],
+    cordoned: Collection[str],
 ) -> bool:
     """Whether the moves can be steered by cordons alone.
 
     That requires that cordons keep every placed pod pending, and that the moves are valid one at a time.
     """
-    cluster, by_name = moving.cluster, pods_by_step_name(pods)
+    cluster, by_name = move_cluster.cluster, pods_by_step_name(pods)
     # The script leaves these pending pods to their queue (Kueue or Volcano), so it need not steer them.
     awaiting_admission = {pod.pod for pod in pods if pod.needs_admission and not pod.node}
     steps = [step for step in steps if step.bind not in awaiting_admission]
@@ -196,6 +211,9 @@ def _cordons_suffice(
         )
         if by_name[key].grouped or ignores_cordons or loses_domains:
             return False
-    changes = changes_of(moving, list(one_at_a_time(steps, pods)))
-    replay = replay_changes(moving, changes, [cluster.node_index[name] for name in cordoned], admit=True)
+    changes = changes_of(move_cluster, list(one_at_a_time(steps, pods)))
+    # With `admit`, the steps may also bind pods that are pending in the input.
+    replay = replay_changes(
+        move_cluster, changes, [cluster.node_index[name] for name in cordoned], admit=True
+    )
     return not replay.fault

@@ -36,7 +36,10 @@ def tolerates_cordons(cluster: Cluster, i: int) -> bool:
 
 
 def unsteered_workloads(
-    moving: MoveCluster, changes: Iterable[object], emptied: Collection[str], workloads: Mapping[int, str]
+    move_cluster: MoveCluster,
+    changes: Iterable[object],
+    emptied: Collection[str],
+    workloads: Mapping[int, str],
 ) -> dict[str, tuple[str, ...]]:
     """Map each workload that needs no steering to some nodes, one of which always has room for its pods.
 
@@ -46,15 +49,15 @@ def unsteered_workloads(
 
     `changes` are the plan's steps, and `workloads` has the workload of each pod that they bind.
     """
-    cluster = moving.cluster
+    cluster = move_cluster.cluster
     target = {change.pod: change.node for change in changes if isinstance(change, Bind)}
     cordoned = {cluster.node_index[name] for name in emptied}
     all_leave_cordoned_nodes = all(
-        i in moving.original_by_replacement
-        and cluster.pods[moving.original_by_replacement[i]].initial_node in cordoned
+        i in move_cluster.original_by_replacement
+        and cluster.pods[move_cluster.original_by_replacement[i]].initial_node in cordoned
         for i in target
     )
-    if not target or moving.rules.nominees or not all_leave_cordoned_nodes:
+    if not target or move_cluster.rules.nominees or not all_leave_cordoned_nodes:
         return {}
     state = State.initial(cluster)
     nodes = sorted(set(target.values()))
@@ -62,7 +65,7 @@ def unsteered_workloads(
     free = np.vstack((cluster.allocatable - state.requested, cluster.allowed_pods - state.pod_count))
     free = free[:, nodes]
     size = {i: np.append(cluster.usage[i], 1) for i in target}
-    largest = np.max(list(size.values()), axis=0)
+    max_size = np.max(list(size.values()), axis=0)  # for each resource, the largest request of any moved pod
     pods: dict[str, list[int]] = defaultdict(list)
     for i in target:
         pods[workloads[i]].append(i)
@@ -75,16 +78,16 @@ def unsteered_workloads(
     reachable: dict[str, Bools] = {}  # the target nodes that an unsteered workload's pods might choose
     for workload, members in pods.items():
         i = members[0]
-        if len({cluster.pods[k].cls for k in members}) > 1 or not _is_independent(moving, i, constraining):
+        if len({cluster.pods[k].cls for k in members}) > 1 or not _is_independent(
+            move_cluster, i, constraining
+        ):
             continue
         framework = framework_for(cluster, i)
-        to_fill = _pods_to_fill(free, size[i], largest)
+        to_fill = _pods_to_fill(free, size[i], max_size)
         to_fill = np.where(np.isin(nodes, framework.bindable(state, i)), to_fill, 0)
-        if to_fill.sum() >= len(target):
-            # The moved pods cannot fill all nodes. List the roomiest ones, with a safety factor of two.
-            best = np.argsort(-to_fill, kind="stable")[: np.count_nonzero(to_fill)]
-            n_needed = np.searchsorted(np.cumsum(to_fill[best]), 2 * len(target)) + 1
-            unsteered[workload] = tuple(sorted(cluster.node_names[nodes[k]] for k in best[:n_needed]))
+        if to_fill.sum() >= len(target):  # the other moved pods are too few to fill all its nodes
+            roomiest = _roomiest_columns(to_fill, n_moved=len(target))
+            unsteered[workload] = tuple(sorted(cluster.node_names[nodes[k]] for k in roomiest))
             reachable[workload] = framework.static_mask(i)[nodes]
     column = {node: k for k, node in enumerate(nodes)}
     bindings = {
@@ -94,11 +97,24 @@ def unsteered_workloads(
     return {workload: unsteered[workload] for workload in sorted(harmless)}
 
 
-def _pods_to_fill(free: Ints, size: Ints, largest: Ints) -> Ints:
-    """Return, for each node, how many pods of the `largest` size leave too little for a pod of `size`."""
+def _pods_to_fill(free: Ints, size: Ints, max_size: Ints) -> Ints:
+    """Return, for each node, how many other pods must arrive before a pod of `size` may no longer fit.
+
+    With 10 CPUs free, a pod of 3 still fits after one arrival of at most 4, but perhaps not after two: 2.
+    """
     requested = size > 0
     spare = free[requested] - size[requested, None]
-    return np.asarray(np.maximum((spare // largest[requested, None] + 1).min(axis=0), 0))
+    return np.asarray(np.maximum((spare // max_size[requested, None] + 1).min(axis=0), 0))
+
+
+def _roomiest_columns(to_fill: Ints, n_moved: int) -> Ints:
+    """Return a few nodes that the moved pods cannot all fill. The script checks that one still has room.
+
+    If possible, they have room for twice the moved pods, as a margin for changes since the snapshot.
+    """
+    by_room = np.argsort(-to_fill, kind="stable")[: np.count_nonzero(to_fill)]
+    n_needed = np.searchsorted(np.cumsum(to_fill[by_room]), 2 * n_moved) + 1
+    return by_room[:n_needed]
 
 
 def _harmless_workloads(
@@ -128,18 +144,18 @@ def _harmless_workloads(
     return unsteered
 
 
-def _is_independent(moving: MoveCluster, i: int, constraining: Iterable[int]) -> bool:
+def _is_independent(move_cluster: MoveCluster, i: int, constraining: Iterable[int]) -> bool:
     """Whether pod i interacts with the other moved pods only by competing for capacity.
 
     `constraining` has the moved pods whose affinity, anti-affinity or hard spread may select pod i.
     """
-    cluster = moving.cluster
+    cluster = move_cluster.cluster
     info = cluster.pods[i]
     spec = info.pod.spec
     return not (
         info.ports
         or spec.resource_claims
-        or i in moving.rules.cohort
+        or i in move_cluster.rules.cohort
         or any(volume.persistent_volume_claim or volume.ephemeral for volume in spec.volumes)
         or tolerates_cordons(cluster, i)
         or has_ordering_rules(cluster, i)

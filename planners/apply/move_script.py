@@ -34,7 +34,7 @@ def move_script(moves: Moves) -> str:
 def _lines(moves: Moves) -> Iterator[str]:
     execution = moves.execution
     gated = gated_workloads(moves)
-    translation = MoveOperations(moves)
+    move_operations = MoveOperations(moves)
     maintained = [step.uncordon for step in moves.steps if step.uncordon]
     # What the script expects of the cluster; it refuses to run if the cluster differs.
     facts = [
@@ -43,10 +43,10 @@ def _lines(moves: Moves) -> Iterator[str]:
         *(("moved", key) for key in sorted({workload_of(pod) for pod in execution.pods if pod.replacement})),
         *(("stopped", workload_of(pod)) for pod in execution.stopped),
         *(("unsteered", workload, " ".join(nodes)) for workload, nodes in execution.unsteered.items()),
-        *translation.step_records,  # the planned evictions and bindings, which must still fit
+        *move_operations.step_records,  # the planned evictions and bindings, which must still fit
     ]
-    yield header(moves.instance, _summary(moves, maintained, gated, translation))
-    yield guarded_library("moves", "advance")
+    yield header(moves.instance, _summary(moves, maintained, gated, move_operations))
+    yield guarded_library("moves", "advance")  # moves.sh and advance.awk, besides the common files
     yield assignment("EXPECTED", *map("|".join, facts))
     yield assignment("SLOTS", *_slots(moves))
     # With EXACT=1, the script fails if a pod lands on another node than planned.
@@ -61,19 +61,22 @@ def _lines(moves: Moves) -> Iterator[str]:
     yield "join_jobs"
     yield "check_permission patch nodes"
     if execution.unsteered:
-        steered = replace(moves, execution=execution.model_copy(update={"unsteered": {}}))
+        # The script has two bodies. It steers every pod if the cluster has gained nodes since the plan and
+        # the server supports gates (`can_avoid_new_nodes`). Otherwise it runs as planned: without new nodes
+        # that is safe, and without gates it is all that can be done.
+        all_steered = replace(moves, execution=execution.model_copy(update={"unsteered": {}}))
         yield "# An unsteered pod would prefer a node that was added since the plan, and keep it in use."
         yield f"if can_avoid_new_nodes {execution.node_count}; then"
-        yield from (f"  {line}" for line in _body(steered, MoveOperations(steered)))
+        yield from (f"  {line}" for line in _body(all_steered, MoveOperations(all_steered)))
         yield "else"
-        yield from (f"  {line}" for line in _body(moves, translation))
+        yield from (f"  {line}" for line in _body(moves, move_operations))
         yield "fi"
     else:
-        yield from _body(moves, translation)
+        yield from _body(moves, move_operations)
     yield "finish"
 
 
-def _body(moves: Moves, translation: MoveOperations) -> Iterator[str]:
+def _body(moves: Moves, move_operations: MoveOperations) -> Iterator[str]:
     """Yield the checks that the server allows the steering, and then a line for each operation."""
     execution = moves.execution
     gated = gated_workloads(moves)
@@ -81,7 +84,7 @@ def _body(moves: Moves, translation: MoveOperations) -> Iterator[str]:
     placed = {workload_of(by_name[step.bind]) for step in moves.steps if step.bind}
     if steered := placed - execution.unsteered.keys():
         # The script patches the pods that it steers, to nominate their nodes and to remove their gates.
-        # Without gates, the check covers every placed workload.
+        # If no workload is gated, cordons do the steering, and they hold back the pods of every workload.
         patched = steered if gated else placed
         for namespace in sorted({workload.partition("/")[0] for workload in patched}):
             for flags in ((), ("--subresource=status",)):
@@ -90,8 +93,9 @@ def _body(moves: Moves, translation: MoveOperations) -> Iterator[str]:
         # Check that the server supports the admission policy; with no gated workload, its lack is only a
         # note. The first argument decides whether the error recommends `--steering cordons`.
         yield join(["check_policy", str(int(execution.cordons_suffice)), *gated])
-    yield "lock"
-    for operation in translation.operations:
+    yield "lock"  # keeps a second script from running at the same time
+    for operation in move_operations.operations:
+        # Both call the action. `step` announces it first, whereas a batch announces its own requests.
         runner = "queue" if operation.action in BATCH_ACTIONS else "step"
         yield join([runner, operation.description, operation.action, *operation.arguments])
 
@@ -130,7 +134,7 @@ def _flag(value: bool) -> str:
 
 
 def _summary(
-    moves: Moves, maintained: list[str], gated: list[str], translation: MoveOperations
+    moves: Moves, maintained: list[str], gated: list[str], move_operations: MoveOperations
 ) -> dict[str, list[str]]:
     """Return the sections of the script's header comment, by title."""
     execution = moves.execution
@@ -141,7 +145,7 @@ def _summary(
             is_unsteered = workload_of(by_name[step.bind]) in execution.unsteered
             routes[by_name[step.bind]].append("any node" if is_unsteered else step.node)
     # The operation `hold` closes the given nodes to kube-scheduler, or all nodes if none is given.
-    closes_all = any(item.action == "hold" and not item.arguments for item in translation.operations)
+    closes_all = any(item.action == "hold" and not item.arguments for item in move_operations.operations)
     unknown = ["unknown; compute the answer again with this release"]
     return {
         "Pods": [f"{pod.pod}: {' -> '.join(route)}" for pod, route in routes.items() if len(route) > 1],

@@ -80,6 +80,11 @@ class Operation(NamedTuple):
         return {"action": self.action, "about": self.description, "arguments": list(self.arguments)}
 
 
+def _is_terminating(pod: InvolvedPod) -> bool:
+    """Whether a pod is leaving by itself. Any other is pending (no `node`) or moves (has a `replacement`)."""
+    return bool(pod.node) and not pod.replacement
+
+
 def can_recreate_with_gate(pod: InvolvedPod) -> bool:
     """Whether a pod is pending, and can be deleted and recreated with a scheduling gate at no cost.
 
@@ -145,7 +150,7 @@ class MoveOperations:
         self._prepare()
         steps = one_at_a_time(moves.steps, pods) if self._holds_all else moves.steps
         # `_prepare` has already waited for these pods. Their steps would only split a run of bindings.
-        terminating = {pod.pod for pod in pods if not pod.replacement}
+        terminating = {pod.pod for pod in pods if _is_terminating(pod)}
         steps = (step for step in in_creation_order(steps, pods) if step.leave not in terminating)
         vacating: list[MoveStep] = []  # the steps since the last binding
         for is_binding, run in groupby(steps, lambda step: bool(step.bind)):
@@ -160,24 +165,23 @@ class MoveOperations:
         if moves.deferred:
             self._add("defer", deferral(moves.deferred))
 
-    def _add(self, action: str, about: str, *arguments: str) -> None:
-        self.operations.append(Operation(action, about, arguments))
+    def _add(self, action: str, description: str, *arguments: str) -> None:
+        self.operations.append(Operation(action, description, arguments))
 
     def _add_for_names(
-        self, action: str, about: str, names: Iterable[str | None], *, leading: Sequence[str] = ()
+        self, action: str, description: str, names: Iterable[str | None], *, leading: Sequence[str] = ()
     ) -> None:
         """Add one operation on some nodes or workloads, unless there are none.
 
-        Its arguments are `leading` and then the names, which also replace `{}` in the description
-        `description`.
+        Its arguments are `leading` and then the names, which also replace `{}` in the description.
         """
         if distinct := sorted(set(filter(None, names))):
-            self._add(action, about.format(", ".join(distinct)), *leading, *distinct)
+            self._add(action, description.format(", ".join(distinct)), *leading, *distinct)
 
-    def _add_to_batch(self, action: str, about: str, pod: InvolvedPod, *more: str) -> None:
+    def _add_to_batch(self, action: str, description: str, pod: InvolvedPod, *more: str) -> None:
         """Add an operation on a pod's slot to the current batch."""
         self._batch_pods.append(pod)
-        self._add(action, about, self._slots[pod], *more)
+        self._add(action, description, self._slots[pod], *more)
 
     def _record_step(self, *fields: str) -> None:
         """Add a record to `step_records`."""
@@ -191,8 +195,8 @@ class MoveOperations:
 
     def _prepare(self) -> None:
         """Add batch 0, which recreates pending pods with a gate and waits for terminating pods."""
-        # With gates, the workload of such a pod is always gated: an answer that binds a pending pod has no
-        # unsteered workloads (`free_moves.unsteered_workloads`).
+        # The test of `_steering` only excludes steering by cordons. With gates, a pending pod that can be
+        # recreated is always gated, since an answer that binds a pending pod has no unsteered workloads.
         to_recreate = [
             pod
             for pod in self._execution.pods
@@ -201,10 +205,10 @@ class MoveOperations:
         self._gate(to_recreate)
         for pod in to_recreate:
             self._in_transit.add(pod)
-            about = f"evict pending pod {pod.pod}, so that it is recreated gated"
-            self._add_to_batch("evict", about, pod, "", "gate", "0")  # no node, not delayed
+            description = f"evict pending pod {pod.pod}, so that it is recreated gated"
+            self._add_to_batch("evict", description, pod, "", "gate", "0")  # no node, not delayed
         for pod in self._execution.pods:
-            if pod.node and not pod.replacement:
+            if _is_terminating(pod):
                 self._record_step("leave", self._slots[pod])
                 self._add_to_batch("await_gone", f"wait until {pod.pod} is gone", pod, pod.uid)
         self._settle()
@@ -322,7 +326,7 @@ class MoveOperations:
         for pod, node in targets.items():
             self._record_step("bind", self._slots[pod], node)
             is_unsteered = pod.replacement and self._steering(pod) == "none"
-            about = (
+            description = (
                 f"let kube-scheduler place the new {pod.pod}"
                 if is_unsteered
                 else f"steer {pod.pod} to {node}"
@@ -330,7 +334,7 @@ class MoveOperations:
             is_held = self._holds_all or node in self._held
             blocker_slots = sorted((self._slots[other] for other in blockers[pod]), key=int)
             action = "place" if pod in self._in_transit else "admit"
-            self._add_to_batch(action, about, pod, node, _shell_flag(is_held), *blocker_slots)
+            self._add_to_batch(action, description, pod, node, _shell_flag(is_held), *blocker_slots)
 
     def _blockers_of(self, binding: MoveStep, evicted: set[InvolvedPod]) -> set[InvolvedPod]:
         """Return the evicted pods that must be gone before a binding; all, if the answer does not say."""

@@ -2,6 +2,9 @@
 
 Every request names the object by its uid, so that nothing happens to another one of the same name.
 
+In a step, `mark` starts a pod's eviction, `leave` waits until it is gone, and `bind` places a pod. *Deferred*
+pods get no request: they stay pending until Kueue or Volcano admits them, and kube-scheduler binds them.
+
 Sources: policy/v1 Eviction (registry/core/pod/storage/eviction.go); kube-scheduler framework/preemption
 (prepareCandidate) for deletions and nominations; plugins/defaultbinder for the binding.
 """
@@ -151,9 +154,10 @@ class _RequestBuilder:
             "reason": "PreemptionByScheduler",
             "message": f"kubestow: {description}",
         }
-        about = f"mark pod {pod.pod} as preempted"
+        summary = f"mark pod {pod.pod} as preempted"
         status = {"conditions": [condition]}
-        yield status_patch(number, "mark", about, place, pod.uid, status, if_refused=uses_eviction_api)
+        # The action "mark" only sets this condition, and is not the `mark` of a step.
+        yield status_patch(number, "mark", summary, place, pod.uid, status, if_refused=uses_eviction_api)
         yield Request(
             step=number,
             action="delete",

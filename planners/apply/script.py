@@ -69,10 +69,10 @@ def _plain_script(name: str, requests: Sequence[Request]) -> Iterator[str]:
 def _guarded_script(name: str, requests: Sequence[Request]) -> Iterator[str]:
     """Yield the lines of a script that checks the nodes first, and holds kube-scheduler back meanwhile."""
     nodes = {node.node: node for request in requests if (node := request.precondition)}
-    slots, steps = _slots_and_steps(requests)
+    slots, fit_records = _slots_and_fit_records(requests)
     yield header(name, {**_summary(requests), "Target nodes": list(nodes)})
     yield guarded_library("requests")
-    yield assignment("EXPECTED", *map("|".join, (*node_facts(nodes.values()), *steps)))
+    yield assignment("EXPECTED", *map("|".join, (*node_facts(nodes.values()), *fit_records)))
     yield assignment("SLOTS", *slots)
     yield "USES_GATES=0"  # so the cleanup needs no permission to delete the policy that adds scheduling gates
     yield "check_pods() {"
@@ -125,24 +125,28 @@ def _summary(requests: Sequence[Request]) -> dict[str, list[str]]:
     }
 
 
-def _slots_and_steps(requests: Sequence[Request]) -> tuple[list[str], list[tuple[str, ...]]]:
+def _slots_and_fit_records(requests: Sequence[Request]) -> tuple[list[str], list[tuple[str, ...]]]:
     """Return the records from which the script checks that the bindings still fit.
 
-    Each pod that is bound or awaited gets a numbered *slot*. A step is ("step", batch, action, slot, ...),
-    and a plan is a single batch.
+    Each pod that is bound or awaited gets a numbered *slot*. Once joined with "|", the records read:
+
+        step|0|leave|3          the pod in slot 3 frees its capacity
+        step|0|bind|4|node-a    the pod in slot 4 needs capacity on node-a
+
+    The 0 is the number of the batch. Only scripts for moves have several.
     """
     slots: list[str] = []
-    steps: list[tuple[str, ...]] = []
+    records: list[tuple[str, ...]] = []
     for request in requests:
         slot, key = len(slots), f"{request.place.namespace}/{request.place.name}"
         if request.subresource == "binding":
             uid, node = request.body["metadata"]["uid"], request.body["target"]["name"]
             slots.append(slot_record(slot, pod=key, uid=uid, role="pending"))
-            steps.append(("step", "0", "bind", str(slot), node))
+            records.append(("step", "0", "bind", str(slot), node))
         elif request.wait and request.wait.until == "gone" and request.place.resource == "pods":
             slots.append(slot_record(slot, pod=key, uid=request.wait.uid, role="leaving"))
-            steps.append(("step", "0", "leave", str(slot)))
-    return slots, steps
+            records.append(("step", "0", "leave", str(slot)))
+    return slots, records
 
 
 def _epilogue(requests: Sequence[Request]) -> str:
@@ -157,7 +161,7 @@ def _epilogue(requests: Sequence[Request]) -> str:
 def _line(request: Request) -> str:
     arguments = [_function(request), request.description, *_arguments(request)]
     if request.only_if_eviction_refused:
-        arguments.insert(0, "if_refused")
+        arguments.insert(0, "if_refused")  # a shell function that runs the rest only after such a refusal
     return " ".join(map(quote, arguments))
 
 
@@ -189,5 +193,6 @@ def _arguments(request: Request) -> list[str]:
     body = json.dumps(request.body, ensure_ascii=False, separators=(",", ":"))
     if request.verb == "patch":
         return [*target, request.subresource, _PATCH_TYPES[str(request.content_type)], body]
+    # With 1, `evict` goes on if a PodDisruptionBudget refuses, because the plan expects that.
     refusal_flag = [str(int(request.may_refuse))] if request.action == "evict" else []
     return [request.path, body, *refusal_flag]

@@ -37,16 +37,16 @@ if TYPE_CHECKING:
 
 
 def describe_deviation(
-    moving: MoveCluster, steps: Sequence[MoveStep], cordoned: Collection[str], *, exact: bool
+    move_cluster: MoveCluster, steps: Sequence[MoveStep], cordoned: Collection[str], *, exact: bool
 ) -> str:
     """Describe the first difference from the plan if the pods are only evicted; empty if there is none.
 
     The evictions follow the plan, and kube-scheduler tries a pending pod at these moments:
 
-    - A replacement as soon as it is created, which is while the evicted pod still terminates.
-    - All pending pods after a run of evictions, which is where the plan has its next run of bindings.
-    - A pod that is still pending once more at its planned binding, since a pod that was bound after its last
-      attempt may satisfy its affinity or spread.
+    1. A replacement as soon as it is created, which is while the evicted pod still terminates.
+    2. All pending pods after a run of evictions, which is where the plan has its next run of bindings.
+    3. A pod that is still pending once more at its planned binding, since a pod that was bound after its last
+       attempt may satisfy its affinity or spread.
 
     Parameters
     ----------
@@ -55,12 +55,14 @@ def describe_deviation(
     exact : bool
         Whether pods have to land on their planned nodes; otherwise any node will do.
     """
-    cluster = moving.cluster
-    changes, state = changes_of(moving, steps), State.initial(cluster)
+    cluster = move_cluster.cluster
+    changes, state = changes_of(move_cluster, steps), State.initial(cluster)
     schedulable = np.array([name not in cordoned for name in cluster.node_names], dtype=np.bool_)
     # The pods to schedule, as an ordered set: at first those that are pending already.
     queue = {
-        c.pod: None for c in changes if isinstance(c, Bind) and c.pod not in moving.original_by_replacement
+        c.pod: None
+        for c in changes
+        if isinstance(c, Bind) and c.pod not in move_cluster.original_by_replacement
     }
 
     def schedule(pods: Iterable[int]) -> None:
@@ -73,27 +75,28 @@ def describe_deviation(
 
     for is_binding, run in groupby(changes, key=lambda change: isinstance(change, Bind)):
         if is_binding:
-            schedule(queue)
+            schedule(queue)  # moment 2
         for change in run:
             match change:
                 case Cordon(node) | Uncordon(node):
                     schedulable[node] = isinstance(change, Uncordon)
                 case Mark(pod):
                     state.mark_terminating(pod)
-                    replacement = moving.replacement_of(pod)
+                    replacement = move_cluster.replacement_of(pod)
                     queue[replacement] = None
-                    # A replacement that moves again is replaced under its own index, so it must leave first.
+                    # A pod and all its successors have only two indices. So if a replacement moves again, its
+                    # own replacement has the same index, and cannot be scheduled until it has left.
                     reuses_index = replacement == pod
                     # A StatefulSet creates the replacement only once the old pod is gone.
                     owner = cluster.pods[pod].pod.metadata.controller
                     if not reuses_index and owner and owner.kind != "StatefulSet":
-                        schedule([replacement])
+                        schedule([replacement])  # moment 1
                 case Leave(pod):
                     state.remove(pod)
                 case Bind(pod, node):
                     if pod in queue:
-                        schedule([pod])
-                    key = cluster.pods[moving.original_by_replacement.get(pod, pod)].key
+                        schedule([pod])  # moment 3
+                    key = cluster.pods[move_cluster.original_by_replacement.get(pod, pod)].key
                     actual_node = int(state.node_of[pod])
                     if actual_node < 0:
                         return f"finds no free node for {key}"
