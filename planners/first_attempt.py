@@ -18,21 +18,29 @@ def after_first_attempt(snapshot: Snapshot) -> Snapshot:
 
     No time passes, so `NodeProvisioningFailed` does not hold and `provision` still buys nodes for such pods.
     """
-    pods = tuple(after_failed_attempt(p, snapshot.now) for p in snapshot.pods if p.key in snapshot.expanded)
-    has_criteria = any(
-        rule.fallback_criteria for pod in pods for rule in pod.spec.topology_spread_constraints
+    # Suppose that every new pod has failed once, to see which of them would then fall back.
+    as_if_failed = tuple(
+        after_failed_attempt(pod, snapshot.now) for pod in snapshot.pods if pod.key in snapshot.expanded
     )
+    has_criteria = any(
+        rule.fallback_criteria for pod in as_if_failed for rule in pod.spec.topology_spread_constraints
+    )
+    # The default constraints of a scheduler configuration may have criteria too.
     if not (has_criteria or snapshot.configuration):
         return snapshot
-    new = build_cluster(replace(snapshot, pods=pods))
-    candidates = {new.pods[i].key: i for i in new.pending if any(c.criteria for c in constraints_of(new, i))}
+    cluster_if_failed = build_cluster(replace(snapshot, pods=as_if_failed))  # it has no other pods
+    candidates = {
+        cluster_if_failed.pods[i].key: i
+        for i in cluster_if_failed.pending
+        if any(constraint.criteria for constraint in constraints_of(cluster_if_failed, i))
+    }
     if not candidates:
         return snapshot
     from ..solver.api import solve_greedy_round  # slow to import
 
     failed = [item.pod for item in solve_greedy_round(snapshot).plan.unschedulable if item.pod in candidates]
-    falling_back = {key for key in failed if fallen_back_constraints(new, candidates[key])}
-    updated = {pod.key: pod for pod in pods if pod.key in falling_back}
+    falling_back = {key for key in failed if fallen_back_constraints(cluster_if_failed, candidates[key])}
+    updated = {pod.key: pod for pod in as_if_failed if pod.key in falling_back}
     notes = (
         *assumption_about(
             "new pods fall back, as kube-scheduler's first attempt fails (PreemptionFailed)", updated
