@@ -20,6 +20,7 @@ RENAMED_MEMBERS: Final[dict[str, dict[str, str]]] = {
         "units": "matchers",
     },
     "Context": {"all_gone": "all_evicted", "any_bought": "any_node_exists", "lands": "placement_literal"},
+    "EventHandlers": {"bound": "pod_bound", "came": "pod_added", "gone": "pod_removed", "ran": "pod_updated"},
     "EvictionLimits": {"of_words": "from_document", "words": "document"},
     "FilterPlugin": {
         "in_turn": "skips_rejected_nodes",
@@ -31,6 +32,7 @@ RENAMED_MEMBERS: Final[dict[str, dict[str, str]]] = {
         "refuses": "always_rejects",
     },
     "LocalFilter": {"judge": "filter_nodes"},
+    "ObjectStore": {"parts": "children_of_composite"},
     "Plugin": {"by_load": "depends_only_on_load", "follow_taints": "update_taints"},
     "PodClass": {"bounded": "checks_resources", "served": "served_by_devices"},
     "PodInfo": {

@@ -8,7 +8,9 @@ from kubestow.encoders import Context, Family
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.framework.definitions.status import Code
+from kubestow.framework.events.objects import ObjectStore
 from kubestow.framework.plugins import FACTORIES, FilterPlugin, LocalFilter, Plugin, StaticFilter
+from kubestow.framework.queue.handlers import EventHandlers
 from kubestow.framework.queue.scheduling_queue import SchedulingQueue
 from kubestow.models.eviction_limits import EvictionLimits
 from kubestow.models.released_names import RENAMED_MEMBERS
@@ -28,7 +30,8 @@ def test_every_old_name_gives_the_current_member():
     instances = [problem, problem.cluster, problem.state, problem.cluster.pods[0], Context(problem)]
     instances += [problem.classes[0], problem.victims[0]]
     owners = {type(instance).__name__: instance for instance in instances}
-    owners |= {cls.__name__: cls for cls in (*HOOK_BASES, EvictionLimits, SchedulingQueue, Subject)}
+    classes = (*HOOK_BASES, EventHandlers, EvictionLimits, ObjectStore, SchedulingQueue, Subject)
+    owners |= {cls.__name__: cls for cls in classes}
     assert owners.keys() == RENAMED_MEMBERS.keys()
     for name, renamed in RENAMED_MEMBERS.items():
         for old, new in renamed.items():
