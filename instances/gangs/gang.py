@@ -51,13 +51,13 @@ class Gang:
         """
         if not self.children:
             self.minimum = max(self.minimum, min(total, len(self.pods)))
-        for child in self.children:  # one step for each child, which changes `min_pods`
+            return
+        while self.min_pods < total and self.minimum < len(self.children):
+            self.minimum += 1
+        for child in self.children:
             shortfall = total - self.min_pods
-            requires_all_children = self.minimum == len(self.children)
-            if requires_all_children:
+            if shortfall > 0:
                 child.require_pods(child.min_pods + shortfall)
-            elif shortfall > 0:
-                self.minimum += 1  # require one more child, whichever it is
 
     def simplified(self) -> Gang:
         """Return an equivalent gang with fewer levels; flat groups solve faster than trees."""

@@ -374,3 +374,9 @@ def test_kueue_suspends_a_job_manifest(uid, expand, placed):
     result = solve([*nodes(a1x=2, a2x=6), *queue(), manifest], expand=expand)
     assert len(result.placed) == placed
     assert any("--expand" in note for note in result.notes) == (not placed)
+
+
+def test_volcano_min_member_raises_the_minimum_of_every_subgroup():
+    policy = {"name": "s", "subGroupSize": 1, "minSubGroups": 1, "matchLabelKeys": ["volcano.sh/task-spec"]}
+    snapshot = snapshot_of([*NODES, *volcano({"a": 4, "b": 4}, minMember=8, subGroupPolicy=[policy])])
+    assert sum(group.spec.scheduling_policy.gang.min_count for group in snapshot.pod_groups) == 8
