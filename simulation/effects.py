@@ -161,7 +161,9 @@ class Effects:
         self._clear_lower_nominations(node, item.pod)
         self._requeue(item, plugins, message, node)
         uid, key = item.uid, item.key
-        world.agenda.after(world.delays.api, lambda: self._evict_victims(key, uid, node, victims, {node}))
+        world.agenda.after(
+            world.delays.preemption, lambda: self._evict_victims(key, uid, node, victims, {node})
+        )
 
     def _requeue(
         self,

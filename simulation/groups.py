@@ -219,7 +219,7 @@ class GroupScheduler:
         if decision.victims:
             world.record.metrics.preemption_attempts += 1
             world.record.metrics.victims.observe(len(decision.victims))
-            world.agenda.after(world.delays.api, lambda: self._evict(decision))
+            world.agenda.after(world.delays.preemption, lambda: self._evict(decision))
 
     def _evict(self, decision: GroupDecision) -> None:
         for victim, preemptor in decision.victims:

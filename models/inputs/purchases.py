@@ -35,7 +35,7 @@ class Offer:
         Of one node, in millionths.
     stock : int or None
         The number available; None if unknown.
-    copies : tuple of str
+    copied_from : tuple of str
         If the offer was derived from existing nodes, their names. New nodes are then copies of the first one,
         and `objects` is only descriptive.
     """
@@ -46,7 +46,7 @@ class Offer:
     objects: tuple[Mapping[str, Any], ...]
     price: int
     stock: int | None = None
-    copies: tuple[str, ...] = ()
+    copied_from: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -116,9 +116,12 @@ class Catalogue:
         return ChangeSet(
             name="purchase",
             title="Add the purchased nodes",
-            node_groups=tuple(item for offer, _ in new_nodes if not offer.copies for item in offer.objects),
+            node_groups=tuple(
+                item for offer, _ in new_nodes if not offer.copied_from for item in offer.objects
+            ),
             changes=tuple(
-                AddNodes(f"like:{offer.name}" if offer.copies else offer.name, n) for offer, n in new_nodes
+                AddNodes(f"like:{offer.name}" if offer.copied_from else offer.name, n)
+                for offer, n in new_nodes
             ),
         )
 

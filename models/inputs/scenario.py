@@ -189,7 +189,7 @@ class Delays:
     ----------
     cycle : int
         A scheduling cycle with its binding.
-    api : int
+    preemption : int
         The time from the decision to preempt until the API calls that remove the victims.
     start : int
         The time from binding until the pod is ready.
@@ -201,21 +201,21 @@ class Delays:
         How long pods tolerate an unreachable node, unless they specify it.
     driver : int
         How long a DRA driver takes to prepare a new ResourceClaim; 0 means no driver.
-    optimal : int
+    optimal_interval : int
         The interval between two rounds of the optimal scheduler.
-    budget : float
+    time_limit_seconds : float
         The time limit of each optimal round, in seconds of wall time.
     """
 
     cycle: int = SECOND // 1000
-    api: int = 0
+    preemption: int = 0
     start: int = SECOND
     stop: int = 30 * SECOND
     retry: int = 5 * SECOND
     unreachable_toleration: int = 300 * SECOND
     driver: int = 0
-    optimal: int = 5 * SECOND
-    budget: float = 10.0
+    optimal_interval: int = 5 * SECOND
+    time_limit_seconds: float = 10.0
 
 
 @dataclass(frozen=True, slots=True)

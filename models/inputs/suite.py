@@ -165,7 +165,7 @@ class KnownInstance:
     input : str
         A hash of the files that it was read from.
     rules : str
-        A description of the release, disabled gates and preference used.
+        A description of the release, the gates that differ from its defaults, and the preference used.
     tiers : mapping
         Scheduler (greedy, optimal) -> its tiers, the most important first.
     """
@@ -184,6 +184,7 @@ def rules_of(suite: Suite, instance: SuiteInstance) -> str:
     """Describe the release, gates and preference of a round, for `KnownInstance.rules`."""
     parts = [f"kube-scheduler {instance.kube_version.value}"]
     parts += [f"{gate}=false" for gate in instance.gates_off]
+    # From its release in `SINCE`, a gate is on anyway, so enabling it changes nothing.
     parts += [f"{gate}=true" for gate in instance.gates_on if SINCE[gate] > instance.kube_version]
     if suite.prefer != "none":
         parts.append(f"prefer {suite.prefer}")

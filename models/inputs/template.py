@@ -125,8 +125,10 @@ class Template:
                     update={"metadata": meta.model_copy(update={"labels": pod.metadata.labels})}
                 )
                 if groups:
-                    reference = pod.spec.scheduling_group if self.tree else None
-                    name = new_group_names[reference.pod_group_name if reference else groups[0].name]
+                    if self.tree and pod.spec.scheduling_group:  # each pod names its own leaf of the tree
+                        name = new_group_names[pod.spec.scheduling_group.pod_group_name]
+                    else:
+                        name = new_group_names[root.name]
                     copy = with_spec(copy, scheduling_group=PodSchedulingGroup(pod_group_name=name))
                 created = factory.with_claims(copy, self.owner)
                 factory.store(created)
@@ -148,10 +150,9 @@ class Template:
         """Store one copy of each group, parents first, and return the copies' names by original name."""
         new_names: dict[str | None, str] = {}
         for group, meta in zip(groups, metadata, strict=False):
-            # The group must have the copies' priority, or one copy could preempt another. A lone group that
-            # states none is left as it is, unless its pods have the default priority 0: their copies have -1,
-            # which is below the 0 that an unset priority counts as in preemption.
-            stays_unset = group.spec.priority is None and self.pod.priority != 0 and not self.tree
+            # A single group without a priority goes by its pods' priority, so it can stay without one. But in
+            # preemption it counts as 0, which would let copies of level -1 preempt each other.
+            stays_unset = group.spec.priority is None and not self.tree and self.level != -1
             update: dict[str, object] = {} if stays_unset else {"priority": self.level}
             if parent := new_names.get(group.spec.parent_composite_pod_group_name):
                 update["parent_composite_pod_group_name"] = parent

@@ -41,7 +41,7 @@ class TopologySpec(CustomPart):
 
     levels: tuple[TopologyLevel, ...] = Field(min_length=1, max_length=16)
 
-    def down_to(self, level: str) -> tuple[str, ...]:
+    def labels_down_to(self, level: str) -> tuple[str, ...]:
         """Return the node labels of a level and of all levels above it; empty if the level is unknown.
 
         A domain needs all of them, because a rack name may repeat in another block.

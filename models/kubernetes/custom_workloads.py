@@ -114,7 +114,8 @@ def _pod_sets(raw: Mapping[str, Any], row: WorkloadKindSpec, table: KindTable) -
 
 def _pod_sets_at(raw: Mapping[str, Any], paths: PodSetPaths) -> Iterator[dict[str, Any]]:
     """Yield the pod sets that `paths` describes in a raw object."""
-    entries = entries_at(raw, paths.each) if paths.each else [("", "main", raw)]
+    list_path = paths.each  # of a list or map with one pod set per entry
+    entries = entries_at(raw, list_path) if list_path else [("", "main", raw)]
     for where, key, entry in entries:
         template = value_at(entry, paths.template)
         if template is None:
@@ -122,7 +123,7 @@ def _pod_sets_at(raw: Mapping[str, Any], paths: PodSetPaths) -> Iterator[dict[st
         if not isinstance(template, dict):
             raise PathError(where + paths.template, "must be a pod template")
         factors = _count_factors(entry, paths, where)
-        # `less` pods of that size are in another pod set: a LeaderWorkerSet's size includes its leader.
+        # `paths.less` of these pods belong to another pod set, such as the leader of a LeaderWorkerSet.
         count = max(prod(factors) - paths.less, 0)
         suspended = paths.suspend and value_at(entry, paths.suspend) is True
         name = paths.name or (paths.name_path and value_at(entry, paths.name_path)) or key
@@ -140,10 +141,9 @@ def _count_factors(entry: Any, paths: PodSetPaths, where: str) -> list[int]:
     `min_replicas` and `max_replicas` bound the first number, and `at_most` caps the last.
     """
     factors = [_count(entry, path, where) for path in paths.count] or [1]
-    if paths.min_replicas:
-        factors[0] = max(
-            _count(entry, path, where, default=0) for path in (*paths.count[:1], paths.min_replicas)
-        )
+    if paths.min_replicas:  # an autoscaled pod set, which starts at its minimum if it states no replicas
+        replicas = _count(entry, paths.count[0], where, default=0) if paths.count else 0
+        factors[0] = max(replicas, _count(entry, paths.min_replicas, where, default=0))
     factors[0] = min(factors[0], _count(entry, paths.max_replicas, where, default=factors[0]))
     factors[-1] = min(factors[-1], _count(entry, paths.at_most, where, default=factors[-1]))
     return factors

@@ -18,7 +18,7 @@ KAI_FRACTION: Final = "gpu-fraction"
 KAI_MEMORY: Final = "gpu-memory"
 KAI_DEVICES: Final = "gpu-fraction-num-devices"
 KAI_MARKS: Final = (KAI_FRACTION, KAI_MEMORY, KAI_DEVICES)
-KAI_NUMBER: Final = r"\+?([0-9]{1,40}(\.[0-9]{0,40})?|\.[0-9]{1,40})([eE][-+]?[0-9]{1,3})?"
+KAI_FRACTION_PATTERN: Final = r"\+?([0-9]{1,40}(\.[0-9]{0,40})?|\.[0-9]{1,40})([eE][-+]?[0-9]{1,3})?"
 """A pattern for the values of `KAI_MARKS`: the decimal spellings of Go's ParseFloat."""
 KAI_CARD: Final = "runai-gpu-group"
 """The pod label that names a shared card; with several cards, the prefix of labels."""
@@ -33,14 +33,14 @@ class Plugin(NamedTuple):
     ----------
     cards_annotation, allocated : str
         The node annotation that lists the cards, and the pod annotation that lists the pod's shares.
-    number, memory, percentage, cores : str
+    card_count, memory, percentage, cores : str
         The resources that request a number of cards and, on each, MiB, a percentage of memory, and cores.
     """
 
     name: str
     cards_annotation: str
     allocated: str
-    number: str
+    card_count: str
     memory: str
     percentage: str
     cores: str
@@ -50,7 +50,7 @@ HAMI: Final = Plugin(
     name="hami",
     cards_annotation="hami.io/node-nvidia-register",
     allocated="hami.io/vgpu-devices-allocated",
-    number=GPU,
+    card_count=GPU,
     memory="nvidia.com/gpumem",
     percentage="nvidia.com/gpumem-percentage",
     cores="nvidia.com/gpucores",
@@ -59,7 +59,7 @@ VOLCANO: Final = Plugin(
     name="volcano",
     cards_annotation="volcano.sh/node-vgpu-register",
     allocated="volcano.sh/vgpu-ids-new",
-    number="volcano.sh/vgpu-number",
+    card_count="volcano.sh/vgpu-number",
     memory="volcano.sh/vgpu-memory",
     percentage="volcano.sh/vgpu-memory-percentage",
     cores="volcano.sh/vgpu-cores",

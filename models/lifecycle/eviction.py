@@ -36,8 +36,10 @@ def needs_disruption(pod: Pod, budget: PodDisruptionBudget, now: datetime, gaine
 def disruptions_allowed(budget: PodDisruptionBudget, gained: int = 0) -> int:
     """Return a PDB's allowed disruptions, if it has `gained` more healthy pods than its status counts."""
     status = budget.status
-    if not (status.expected_pods or status.desired_healthy):  # without counts, a deficit is unknown
+    has_counts = status.expected_pods or status.desired_healthy
+    if not has_counts:  # a gain might only fill a deficit that is unknown, so ignore gains but keep losses
         gained = min(gained, 0)
-    # The status never goes below 0, so a deficit of healthy pods has to be taken from the counts.
-    surplus = status.disruptions_allowed or min(status.current_healthy - status.desired_healthy, 0)
+    surplus = status.disruptions_allowed or 0
+    if surplus == 0:  # the status never goes below 0, but its counts may show a deficit of healthy pods
+        surplus = min(status.current_healthy - status.desired_healthy, 0)
     return max(surplus + gained, 0)

@@ -64,8 +64,10 @@ class NodeFactory:
         self.peers = tuple(node.name for node in peers)
         labels = template.metadata.labels
         self._name_label_keys = [HOST]  # label keys whose value is the node's own name
-        if is_copy or HOST in labels:
-            # A node may be named like its pool or group, whose label is still the same on all its nodes.
+        # A label whose value is the template's name gets each new node's name instead. That holds only if the
+        # template is a real node, and not for a label of a pool or group that the node is named after.
+        is_real_node = is_copy or HOST in labels
+        if is_real_node:
             self._name_label_keys += (
                 key
                 for key, value in labels.items()

@@ -157,9 +157,12 @@ class PodFactory:
             pod = with_spec(pod, **{field: getattr(sibling.spec, field) for field in _PRIORITY_FIELDS})
         return pod
 
-    def admitted(self, pod: Pod, file: str = "") -> Pod:
-        """Return a pod after mutating admission; raise InputError if its priority cannot be known."""
-        return admit(self.with_admission_changes(pod), self._priorities, file)
+    def admitted(self, pod: Pod, source: str = "") -> Pod:
+        """Return a pod after mutating admission.
+
+        If its priority cannot be known, raise an InputError that names `source`: a file, or the pod's owner.
+        """
+        return admit(self.with_admission_changes(pod), self._priorities, source)
 
     def replacement(self, old: Pod) -> Pod:
         """Return the pod that replaces `old`, under the same name and without its generated claims."""
@@ -170,10 +173,10 @@ class PodFactory:
         key = _replacement_key(old, template)
         if key not in self._replacements:
             self._replacements[key] = old, self._from_current_template(old, template)
-        _, templated = self._replacements[
-            key
-        ]  # shared by the replicas, so it lacks what is specific to `old`
-        templated = _with_individual_fields(templated, old.spec, template.spec)
+        # Equivalent replicas share the pod that was built for the first of them. Only its labels and spec are
+        # used, and the spec then gets the fields that are specific to `old`.
+        _, shared = self._replacements[key]
+        templated = _with_individual_fields(shared, old.spec, template.spec)
         meta = pod.metadata.model_copy(update={"labels": templated.metadata.labels})
         pod = pod.model_copy(update={"metadata": meta, "spec": templated.spec})
         if template.spec.volumes:
@@ -260,7 +263,7 @@ class PodFactory:
     def create(self, pod: Pod) -> str:
         """Admit and store a pod from `from_template`; return why it is rejected, or an empty string."""
         owner = self.owners.of(pod)
-        objects = self.with_claims(self.admitted(pod, " ".join(owner_key(pod))), owner)
+        objects = self.with_claims(self.admitted(pod, source=" ".join(owner_key(pod))), owner)
         accepted, reason = self.admissible_copies(objects)
         if not accepted:
             return reason

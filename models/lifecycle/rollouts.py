@@ -24,7 +24,7 @@ def rolling_workloads(snapshot: Snapshot) -> tuple[RollingWorkload, ...]:
     return (*snapshot.deployments, *snapshot.stateful_sets, *snapshot.daemon_sets)
 
 
-def rolls_out(item: object) -> bool:
+def has_automatic_updates(item: object) -> bool:
     """Whether a workload replaces its pods when its template changes."""
     if isinstance(item, Deployment):
         return not item.spec.paused
@@ -33,7 +33,9 @@ def rolls_out(item: object) -> bool:
 
 def updates_pod(item: RollingWorkload, pod: Pod) -> bool:
     """Whether a workload replaces one of its pods if that is outdated."""
-    return rolls_out(item) and not (isinstance(item, StatefulSet) and keeps_revision(item, ordinal_of(pod)))
+    return has_automatic_updates(item) and not (
+        isinstance(item, StatefulSet) and keeps_revision(item, ordinal_of(pod))
+    )
 
 
 def rollout_limits(item: Deployment | DaemonSet, desired: int) -> tuple[int, int]:

@@ -82,7 +82,8 @@ class Execution(PlanModel):
     outages : tuple of str or None
         Workloads that have no ready replica at some step; None in answers of earlier releases.
     stopped : tuple of InvolvedPod
-        Pods that serve only their drained node. They are evicted last, once their operator allows it.
+        Pods that stop with their drained node and get no replacement, such as Longhorn's instance managers.
+        They are evicted last, once their operator allows it.
     unsteered : dict
         Controllers (`namespace/Kind/name`) whose replacements need no steering. Each has a list of nodes, at
         least one of which always has capacity for them.
@@ -91,8 +92,8 @@ class Execution(PlanModel):
     related : dict
         For each controller, the controllers whose pods must be bound in the planned order with its pods.
     blocked : tuple of BlockedBinding or None
-        The bindings that wait for evictions. None in answers of earlier releases: every binding then waits
-        for its whole batch.
+        The bindings that wait for evictions; unrelated to `InvolvedPod.blocked`. None in answers of earlier
+        releases: every binding then waits for its whole batch.
     """
 
     needs_steering: bool

@@ -25,7 +25,7 @@ Fate = Literal["starts", "waits", "moves", "evicted", "spared", "comes", "queues
 
 
 class TierValue(PlanModel):
-    """Both schedulers' values of one tier; null if the round lacks the tier."""
+    """Both schedulers' values of one tier, with the bound on the optimum and whether it is proven."""
 
     optimal: int
     bound: int | None
@@ -90,8 +90,22 @@ class Rollout(PlanModel):
 class WhatIfScenario(PlanModel):
     """One set of changes, and the round after it.
 
-    `changes` uses the scenario file format. `pods` and `greedy_pods` list the pods whose outcome changes in
-    the optimum and with greedy. `first_difference` is the first tier whose optimum differs.
+    Attributes
+    ----------
+    changes : dict
+        The changes, in the scenario file format.
+    made_again : tuple of RecreatedPod
+        Pods that their controllers recreate, each with the node that it ran on.
+    lost, removed : tuple of str
+        Pods that are gone: those that nothing recreates, and those that need no replacement.
+    new_pods, daemons : tuple of str
+        Pods that are created for workloads, and for the DaemonSets of new nodes.
+    notes, assumptions : tuple of str
+        Warnings for the user, and the assumptions on which the result rests.
+    first_difference : str or None
+        The first tier whose optimum differs.
+    pods, greedy_pods : tuple of WhatIfPod
+        The pods whose outcome changes, in the optimum and with greedy.
     """
 
     name: str

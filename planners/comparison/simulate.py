@@ -68,7 +68,7 @@ class OptimalScheduler:
             return
         self._round_scheduled = True
         now = self._world.clock.now
-        interval = self._world.delays.optimal  # the scenario's time between two optimal rounds
+        interval = self._world.delays.optimal_interval
         # A round at this instant has found the pods in backoff unavailable, so another would be empty too.
         would_be_empty = now == self._last_empty_round and not lengths["active"]
         at_round_limit = now == self._last_round_time and self._rounds_at_this_time >= _MAX_ROUNDS
@@ -155,7 +155,7 @@ class OptimalScheduler:
             elif pod.spec.scheduling_gates and self._groups.name(pod) is not None:
                 pods.append(pod)  # A gated pod still counts as a member of its group.
         snapshot = replace(base, pods=tuple(pods))
-        seconds_per_round = world.delays.budget
+        seconds_per_round = world.delays.time_limit_seconds
         options = SolveOptions(time_limit=seconds_per_round, workers=1, seed=world.scenario.seed)
         solved = solve_round(snapshot, options, after=self._previous_round)
         self._previous_round = solved if self._warm else None

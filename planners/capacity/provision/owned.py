@@ -58,7 +58,7 @@ def _labels(offer: Offer) -> dict[str, str]:
 
 
 def _matches_offer(node: Node, offer: Offer, group_label: str) -> bool:
-    if source_nodes := offer.copies:  # the names of the nodes from which the offer was derived
+    if source_nodes := offer.copied_from:
         return node.name in source_nodes
     labels, template = node.metadata.labels, _labels(offer)
     if offer.zone and labels.get(ZONE) != offer.zone:
