@@ -145,18 +145,18 @@ class _PodCounts:
         for pod in objects.of(Pod):
             owner = pod.metadata.controller
             key = (pod.namespace, owner.kind, owner.name) if owner else (pod.namespace, "", "")
-            if pod.status.phase == "Succeeded":
+            is_live = not (pod.is_terminal or pod.is_terminating)
+            has_succeeded = pod.status.phase == "Succeeded"
+            if has_succeeded:
                 self._succeeded[key] += 1
-            elif pod.is_terminal:
-                continue
-            elif pod.is_terminating:
-                self._terminating[key] += 1
-                continue
-            elif owner is None:
+            elif is_live and owner is None:
                 orphans.append((pod.namespace, pod.metadata.labels))
-            else:
+            elif is_live:
                 self._active[key] += 1
-            self._indexes.setdefault(key, set()).add(pod.metadata.annotations.get(COMPLETION_INDEX, ""))
+            elif not pod.is_terminal:
+                self._terminating[key] += 1
+            if is_live or has_succeeded:  # the index of a failed or terminating pod is free again
+                self._indexes.setdefault(key, set()).add(pod.metadata.annotations.get(COMPLETION_INDEX, ""))
         self._orphans = LabelIndex(orphans)
         self._of_lost_replica_sets: Counter[str] = Counter()  # by the key of their Deployment
         for (namespace, kind, name), number in self._active.items():
@@ -226,7 +226,9 @@ def _of_deployment(objects: Objects, pods: _PodCounts, file: str, deployment: De
         newest = max(owned, key=_revision) if owned else _first_replica_set(deployment)
         if not owned and not objects.has("ReplicaSet", newest.key):
             objects.include(file, newest)
+        # A paused Deployment does not roll out its template, so its ReplicaSet keeps using the earlier one.
         template = (newest if deployment.spec.paused else deployment).spec.template
+        # Only the ReplicaSet's template has pod-template-hash, which its selector requires.
         labels = newest.spec.template.metadata.labels | template.metadata.labels
         for name in pods.new_names(deployment, number):
             objects.include(file, from_template(newest, template, name, labels))
@@ -253,9 +255,9 @@ def _of_stateful_set(objects: Objects, file: str, stateful_set: StatefulSet) -> 
     spec, prefix = stateful_set.spec, f"{stateful_set.key}-"
     start = spec.ordinals.start if spec.ordinals is not None else 0
     ordinals = range(start, start + spec.replicas)
-    # So many replicas are rejected whichever pods exist, and their ordinals would take too long to test.
-    too_many = spec.replicas > MAX_PODS and spec.replicas > MAX_PODS + len(objects.of(Pod))
-    existing = 0 if too_many else sum(objects.has("Pod", f"{prefix}{ordinal}") for ordinal in ordinals)
+    existing = 0
+    if not _exceeds_limit(objects, spec.replicas):  # otherwise the ordinals could take too long to test
+        existing = sum(objects.has("Pod", f"{prefix}{ordinal}") for ordinal in ordinals)
 
     def create(number: int) -> None:
         for ordinal in ordinals:
@@ -263,6 +265,13 @@ def _of_stateful_set(objects: Objects, file: str, stateful_set: StatefulSet) -> 
                 _include_ordinal(objects, file, stateful_set, ordinal)
 
     return _Expansion(file, stateful_set, "spec.replicas", spec.replicas - existing, create)
+
+
+def _exceeds_limit(objects: Objects, replicas: int) -> bool:
+    """Whether a workload lacks more than `MAX_PODS` pods, even if it owns every pod of the input."""
+    if replicas <= MAX_PODS:  # the usual case, which need not list the pods
+        return False
+    return replicas - len(objects.of(Pod)) > MAX_PODS
 
 
 def _include_ordinal(objects: Objects, file: str, stateful_set: StatefulSet, ordinal: int) -> None:

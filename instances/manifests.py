@@ -86,22 +86,26 @@ def parse_snapshot(
     contents: Iterable[tuple[str, bytes]],
     *,
     name: str,
-    more: Iterable[Mapping[str, Any]] | None = None,
+    extra_objects: Iterable[Mapping[str, Any]] = (),
+    allow_empty: bool = False,
     now: datetime | None = None,
     expand: bool = False,
     feature_gates: FeatureGates | None = None,
     listener: ProgressListener = ignore_progress,
 ) -> Snapshot:
-    """Read a snapshot from (file name, content) pairs; otherwise as `load_snapshot`."""
+    """Read a snapshot from (file name, content) pairs; otherwise as `load_snapshot`.
+
+    `extra_objects` are raw objects in addition to those of the files; their errors name `name`. With
+    `allow_empty`, files without any manifest are no error.
+    """
     objects = Objects(listener)
     empty = True
     with bulk_allocation():
         for file, content in contents:
             empty &= not objects.add_file(file, content)
-        # Raw objects in addition to those of the files, which may then be empty; their errors name `name`.
-        for number, raw in enumerate(more or ()):
+        for number, raw in enumerate(extra_objects):
             objects.add(name, raw, f"items[{number}]")
-        if empty and more is None:
+        if empty and not allow_empty:
             problem = "holds no manifest" if objects.skipped else "is empty"
             message = f"{problem}; expected Kubernetes objects, such as `kubectl get -o json` prints"
             raise InputError(name, "", "", message)

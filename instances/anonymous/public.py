@@ -1,6 +1,6 @@
 """Allow-lists of public names, which an anonymous snapshot keeps.
 
-They list whole names, not domains, because anyone can create a label under kubernetes.io.
+Labels are listed by their whole names, not by domain, because anyone can create one under kubernetes.io.
 """
 
 from typing import Final
@@ -50,9 +50,13 @@ RESOURCES: Final = (
     r"|(nvidia|amd)\.com/gpu|nvidia\.com/mig-\d+g\.\d+gb|google\.com/tpu"
     r"|nvidia\.com/gpu(mem|mem-percentage|cores)|volcano\.sh/vgpu-(number|memory|memory-percentage|cores)"
 )
+"""A pattern for resource names."""
+
 RESOURCE_DOMAINS: Final = ("nvidia.com", "amd.com", "google.com")
+"""Vendors' domains. In a resource name that is not public, only such a domain is kept."""
 
 API_VALUES: Final = (
+    r"(?:)"  # the empty string
     r"|\d+%?|True|False|Unknown|Always|OnFailure|Never|Restart|RestartAllContainers"
     r"|Pending|Running|Succeeded|Failed|Available|Bound|Released|Lost|Proposed|InProgress|Deferred|Infeasible"
     r"|ReadWriteOnce|ReadOnlyMany|ReadWriteMany|ReadWriteOncePod|Filesystem|Block|Retain|Delete|Recycle"

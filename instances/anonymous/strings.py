@@ -316,7 +316,7 @@ class StringRewriter:
     def _gpu_annotation(self, key: str, text: str) -> str | None:
         """Return an annotation about shared GPUs with other card ids; None for any other annotation."""
         if key in gpu_sharing.KAI_MARKS:
-            return text if re.fullmatch(gpu_sharing.KAI_NUMBER, text) else ""
+            return text if re.fullmatch(gpu_sharing.KAI_FRACTION_PATTERN, text) else ""
         for plugin in gpu_sharing.PLUGINS:
             if key == plugin.allocated:
                 holdings = gpu_sharing.read_holdings(text)

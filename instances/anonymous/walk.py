@@ -153,7 +153,7 @@ def _rewrite_label_value(rewriter: StringRewriter, raw: Mapping[str, Any], value
 @cache
 def _fields(model: type[BaseModel]) -> dict[str, _FieldHandling]:
     """Return how each field of a model is handled, by every name that it has or had."""
-    parts = shape_of(model).parts
+    parts = shape_of(model).nested_fields
     return {
         alias: _FieldHandling(role_of(model, names[0]), parts.get(alias), holds_text(annotation))
         for names, annotation in fields_of(model)

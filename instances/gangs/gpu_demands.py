@@ -18,10 +18,14 @@ if TYPE_CHECKING:
     from .translation import Translation
 
 _MAX_CARDS: Final = 32
+"""The most devices that DRA allocates to one ResourceClaim."""
 
 
 class Share(NamedTuple):
-    """A request for equal parts of `cards` GPUs: `memory` MiB each, or if that is 0, a `fraction`."""
+    """A request for equal parts of `cards` GPUs: `memory` MiB each, or if that is 0, a `fraction`.
+
+    `cores` is the percentage of each card's compute that it requests.
+    """
 
     cards: int
     memory: int = 0
@@ -48,7 +52,7 @@ def kai_fraction(translation: Translation, pod: Pod) -> Share | None:
     cards = translation.read_count(pod, gpu_sharing.KAI_DEVICES) or 1
     if memory and not fraction and re.fullmatch(r"[1-9][0-9]{0,8}", memory):
         return Share(cards, int(memory))
-    if re.fullmatch(gpu_sharing.KAI_NUMBER, fraction) and 0 < Fraction(fraction) <= 1:
+    if re.fullmatch(gpu_sharing.KAI_FRACTION_PATTERN, fraction) and 0 < Fraction(fraction) <= 1:
         return Share(cards, fraction=Fraction(fraction))
     key, expected = (
         (gpu_sharing.KAI_FRACTION, "a number above 0 and up to 1")
@@ -61,7 +65,7 @@ def kai_fraction(translation: Translation, pod: Pod) -> Share | None:
 
 
 def whole_cards(pod: Pod) -> list[Share]:
-    """Return a pod's request for whole GPUs."""
+    """Return a pod's request for whole GPUs. One too large for a claim stays a plain resource request."""
     cards = pod_requests(pod).get(gpu_sharing.GPU, 0)
     return [Share(cards)] if 0 < cards <= _MAX_CARDS else []
 
@@ -75,7 +79,7 @@ def plugin_shares(plugin: gpu_sharing.Plugin, pod: Pod) -> list[Share]:
             amounts.get(n, 0) for n in (plugin.memory, plugin.percentage, plugin.cores)
         )
         default_cards = 1 if memory or percentage or cores else 0
-        cards = amounts.get(plugin.number) or default_cards
+        cards = amounts.get(plugin.card_count) or default_cards
         if cards:
             shares.append(Share(cards, memory, Fraction(min(percentage or 100, 100), 100), min(cores, 100)))
     return shares

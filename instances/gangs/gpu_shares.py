@@ -13,8 +13,8 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import replace
-from itertools import zip_longest
-from typing import TYPE_CHECKING, Any
+from itertools import repeat, zip_longest
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...models.kubernetes import gpu_sharing
 from ...models.kubernetes.gpu_sharing import HAMI, SHARE_CLAIM, VOLCANO, Card
@@ -32,6 +32,16 @@ if TYPE_CHECKING:
     from .translation import Translation
 
 
+class _NodeCards(NamedTuple):
+    """The cards of a node, and the system that shares them."""
+
+    system: str
+    cards: list[Card]
+
+
+_NO_CARDS = _NodeCards("", [])
+
+
 def translate(translation: Translation) -> None:
     """Give the nodes that share GPUs their cards, and each pod that uses them a claim."""
     snapshot = translation.snapshot
@@ -43,7 +53,7 @@ def translate(translation: Translation) -> None:
         key in node.metadata.annotations for node in snapshot.nodes for key in cards_annotations
     ):
         return
-    cards = {node.name: cards_of(node, snapshot.name) for node in snapshot.nodes}
+    cards = {node.name: _NodeCards(*cards_of(node, snapshot.name)) for node in snapshot.nodes}
     systems = {system for system, node_cards in cards.values() if node_cards and system != KAI}
     if uses_kai:
         systems.add(KAI)
@@ -74,25 +84,20 @@ def _card_names(pod: Pod) -> list[str]:
 
 
 class _ClaimBuilder:
-    """Builds the claims and claim templates. `cards` has each node's system and cards, by node name."""
+    """Builds the claims and claim templates. `nodes` is by node name."""
 
-    def __init__(
-        self, translation: Translation, cards: dict[str, tuple[str, list[Card]]], systems: set[str]
-    ) -> None:
-        self._translation, self._cards, self._systems = translation, cards, systems
+    def __init__(self, translation: Translation, nodes: dict[str, _NodeCards], systems: set[str]) -> None:
+        self._translation, self._nodes, self._systems = translation, nodes, systems
+        all_cards = [(node.system, card) for node in nodes.values() for card in node.cards]
         # By system, the distinct memory sizes of its cards.
         self._card_sizes = {
-            system: sorted(
-                {card.memory for name, node_cards in cards.values() if name == system for card in node_cards}
-            )
+            system: sorted({card.memory for its_system, card in all_cards if its_system == system})
             for system in systems
         }
-        self._no_kai_cards = all(system != KAI or not node_cards for system, node_cards in cards.values())
-        self._systems_with_mig = {
-            system for system, node_cards in cards.values() if any(card.is_mig for card in node_cards)
-        }
+        self._no_kai_cards = all(system != KAI for system, _ in all_cards)
+        self._systems_with_mig = {system for system, card in all_cards if card.is_mig}
         self._card_indexes = {
-            node: {card.id: k for k, card in enumerate(node_cards)} for node, (_, node_cards) in cards.items()
+            name: {card.id: k for k, card in enumerate(node.cards)} for name, node in nodes.items()
         }
         self._kai_card_indexes: dict[str, dict[str, int]] = {}  # by node and card name
         self._used: Counter[tuple[str, int]] = Counter()  # allocated MiB by node and card index
@@ -108,8 +113,7 @@ class _ClaimBuilder:
         if HAMI.name in self._systems and (shares := plugin_shares(HAMI, pod)):
             # HAMi and KAI both read nvidia.com/gpu, so a request for whole cards could be for either.
             if pod.spec.node_name:
-                node_system, _ = self._cards.get(pod.spec.node_name, ("", []))
-                is_hami = node_system == HAMI.name
+                is_hami = self._nodes.get(pod.spec.node_name, _NO_CARDS).system == HAMI.name
             else:
                 is_whole = all(share.is_whole for share in shares)
                 is_hami = (
@@ -134,8 +138,8 @@ class _ClaimBuilder:
         translation = self._translation
         template = self._template(pod.namespace, system, tuple(shares))
         claim = device_claim(pod, SHARE_CLAIM, template.spec.spec, ObjectMeta())
-        node_system, node_cards = self._cards.get(pod.spec.node_name or "", ("", []))
-        if node_system == system and node_cards:
+        node = self._nodes.get(pod.spec.node_name or "", _NO_CARDS)
+        if node.system == system and node.cards:
             claim = ResourceClaim.model_validate(
                 claim.to_manifest() | {"status": self._claim_status(pod, system, shares)}
             )
@@ -194,21 +198,20 @@ class _ClaimBuilder:
     def _claim_status(self, pod: Pod, system: str, shares: list[Share]) -> dict[str, Any]:
         """Return the allocation of a running pod."""
         node = pod.spec.node_name or ""
-        _, cards = self._cards[node]
-        card_names = _card_names(pod)
-        # The pod records its cards in the order of its shares, so each card of a share takes the next record.
-        # KAI's labels give names without holdings.
-        records = zip_longest(card_names, _holdings(pod))
-        # A pod may request a huge number of cards. Beyond this many, no record and no card is left.
-        max_cards = len(card_names) + len(cards)
+        cards = self._nodes[node].cards
+        # The pod lists its cards in the order of its shares. KAI's labels give names without holdings.
+        remaining = list(zip_longest(_card_names(pod), _holdings(pod)))
         results: list[dict[str, Any]] = []
         for k, share in enumerate(shares):
+            listed, remaining = remaining[: share.cards], remaining[share.cards :]
+            healthy = [
+                (name, holding)
+                for name, holding in listed
+                if not holding or system == KAI or name in self._card_indexes[node]
+            ]
+            unlisted = repeat(("", None), min(share.cards - len(listed), len(cards)))
             used_cards: list[int] = []
-            for _ in range(min(share.cards, max_cards)):
-                name, holding = next(records, ("", None))
-                is_unhealthy_or_unknown = holding and system != KAI and name not in self._card_indexes[node]
-                if is_unhealthy_or_unknown or len(used_cards) == len(cards):
-                    continue
+            for name, holding in [*healthy, *unlisted][: len(cards)]:  # at most all cards of the node
                 card_index = self._card_of(node, system, name, share, used_cards)
                 amounts = _amounts(system, share, cards[card_index].memory)
                 if holding:
@@ -237,7 +240,7 @@ class _ClaimBuilder:
 
         KAI's card names are arbitrary, so each new one gets the next index.
         """
-        _, cards = self._cards[node]
+        cards = self._nodes[node].cards
         if name and system == KAI:
             numbers = self._kai_card_indexes.setdefault(node, {})
             return numbers.setdefault(name, len(numbers) % len(cards))

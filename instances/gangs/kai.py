@@ -150,7 +150,7 @@ def _tree(
 
     def label_keys(topology: str, level: str) -> tuple[str, ...]:
         """Return the node labels that identify a domain of a level, from the top of the Topology down."""
-        labels = topologies[topology].down_to(level) if topology in topologies else ()
+        labels = topologies[topology].labels_down_to(level) if topology in topologies else ()
         if level and not labels:
             translation.caveat(
                 f"no KAI Topology in the input has the level {level}; using it as a node label", pods
@@ -165,7 +165,7 @@ def _tree(
                 name, 1 if subgroup.min_member is None else subgroup.min_member, members.pop(name, [])
             )
         elif subgroup.min_sub_group in (None, len(children)):
-            gang = translation.all_of(name, children)
+            gang = translation.combine_subgroups(name, children)
         else:
             gang = Gang(name, subgroup.min_sub_group or 0, children=children)
         levels = subgroup.topology_constraint

@@ -17,7 +17,7 @@ from ...models.kubernetes.pod import Pod
 from .gang import Gang
 from .kueue_admission import KueueAdmission, QueuedSet
 from .kueue_flavors import HOSTNAME, FlavorChoice, Flavors
-from .kueue_workloads import Members, desired_pod_count, request_of, workloads_with_pods
+from .kueue_workloads import Members, annotated_topology_request, desired_pod_count, workloads_with_pods
 from .translation import Translation, group_pods_by
 
 
@@ -42,9 +42,11 @@ class _Adapter:
         self._flavors = Flavors(translation)
         self.admission = KueueAdmission(translation, self._flavors)
         nodes = translation.snapshot.nodes
-        # Node labels, by hostname label and by node name.
-        self._labels = {node.metadata.labels.get(HOSTNAME, node.name): node.metadata.labels for node in nodes}
-        self._labels |= {node.name: node.metadata.labels for node in nodes}
+        # A running pod refers to its node by name, and a pinned pod by hostname label. Both are keys here.
+        self._node_labels = {
+            node.metadata.labels.get(HOSTNAME, node.name): node.metadata.labels for node in nodes
+        }
+        self._node_labels |= {node.name: node.metadata.labels for node in nodes}
 
     def gang(self, workload: kueue.KueueWorkload, members: Members) -> Gang:
         """Return the gang of a Workload, and register the Workload for admission."""
@@ -59,7 +61,9 @@ class _Adapter:
             minimum = min(pod_set.min_count or desired, desired)
             if started:  # a started job is not held back for pods that it does not have
                 minimum = min(minimum, len(pods))
-            request = pod_set.topology_request or request_of(self._translation, workload, pod_set.template)
+            request = pod_set.topology_request or annotated_topology_request(
+                self._translation, workload, pod_set.template
+            )
             choices = self._flavors.choices(workload, pod_set.name, request, pods) if pods else []
             sets.append(QueuedSet(pod_set, pods, choices))
             if not (pods or minimum):
@@ -79,12 +83,15 @@ class _Adapter:
             else:
                 children.append(gang)
         self.admission.add(workload, sets)
-        return self._translation.all_of(workload.name, [*pod_set_groups.values(), *children])
+        return self._translation.combine_subgroups(workload.name, [*pod_set_groups.values(), *children])
 
     def _domain(self, pod: Pod, keys: Sequence[str]) -> tuple[str, ...]:
         """Return the domain that a pod runs in or selects; empty if it has none yet."""
         selector = self._translation.current(pod).spec.node_selector
-        labels = self._labels.get(pod.spec.node_name or selector.get(HOSTNAME, ""), selector)
+        node = pod.spec.node_name or selector.get(HOSTNAME, "")
+        node_labels = self._node_labels.get(node)  # if the pod runs on a node, or is pinned to one
+        # Otherwise its selector may pin it to a larger domain, such as a rack.
+        labels = selector if node_labels is None else node_labels
         return tuple(labels[key] for key in keys) if labels.keys() >= set(keys) else ()
 
     def _pin_to_assigned_domains(
@@ -105,15 +112,21 @@ class _Adapter:
     def _constrain(
         self, gang: Gang, choices: list[FlavorChoice], pod_set: kueue.PodSet, request: kueue.TopologyRequest
     ) -> None:
-        """Give a pod set's gang its flavor and topology constraints, and split it into slices."""
+        """Give a pod set's gang its flavor and topology constraints, and split it into slices.
+
+        The pod set takes one flavor from each of `choices`, such as one for CPU and memory and one for GPUs.
+        """
         pods = gang.pods
         self._remove_pins_and_gates(pods, self._keys_set_by_kueue(choices, pod_set, request))
-        if request.pod_set_slice_required_topology and not request.layers and len(pods) > 1:
+        # `layers` has an entry for a slice level only if the request also gives a size.
+        lacks_slice_size = request.pod_set_slice_required_topology and not request.layers
+        if lacks_slice_size and len(pods) > 1:
             self._translation.keep_pending(f"a slice topology has no size; set {kueue.SLICE_SIZE}", pods)
         keys_of_level = partial(self._flavors.label_keys_of_level, choices, pods)
         flavor_keys: list[str] = []  # pods that agree on these node labels use the same flavor
         for choice in choices:
-            flavor_keys += self._flavors.restrict(choice, pods)  # also confines the pods to the flavors
+            self._flavors.restrict(choice, pods)
+            flavor_keys += choice.distinguishing_labels()
         gang.required = tuple(flavor_keys) + keys_of_level(request.required)
         gang.preferred = keys_of_level(request.preferred)
         layers = [(layer.size, keys_of_level(layer.topology)) for layer in request.layers if layer.size > 1]

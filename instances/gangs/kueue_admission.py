@@ -7,6 +7,8 @@ sets* of equal pods, and each pod set takes its resources from a *flavor* (a kin
 The results go into each pod's `spec.queueing` (see `Queueing`). A pod's *charge* is the amount that it uses
 of each quota. Rules that are not modelled become *caveats*: warnings on the pods whose outcome they could
 change. The last argument of `caveat`, "placed" or "pending", is the outcome that may be wrong.
+
+Edits never change a `Pod` object: `pod` stays as in the input, and `translation.current(pod)` has the edits.
 """
 
 from __future__ import annotations
@@ -212,12 +214,14 @@ class KueueAdmission:
     def _add_quotas(self) -> None:
         """Add the quotas to the translation, each with the usage that admitted Workloads have reserved."""
         used = sum((entry.job.usage for entry in self._admitted), Counter[str]())
-        # `_allow_preemption` has cleared `reserved` on possible victims, so that evicting one frees quota.
-        # Such a pod is charged on its own, and must not also count in `used`.
+        # `_reserve` counted each pod in its job's usage and marked it `reserved`. `_allow_preemption` then
+        # unmarked the possible victims, so that evicting one frees quota. The solver charges those pods
+        # itself, so they must not also count in `used`.
         for pod in (self._translation.current(pod) for entry in self._admitted for pod in entry.job.running):
             if (queueing := pod.spec.queueing) and not queueing.reserved:
                 for [charge] in queueing.charges:  # from `_fixed_charges`, so without alternatives
                     used.subtract(dict(charge.amounts))
+        # The floor of 0 is a precaution: `_reserve` has added every charge that it put on a running pod.
         self._translation.quotas += [
             replace(quota, used=max(used[name], 0)) for name, quota in self._usage.quotas.items()
         ]

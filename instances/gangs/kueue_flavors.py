@@ -5,8 +5,8 @@ A *flavor* is a kind of node, described by labels and taints. A ClusterQueue div
 from each group that it uses. A flavor may name a Topology, whose *levels* are node labels such as block and
 rack.
 
-`Flavors.choices` finds the eligible flavors, `restrict` limits the pods to their nodes, and `keys` resolves a
-level. `Translation` explains `keep_pending`, `caveat` and `edit`.
+`Flavors.choices` finds the eligible flavors, and `restrict` limits the pods to their nodes. `Translation`
+explains `keep_pending`, `caveat` and `edit`.
 """
 
 from collections.abc import Mapping, Sequence
@@ -31,6 +31,17 @@ class FlavorChoice(NamedTuple):
     flavors: list[kueue.ResourceFlavor]
     resources: tuple[str, ...] = ()
 
+    def common_labels(self) -> dict[str, str]:
+        """Return the node labels that all the flavors have with the same value."""
+        first, *others = (flavor.spec.node_labels for flavor in self.flavors)
+        return {key: value for key, value in first.items() if all(item.get(key) == value for item in others)}
+
+    def distinguishing_labels(self) -> tuple[str, ...]:
+        """Return the label keys that all the flavors have, but with different values."""
+        first, *others = (flavor.spec.node_labels for flavor in self.flavors)
+        common = self.common_labels()
+        return tuple(key for key in first if key not in common and all(key in item for item in others))
+
 
 class Flavors:
     """The flavors, queues and topologies of a snapshot."""
@@ -45,6 +56,11 @@ class Flavors:
         self._local_queues = translation.objects(LocalQueue)
         self._overlaps: dict[tuple[str, str], bool] = {}
 
+    @property
+    def _input_has_flavors(self) -> bool:
+        """Whether the input has any ResourceFlavor. If not, every flavor is assumed to match all nodes."""
+        return bool(self._flavors)
+
     def queue_of(self, workload: kueue.KueueWorkload) -> ClusterQueue | None:
         """Return the ClusterQueue of a Workload, if the input has it."""
         local = self._local_queues.get(f"{workload.namespace}/{workload.spec.queue_name}")
@@ -55,8 +71,10 @@ class Flavors:
 
     def missing(self, queue: ClusterQueue) -> str:
         """Return a queue's flavor that is not in the input; empty if all are, or if the input has none."""
+        if not self._input_has_flavors:
+            return ""
         names = (item.name for group in queue.spec.resource_groups for item in group.flavors)
-        return next((name for name in names if self._flavors and name not in self._flavors), "")
+        return next((name for name in names if name not in self._flavors), "")
 
     def overlap(self, one: kueue.ResourceFlavor, other: kueue.ResourceFlavor) -> bool:
         """Whether a node has the labels of two flavors."""
@@ -70,88 +88,102 @@ class Flavors:
 
     def of_node(self, queue: ClusterQueue, labels: Mapping[str, str]) -> dict[str, str]:
         """Return, for each resource of a queue, the first flavor that a node belongs to."""
-        return {
-            resource: flavor.name
-            for choice in self._offered(queue)
-            for flavor in reversed(choice.flavors)
-            if flavor.spec.node_labels.items() <= labels.items()
-            for resource in choice.resources
-        }
+        flavor_by_resource: dict[str, str] = {}
+        for choice in self._offered(queue):
+            for flavor in choice.flavors:
+                if flavor.spec.node_labels.items() <= labels.items():
+                    flavor_by_resource |= dict.fromkeys(choice.resources, flavor.name)
+                    break
+        return flavor_by_resource
 
     def _offered(self, queue: ClusterQueue) -> list[FlavorChoice]:
-        """Return the flavors of each resource group. If the input has no flavors, each matches all nodes."""
-        return [
-            FlavorChoice(
-                [
-                    self._flavors.get(item.name) or kueue.ResourceFlavor(metadata=ObjectMeta(name=item.name))
-                    for item in group.flavors
-                    if item.name in self._flavors or not self._flavors
-                ],
-                group.covered_resources,
-            )
-            for group in queue.spec.resource_groups
-        ]
+        """Return the flavors of each resource group of a queue."""
+        choices = []
+        for group in queue.spec.resource_groups:
+            names = [item.name for item in group.flavors]
+            if self._input_has_flavors:
+                flavors = [self._flavors[name] for name in names if name in self._flavors]
+            else:
+                flavors = [kueue.ResourceFlavor(metadata=ObjectMeta(name=name)) for name in names]
+            choices.append(FlavorChoice(flavors, group.covered_resources))
+        return choices
 
     def choices(
         self, workload: kueue.KueueWorkload, name: str, request: kueue.TopologyRequest, pods: list[Pod]
     ) -> list[FlavorChoice]:
         """Return the eligible flavors of the pod set `name`, for each resource group that it uses.
 
-        An admitted pod set keeps its assigned flavors. The result is empty if its pods run without an
-        admission, or if some group has no eligible flavor; the pods are then kept pending.
+        An empty result means that no flavor restricts the pods. If some group has no eligible flavor, the
+        pods are kept pending instead of being restricted.
         """
-        if admission := workload.status.admission:
-            assigned = {
-                flavor
-                for item in admission.pod_set_assignments
-                if item.name == name
-                for flavor in item.flavors.values()
-            }
-            return [
-                FlavorChoice([self._flavors[flavor]]) for flavor in sorted(assigned & self._flavors.keys())
-            ]
-        if any(pod.spec.node_name for pod in pods):
+        if workload.status.admission:
+            return self._assigned(workload.status.admission, name)
+        if any(pod.spec.node_name for pod in pods):  # it has started, with flavors that are not recorded
             return []
         queue = self.queue_of(workload)
-        if not (queue and self._flavors):
+        if queue is None or not self._input_has_flavors:
             text = "the input lacks a Kueue queue or its flavors, so any flavor is allowed"
             self._translation.caveat(text, pods)
-        if queue:
-            offered = self._offered(queue)
-            only_topologies = all(
-                flavor.spec.topology_name for choice in offered for flavor in choice.flavors
-            )
-            wants_topology = bool(request.levels) or request.unconstrained is not None
-            # A pod set that asks for no topology gets a flavor with one only if the queue has no other.
-            without_topology = not (only_topologies or wants_topology)
-            requested = {"pods", *(resource for resource, amount in pod_requests(pods[0]).items() if amount)}
-            offered = [choice for choice in offered if requested.intersection(choice.resources)]
+        if queue is None:
+            choices = self._eligible_without_queue(request, pods[0])
         else:
-            offered = [FlavorChoice(list(self._flavors.values()))] if self._flavors else []
-            without_topology = False
-
-        def is_eligible(flavor: kueue.ResourceFlavor) -> bool:
-            if queue and request.unconstrained is not None and not flavor.spec.topology_name:
-                return False
-            if without_topology and flavor.spec.topology_name:
-                return False
-            return self._is_compatible(flavor.spec, request.levels, pods[0])
-
-        choices = [
-            choice._replace(flavors=list(filter(is_eligible, choice.flavors))) if self._flavors else choice
-            for choice in offered
-        ]
+            choices = self._eligible_in_queue(queue, request, pods[0])
         if not all(choice.flavors for choice in choices):
             reason = "no Kueue ResourceFlavor matches the topology request, node selector and tolerations"
             self._translation.keep_pending(reason, pods)
             return []
         return choices
 
-    def _is_compatible(self, flavor: kueue.ResourceFlavorSpec, levels: Sequence[str], pod: Pod) -> bool:
-        """Whether a flavor has the topology levels, matches the pod's selector, and has tolerated taints."""
+    def _assigned(self, admission: kueue.KueueAdmission, pod_set_name: str) -> list[FlavorChoice]:
+        """Return each flavor that Kueue assigned to an admitted pod set, as a choice of one."""
+        names = {
+            name
+            for assignment in admission.pod_set_assignments
+            if assignment.name == pod_set_name
+            for name in assignment.flavors.values()
+        }
+        return [FlavorChoice([self._flavors[name]]) for name in sorted(names & self._flavors.keys())]
+
+    def _eligible_without_queue(self, request: kueue.TopologyRequest, pod: Pod) -> list[FlavorChoice]:
+        """Return one choice among all compatible flavors of the input."""
+        if not self._input_has_flavors:
+            return []
+        flavors = self._flavors.values()
+        return [FlavorChoice([item for item in flavors if self._is_compatible(item.spec, request, pod)])]
+
+    def _eligible_in_queue(
+        self, queue: ClusterQueue, request: kueue.TopologyRequest, pod: Pod
+    ) -> list[FlavorChoice]:
+        """Return the eligible flavors of each resource group that a pod uses."""
+        offered = self._offered(queue)
+        requested = {"pods", *(resource for resource, amount in pod_requests(pod).items() if amount)}
+        used = [choice for choice in offered if requested.intersection(choice.resources)]
+        if not self._input_has_flavors:
+            return used
+        # Setting `unconstrained` at all, even to false, asks Kueue for topology-aware scheduling.
+        asks_for_topology = bool(request.levels) or request.unconstrained is not None
+        all_have_topology = all(flavor.spec.topology_name for choice in offered for flavor in choice.flavors)
+        # A pod set that does not ask for a topology gets a flavor with one only if the queue has no other.
+        needs_topology = asks_for_topology or all_have_topology
+
+        def is_eligible(flavor: kueue.ResourceFlavor) -> bool:
+            has_topology = bool(flavor.spec.topology_name)
+            return has_topology == needs_topology and self._is_compatible(flavor.spec, request, pod)
+
+        return [FlavorChoice(list(filter(is_eligible, choice.flavors)), choice.resources) for choice in used]
+
+    def _has_level(self, flavor: kueue.ResourceFlavorSpec, level: str) -> bool:
+        """Whether a flavor's Topology has a level. One that the input lacks is assumed to have all levels."""
+        if not flavor.topology_name:
+            return False
         topology = self._topologies.get(flavor.topology_name)
-        # If the input lacks the Topology that the flavor names, it is assumed to have every level.
-        has_levels = all(topology.down_to(level) if topology else flavor.topology_name for level in levels)
+        return topology is None or bool(topology.labels_down_to(level))
+
+    def _is_compatible(
+        self, flavor: kueue.ResourceFlavorSpec, request: kueue.TopologyRequest, pod: Pod
+    ) -> bool:
+        """Whether a flavor has the requested levels, matches the pod's selector, and has tolerated taints."""
+        has_levels = all(self._has_level(flavor, level) for level in request.levels)
         matches_selector = all(
             pod.spec.node_selector.get(key, value) == value for key, value in flavor.node_labels.items()
         )
@@ -171,54 +203,54 @@ class Flavors:
     def label_keys_of_level(
         self, choices: Sequence[FlavorChoice], pods: list[Pod], level: str
     ) -> tuple[str, ...]:
-        """Return the node labels that identify a domain of a level: those of the level and the levels above.
+        """Return the node labels of a level and of the levels above it: for "rack", say, block and rack.
 
         If the flavors' Topologies disagree, only the labels that they share are returned, with a caveat on
         `pods`.
         """
-        if level in ("", HOSTNAME):
-            return (level,) if level else ()
+        if not level:
+            return ()
+        if level == HOSTNAME:  # unique without the levels above
+            return (HOSTNAME,)
         flavor_topologies = {flavor.spec.topology_name for choice in choices for flavor in choice.flavors}
         names = flavor_topologies or self._topologies.keys()
-        paths = [
-            path for name, item in self._topologies.items() if name in names and (path := item.down_to(level))
-        ]
-        if len(set(paths)) != 1:
+        topologies = (item for name, item in self._topologies.items() if name in names)
+        keys_by_topology = [keys for item in topologies if (keys := item.labels_down_to(level))]
+        if len(set(keys_by_topology)) != 1:
             text = f"no single Kueue Topology in the input defines {level}, so levels above it may be ignored"
             self._translation.caveat(text, pods)
-        return tuple(key for key in paths[0] if all(key in path for path in paths)) if paths else (level,)
+        if not keys_by_topology:
+            return (level,)
+        return tuple(key for key in keys_by_topology[0] if all(key in keys for keys in keys_by_topology))
 
     def assigned_labels(self) -> set[str]:
-        """Return the labels that Kueue may write into node selectors when it assigns domains."""
+        """Return the labels that Kueue may write into node selectors when it assigns racks or hosts."""
         return {HOSTNAME, *(level.node_label for item in self._topologies.values() for level in item.levels)}
 
-    def restrict(self, offered: FlavorChoice, pods: list[Pod]) -> tuple[str, ...]:
-        """Restrict pending pods to the nodes of the offered flavors.
-
-        Return the label keys that distinguish the flavors. A gang that agrees on them uses a single flavor.
-        """
+    def restrict(self, offered: FlavorChoice, pods: list[Pod]) -> None:
+        """Restrict pending pods to the nodes of the offered flavors."""
         specs = [flavor.spec for flavor in offered.flavors]
-        first = specs[0]
-        common = [key for key in first.node_labels if all(key in flavor.node_labels for flavor in specs)]
-        differing = tuple(key for key in common if len({flavor.node_labels[key] for flavor in specs}) > 1)
-        if len({tuple(flavor.node_labels[key] for key in differing) for flavor in specs}) < len(specs):
+        keys = offered.distinguishing_labels()
+        distinct_values = {tuple(flavor.node_labels[key] for key in keys) for flavor in specs}
+        if len(distinct_values) < len(specs):
             self._translation.caveat(
                 "approximated: a pod set may mix Kueue flavors that no common label separates", pods
             )
-        selector = {key: first.node_labels[key] for key in common if key not in differing}
+        selector = offered.common_labels()
         terms = [self._requirements(flavor, selector) for flavor in specs]
         tolerations = [item for flavor in specs for item in flavor.tolerations]
         for pod in map(self._translation.current, pods):
-            if not pod.spec.node_name:
-                self._translation.edit(
-                    pod,
-                    node_selector=selector | pod.spec.node_selector,
-                    tolerations=tuple(dict.fromkeys((*pod.spec.tolerations, *tolerations))),
-                    affinity=with_required_terms(pod.spec.affinity or Affinity(), terms)
-                    if all(terms)
-                    else pod.spec.affinity,
-                )
-        return differing
+            if pod.spec.node_name:
+                continue
+            affinity = pod.spec.affinity
+            if all(terms):  # otherwise some flavor allows every node that the selector allows
+                affinity = with_required_terms(affinity or Affinity(), terms)
+            self._translation.edit(
+                pod,
+                node_selector=selector | pod.spec.node_selector,
+                tolerations=tuple(dict.fromkeys((*pod.spec.tolerations, *tolerations))),
+                affinity=affinity,
+            )
 
     def _requirements(
         self, flavor: kueue.ResourceFlavorSpec, common_labels: dict[str, str]

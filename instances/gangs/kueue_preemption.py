@@ -77,13 +77,9 @@ class PreemptionCandidates:
         self, job: KueueJob, policy: QueuePreemption, request: Counter[str]
     ) -> list[KueueJob]:
         """Return the possible victims if the Workload makes one of its alternative requests."""
-        usage = self._usage
         if not all(self._may_preempt_for(name, amount, policy) for name, amount in request.items()):
             return []
-        exceeded = [name for name, amount in request.items() if usage.exceeded([(name, amount)])]
-        # With topology, a Workload that has enough quota may still need to preempt in order to free nodes.
-        lacking = list(request) if job.uses_topology and not exceeded else exceeded
-        contested_roots = {self._root(name) for name in lacking}
+        contested_roots = self._contested_roots(job, request)
         candidates = sorted(
             {user for root in contested_roots for user in self._users.get(root, ())},
             key=self._order.__getitem__,
@@ -93,26 +89,59 @@ class PreemptionCandidates:
             for victim in candidates
             if victim.queue == job.queue and _allows(policy.within_cluster_queue, job, victim)
         ]
-        freed = sum((victim.usage for victim in same_queue), Counter[str]())
-        stays_within_nominal = all(
-            usage.usage[name] - freed[name] + amount <= usage.quotas[name].nominal
-            for name, amount in request.items()
+        reclaimable = [
+            victim
+            for victim in candidates
+            if victim.queue != job.queue and _allows(policy.reclaim_within_cohort, job, victim)
+        ]
+        within_nominal = self._fits_nominal_without(same_queue, request)
+        other_queues = self._borrowing_victims(
+            job, policy, request, reclaimable, within_nominal=within_nominal
         )
+        return [*same_queue, *other_queues]
+
+    def _contested_roots(self, job: KueueJob, request: Counter[str]) -> set[str]:
+        """Return the roots of the quota trees in which a Workload needs to preempt."""
+        exceeded = [name for name, amount in request.items() if self._usage.exceeded([(name, amount)])]
+        if job.uses_topology and not exceeded:  # it has enough quota, but may need to free nodes
+            return set(map(self._root, request))
+        return set(map(self._root, exceeded))
+
+    def _fits_nominal_without(self, victims: list[KueueJob], request: Counter[str]) -> bool:
+        """Whether a request fits its queue's nominal quota once some victims in that queue are gone."""
+        used, quotas = self._usage.usage, self._usage.quotas
+        freed = sum((victim.usage for victim in victims), Counter[str]())
+        return all(used[name] - freed[name] + n <= quotas[name].nominal for name, n in request.items())
+
+    def _borrowing_victims(
+        self,
+        job: KueueJob,
+        policy: QueuePreemption,
+        request: Counter[str],
+        candidates: list[KueueJob],
+        *,
+        within_nominal: bool,
+    ) -> list[KueueJob]:
+        """Take candidates of other queues in order, for as long as their queue borrows.
+
+        The Workload may reclaim borrowed quota in three cases: it needs no more than its queue's nominal
+        quota (`within_nominal`), it has hierarchical advantage, or `borrowWithinCohort` allows it.
+        """
+        usage = self._usage
+        contested_roots = self._contested_roots(job, request)
         advantaged = self._cohorts_with_advantage(request)
         job_ancestors = {usage.quotas[step].owner for name in request for step in usage.path(name)}
-        usage_after = usage.copy()  # without the victims that are chosen in other queues
-        other_queues = []
+        without_victims = usage.copy()
+        victims = []
         for victim in candidates:
-            if victim.queue == job.queue or not _allows(policy.reclaim_within_cohort, job, victim):
-                continue
             contested_quotas = [name for name in victim.usage if self._root(name) in contested_roots]
-            cohort = _cohort_borrowed_from(usage_after, contested_quotas, job_ancestors)
-            if cohort is not None and (
-                cohort in advantaged or stays_within_nominal or _preempts_while_borrowing(policy, job, victim)
-            ):
-                other_queues.append(victim)
-                usage_after.charge(victim.usage.items(), times=-1)
-        return [*same_queue, *other_queues]
+            cohort = _cohort_borrowed_from(without_victims, contested_quotas, job_ancestors)
+            if cohort is None:
+                continue
+            if within_nominal or cohort in advantaged or _preempts_while_borrowing(policy, job, victim):
+                victims.append(victim)
+                without_victims.charge(victim.usage.items(), times=-1)
+        return victims
 
     def _may_preempt_for(self, name: str, amount: int, policy: QueuePreemption) -> bool:
         """Whether the amount requested of one quota still allows the Workload to preempt.
@@ -147,7 +176,8 @@ class PreemptionCandidates:
     def _cohorts_with_advantage(self, request: Counter[str]) -> set[str]:
         """Return the cohorts in which a request has Kueue's *hierarchical advantage*.
 
-        These are the cohorts above the lowest level at which it fits the nominal quota.
+        These are the cohorts above the lowest level at which it fits the nominal quota. The request may
+        reclaim quota that others borrow from them, even if its own queue has to borrow.
         """
         fits = self._fits_by_level(request)
         path = [self._usage.quotas[step].owner for step in self._usage.path(next(iter(request)))]

@@ -28,8 +28,9 @@ from .translation import PodDemand, Translation, annotation_or_label, group_pods
 Members = Mapping[str, list[Pod]]
 """Pods by the name of their pod set."""
 _EPOCH = datetime.fromtimestamp(0, UTC)
-# The labels and annotations that show that Kueue manages a pod.
+# The labels and annotations that show that Kueue manages a pod template, or a pod.
 _MARKS = (kueue.QUEUE, kueue.REQUIRED, kueue.PREFERRED, kueue.SLICE_LEVEL, kueue.SLICE_LAYERS)
+_POD_MARKS = frozenset((*_MARKS, kueue.GROUP_NAME, kueue.WORKLOAD))
 
 
 def workloads_with_pods(translation: Translation) -> Iterator[tuple[KueueWorkload, Members]]:
@@ -65,12 +66,13 @@ def desired_pod_count(workload: KueueWorkload, pod_set: PodSet) -> int:
     return max(min(total, pod_set.count - finished), 0)
 
 
-def request_of(
+def annotated_topology_request(
     translation: Translation, source: KubeObject, template: PodTemplateSpec | Pod
 ) -> TopologyRequest:
     """Read the topology annotations of a pod or template."""
     get = template.metadata.annotations.get
-    size = get(kueue.SLICE_SIZE)
+    size_text = get(kueue.SLICE_SIZE)
+    size = int64(size_text or "")
     try:
         return TopologyRequest.model_validate(
             {
@@ -79,7 +81,7 @@ def request_of(
                 "unconstrained": {"true": True, "false": False}.get(get(kueue.UNCONSTRAINED, "")),
                 "podSetGroupName": get(kueue.SET_GROUP),
                 "podSetSliceRequiredTopology": get(kueue.SLICE_LEVEL),
-                "podSetSliceSize": size if int64(size or "") is None else int64(size or ""),
+                "podSetSliceSize": size_text if size is None else size,  # validation reports bad text
                 "podsetSliceRequiredTopologyConstraints": orjson.loads(get(kueue.SLICE_LAYERS, "[]")),
             }
         )
@@ -87,7 +89,8 @@ def request_of(
         raise translation.error(source, f"annotations[{kueue.SLICE_LAYERS}]", "must be a JSON list") from None
     except ValidationError as invalid:
         field, message = first_error(invalid)
-        key = kueue.SLICE_LAYERS if "Constraints" in field else kueue.SLICE_SIZE
+        # Only two annotations can be invalid: the layers and the size.
+        key = kueue.SLICE_LAYERS if "TopologyConstraints" in field else kueue.SLICE_SIZE
         raise translation.error(source, f"annotations[{key}]", message) from None
 
 
@@ -119,9 +122,8 @@ def _merged_slices(workloads: list[KueueWorkload]) -> tuple[dict[str, KueueWorkl
     aliases: dict[str, str] = {}
     slices: dict[str, list[KueueWorkload]] = {}
     for item in workloads:
-        slices.setdefault(
-            f"{item.namespace}/{annotation_or_label(item, kueue.WORKLOAD_SLICE_NAME) or item.name}", []
-        ).append(item)
+        first_slice_name = annotation_or_label(item, kueue.WORKLOAD_SLICE_NAME) or item.name
+        slices.setdefault(f"{item.namespace}/{first_slice_name}", []).append(item)
     for first_slice_key, items in slices.items():
         active = list(filter(_is_active, items)) or items
         newest = max(  # a slice that awaits admission is newer than the admitted one
@@ -134,7 +136,11 @@ def _merged_slices(workloads: list[KueueWorkload]) -> tuple[dict[str, KueueWorkl
 
 
 class _WorkloadIndex:
-    """The Workloads by key, with a lookup of the Workload to which a pod or Job belongs."""
+    """The Workloads by key, with a lookup of the Workload to which a pod or Job belongs.
+
+    The key is `namespace/name` for a Workload of the input, and `Job namespace/name` for one that is derived
+    from a Job.
+    """
 
     def __init__(self, translation: Translation) -> None:
         self._translation = translation
@@ -142,10 +148,10 @@ class _WorkloadIndex:
         remote_jobs = {
             ("Job", job.key) for job in translation.snapshot.jobs if job.spec.managed_by == kueue.MULTI_KUEUE
         }
-        stored = [
+        local_workloads = [
             item for item in translation.objects(KueueWorkload).values() if owner_key(item) not in remote_jobs
         ]
-        self.workloads, self._merged_keys = _merged_slices(stored)
+        self.workloads, self._merged_keys = _merged_slices(local_workloads)
         # Active Workloads are sorted last, so that they win if an owner has several.
         self._workload_by_owner = {
             (owner.kind, f"{item.namespace}/{owner.name}"): item.key
@@ -154,21 +160,24 @@ class _WorkloadIndex:
         }
         self._jobs: dict[str, Job] = {}  # by Workload key, the Job that directly owns the Workload's pods
         for job in translation.snapshot.jobs:
-            if ("Job", job.key) in remote_jobs:
-                continue
-            key = self.workload_of(job)
-            if (
-                not key
-                and (annotation_or_label(job, kueue.QUEUE) or annotation_or_label(job.spec.template, *_MARKS))
-                and not _is_finished(job)
-            ):
-                key = f"Job {job.key}"
-                self.workloads[key] = self._workload_of_job(job)
-            if key:
-                self._workload_by_owner["Job", job.key] = key
-                is_child_job = owner_key(job) in self._workload_by_owner  # such as one Job of a JobSet
-                if not is_child_job:
-                    self._jobs[key] = job
+            if ("Job", job.key) not in remote_jobs:
+                self._add_job(job)
+
+    def _add_job(self, job: Job) -> None:
+        """Link a Job to its Workload. If Kueue manages the Job but the input has no Workload, derive one."""
+        key = self.workload_of(job)
+        if not key:
+            is_managed = annotation_or_label(job, kueue.QUEUE) or annotation_or_label(
+                job.spec.template, *_MARKS
+            )
+            if not is_managed or _is_finished(job):
+                return
+            key = f"Job {job.key}"
+            self.workloads[key] = self._derive_workload(job)
+        self._workload_by_owner["Job", job.key] = key
+        is_child_job = owner_key(job) in self._workload_by_owner  # such as one Job of a JobSet
+        if not is_child_job:
+            self._jobs[key] = job
 
     def workload_of(self, item: Pod | Job) -> str:
         """Return the key of the Workload that an object names or belongs to; empty if there is none."""
@@ -181,7 +190,7 @@ class _WorkloadIndex:
             owner_key(item), ""
         )
 
-    def _workload_of_job(self, job: Job) -> KueueWorkload:
+    def _derive_workload(self, job: Job) -> KueueWorkload:
         """Return the Workload that Kueue would create for a Job."""
         count = 1 if job.spec.parallelism is None else job.spec.parallelism
         if job.spec.completions is not None:
@@ -190,7 +199,7 @@ class _WorkloadIndex:
             template=job.spec.template,
             count=count,
             min_count=min(self._translation.read_count(job, kueue.MIN_PARALLELISM) or count, count),
-            topology_request=request_of(self._translation, job, job.spec.template),
+            topology_request=annotated_topology_request(self._translation, job, job.spec.template),
         )
         spec = KueueWorkloadSpec(pod_sets=(pod_set,), queue_name=annotation_or_label(job, kueue.QUEUE))
         return KueueWorkload(metadata=job.metadata, spec=spec)
@@ -198,9 +207,11 @@ class _WorkloadIndex:
     def demands(self, key: str, workload: KueueWorkload, pods: list[Pod]) -> Iterator[PodDemand]:
         """Yield the pods to create for a Workload whose job has not started."""
         job = self._jobs.get(key)
-        stored = key == workload.key  # false for a Workload that was derived from a Job here
-        if (workload.status.admission and pods) or (job and not stored and not _is_queued(job, pods)):
-            return  # the job's controller has started
+        is_derived = key != workload.key
+        if workload.status.admission and pods:
+            return  # it is admitted, and its controller is creating the pods
+        if is_derived and job and not _is_queued(job, pods):
+            return  # no Workload records an admission, but the Job has started
         if any(owner.kind == "Pod" for owner in workload.metadata.owner_references) and pods:
             return  # it consists of plain pods, which no controller adds to
         members = _pods_by_set(workload, pods)
@@ -210,12 +221,12 @@ class _WorkloadIndex:
             labels = {kueue.POD_SET: item.name} | (job_labels(job) if job else {})
             missing = desired_pod_count(workload, item) - len(members[item.name])
             yield PodDemand(
-                owner,
-                prefix,
-                item.template,
-                missing,
-                labels,
-                {kueue.WORKLOAD: workload.name} if stored else {},
+                owner=owner,
+                prefix=prefix,
+                template=item.template,
+                replicas=missing,
+                labels=labels,
+                annotations={} if is_derived else {kueue.WORKLOAD: workload.name},
             )
 
 
@@ -234,55 +245,65 @@ def _workloads_of_plain_pods(
     translation: Translation, pods: list[Pod]
 ) -> Iterator[tuple[KueueWorkload, Members]]:
     """Derive Workloads for pods that have none, from their labels and annotations."""
-
-    def gang_of(pod: Pod) -> tuple[str, str]:
-        """Return the namespace and name of the Workload that a pod belongs in."""
-        owner = pod.metadata.controller
-        job = owner.name if owner and owner.kind != "ReplicaSet" else pod.name
-        return pod.namespace, annotation_or_label(pod, kueue.GROUP_NAME, kueue.WORKLOAD) or job
-
-    def role_of(pod: Pod) -> tuple[object, ...]:
-        """Return a key that is equal for the pods of one pod set."""
-        role = annotation_or_label(pod, *kueue.POD_SET_LABELS, kueue.ROLE_HASH) or frozenset(
-            pod_requests(pod).items()
-        )
-        return role, request_of(translation, pod, pod)
-
-    marks = frozenset((*_MARKS, kueue.GROUP_NAME, kueue.WORKLOAD))
     snapshot = translation.snapshot
-    owners_name_queues = any(
+    any_owner_has_queue_label = any(
         annotation_or_label(item, kueue.QUEUE) for item in (*snapshot.deployments, *snapshot.stateful_sets)
     )
-    owners = Owners(snapshot) if owners_name_queues else None
-
-    def inherited(pod: Pod, key: str) -> str:
-        """Return a pod's label, or the one that Kueue's webhook copies from its top-level owner."""
-        own_value = annotation_or_label(pod, key)
-        if own_value or owners is None:
-            return own_value
-        owner = owners.of(pod)
-        if owner is None:
-            return ""
-        return annotation_or_label(owners.of(owner) or owner, key)  # for a ReplicaSet, its Deployment
-
-    managed = (
-        pod
-        for pod in pods
-        if not (marks.isdisjoint(pod.metadata.labels) and marks.isdisjoint(pod.metadata.annotations))
-        or (owners_name_queues and inherited(pod, kueue.QUEUE))
-    )
-    for (_, name), members in group_pods_by(managed, gang_of).items():
-        first = members[0]
+    owners = Owners(snapshot) if any_owner_has_queue_label else None
+    managed = (pod for pod in pods if _is_managed(pod, owners))
+    for (_, name), members in group_pods_by(managed, _workload_name).items():
         started = any(pod.spec.node_name for pod in members)
-        if len(members) < (translation.read_count(first, kueue.GROUP_TOTAL) or 0) and not started:
+        total = translation.read_count(members[0], kueue.GROUP_TOTAL) or 0
+        if len(members) < total and not started:
             translation.keep_pending(f"the gang has fewer pods than {kueue.GROUP_TOTAL}", members)
-            continue
-        roles = {str(k): role for k, role in enumerate(group_pods_by(members, role_of).values())}
-        sets = (
-            PodSet(name=k, count=len(role), template=PodTemplateSpec(metadata=role[0].metadata))
-            for k, role in roles.items()
-        )
-        spec = KueueWorkloadSpec(pod_sets=tuple(sets), queue_name=inherited(first, kueue.QUEUE))
-        labels = first.metadata.labels | {kueue.PRIORITY_CLASS: inherited(first, kueue.PRIORITY_CLASS)}
-        metadata = first.metadata.model_copy(update={"name": name, "labels": labels})
-        yield KueueWorkload(metadata=metadata, spec=spec), roles
+        else:
+            yield _workload_of_pods(translation, name, members, owners)
+
+
+def _is_managed(pod: Pod, owners: Owners | None) -> bool:
+    """Whether Kueue manages a pod, by the pod's own labels and annotations or by its owner's queue label."""
+    if _POD_MARKS.intersection(pod.metadata.labels) or _POD_MARKS.intersection(pod.metadata.annotations):
+        return True
+    return owners is not None and bool(_inherited_label(pod, kueue.QUEUE, owners))
+
+
+def _inherited_label(pod: Pod, key: str, owners: Owners | None) -> str:
+    """Return a pod's label or, given `owners`, the one that Kueue's webhook copies from its top owner."""
+    own_value = annotation_or_label(pod, key)
+    if own_value or owners is None:
+        return own_value
+    owner = owners.of(pod)
+    if owner is None:
+        return ""
+    return annotation_or_label(owners.of(owner) or owner, key)  # for a ReplicaSet, its Deployment
+
+
+def _workload_name(pod: Pod) -> tuple[str, str]:
+    """Return the namespace and name of the Workload that a pod belongs in."""
+    owner = pod.metadata.controller
+    # Kueue admits each pod of a Deployment on its own.
+    default = owner.name if owner and owner.kind != "ReplicaSet" else pod.name
+    return pod.namespace, annotation_or_label(pod, kueue.GROUP_NAME, kueue.WORKLOAD) or default
+
+
+def _workload_of_pods(
+    translation: Translation, name: str, pods: list[Pod], owners: Owners | None
+) -> tuple[KueueWorkload, Members]:
+    """Return a Workload with one pod set for each group of equal pods, and those groups."""
+
+    def pod_set_key(pod: Pod) -> tuple[object, ...]:
+        label = annotation_or_label(pod, *kueue.POD_SET_LABELS, kueue.ROLE_HASH)
+        label_or_requests = label or frozenset(pod_requests(pod).items())
+        return label_or_requests, annotated_topology_request(translation, pod, pod)
+
+    members = {str(k): group for k, group in enumerate(group_pods_by(pods, pod_set_key).values())}
+    pod_sets = tuple(
+        PodSet(name=set_name, count=len(group), template=PodTemplateSpec(metadata=group[0].metadata))
+        for set_name, group in members.items()
+    )
+    first = pods[0]
+    spec = KueueWorkloadSpec(pod_sets=pod_sets, queue_name=_inherited_label(first, kueue.QUEUE, owners))
+    priority_class = _inherited_label(first, kueue.PRIORITY_CLASS, owners)
+    labels = first.metadata.labels | {kueue.PRIORITY_CLASS: priority_class}
+    metadata = first.metadata.model_copy(update={"name": name, "labels": labels})
+    return KueueWorkload(metadata=metadata, spec=spec), members

@@ -61,29 +61,37 @@ def allow_preemption(translation: Translation, system: str, rules: Iterable[Pree
             rules_by_victim.setdefault(victim, []).append(rule_index)
     lowest_preemptor = [min(job.priority for job in preemptors) for preemptors, _ in rules]
     class_by_rules: dict[tuple[int, ...], str] = {}
-    victim_priorities = []
+    original_victim_priorities = []
     for victim, rule_indices in rules_by_victim.items():
         name = class_by_rules.setdefault(tuple(rule_indices), f"{system}-{len(class_by_rules)}")
-        victim_priorities += [pod.priority for pod in victim.running]
+        original_victim_priorities += [pod.priority for pod in victim.running]
+        # Without a reservation the pods are charged one by one, so that evicting one frees its quota.
         translation.set_queueing(victim.running, victim_class=name, reserved=False)
         priority = min(victim.priority, *(lowest_preemptor[rule_index] - 1 for rule_index in rule_indices))
         translation.set_priority(victim.running, max(priority, NO_PRIORITY))
     for rule_index, (preemptors, _) in enumerate(rules):
         names = tuple(name for rule_indices, name in class_by_rules.items() if rule_index in rule_indices)
         translation.set_queueing((pod for job in preemptors for pod in job.pending), preempts=names)
-    if victim_priorities:
-        lowest_victim_priority = min(victim_priorities)
+    if original_victim_priorities:
+        _warn_of_scheduler_preemption(translation, system, min(original_victim_priorities))
 
-        def outranks_a_victim(pod: Pod) -> bool:
-            queueing = translation.current(pod).spec.queueing or UNQUEUED
-            evicts_below = min(pod.priority, queueing.evicts_below)
-            return pod.spec.preemption_policy != "Never" and lowest_victim_priority < evicts_below
 
-        translation.caveat(
-            f"not modelled: kube-scheduler's preemption of pods that {system} may preempt too",
-            (pod for pod in translation.pods if not pod.spec.node_name and outranks_a_victim(pod)),
-            "pending",
-        )
+def _warn_of_scheduler_preemption(translation: Translation, system: str, lowest_victim_priority: int) -> None:
+    """Add a caveat to the pending pods for which kube-scheduler could evict a member of a victim class.
+
+    kube-scheduler compares the original priorities, which are those of `translation.pods`.
+    """
+
+    def outranks_a_victim(pod: Pod) -> bool:
+        queueing = translation.current(pod).spec.queueing or UNQUEUED
+        evicts_below = min(pod.priority, queueing.evicts_below)
+        return pod.spec.preemption_policy != "Never" and lowest_victim_priority < evicts_below
+
+    translation.caveat(
+        f"not modelled: kube-scheduler's preemption of pods that {system} may preempt too",
+        (pod for pod in translation.pods if not pod.spec.node_name and outranks_a_victim(pod)),
+        "pending",
+    )
 
 
 def queue_parents(

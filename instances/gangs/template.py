@@ -24,8 +24,8 @@ from ...models.snapshot import Snapshot
 from ...models.validation import title
 from ..size_limits import MAX_PODS
 from .gang import Gang
-from .translate import translated, unqueued
-from .translation import Translation, group_pods_by
+from .translate import translated, without_translation
+from .translation import Translation, group_pods_by, read_count
 
 
 def template_of_new_gang(
@@ -85,7 +85,7 @@ def _is_affected_by_translation(job_snapshot: Snapshot) -> bool:
     return bool(
         job_snapshot.pod_groups  # a gang
         or job_snapshot.pods[0].spec.queueing  # a queue's quota or preemption rules
-        or job_snapshot.resource_claim_templates  # a share of a GPU
+        or job_snapshot.resource_claim_templates  # a share of a GPU, for which translation adds one
         or job_snapshot.notes  # a warning that the user must see
     )
 
@@ -103,7 +103,7 @@ def _translated_alone(
 ) -> Snapshot:
     """Translate a new job in a cluster that has the snapshot's nodes and queues, but no other jobs."""
     # A pod that states the size of its Kueue group stands for all the members.
-    if len(pods) == 1 and (total := Translation(snapshot).read_count(pods[0], GROUP_TOTAL)):
+    if len(pods) == 1 and (total := read_count(snapshot, pods[0], GROUP_TOTAL)):
         pods = [renamed_pod(pods[0], f"{pods[0].name}-{k}") for k in range(total)]
     queues_and_settings = (
         item
@@ -120,23 +120,24 @@ def _translated_alone(
     return translated(
         replace(
             snapshot,
-            pods=tuple(map(unqueued, pods)),  # undoes any earlier translation
+            pods=tuple(map(without_translation, pods)),
             jobs=tuple(suspended_jobs),
             custom_resources=(*queues_and_settings, *custom),
             pod_groups=(),
             composite_pod_groups=(),
             resource_quotas=(),
-            resource_claim_templates=(),  # each copy gets its own claims later
+            resource_claim_templates=(),  # so that the result has only those of the job's GPU shares
             notes=(),
         )
     )
 
 
 def _one_new_unit(item: CustomWorkload) -> CustomWorkload:
-    """Return an operator's workload as a manifest that is about to be submitted, with one copy of its pods.
+    """Return an operator's workload as a manifest that is about to be submitted, with one unit.
 
-    Without a UID it counts as never submitted. It must not be suspended, nor `dormant` (finished, or running
-    in another cluster), because it would then have no pods.
+    A *unit* is one independent copy of its pods, such as one replica of a LeaderWorkerSet. Without a UID the
+    workload counts as never submitted. It must not be suspended, nor `dormant` (finished, or running in
+    another cluster), because it would then have no pods.
     """
     metadata = item.metadata.model_copy(update={"uid": "", "owner_references": ()})
     spec = item.spec.model_copy(update={"units": 1, "suspend": False, "dormant": False})
@@ -165,7 +166,9 @@ def template_of_existing_gang(snapshot: Snapshot, member: Pod) -> Template | Non
         if isinstance(group, CompositePodGroup):
             children = [g for g in groups.values() if g.spec.parent_composite_pod_group_name == group.name]
             tree += children[:needed]
-        elif group_pods := members[group.name]:  # its pods are repeated if it has too few
+        elif group_pods := members[group.name]:
+            # Its pods are repeated if it has too few. `MAX_PODS` keeps a huge minimum from exhausting memory;
+            # the group still requires that minimum.
             pods += [group_pods[k % len(group_pods)] for k in range(min(needed, MAX_PODS))]
         else:
             raise InputError(snapshot.name, title(group), "", "has no pod to copy; add one for each subgroup")

@@ -64,7 +64,7 @@ def retranslated(snapshot: Snapshot, creating: Collection[KubeObject] | None = N
         if (group := pod.spec.scheduling_group)
         and f"{pod.namespace}/{group.pod_group_name}" in translated_groups
         else pod
-        for pod in map(unqueued, snapshot.pods)
+        for pod in map(without_translation, snapshot.pods)
     )
     return _run_adapters(
         replace(
@@ -79,7 +79,7 @@ def retranslated(snapshot: Snapshot, creating: Collection[KubeObject] | None = N
     )
 
 
-def unqueued(pod: Pod) -> Pod:
+def without_translation(pod: Pod) -> Pod:
     """Undo a pod's translation: restore its own priority, and remove `queueing` and kubestow's own gate."""
     if (queueing := pod.spec.queueing) is None:
         return pod

@@ -61,6 +61,16 @@ def annotation_or_label(item: KubeObject | PodTemplateSpec, *keys: str) -> str:
     return ""
 
 
+def read_count(snapshot: Snapshot, item: KubeObject, key: str) -> int | None:
+    """Read an annotation that holds a count; raise InputError if it holds anything else."""
+    text = annotation_or_label(item, key)
+    value = int64(text)
+    if text and (value is None or not 0 <= value <= MAX_PODS):
+        message = f"must be an integer from 0 to {MAX_PODS}, not {text!r}"
+        raise InputError(snapshot.name, title(item), f"metadata.annotations[{key}]", message)
+    return value
+
+
 def _metadata_keys(pods: Iterable[Pod]) -> set[str]:
     """Return the keys of all labels and annotations of some pods."""
     keys: set[str] = set()
@@ -136,15 +146,7 @@ class Translation:
 
     def read_count(self, item: KubeObject, key: str) -> int | None:
         """Read an annotation that holds a count."""
-        text = annotation_or_label(item, key)
-        value = int64(text)
-        if text and (value is None or not 0 <= value <= MAX_PODS):
-            raise self.error(
-                item,
-                f"metadata.annotations[{key}]",
-                f"must be an integer from 0 to {MAX_PODS}, not {text!r}",
-            )
-        return value
+        return read_count(self.snapshot, item, key)
 
     def error(self, item: KubeObject, field: str, message: str) -> InputError:
         """Return an error about an object."""
@@ -302,21 +304,23 @@ class Translation:
             else:
                 self.note(f"running, with gang rules not fully modelled: {reason}", [pod])
 
-    def all_of(self, name: str, children: Sequence[Gang]) -> Gang:
-        """Return a gang that requires each child that has a minimum.
+    def combine_subgroups(self, name: str, children: Sequence[Gang]) -> Gang:
+        """Return the parent of some gangs. Those with a minimum are required, and the others optional.
 
-        Children without one are optional, and are kept pending until the required ones run.
+        A parent states only how many children it needs, not which. With minimum 1, an optional child could
+        thus stand in for the one required child. So optional pods are kept pending until the required
+        children run.
         """
-        needed = [child for child in children if child.minimum]
+        required = [child for child in children if child.minimum]
         optional = [child for child in children if not child.minimum and child.members]
-        core = Gang(name, len(needed), children=needed)
+        required_only = Gang(name, minimum=len(required), children=required)
         if not optional:
-            return core
-        if not core.is_running:  # a parent counts children, so an optional one could replace a required one
-            reason = "optional subgroups are only placed once the required ones run"
-            self.keep_pending(reason, (pod for child in optional for pod in child.members), certain=False)
-            return core
-        return Gang(name, 0, children=[*needed, *optional])
+            return required_only
+        if required_only.is_running:  # no minimum is left to enforce
+            return Gang(name, minimum=0, children=[*required, *optional])
+        reason = "optional subgroups are only placed once the required ones run"
+        self.keep_pending(reason, (pod for child in optional for pod in child.members), certain=False)
+        return required_only
 
     def add(self, system: str, gang: Gang, *, atomic: bool = False, record_scheduler: bool = True) -> None:
         """Add a gang; `system` names its origin in notes and in the group's `translatedFrom`.
@@ -341,10 +345,12 @@ class Translation:
     def _emit_tree(self, system: str, gang: Gang, atomic: bool) -> None:
         """Create the groups of a gang that `add` recorded, with the settings that all its levels share."""
         members = list(map(self.current, gang.members))
-        running_are_preemptible = [
-            bool((pod.spec.queueing or UNQUEUED).victim_class) for pod in members if pod.spec.node_name
-        ]
-        atomic |= len(running_are_preemptible) > 1 and all(running_are_preemptible)
+        # A queue preempts a job as a whole. `add` cannot know whether it may, because the adapters set
+        # `victim_class` only after they have added all gangs.
+        running = [pod for pod in members if pod.spec.node_name]
+        queue_may_preempt = all((pod.spec.queueing or UNQUEUED).victim_class for pod in running)
+        if len(running) > 1 and queue_may_preempt:
+            atomic = True
         priorities = {pod.priority for pod in members}
         common = {
             "translatedFrom": system,

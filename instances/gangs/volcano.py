@@ -28,7 +28,10 @@ from .volcano_queues import translate_queues
 def translate(translation: Translation) -> None:
     """Add a gang for each PodGroup that has pods, and for each pending Job."""
     translation.snapshot = with_tier_labels(translation.snapshot)
-    specs = _group_specs(translation)
+    specs = {key: group.spec for key, group in translation.objects(volcano.VolcanoPodGroup).items()}
+    if translation.objects(volcano.VolcanoJob):
+        _add_groups_and_pods_of_jobs(translation, specs)
+        _warn_of_unmodelled_job_fields(translation)
     members = translation.pods_by_reference(*volcano.GROUP_NAMES)
     _add_annotated_groups(translation, specs, members)
     succeeded = Counter(
@@ -92,44 +95,42 @@ def _queued_job(translation: Translation, queue: str, pods: list[Pod]) -> Queued
     return QueuedJob(name, max(translation.current(pod).priority for pod in pods), pods)
 
 
-def _group_specs(translation: Translation) -> dict[str, volcano.VolcanoGroupSpec]:
-    """Return PodGroups by key, after creating the groups and pods that pending Jobs lack."""
+def _add_groups_and_pods_of_jobs(
+    translation: Translation, specs: dict[str, volcano.VolcanoGroupSpec]
+) -> None:
+    """Add to `specs` the PodGroups that Jobs lack, and create the pods of pending Jobs that have none."""
     groups = translation.objects(volcano.VolcanoPodGroup)
-    specs = {key: group.spec for key, group in groups.items()}
-    if jobs := translation.objects(volcano.VolcanoJob):
-        group_by_owner = {owner_key(group): group.name for group in groups.values()}
-        group_of_existing_pods = {
-            owner_key(pod): annotation_or_label(pod, *volcano.GROUP_NAMES)
-            for pod in translation.snapshot.pods
-        }
-        pod_demands = []
-        for key, job in jobs.items():
-            name = group_of_existing_pods.get(("Job", key)) or group_by_owner.get(("Job", key), job.name)
-            specs.setdefault(f"{job.namespace}/{name}", _group_of(job.spec))
-            if not group_of_existing_pods.get(("Job", key)) and job.status.state.phase in ("", "Pending"):
-                pod_demands.append(_demands(job, name))
-        translation.create(demand for demands in pod_demands for demand in demands)
-        with_generated_claims = {
-            ("Job", key)
-            for key, job in jobs.items()
-            if not all(v.volume_claim_name for v in job.spec.volumes)
-        }
-        translation.caveat(
-            "not modelled: the claims that Volcano creates for a Job",
-            (
-                pod
-                for pod in translation.pods
-                if owner_key(pod) in with_generated_claims and not pod.spec.node_name
-            ),
-        )
-        with_dependencies = {
-            ("Job", key) for key, job in jobs.items() if any(t.depends_on for t in job.spec.tasks)
-        }
-        translation.caveat(
-            "not modelled: dependsOn of Volcano tasks; the tasks of a queued Job start together",
-            (pod for pod in translation.pods if owner_key(pod) in with_dependencies),
-        )
-    return specs
+    group_by_owner = {owner_key(group): group.name for group in groups.values()}
+    group_named_by_pods = {
+        owner_key(pod): annotation_or_label(pod, *volcano.GROUP_NAMES) for pod in translation.snapshot.pods
+    }
+    pod_demands = []
+    for key, job in translation.objects(volcano.VolcanoJob).items():
+        owner = ("Job", key)
+        has_pods = bool(group_named_by_pods.get(owner))
+        name = group_named_by_pods[owner] if has_pods else group_by_owner.get(owner, job.name)
+        specs.setdefault(f"{job.namespace}/{name}", _group_of(job.spec))
+        if not has_pods and job.status.state.phase in ("", "Pending"):
+            pod_demands.append(_demands(job, name))
+    translation.create(demand for demands in pod_demands for demand in demands)
+
+
+def _warn_of_unmodelled_job_fields(translation: Translation) -> None:
+    """Add caveats to the pods of Jobs that have generated claims or dependencies between tasks."""
+    jobs = {("Job", key): job.spec for key, job in translation.objects(volcano.VolcanoJob).items()}
+    with_generated_claims = {
+        owner for owner, job in jobs.items() if not all(volume.volume_claim_name for volume in job.volumes)
+    }
+    pending = (pod for pod in translation.pods if not pod.spec.node_name)
+    translation.caveat(
+        "not modelled: the claims that Volcano creates for a Job",
+        (pod for pod in pending if owner_key(pod) in with_generated_claims),
+    )
+    with_dependencies = {owner for owner, job in jobs.items() if any(task.depends_on for task in job.tasks)}
+    translation.caveat(
+        "not modelled: dependsOn of Volcano tasks; the tasks of a queued Job start together",
+        (pod for pod in translation.pods if owner_key(pod) in with_dependencies),
+    )
 
 
 def _add_annotated_groups(
@@ -254,7 +255,7 @@ def _split_gang(
     children.append(Gang("rest", 0, [pod for pods in tasks.values() for pod in pods]))
     children = [child for child in children if child.minimum or child.members]
     _distribute_min_member(translation, gang, children)
-    return translation.all_of(gang.name, children)
+    return translation.combine_subgroups(gang.name, children)
 
 
 def _distribute_min_member(translation: Translation, gang: Gang, children: list[Gang]) -> None:
@@ -283,19 +284,25 @@ def _with_topology(
     if network is None:
         return gang
     numbers = sorted({item.tier for item in tiers})
-    highest = network.highest_tier_allowed
+    highest_allowed = network.highest_tier_allowed
     if network.highest_tier_name:  # an unknown name becomes -1, which is below every tier
-        highest = next((item.tier for item in tiers if item.tier_name == network.highest_tier_name), -1)
+        highest_allowed = next(
+            (item.tier for item in tiers if item.tier_name == network.highest_tier_name), -1
+        )
     if network.mode == "soft":
         gang.preferred = tuple(map(tier_label, reversed(numbers)))
-    elif highest is None:  # Volcano ignores a hard mode without a tier
+    elif highest_allowed is None:  # Volcano ignores a hard mode without a tier
         return gang
-    elif not any(tier <= highest for tier in numbers):
+    elif not any(tier <= highest_allowed for tier in numbers):
         translation.keep_pending(
             "the input has no HyperNode of the gang's tier; add hypernodes.topology.volcano.sh",
             gang.members,
             certain=False,
         )
-    elif highest <= numbers[-1]:  # the tier above the highest is the whole cluster
-        gang.required = (tier_label(max(tier for tier in numbers if tier <= highest)),)
+    elif highest_allowed > max(
+        numbers
+    ):  # above all HyperNodes lies the whole cluster, which is no constraint
+        return gang
+    else:
+        gang.required = (tier_label(max(tier for tier in numbers if tier <= highest_allowed)),)
     return gang

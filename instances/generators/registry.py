@@ -247,7 +247,7 @@ FAMILIES: Final[Mapping[str, GeneratorFamily]] = {
                     _NODES,
                     default=12,
                     minimum=8,
-                    description="Maximum node count; the count is uniform from 8.",
+                    description="Maximum node count, uniform from 8; two racks of 8 may exceed it.",
                 ),
             ),
         ),

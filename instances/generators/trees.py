@@ -28,7 +28,8 @@ def tree(seed: int, *, nodes: int = 200) -> list[Manifest]:
     ----------
     seed : int
     nodes : int
-        The maximum number of nodes; the tree has at most as many groups.
+        The node count is drawn from 8 to this number, and rounded down to whole racks of up to 8 nodes.
+        There are at least two racks, so a value below 16 can be exceeded.
     """
     return _TreeGenerator(random.Random(f"tree/{seed}/{nodes}"), nodes).objects()
 
@@ -115,9 +116,10 @@ class _TreeGenerator:
             child_counts[parent] += 1
             objects += self._pod_group(f"group-{k:03d}", parent, pods, cpu)
         objects.insert(0, self._composite("root", None, topology_keys["root"]))
-        # Drop the composite groups without children. Their parents still count them, so a parent's
-        # `minGroupCount` can exceed its remaining children, and some trees cannot be placed at all.
-        objects = [item for item in objects if child_counts.get(item["metadata"]["name"]) != 0]
+        # Drop the composite groups without children. Their parents still count them, so some trees require
+        # more children than they have and cannot be placed. That is tolerated: seeds must keep their rounds.
+        childless = {name for name, count in child_counts.items() if count == 0}
+        objects = [item for item in objects if item["metadata"]["name"] not in childless]
         for item in objects:
             if item["kind"] == "CompositePodGroup":
                 count = child_counts[item["metadata"]["name"]]

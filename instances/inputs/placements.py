@@ -74,7 +74,9 @@ def named_placements(snapshot: Snapshot, source: str, pairs: Iterable[tuple[str,
             raise InputError(source, f"pod {key}", "node", "has two different values; keep one")
     running = {key for key in assignments if pods[key].spec.node_name}
     nodes = {key: node for key, node in assignments.items() if node and key not in running}
-    return Placements(source, nodes, frozenset(key for key in running if not assignments[key]) or None)
+    evicted = frozenset(key for key in running if not assignments[key])
+    # A source that lists no eviction may just not report them. None means unknown, not "no evictions".
+    return Placements(source, nodes, evicted=evicted or None)
 
 
 def observed_placements(before: Snapshot, after: Snapshot) -> Placements:
@@ -116,7 +118,7 @@ def observed_placements(before: Snapshot, after: Snapshot) -> Placements:
     return Placements(
         after.name,
         {key: node for key, node in nodes.items() if node in node_names},
-        frozenset(evicted) if shows_evictions else None,
+        evicted=frozenset(evicted) if shows_evictions else None,
         observed=True,
         allocations=tuple(_allocations(before, after, nodes)),
         notes=tuple(
@@ -130,12 +132,9 @@ def _allocations(before: Snapshot, after: Snapshot, nodes: Mapping[str, str]) ->
     earlier = {claim.key: claim.status.allocation for claim in before.resource_claims}
     for claim in after.resource_claims:
         allocation = claim.status.allocation
-        users = (nodes.get(f"{claim.namespace}/{user.name}") for user in claim.status.reserved_for)
-        if (
-            allocation
-            and earlier.get(claim.key, allocation) != allocation
-            and (node := next(filter(None, users), None))
-        ):
+        has_changed = claim.key in earlier and earlier[claim.key] != allocation
+        user_nodes = (nodes.get(f"{claim.namespace}/{user.name}") for user in claim.status.reserved_for)
+        if allocation and has_changed and (node := next(filter(None, user_nodes), None)):
             devices = [r.to_manifest() for r in allocation.devices.results]
             yield {"claim": claim.key, "node": node, "devices": devices}
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fractions import Fraction
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final
 
 from ...models.inputs.step_costs import DEFAULT_COSTS, NEVER, StepCosts
 from ..parsing.documents import load_document
@@ -34,40 +34,35 @@ def load_costs(path: str | Path) -> StepCosts:
     costs = Section(file, "costs", top.mapping("costs"))
     cost_by_kind: dict[str, int] = {}
     for kind, default in DEFAULT_COSTS.items():
-        price = costs.parsed(kind, _price, _Price(default))
-        if price.cost is not None:
-            cost_by_kind[kind] = price.cost
+        cost = costs.parsed(kind, _cost, default)
+        if cost != NEVER:
+            cost_by_kind[kind] = cost
     costs.close()
     limits = Section(file, "limits", top.mapping("limits"))
     defaults = StepCosts()
     step_costs = StepCosts(
         costs=cost_by_kind,
         max_skew=limits.integer("maxSkew", defaults.max_skew),
-        budget=limits.integer("budget", defaults.budget),
-        priority=limits.integer("priority", defaults.priority),
-        request=limits.parsed("request", _share, defaults.request),
+        budget=limits.integer("budget", defaults.budget),  # the most disruptions to add to a PDB
+        priority=limits.integer("priority", defaults.priority),  # the highest priority to suggest
+        request=limits.parsed("request", _share, defaults.request),  # the least share of a request to keep
     )
     limits.close()
     top.close()
     return step_costs
 
 
-class _Price(NamedTuple):
-    """The cost of a kind of step; None if that kind is disabled."""
-
-    cost: int | None
-
-
-def _price(value: Any) -> _Price:
+def _cost(value: Any) -> Any:
+    """Validate the cost of a kind of step: an integer, or `NEVER` to disable that kind."""
     if value == NEVER:
-        return _Price(None)
+        return NEVER
     if isinstance(value, bool) or not isinstance(value, int) or not 1 <= value <= _MAX_COST:
         raise ValueError(f"must be an integer from 1 to {_MAX_COST}, or {NEVER}, not {value!r}")
-    return _Price(value)
+    return value
 
 
 def _share(value: Any) -> Fraction:
-    text = value.removesuffix("%") if isinstance(value, str) else ""
-    if not (text.isascii() and text.isdecimal() and text != value and 1 <= int(text) <= 100):
+    text = value.removesuffix("%") if isinstance(value, str) and value.endswith("%") else ""
+    if not (text.isascii() and text.isdecimal() and 1 <= int(text) <= 100):
         raise ValueError(f"must be a share from 1% to 100%, such as 50%, not {value!r}")
     return Fraction(int(text), 100)

@@ -45,9 +45,8 @@ def load_template(path: str | Path, snapshot: Snapshot) -> Template:
     InputError
         If the API server would reject an object, or the file does not have exactly one pod template.
     """
-    objects = Objects(
-        resubmit=True
-    )  # even a suspended or existing CronJob stands for the Job that it creates
+    # Even a suspended or existing CronJob stands for the Job that it would create.
+    objects = Objects(as_new_submission=True)
     file = str(path)
     for member, content in read_files([path]):
         objects.add_file(member, content)
@@ -56,14 +55,14 @@ def load_template(path: str | Path, snapshot: Snapshot) -> Template:
     sources: list[Pod | PodOwner] = [*objects.of(Pod)] or [
         item for kind in get_args(PodOwner) for item in objects.of(kind) if not objects.has(*owner_key(item))
     ]
-    templates = _missing(objects.of(ResourceClaimTemplate), snapshot.resource_claim_templates)
+    file_claim_templates = _missing(objects.of(ResourceClaimTemplate), snapshot.resource_claim_templates)
     claims = (
         *_missing(objects.of(ResourceClaim), snapshot.resource_claims),
         *_missing(objects.of(PersistentVolumeClaim), snapshot.persistent_volume_claims),
     )
     snapshot = replace(
         snapshot,
-        resource_claim_templates=(*snapshot.resource_claim_templates, *templates),
+        resource_claim_templates=(*snapshot.resource_claim_templates, *file_claim_templates),
         priority_classes=(*snapshot.priority_classes, *objects.of(PriorityClass)),
         runtime_classes=(*snapshot.runtime_classes, *objects.of(RuntimeClass)),
     )
@@ -71,11 +70,13 @@ def load_template(path: str | Path, snapshot: Snapshot) -> Template:
     # First case: a job of Kueue, Volcano or another system, which has to be translated.
     translated = template_of_new_gang(replace(snapshot, name=file), sources, pods, objects.custom_resources())
     if translated:
-        added_templates = _missing(translated.claim_templates, snapshot.resource_claim_templates)
-        available = (*snapshot.resource_claim_templates, *added_templates)
+        gpu_claim_templates = _missing(translated.claim_templates, snapshot.resource_claim_templates)
+        all_claim_templates = (*snapshot.resource_claim_templates, *gpu_claim_templates)
         for pod in translated.members or (translated.pod,):  # `members` is empty if all pods are equal
-            _require_claim_sources(file, pod, replace(snapshot, resource_claim_templates=available))
-        return replace(translated, claim_templates=(*templates, *added_templates), claims=claims)
+            _require_claim_sources(file, pod, replace(snapshot, resource_claim_templates=all_claim_templates))
+        return replace(
+            translated, claim_templates=(*file_claim_templates, *gpu_claim_templates), claims=claims
+        )
     # Second case: one plain pod or workload, perhaps with a native PodGroup.
     if len(sources) != 1:
         raise InputError(
@@ -90,7 +91,10 @@ def load_template(path: str | Path, snapshot: Snapshot) -> Template:
         message = f"has no member of PodGroup {admitted[0].key}; set podGroupName to {admitted[0].name}"
         raise InputError(file, f"Pod {pod.key}", "spec.schedulingGroup", message)
     return replace(
-        _template(file, pod, admitted, snapshot), owner=sources[0], claim_templates=templates, claims=claims
+        _template(file, pod, admitted, snapshot),
+        owner=sources[0],
+        claim_templates=file_claim_templates,
+        claims=claims,
     )
 
 

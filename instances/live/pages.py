@@ -16,8 +16,8 @@ LIMIT: Final = 500
 """The number of objects requested per page."""
 
 _MAX_RESTARTS: Final = 5
-_MAX_IDLE_PAGES: Final = 100
-"""The most pages without a new object, beyond those that a restarted list repeats."""
+_MAX_EMPTY_PAGES: Final = 100
+"""The most consecutive pages without a new object, beyond those that a restarted list repeats."""
 
 _GONE: Final = 410
 
@@ -44,7 +44,8 @@ def pages(client: Client, path: str) -> Iterator[Page]:
     token = ""
     inconsistent = False
     starts = 1
-    page_number = idle_pages = 0
+    page_number = 0
+    last_page_with_new_objects = 0
     used_tokens: set[str] = set()
     while True:
         query = {"limit": str(LIMIT), **({"continue": token} if token else {})}
@@ -68,9 +69,12 @@ def pages(client: Client, path: str) -> Iterator[Page]:
         token = _token(response.document)
         if not token:
             return
-        idle_pages = 0 if new else idle_pages + 1
-        earlier_pages = page_number - idle_pages  # a restarted list repeats at most these
-        if token in used_tokens or idle_pages > earlier_pages + _MAX_IDLE_PAGES:
+        if new:
+            last_page_with_new_objects = page_number
+        pages_without_new_objects = page_number - last_page_with_new_objects
+        # A restarted list first repeats the objects that were read before, in at most as many pages.
+        max_repeated_pages = last_page_with_new_objects
+        if token in used_tokens or pages_without_new_objects > max_repeated_pages + _MAX_EMPTY_PAGES:
             raise KubestowError(f"{path}: pagination loops: page {page_number} leads back to an earlier one")
         used_tokens.add(token)
 

@@ -58,7 +58,7 @@ def existing_shapes(snapshot: Snapshot) -> Catalogue:
             zone=node.metadata.labels.get(ZONE, ""),
             objects=(node.to_manifest(),),
             price=_price(node, snapshot.name),
-            copies=tuple(each.name for each in (node, *others)),
+            copied_from=tuple(each.name for each in (node, *others)),
         )
         for node, *others in shapes.values()
     )

@@ -68,7 +68,7 @@ def _variants(
     offer: Offer, launchers: Mapping[str, "_Launcher"], *, catalogue_has_pools: bool
 ) -> list[Offer]:
     """Return an offer as the pools launch it, or the offer itself if no pool is responsible for it."""
-    if _copies_existing_node(offer):
+    if offer.copied_from:
         return [offer]
     labels = _labels(offer)
     if own_launcher := launchers.get(labels.get(NODE_POOL, "")):
@@ -82,10 +82,6 @@ def _variants(
         for pool_name, launcher in launchers.items()
         for variant in launcher.variants(offer, prefix=f"{pool_name}-")
     ]
-
-
-def _copies_existing_node(offer: Offer) -> bool:
-    return bool(offer.copies)  # the names of the nodes that it was derived from
 
 
 def with_pools_of(catalogue: Catalogue, snapshot: Snapshot) -> Snapshot:
@@ -134,7 +130,10 @@ class _Launcher:
         read_keys = self._requirements.keys() | self._selected.keys() | template.metadata.labels.keys()
         derived = {key: value for key, value in derived_labels(offer_labels).items() if key in read_keys}
         offer_labels = derived | offer_labels
-        if any(offer_labels.get(key, value) != value for key, value in template.metadata.labels.items()):
+        contradicts_template = any(
+            offer_labels.get(key, value) != value for key, value in template.metadata.labels.items()
+        )
+        if contradicts_template:
             return
         labels = offer_labels | template.metadata.labels | {NODE_POOL: pool.name}
         choices = {key: self._label_values(key, labels) for key in self._requirements}
@@ -207,7 +206,7 @@ def _with_min_values(
     pool_indices = [
         k
         for k, offer in enumerate(offers)
-        if _labels(offer).get(NODE_POOL) == pool.name and not _copies_existing_node(offer)
+        if _labels(offer).get(NODE_POOL) == pool.name and not offer.copied_from
     ]
     required = [item for item in pool.spec.template.spec.requirements if item.min_values]
     if not required or not pool_indices:
@@ -217,9 +216,13 @@ def _with_min_values(
     # A row for each of the pool's offers, and a column for each resource.
     sizes = np.array([[float(node.status.allocatable.get(r, 0)) for r in resources] for node in nodes])
     for item in required:
-        derivable = describes_hardware(item.key) or item.key == INSTANCE_TYPE
+        # The values of any other label are chosen by Karpenter, and say nothing about instance types.
+        is_set_by_instance_type = (
+            describes_hardware(item.key) or item.key == INSTANCE_TYPE or item.key in catalogue_keys
+        )
         values = np.array([node.metadata.labels.get(item.key, "") for node in nodes])
-        if not (derivable or item.key in catalogue_keys) or not any(values):
+        no_offer_has_label = not any(values)
+        if no_offer_has_label or not is_set_by_instance_type:
             notes.add(f"not modelled: minValues of NodePool {pool.name}")
             continue
         distinct, size_indices = np.unique(sizes, axis=0, return_inverse=True)
@@ -242,11 +245,13 @@ def _on_node(item: Mapping[str, Any], node: str) -> Mapping[str, Any]:
     if item["kind"] == "CSINode":
         return {**item, "metadata": {**item["metadata"], "name": node}}
     spec = item["spec"]
-    meta, pool = (
-        {**part, "name": part["name"].removesuffix(spec["nodeName"]) + node}
-        for part in (item["metadata"], spec["pool"])
-    )
-    return {**item, "metadata": meta, "spec": {**spec, "nodeName": node, "pool": pool}}
+
+    def renamed(part: Mapping[str, Any]) -> dict[str, Any]:
+        # A catalogue ends the names of a slice and of its device pool with the name of their node.
+        return {**part, "name": part["name"].removesuffix(spec["nodeName"]) + node}
+
+    new_spec = {**spec, "nodeName": node, "pool": renamed(spec["pool"])}
+    return {**item, "metadata": renamed(item["metadata"]), "spec": new_spec}
 
 
 def _resource_limits(pool: NodePool, offers: Sequence[Offer], nodes: Sequence[Node]) -> Iterator[SharedLimit]:

@@ -16,7 +16,7 @@ from ...models.lifecycle.owners import with_spec
 from ...models.snapshot import Snapshot
 from ..gangs.node_affinity import with_required_terms
 from ..notes.unmodelled import with_pod_count
-from .labels import node_requirements
+from .labels import INSTANCE_TYPE, node_requirements
 
 _OS: Final = "kubernetes.io/os"
 _WINDOWS: Final = "windows"
@@ -34,17 +34,17 @@ def linux_by_default(
 
     Returns the catalogue and the snapshot with these changes, and notes on them.
     """
-    labels = [offer.objects[0]["metadata"].get("labels", {}) for offer in catalogue.offers]
-    non_windows_labels = [item for item in labels if item.get(_OS) != _WINDOWS]
-    mixed_pools = {item.get(NODE_POOL) for item in non_windows_labels}
+    nodes = (offer.objects[0] for offer in catalogue.offers)  # an offer's first object is its Node
+    labels = [node["metadata"].get("labels", {}) for node in nodes]
+    pools_with_other_os = {item.get(NODE_POOL) for item in labels if item.get(_OS) != _WINDOWS}
     required_groups = {item.name for item in catalogue.limits if item.minimum}
     windows_offers = {
         k
         for k, item in enumerate(labels)
         if item.get(_OS) == _WINDOWS
-        and "node.kubernetes.io/instance-type" in item
-        and item.get(NODE_POOL) in mixed_pools
-        and catalogue.offers[k].group not in required_groups
+        and INSTANCE_TYPE in item  # otherwise it is a node group that the user defined
+        and item.get(NODE_POOL) in pools_with_other_os
+        and catalogue.offers[k].group not in required_groups  # their minimum has to stay available
     }
     if not windows_offers:
         return catalogue, snapshot, []
@@ -72,12 +72,15 @@ def linux_by_default(
         if not moving
         and all(item.when_unsatisfiable != "DoNotSchedule" for item in pod.spec.topology_spread_constraints)
     }
-    counts = {"are kept off": len(edited), "may be placed on": len(without_os_selector) - len(edited)}
-    notes = [
-        with_pod_count(f"pods without a {_OS} selector {effect} Windows nodes in this plan; add one", number)
-        for effect, number in counts.items()
-        if number
-    ]
+    subject = f"pods without a {_OS} selector"
+    notes = []
+    if edited:
+        notes.append(
+            with_pod_count(f"{subject} are kept off Windows nodes in this plan; add one", len(edited))
+        )
+    if n_unedited := len(without_os_selector) - len(edited):
+        text = f"{subject} may be placed on Windows nodes in this plan; add one"
+        notes.append(with_pod_count(text, n_unedited))
     return catalogue, replace(snapshot, pods=tuple(edited.get(pod.key, pod) for pod in snapshot.pods)), notes
 
 

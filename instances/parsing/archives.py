@@ -16,11 +16,16 @@ from .compression import GZIP, MAX_UNPACKED, unpack, unpacked_limit
 
 _ZIP: Final = (b"PK\x03\x04", b"PK\x05\x06")
 _TAR_MAGIC: Final = slice(257, 263)
+_WITH_GZIP_HEADER: Final = zlib.MAX_WBITS | 16  # zlib's `wbits` for the gzip format
 _CHUNK: Final = 1 << 16
 _DAMAGED: Final = (tarfile.TarError, zipfile.BadZipFile, zlib.error, EOFError, OSError, ValueError)
 
 _Members = Iterator[tuple[str, int, Callable[[], IO[bytes] | None]]]
 """The files of an archive: each one's name, its size, and a function that opens it."""
+
+
+class _TooLargeError(OverflowError):
+    """An archive unpacks to more data than is allowed."""
 
 
 def is_manifest_name(name: str) -> bool:
@@ -35,10 +40,12 @@ def is_archive(stream: IO[bytes]) -> bool:
         return True
     if head.startswith(GZIP):
         try:
-            head = zlib.decompressobj(zlib.MAX_WBITS | 16).decompress(head, tarfile.BLOCKSIZE)
+            head = zlib.decompressobj(_WITH_GZIP_HEADER).decompress(head, tarfile.BLOCKSIZE)
         except zlib.error:
             return False
-    return head[_TAR_MAGIC] in (b"ustar\0", b"ustar ") and b"\0" in head[: _TAR_MAGIC.start]
+    # A text file could have "ustar " at that offset by chance, but not the NULs that pad a tar header.
+    is_binary = b"\0" in head[: _TAR_MAGIC.start]
+    return is_binary and head[_TAR_MAGIC] in (b"ustar\0", b"ustar ")
 
 
 def read_archive(name: str, stream: IO[bytes]) -> Iterator[tuple[str, bytes]]:
@@ -59,13 +66,13 @@ def read_archive(name: str, stream: IO[bytes]) -> Iterator[tuple[str, bytes]]:
             if not is_manifest_name(member) or any(p.startswith(".") and p != ".." for p in path.parts):
                 continue
             if size > remaining:
-                raise OverflowError
+                raise _TooLargeError
             with open_member() or io.BytesIO() as file:
                 contents[path] = unpack(f"{name}/{path}", file.read(size))
             remaining -= len(contents[path])
-    except OverflowError:
+    except OverflowError:  # `_TooLargeError`, or a size in a header that is too large for Python
         raise InputError(name, "", "", "unpacks to too much data; extract it and name the folder") from None
-    except RuntimeError:
+    except (RuntimeError, NotImplementedError):  # as zipfile reports encryption and unknown methods
         message = "is encrypted or uses an unsupported compression; extract it and name the folder"
         raise InputError(name, "", "", message) from None
     except _DAMAGED:
@@ -88,7 +95,8 @@ def _zip_members(stream: IO[bytes]) -> _Members:
         for info in archive.infolist():
             if info.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
                 raise NotImplementedError  # zipfile cannot bound the output of the other methods
-            if not stat.S_ISLNK(info.external_attr >> 16):
+            unix_mode = info.external_attr >> 16  # zip keeps it in the upper two bytes
+            if not stat.S_ISLNK(unix_mode):
                 yield info.filename, info.file_size, partial(archive.open, info)
 
 
@@ -98,7 +106,7 @@ def _tar_members(stream: IO[bytes], limit: int) -> _Members:
     with tarfile.open(fileobj=limited, mode="r|") as archive:
         for info in archive:
             if info.size > limit:
-                raise OverflowError
+                raise _TooLargeError
             if info.isfile():
                 yield info.name, info.size, partial(archive.extractfile, info)
         # tarfile takes a bad header for the end. A complete archive ends in zeros; reading them also
@@ -110,7 +118,7 @@ def _tar_members(stream: IO[bytes], limit: int) -> _Members:
 
 
 class _LimitedReader:
-    """Raises OverflowError once more than `limit` bytes have been read."""
+    """Raises _TooLargeError once more than `limit` bytes have been read."""
 
     def __init__(self, read: Callable[[int], bytes], limit: int) -> None:
         self._read, self._remaining = read, limit
@@ -120,5 +128,5 @@ class _LimitedReader:
         data = self._read(size)
         self._remaining -= len(data)
         if self._remaining < 0:
-            raise OverflowError
+            raise _TooLargeError
         return data

@@ -1,10 +1,13 @@
 """Reduce raw objects to the fields that the models read, for saving in a snapshot.
 
-An unknown field keeps its name and loses its value, so that the loader can still report it. The same goes for
-a volume source whose contents no plugin reads.
+A field that no model reads is treated in one of three ways:
 
-An *unread* field is one that the API defines but no model reads. An object is *stored* if it has fields that
-only an API server sets.
+- It is valid and does not affect scheduling: it is dropped.
+- It is valid and would affect scheduling, but is *unmodelled*: it keeps its name and loses its value, so that
+  the loader can still report it.
+- The API does not define it: it too keeps only its name.
+
+An object is *stored* if it has fields that only an API server sets.
 """
 
 from collections.abc import Callable, Collection, Mapping
@@ -57,23 +60,23 @@ def _prune(
 ) -> Any:
     """Return the pruned copy of a value that `model` reads: an object or a list of objects.
 
-    `annotations` are kept in addition to those that scheduling reads. `Shape` describes a model's fields, and
-    its `parts` are those that hold nested objects.
+    `annotations` are kept in addition to those that scheduling reads.
     """
     if isinstance(raw, list):
         return [_prune(model, item, drop, annotations) for item in raw]
     if not isinstance(raw, dict):
         return raw
-    shape, unread = shape_of(model), UNREAD_FIELDS.get(model.__name__, ())
+    shape = shape_of(model)
+    unread = UNREAD_FIELDS.get(model.__name__, ())  # the valid fields that the model does not read
     result: dict[str, Any] = {}
     for field, value in raw.items():
-        if field not in shape.known:
-            # A `partial` model omits many valid fields, so there only likely misspellings are reported.
-            if not shape.partial or shape.likely_intended_field(str(field)):
-                # An unread field is also unknown if it would affect scheduling but is not modelled. The
-                # loader reports it unless it is empty, so an empty one must stay empty.
-                is_empty_unmodelled = field in unread and value in ([], {})
-                result[field] = [] if is_empty_unmodelled else None
+        if field not in shape.known:  # unmodelled or undefined
+            # A `partial` model omits many valid fields, so the loader reports only likely misspellings.
+            if shape.partial and not shape.likely_intended_field(str(field)):
+                continue
+            # The loader does not report an unmodelled field that is empty, so that one must stay empty.
+            is_empty_unmodelled = field in unread and value in ([], {})
+            result[field] = [] if is_empty_unmodelled else None
         elif field in unread and field not in _READ_INDIRECTLY:
             result |= _remains_of_unread(model, field, value, drop)
         elif drop and drop(model, field):
@@ -81,7 +84,7 @@ def _prune(
         elif field == "volumeMounts":
             if mounts := mounts_with_options(value):
                 result[field] = _prune(VolumeMount, mounts, drop)
-        elif part := shape.parts.get(field):
+        elif part := shape.nested_fields.get(field):
             if part.is_map and isinstance(value, dict):
                 result[field] = {
                     key: _prune(part.shape.model, item, drop, annotations) for key, item in value.items()

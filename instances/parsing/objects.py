@@ -35,7 +35,7 @@ from .recognition import (
     resembles_manifest,
     resource_version,
     untyped_items,
-    with_kind,
+    with_inferred_kind,
 )
 from .simulator_export import unwrap_export
 from .submitted import JOB_TEMPLATE, submitted_by
@@ -61,7 +61,7 @@ class Objects:
         Receives progress in objects validated.
     on_object : callable, optional
         Takes each object that is read and its raw form; a newer copy of an object is passed again.
-    resubmit : bool
+    as_new_submission : bool
         Whether CronJobs and workflows submit their objects even if they are stored or suspended.
 
     Attributes
@@ -81,9 +81,9 @@ class Objects:
         listener: ProgressListener = ignore_progress,
         on_object: Callable[[AnyObject, dict[str, Any]], object] | None = None,
         *,
-        resubmit: bool = False,
+        as_new_submission: bool = False,
     ) -> None:
-        self._resubmit = resubmit
+        self._as_new_submission = as_new_submission
         self._job_templates: dict[str, dict[str, Any]] = {}
         self._flows: list[tuple[str, str, dict[str, Any]]] = []  # Volcano JobFlows that await a template
         self._submitters: list[str] = []  # the CronJobs and workflows that were replaced
@@ -190,19 +190,17 @@ class Objects:
         """Add one raw object, or count it as ignored if its kind is not read."""
         model = find_kind(kind, version)
         if model is None and (row := self._table.row(kind, version)):
-            if row.submits and self._submit(file, place, row, {**raw, "apiVersion": version, "kind": kind}):
+            is_submitter = bool(row.submits)  # a CronJob or a workflow
+            if is_submitter and self._submit(file, place, row, {**raw, "apiVersion": version, "kind": kind}):
                 return
-            # A kind that has no pods and submitted nothing is counted as ignored below. For a JobFlow that
-            # awaits its template, `_add_job_template` takes that back.
-            if row.pod_sets or row.wraps:
+            has_pods = row.pod_sets or row.wraps  # in its own templates, or in workloads that it embeds
+            if has_pods:
                 model = CustomWorkload
         if (kind, version) == JOB_TEMPLATE:
             self._add_job_template(raw)
             return
         if model is None:
-            self.ignored[_ignored_name(kind, version)] += 1
-            if _has_containers(raw.get("spec")):  # a WorkloadKind may follow
-                self._undeclared.setdefault((kind, version), []).append((file, place, raw))
+            self._ignore(file, place, kind, version, raw)
             return
         raw = self._named(kind, raw)
         if model is CustomWorkload:
@@ -211,8 +209,14 @@ class Objects:
             except PathError as error:
                 raise InputError(file, f"{kind} in {place}", *error.args) from None
         if is_bundle_file(file) and is_stored(raw):  # Rancher's support bundles write "null" for empty values
-            raw = restore_nulls(model, raw, strings=True)
+            raw = restore_nulls(model, raw, in_string_fields=True)
         self._validate_and_store(file, place, kind, version, model, raw)
+
+    def _ignore(self, file: str, place: str, kind: str, version: str, raw: dict[str, Any]) -> None:
+        """Count an object as ignored, for now: a later WorkloadKind or JobTemplate may make it readable."""
+        self.ignored[_ignored_name(kind, version)] += 1
+        if _has_containers(raw.get("spec")):
+            self._undeclared.setdefault((kind, version), []).append((file, place, raw))
 
     def _validate_and_store(
         self, file: str, place: str, kind: str, version: str, model: type[AnyObject], raw: dict[str, Any]
@@ -222,14 +226,14 @@ class Objects:
         # Fast path: a pod whose spec equals that of an earlier pod reuses the validated spec.
         key = spec_key(raw, stored=stored) if model is Pod else None
         if (pod := self._specs.read(key, raw, stored=stored)) is not None:
-            self._inspect(file, pod, {**raw, "spec": None})
+            self._inspect(file, pod, {**raw, "spec": None})  # the spec was inspected with the earlier pod
             self._store(file, place, pod, raw)
             return
         try:
             item = read(model, raw, file, self._parse_cache)
         except InputError as error:
             # A file that was copied out of a bundle is recognised only by "null" in a field of another type.
-            if stored and (restored := restore_nulls(model, raw, strings=False)) != raw:
+            if stored and (restored := restore_nulls(model, raw, in_string_fields=False)) != raw:
                 self._add(file, place, kind, version, restored)
                 return
             raise with_misspelling_hint(error, model, raw) from None
@@ -248,7 +252,7 @@ class Objects:
 
     def _submit(self, file: str, place: str, row: WorkloadKindSpec, raw: dict[str, Any]) -> bool:
         """Add the objects that a new CronJob or workflow submits; return whether there are any."""
-        if not self._resubmit and (is_stored(raw) or value_at(raw, "spec.suspend") is True):
+        if not self._as_new_submission and (is_stored(raw) or value_at(raw, "spec.suspend") is True):
             return False
         raw = self._named(row.kind, raw)
         try:
@@ -269,7 +273,7 @@ class Objects:
         self._job_templates[key] = raw
         flows, self._flows = self._flows, []
         for file, place, flow in flows:
-            self.ignored -= Counter([flow["kind"]])
+            self.ignored -= Counter([flow["kind"]])  # undoes `_ignore`
             self._add(file, place, flow["kind"], flow["apiVersion"], flow)
 
     def _read_declared(self) -> None:
@@ -370,6 +374,11 @@ def first_few(names: list[str], shown: int = 3) -> str:
     return ", ".join(names[:shown]) + (f" and {len(names) - shown} more" if len(names) > shown else "")
 
 
+def _looks_dumped(file: str, raw: dict[str, Any]) -> bool:
+    """Whether an object is stored, or is in a folder or archive and has no apiVersion."""
+    return is_stored(raw) or (isinstance(file, MemberName) and "apiVersion" not in raw)
+
+
 def unroll(file: str, document: Any, place: str) -> Iterator[tuple[str, str, str, dict[str, Any]]]:
     """Yield the location, kind, apiVersion and content of each object in a document, flattening lists.
 
@@ -385,10 +394,9 @@ def unroll(file: str, document: Any, place: str) -> Iterator[tuple[str, str, str
         )
     if "instance" in document and "kind" not in document:
         raise InputError(file, place, "", "is a kubestow result; expected Kubernetes objects")
-    if not document.get("kind") and (
-        is_stored(document) or (isinstance(file, MemberName) and "apiVersion" not in document)
-    ):
-        document = with_kind(document)
+    # Dumps may omit the kind, so it is guessed from the fields. Any other manifest must state it.
+    if not document.get("kind") and _looks_dumped(file, document):
+        document = with_inferred_kind(document)
     if isinstance(file, MemberName) and document.get("kind") and not is_manifest(document):
         document = {"apiVersion": "unknown/v1", **document}  # discovery data; counted as an ignored kind
     for field in ("kind", "apiVersion"):
@@ -409,5 +417,5 @@ def unroll(file: str, document: Any, place: str) -> Iterator[tuple[str, str, str
         if inherited and isinstance(item, dict):
             typed_item = item | {field: item.get(field) or value for field, value in inherited.items()}
         else:
-            typed_item = with_kind(item)
+            typed_item = with_inferred_kind(item)
         yield from unroll(file, typed_item, f"{place} items[{index}]")

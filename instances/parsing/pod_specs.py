@@ -67,7 +67,10 @@ def spec_key(raw: dict[str, Any], *, stored: bool) -> Hashable | None:
             text += orjson.dumps(metadata.get("labels"))
     except orjson.JSONEncodeError:
         return None
-    if b"null" in text:  # may also represent a non-JSON value
+    if b"null" in text:  # orjson also writes NaN and infinity as null, so different specs could share a key
         return None
     digest = blake2b(text, digest_size=16).digest()
-    return digest, bound, stored, bool(metadata.get("uid")), status.get("phase") is None
+    # A UID or a phase shows that the API server has already merged the label keys into the selectors.
+    # `default_pod` looks at the UID, and the checks for new pods look at both.
+    has_uid, has_phase = bool(metadata.get("uid")), status.get("phase") is not None
+    return digest, bound, stored, has_uid, has_phase

@@ -72,7 +72,7 @@ def resource_version(raw: Mapping[str, Any]) -> int:
     return int(text) if re.fullmatch(r"[0-9]{1,20}", text) else 0
 
 
-def with_kind(raw: Any) -> Any:
+def with_inferred_kind(raw: Any) -> Any:
     """Fill in a missing kind and apiVersion if the object's fields identify them."""
     if not isinstance(raw, dict) or raw.get("kind") or "metadata" not in raw:
         return raw
@@ -93,7 +93,7 @@ def untyped_items(document: Any) -> Any:
 def is_manifest(document: Any) -> bool:
     """Whether a document is meant to hold Kubernetes objects, valid or not."""
     items = untyped_items(document)
-    return any(_is_object(with_kind(item)) for item in ([document] if items is None else items))
+    return any(_is_object(with_inferred_kind(item)) for item in ([document] if items is None else items))
 
 
 def resembles_manifest(file: str, content: bytes) -> bool:

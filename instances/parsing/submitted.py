@@ -7,7 +7,6 @@ Sources: Argo Workflows' field reference; volcano pkg/controllers/jobflow.
 
 import re
 from collections.abc import Iterator, Mapping
-from itertools import islice
 from typing import Any, Final
 
 from ...models.errors import InputError
@@ -32,11 +31,11 @@ def submitted_by(raw: Raw, row: WorkloadKindSpec, job_templates: Mapping[str, Ra
     name = value_at(raw, "metadata.name")
     if row.submits == "argo-steps":
         workflow = _Workflow(raw)
-        arguments = _parameters(raw, "spec.arguments.parameters", "inputs.parameters")
+        arguments = _parameters(raw, "spec.arguments.parameters", prefix="inputs.parameters")
         children = list(enumerate(workflow.first_objects(value_at(raw, "spec.entrypoint"), arguments), 1))
         return [_named(child, f"{name}-{number}", raw) for number, child in children]
     if row.submits == "volcano-flows":
-        flows = (flow for _, _, flow in entries_at(raw, row.submits_from))
+        flows = _values_at(raw, row.submits_from)
         names = [value_at(flow, "name") for flow in flows if not value_at(flow, "dependsOn.targets")]
         namespace = value_at(raw, "metadata.namespace") or "default"
         specs = {flow: value_at(job_templates.get(f"{namespace}/{flow}"), "spec") for flow in map(str, names)}
@@ -46,6 +45,11 @@ def submitted_by(raw: Raw, row: WorkloadKindSpec, job_templates: Mapping[str, Ra
     template = map_at(raw, row.submits_from)
     head = {"apiVersion": raw["apiVersion"], "kind": "Job"}
     return [_named(head | template, f"{name}-next", raw)] if template.get("spec") else []
+
+
+def _values_at(raw: Any, path: str = "") -> list[Any]:
+    """Return the values of the list or map at a path; by default, those of `raw` itself."""
+    return [value for _path, _key, value in entries_at(raw, path)]
 
 
 def _named(child: Raw, name: str, parent: Raw) -> Raw:
@@ -59,11 +63,11 @@ def _named(child: Raw, name: str, parent: Raw) -> Raw:
     }
 
 
-def _parameters(raw: Any, path: str, prefix: str) -> dict[str, str]:
+def _parameters(raw: Any, path: str, *, prefix: str) -> dict[str, str]:
     """Return an Argo parameter list as variables, each named `prefix.name`."""
     return {
         f"{prefix}.{value_at(item, 'name')}": str(value)
-        for _, _, item in entries_at(raw, path)
+        for item in _values_at(raw, path)
         if (value := value_at(item, "value|default")) is not None
     }
 
@@ -84,10 +88,8 @@ class _Workflow:
     def __init__(self, raw: Raw) -> None:
         self._raw = raw
         self._steps = 0  # the templates visited so far, to stop a workflow that explodes
-        self._templates = {
-            str(value_at(item, "name")): item for _, _, item in entries_at(raw, "spec.templates")
-        }
-        self._globals = _parameters(raw, "spec.arguments.parameters", "workflow.parameters")
+        self._templates = {str(value_at(item, "name")): item for item in _values_at(raw, "spec.templates")}
+        self._globals = _parameters(raw, "spec.arguments.parameters", prefix="workflow.parameters")
 
     def first_objects(self, name: object, arguments: Mapping[str, str], depth: int = 0) -> Iterator[Raw]:
         """Yield the pods and objects that a template starts at once, without waiting for another step."""
@@ -96,19 +98,16 @@ class _Workflow:
             limits = f"{_MAX_STEPS} steps and {_MAX_DEPTH} levels"
             raise PathError("spec.templates", f"must start with at most {limits}")
         template = self._templates.get(str(name))
-        defaults = _parameters(template, "inputs.parameters", "inputs.parameters")
+        defaults = _parameters(template, "inputs.parameters", prefix="inputs.parameters")
         template = _substituted(template, defaults | self._globals | dict(arguments))
         # `steps` is a list of stages that run in sequence, each a list of parallel steps.
-        stages = islice(entries_at(template, "steps"), 1)
-        steps = [step for _, _, stage in stages for _, _, step in entries_at(stage, "")]
-        steps += [
-            task
-            for _, _, task in entries_at(template, "dag.tasks")
-            if not value_at(task, "dependencies|depends")
-        ]
+        stages = _values_at(template, "steps")
+        steps = _values_at(stages[0]) if stages else []
+        tasks = _values_at(template, "dag.tasks")
+        steps += [task for task in tasks if not value_at(task, "dependencies|depends")]
         for step in steps:
             for _ in range(_copies(step)):
-                step_arguments = _parameters(step, "arguments.parameters", "inputs.parameters")
+                step_arguments = _parameters(step, "arguments.parameters", prefix="inputs.parameters")
                 yield from self.first_objects(value_at(step, "template"), step_arguments, depth + 1)
         if value_at(template, "container|script"):
             pod = self._pod(template)
@@ -118,7 +117,8 @@ class _Workflow:
             yield from _manifest(str(value_at(template, "resource.manifest")))
 
     def _pod(self, template: Raw) -> Raw:
-        workflow = _substituted(map_at(self._raw, "spec") | {"templates": None}, self._globals)
+        settings = {key: value for key, value in map_at(self._raw, "spec").items() if key != "templates"}
+        workflow = _substituted(settings, self._globals)  # the defaults for all pods of the workflow
         resources = value_at(template, "container.resources|script.resources") or {}
         spec = {
             field: value for field in _POD_FIELDS if (value := template.get(field) or workflow.get(field))
@@ -137,7 +137,7 @@ def _copies(step: Any) -> int:
         return 0
     if sequence := value_at(step, "withSequence"):
         return _sequence_length(sequence)
-    return len(entries_at(step, "withItems")) or 1
+    return len(_values_at(step, "withItems")) or 1
 
 
 def _sequence_length(sequence: Any) -> int:

@@ -18,7 +18,7 @@ _NULL: Final = "null"
 _BUNDLE_FILE: Final = re.compile(
     r"(?:^|/)yamls/(?:cluster|namespaced)/|^(?:cluster|namespaced/[^/]+)/(?:[^/]+/)?v\d\w*/\w+\.yaml$"
 )
-# The API server omits or rejects an empty name or key, so there the text is real. A class name may be empty.
+# Names and keys are never empty, so in these fields "null" is the literal word. Class names can be empty.
 _NEVER_EMPTY: Final = re.compile(r"key|name|namespace|\w+(?<!Class)Name")
 
 
@@ -28,28 +28,30 @@ def is_bundle_file(file: str) -> bool:
     return _BUNDLE_FILE.search(file.replace("\\", "/")) is not None
 
 
-def restore_nulls(model: type[BaseModel], raw: Any, *, strings: bool) -> Any:
+def restore_nulls(model: type[BaseModel], raw: Any, *, in_string_fields: bool) -> Any:
     """Return a copy of a raw object with None for "null" in the fields that cannot hold a string.
 
-    With `strings`, "null" also becomes the empty string in string fields, label values and lists of strings.
+    With `in_string_fields`, "null" also becomes "" in string fields, label values and lists of strings. Set
+    it only for a file that `is_bundle_file`: in any other, "null" may be the literal word.
     """
     if isinstance(raw, list):
-        return [restore_nulls(model, item, strings=strings) for item in raw]
+        return [restore_nulls(model, item, in_string_fields=in_string_fields) for item in raw]
     if not isinstance(raw, dict):
         return raw
-    parts, string_fields = shape_of(model).parts, _string_fields(model)
+    nested_fields, string_fields = shape_of(model).nested_fields, _string_fields(model)
     restored: dict[str, Any] = {}
     for field, value in raw.items():
-        part = parts.get(field)
+        part = nested_fields.get(field)
         if value == _NULL and field not in string_fields:
             restored[field] = None
         elif part and part.is_map and isinstance(value, dict):
             restored[field] = {
-                key: restore_nulls(part.shape.model, item, strings=strings) for key, item in value.items()
+                key: restore_nulls(part.shape.model, item, in_string_fields=in_string_fields)
+                for key, item in value.items()
             }
         elif part:
-            restored[field] = restore_nulls(part.shape.model, value, strings=strings)
-        elif strings and not _NEVER_EMPTY.fullmatch(str(field)):
+            restored[field] = restore_nulls(part.shape.model, value, in_string_fields=in_string_fields)
+        elif in_string_fields and not _NEVER_EMPTY.fullmatch(str(field)):
             restored[field] = _restore_empty_strings(value)
         else:
             restored[field] = value

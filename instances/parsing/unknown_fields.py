@@ -98,7 +98,11 @@ def _unknown(shape: "Shape", raw: Mapping[str, Any], path: str) -> Iterator[Unkn
                 near = shape.likely_intended_field(name)
                 if (near or not shape.partial) and not (name in UNMODELLED_FIELDS and raw[name] in ([], {})):
                     yield UnknownField(f"{path}{name}", near)
-        nested = tuple((name, shape.parts[name]) for name in names if name in shape.parts and name != _MOUNTS)
+        nested = tuple(
+            (name, shape.nested_fields[name])
+            for name in names
+            if name in shape.nested_fields and name != _MOUNTS
+        )
         if shape.known.issuperset(names):
             shape.checked[names] = nested
     for name, part in nested:
@@ -124,11 +128,11 @@ class Shape:
     model : type
         The model that reads the part.
     known : frozenset of str
-        The names of all fields.
+        The names of all valid fields, except the unmodelled ones that would affect scheduling.
     partial : bool
         Whether the model has only some of the fields, as for a custom resource. Only likely misspellings are
         then reported.
-    parts : dict
+    nested_fields : dict
         The fields that hold nested parts, by name.
     checked : dict
         A cache from a raw part's field names, if all are known, to those that hold nested parts.
@@ -138,7 +142,7 @@ class Shape:
         self.known: frozenset[str] = UNREAD_FIELDS.get(model.__name__, frozenset()) - UNMODELLED_FIELDS
         self.partial = issubclass(model, CustomPart)
         self._nearest: dict[str, str] = {}
-        self.parts: dict[str, Part] = {}
+        self.nested_fields: dict[str, Part] = {}
         self.checked: dict[tuple[str, ...], tuple[tuple[str, Part], ...]] = {}
         self.model = model
 
@@ -163,7 +167,7 @@ class Shape:
         for name, annotation in annotations.items():
             part_model = next(_models(annotation), None)
             if part_model is not None and (self.model.__name__, name) not in _UNCHECKED_PARTS:
-                self.parts[name] = Part(shape_of(part_model), _is_map(annotation))
+                self.nested_fields[name] = Part(shape_of(part_model), _is_map(annotation))
 
 
 class Part(NamedTuple):

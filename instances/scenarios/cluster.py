@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any, Final
 from ...models.kubernetes.node import ZONE
 from ..manifests import parse_snapshot
 from ..parsing.files import read_files
-from ..size_limits import MAX_PODS
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -20,6 +19,8 @@ if TYPE_CHECKING:
     from ..parsing.field_reader import Section
 
 HOST: Final = "kubernetes.io/hostname"
+_MAX_EQUAL_NODES: Final = 150_000
+"""The largest `count` of a set of nodes. It only keeps a mistyped number from exhausting memory."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,17 +46,21 @@ class ClusterSource:
         *,
         name: str,
         contents: Iterable[tuple[str, bytes]] | None = None,
-        more: Iterable[Mapping[str, Any]] = (),
+        extra_objects: Iterable[Mapping[str, Any]] = (),
         now: datetime | None = None,
         expand: bool = False,
         feature_gates: FeatureGates | None = None,
     ) -> Snapshot:
-        """Read the cluster with the additional raw objects `more`; otherwise as `parse_snapshot`."""
-        raw = [*self.objects, *more]
+        """Read the cluster with some additional raw objects; otherwise as `parse_snapshot`.
+
+        `contents` are the (name, content) pairs of the files, if the caller has already read them.
+        """
+        raw = [*self.objects, *extra_objects]
         return parse_snapshot(
             read_files(self.paths) if contents is None else contents,
             name=name,
-            more=None if self.is_instance and not raw else raw,
+            extra_objects=raw,
+            allow_empty=bool(raw) or not self.is_instance,
             now=now,
             expand=expand,
             feature_gates=feature_gates,
@@ -95,8 +100,8 @@ def read_cluster(section: Section, folder: Path, locate: Callable[[str], str]) -
 def _equal_nodes(section: Section) -> list[dict[str, Any]]:
     """Expand a set of equal nodes, distributed round-robin over zones."""
     number, prefix = section.integer("count", 1), section.text("name", "node")
-    if number > MAX_PODS:
-        raise section.error("count", f"must be at most {MAX_PODS}, not {number}")
+    if number > _MAX_EQUAL_NODES:
+        raise section.error("count", f"must be at most {_MAX_EQUAL_NODES}, not {number}")
     zones, labels = section.texts("zones"), section.strings("labels")
     allocatable, taints = section.mapping("allocatable"), section.list_of("taints")
     section.close()

@@ -113,11 +113,12 @@ class _Loader:
         delays = _delays(scheduler, optimal, top.section("pace"))
         autoscaler = read_autoscaler(top.section("autoscaler")) if top.has("autoscaler") else None
         groups = {group.name for group in autoscaler.groups} if autoscaler is not None else set()
-        sections = top.sections("events")
-        events = [read_event(section, groups) for section in sections]
-        check_event_targets(sections, events, snapshot, autoscaler)
+        event_sections = top.sections("events")
+        events = [read_event(section, groups) for section in event_sections]
+        check_event_targets(event_sections, events, snapshot, autoscaler)
         if trace is not None:
-            if not (self._replacement_cluster or snapshot.nodes or autoscaler or sections):
+            may_add_nodes = autoscaler or event_sections
+            if not (self._replacement_cluster or snapshot.nodes or may_add_nodes):
                 raise cluster_section.error(
                     "nodes", "no nodes: a trace has no nodes of its own, so specify them here"
                 )
@@ -175,20 +176,22 @@ def _configuration(section: Section) -> KubeSchedulerConfiguration | None:
 def _delays(scheduler: Section, optimal: Section, pace: Section) -> Delays:
     """Read the simulated delays from the sections `scheduler`, `scheduler.optimal` and `pace`."""
     defaults = Delays()
+    # Durations are in nanoseconds, except for the time limit.
+    default_time_limit = round(defaults.time_limit_seconds * SECOND)
     delays = Delays(
         cycle=scheduler.duration("cycle", defaults.cycle),
-        api=scheduler.duration("preemptionDelay", defaults.api),
+        preemption=scheduler.duration("preemptionDelay", defaults.preemption),
         start=pace.duration("start", defaults.start),
         stop=pace.duration("stop", defaults.stop),
         retry=pace.duration("drainRetry", defaults.retry),
         unreachable_toleration=pace.duration("evictAfter", defaults.unreachable_toleration),
         driver=pace.duration("driver", defaults.driver),
-        optimal=optimal.duration("every", defaults.optimal),
-        budget=optimal.duration("budget", round(defaults.budget * SECOND)) / SECOND,
+        optimal_interval=optimal.duration("every", defaults.optimal_interval),
+        time_limit_seconds=optimal.duration("budget", default_time_limit) / SECOND,
     )
     pace.close()
-    if delays.optimal <= 0:
+    if delays.optimal_interval <= 0:
         raise optimal.error("every", "must be longer than 0s")
-    if delays.budget <= 0:
+    if delays.time_limit_seconds <= 0:
         raise optimal.error("budget", "must be longer than 0s")
     return delays

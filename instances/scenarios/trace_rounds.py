@@ -141,7 +141,7 @@ def round_of(
     snapshot = cluster.snapshot(
         name=file,
         contents=contents,
-        more=trace.objects,
+        extra_objects=trace.objects,
         now=trace.now,
         expand=True,
         feature_gates=feature_gates,

@@ -90,7 +90,7 @@ def _without_nodes(changed: ChangedCluster, names: Collection[str]) -> ChangedCl
         for pod in changed.snapshot.pods
         if (target_node(pod) if is_daemon(pod) else pod.spec.node_name) in names
     ]
-    changed = lose_pods(changed, pods, names)
+    changed = delete_and_recreate_pods(changed, pods, names)
     snapshot = changed.snapshot
     snapshot = replace(
         snapshot,
@@ -109,11 +109,13 @@ def _without_nodes(changed: ChangedCluster, names: Collection[str]) -> ChangedCl
     )
 
 
-def lose_pods(changed: ChangedCluster, pods: Collection[Pod], nodes: Collection[str]) -> ChangedCluster:
+def delete_and_recreate_pods(
+    changed: ChangedCluster, pods: Collection[Pod], failed_nodes: Collection[str]
+) -> ChangedCluster:
     """Delete pods of failed nodes; their controllers replace those that they can."""
     owners = Owners(changed.snapshot)
     fates = {pod.key: "removed" if is_daemon(pod) else fate_of(pod, owners) for pod in pods}
-    reasons = not_replaced(changed.snapshot, [pod for pod in pods if fates[pod.key] == "again"], nodes)
+    reasons = not_replaced(changed.snapshot, [pod for pod in pods if fates[pod.key] == "again"], failed_nodes)
     fates.update(dict.fromkeys(reasons, "lost"))
     recreated = {pod.key: pod.spec.node_name or "" for pod in pods if fates[pod.key] == "again"}
     snapshot = without_pods(changed.snapshot, fates.keys() - recreated.keys(), recreated)
@@ -123,7 +125,7 @@ def lose_pods(changed: ChangedCluster, pods: Collection[Pod], nodes: Collection[
     )
     return replace(
         changed,
-        snapshot=replace(snapshot, pods=tuple(_not_nominated(pod, nodes) for pod in snapshot.pods)),
+        snapshot=replace(snapshot, pods=tuple(_not_nominated(pod, failed_nodes) for pod in snapshot.pods)),
         recreated={**changed.recreated, **recreated},
         lost=(*changed.lost, *(key for key, fate in fates.items() if fate == "lost")),
         removed=(*changed.removed, *(key for key, fate in fates.items() if fate == "removed")),

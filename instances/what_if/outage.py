@@ -17,7 +17,7 @@ from ...models.lifecycle.daemons import is_daemon, is_mirror
 from ...models.lifecycle.jobs import waits_for_termination
 from ...models.lifecycle.owners import Owners, owner_key, renamed_pod
 from ..parsing.objects import first_few
-from .nodes import lose_pods, nodes_of_zone
+from .nodes import delete_and_recreate_pods, nodes_of_zone
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -34,17 +34,22 @@ def outage(changed: ChangedCluster, change: Outage) -> ChangedCluster:
     names, before = nodes_of_zone(changed, change), changed.snapshot
     owners = Owners(before)
     affected = [pod for pod in before.pods if pod.spec.node_name in names and not pod.is_terminal]
-    stuck = {pod.key: pod for pod in affected if _never_evicted(pod) or _blocks_replacement(pod, owners)}
-    changed = lose_pods(changed, [pod for pod in affected if pod.key not in stuck], names)
-    # The replacement takes over the name; the old pod still counts for affinity and holds its volumes.
-    old_pods = (pod if pod.key in stuck else renamed_pod(pod, f"{pod.name}-terminating") for pod in affected)
-    down = {pod.key: _not_ready(pod, before.now) for pod in old_pods}
-    pods = {pod.key: pod for pod in changed.snapshot.pods} | down
+    # A pod is never evicted, or is evicted but blocks its replacement, or is evicted and replaced.
+    blocking = [pod.key for pod in affected if not _never_evicted(pod) and _blocks_replacement(pod, owners)]
+    not_replaced = {*blocking, *(pod.key for pod in affected if _never_evicted(pod))}
+    replaced = [pod for pod in affected if pod.key not in not_replaced]
+    changed = delete_and_recreate_pods(changed, replaced, failed_nodes=names)
+    # In all three cases the old pod stays on its node, where it counts for affinity and holds its volumes.
+    # So a deleted one is put back, under a new name because its replacement has the old one.
+    pods = {pod.key: pod for pod in changed.snapshot.pods}
+    for pod in affected:
+        old_pod = pod if pod.key in not_replaced else renamed_pod(pod, f"{pod.name}-terminating")
+        pods[old_pod.key] = _not_ready(old_pod, before.now)
     nodes = tuple(_tainted(node) if node.name in names else node for node in before.nodes)
     notes = [f"unreachable nodes stay and count as spread domains: {first_few(list(names))}"]
-    if unreplaced := [key for key, pod in stuck.items() if not _never_evicted(pod)]:
+    if blocking:
         notes.append(
-            f"Terminating, and not replaced until the node is back or deleted: {first_few(unreplaced)}"
+            f"Terminating, and not replaced until the node is back or deleted: {first_few(blocking)}"
         )
     return replace(
         changed,
@@ -56,12 +61,13 @@ def outage(changed: ChangedCluster, change: Outage) -> ChangedCluster:
 
 def _never_evicted(pod: Pod) -> bool:
     """Whether a pod stays on an unreachable node: a daemon, a mirror pod, or one that tolerates it."""
+    # The taint has no value, so a toleration with one does not match.
     matching = (
         item
         for item in pod.spec.tolerations
         if item.key in ("", _UNREACHABLE) and item.effect in ("", "NoExecute") and not item.value
     )
-    first = next(matching, None)
+    first = next(matching, None)  # the taint eviction controller uses only the first match
     return is_daemon(pod) or is_mirror(pod) or (first is not None and first.toleration_seconds is None)
 
 

@@ -38,12 +38,14 @@ def _kinds_by_name() -> dict[str, tuple[type[KubeObject], str]]:
     hints = get_type_hints(Snapshot)
     kinds: dict[str, tuple[type[KubeObject], str]] = {}
     for item in fields(Snapshot):
-        model = next(iter(get_args(hints[item.name])), None)
+        model = next(iter(get_args(hints[item.name])), None)  # Pod, for a field of type tuple[Pod, ...]
         if isinstance(model, type) and issubclass(model, KubeObject):
-            kind = model.model_fields["kind"].default
-            for name in (kind, item.name.replace("_", "")):
-                kinds[name.lower()] = (model, item.name)
-    for queue in (ClusterQueue, Cohort, KaiQueue):  # Volcano's Queue has the same kind
+            singular = model.model_fields["kind"].default.lower()
+            plural = item.name.replace("_", "")  # the field `stateful_sets` gives kubectl's "statefulsets"
+            for name in (singular, plural):
+                kinds[name] = (model, item.name)
+    # `find` compares kinds, so KaiQueue also finds Volcano's queues, whose kind is Queue too.
+    for queue in (ClusterQueue, Cohort, KaiQueue):
         kind = queue.model_fields["kind"].default.lower()
         kinds[kind] = kinds[f"{kind}s"] = (queue, "custom_resources")
     return kinds | {short: kinds[kind.lower()] for short, kind in _SHORT.items() if kind.lower() in kinds}

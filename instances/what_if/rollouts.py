@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ...models.kubernetes.controllers import Deployment
 from ...models.lifecycle.owners import Owners
 from ...models.lifecycle.revisions import revision_of, up_to_date_pods
-from ...models.lifecycle.rollouts import rolling_workloads, rolls_out, updates_pod
+from ...models.lifecycle.rollouts import has_automatic_updates, rolling_workloads, updates_pod
 from ...models.validation import title
 from .workloads import active_pods
 
@@ -21,13 +21,17 @@ if TYPE_CHECKING:
 def with_started_rollouts(before: Snapshot, changed: ChangedCluster) -> ChangedCluster:
     """Return `changed` with the rollouts to simulate, and with a note for each edit that starts none.
 
-    `before` is the unchanged cluster. A rollout starts if a workload's template was edited. It resumes if the
-    update strategy was edited and the new one replaces a pod that does not match the template.
+    `before` is the unchanged cluster. A rollout starts if a workload's template was edited. If only its
+    update strategy was edited, there are three cases:
+
+    - The edit releases no pod for updating, and all pods have one revision: nothing happens.
+    - Otherwise, if the new strategy updates a pod that does not match the template, the rollout resumes.
+    - If there is no such pod although the edit released some, a note says so.
     """
     after, notes = changed.snapshot, list(changed.notes)
     originals = {(item.kind, item.key): item for item in rolling_workloads(before)}
     rollouts: dict[tuple[str, str], frozenset[str]] = {}  # by workload, the pods that are up to date
-    for item in filter(rolls_out, rolling_workloads(after)):
+    for item in filter(has_automatic_updates, rolling_workloads(after)):
         key = (item.kind, item.key)
         original = originals.get(key, item)
         if key in after.original_templates:  # its template was edited, so every pod is outdated

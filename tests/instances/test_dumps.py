@@ -14,7 +14,7 @@ from kubestow.instances.generators.registry import generate
 from kubestow.instances.manifests import load_snapshot, parse_snapshot, snapshot_of
 from kubestow.instances.parsing import archives
 from kubestow.instances.parsing.raw_objects import raw_objects
-from kubestow.instances.parsing.recognition import with_kind
+from kubestow.instances.parsing.recognition import with_inferred_kind
 from kubestow.instances.traces.openb import openb_objects
 from kubestow.instances.traces.openb_options import OpenbOptions
 from kubestow.models.errors import InputError
@@ -152,7 +152,7 @@ def test_kinds_are_recognised_by_their_fields():
     for item in generate("production", situation="gpu-burst"):
         kind = item.pop("kind")
         if kind not in ("Namespace", "Deployment", "DaemonSet"):  # these need the API server's defaults
-            assert with_kind(item)["kind"] == kind
+            assert with_inferred_kind(item)["kind"] == kind
 
 
 @pytest.mark.parametrize("stamp", ["uid", "resourceVersion"])

@@ -62,7 +62,7 @@ def numbered(make, count, *arguments, **options):
 HALF_USED = [kai_node("n", 2), *(kai_pod(f"r{k}", "0.5", card=f"acme{k}", nodeName="n") for k in range(2))]
 VOLCANO_NODE = gpu_node(
     "n",
-    {VOLCANO.number: 20},
+    {VOLCANO.card_count: 20},
     annotations={
         VOLCANO.cards_annotation: (
             "GPU-acme0,10,16000,acme,true,hami-core:GPU-acme1,10,16000,acme,false,hami-core:"
@@ -131,7 +131,7 @@ CASES = {
     "Volcano skips an unhealthy card": (
         [
             VOLCANO_NODE,
-            *numbered(gpu_pod, 3, {VOLCANO.number: 1, VOLCANO.memory: 8000}, schedulerName="volcano"),
+            *numbered(gpu_pod, 3, {VOLCANO.card_count: 1, VOLCANO.memory: 8000}, schedulerName="volcano"),
         ],
         2,
     ),

@@ -71,7 +71,10 @@ class FleetBuilder:
         )
 
     def add_running(self, workload: Workload, count: int, candidates: Sequence[Node] = ()) -> int:
-        """Start up to `count` pods, each on the emptier of two feasible nodes; return how many started."""
+        """Start up to `count` pods, each on the emptier of two feasible nodes; return how many started.
+
+        This includes pods on lost nodes, which ran there before the loss (see `add_pod`).
+        """
         nodes = candidates or self.nodes
         for started in range(count):
             sample = self.rng.sample(nodes, min(len(nodes), _SAMPLED_NODES))
@@ -116,7 +119,11 @@ _REVISION: Final = "pod-template-hash"
 
 
 def add_pod(objects: ObjectList, workload: Workload, node: Node | None) -> None:
-    """Add the next pod of a workload with its claims. It is pending if it has no node or a lost one."""
+    """Add the next pod of a workload with its claims. It is pending if it has no node or a lost one.
+
+    A pod of a lost node stands for the replacement of one that ran there, so its claims are made for that
+    node: a zonal volume, for example, stays in the node's zone.
+    """
     owner = f"{workload.name}-{workload.revision}" if workload.revision else workload.name
     name = f"{owner}-{workload.pod_count}"
     workload.pod_count += 1
@@ -137,7 +144,7 @@ def add_pod(objects: ObjectList, workload: Workload, node: Node | None) -> None:
         }
     ]
     if node is not None:
-        workload.bind(node)
+        workload.record_placement(node)
         if not node.lost:
             pod["spec"]["nodeName"] = node.name
             ready = {"type": "Ready", "status": "True"}

@@ -88,7 +88,7 @@ class Workload:
             and self._satisfies_topology(node)
         )
 
-    def bind(self, node: Node) -> None:
+    def record_placement(self, node: Node) -> None:
         """Charge a node for one pod, apart from its disks and GPUs."""
         self.nodes.append(node)
         node.free_cpu -= self.cpu

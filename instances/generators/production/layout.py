@@ -158,6 +158,7 @@ class ClusterLayout:
 
     def __init__(self, seed: int, nodes: int, situation: str, density: float, experimental: float) -> None:
         self.rng = rng = random.Random(f"production/{nodes}/{seed}")
+        # Whether GPUs are allocated whole, shared or partitioned; `density` makes the last two likelier.
         self.sharing = rng.choices(SHARING, (1, density, density))[0]
         # The probability that an app has each feature.
         self._feature_probability = {
@@ -166,7 +167,7 @@ class ClusterLayout:
         self._feature_probability |= dict.fromkeys(_EXPERIMENTAL, experimental)
         self.nodes: list[Node] = []
         self.apps: list[App] = []
-        self._add_nodes(nodes, density / 4)
+        self._add_nodes(nodes, soft_taint_probability=density / 4)
         for role, kind in (("apps", "ReplicaSet"), ("data", "StatefulSet"), ("spot", "Job")):
             self._add_running_apps(role, kind, SITUATIONS[situation])
         self._fill_gpus(min(0.6, SITUATIONS[situation]))
@@ -187,16 +188,17 @@ class ClusterLayout:
     def _draw_features(self, *features: str) -> set[str]:
         return {name for name in features if self.rng.random() < self._feature_probability[name]}
 
-    def _add_nodes(self, count: int, tainted: float) -> None:
+    def _add_nodes(self, count: int, soft_taint_probability: float) -> None:
         sizes = [max(1, int(pool.share * count)) for pool in POOLS]
         sizes[0] += count - sum(sizes)
         for pool, size in zip(POOLS, sizes, strict=True):
             for k in range(size):
                 rack = k // _NODES_PER_RACK
-                zone = ZONES[(rack if pool.gpus else len(self.nodes)) % len(ZONES)]
-                self.nodes.append(
-                    Node(f"{pool.name}-{k}", pool, zone, f"rack-{rack}", self.rng.random() < tainted)
-                )
+                # The zones take turns: rack by rack in a GPU pool, and node by node in the others.
+                turn = rack if pool.gpus else len(self.nodes)
+                zone = ZONES[turn % len(ZONES)]
+                soft_taint = self.rng.random() < soft_taint_probability
+                self.nodes.append(Node(f"{pool.name}-{k}", pool, zone, f"rack-{rack}", soft_taint))
         for name, (cpu, memory) in _DAEMONS.items():
             self.apps.append(App(name, "kube-system", "DaemonSet", "", "system-node-critical", cpu, memory))
             for node in self.nodes:

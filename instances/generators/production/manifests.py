@@ -19,7 +19,17 @@ _DISK_DRIVER: Final = "disk.csi.example.com"
 def production(
     seed: int, *, nodes: int, situation: str, density: float, experimental: float
 ) -> list[Manifest]:
-    """Generate a cluster with node pools, DaemonSets, volumes, PDBs, gangs and a random constraint mix."""
+    """Generate a cluster with node pools, DaemonSets, volumes, PDBs, gangs and a random constraint mix.
+
+    Parameters
+    ----------
+    situation : str
+        One of `layout.SITUATIONS`, which decides the pods that are pending.
+    density : float
+        The typical probability that an app has each *feature*, a constraint from the lists in `layout`.
+    experimental : float
+        The same for the proposed features "guard", "fallback" and "composite".
+    """
     layout = ClusterLayout(seed, nodes, situation, density, experimental)
     classes = {class_name(app): app for app in layout.apps if app.priority in PRIORITIES}
     objects = [
@@ -53,7 +63,7 @@ def _priority_class(app: App) -> Manifest:
     item = _object("PriorityClass", class_name(app), value=PRIORITIES[app.priority])
     if "never-preempts" in app.features:
         item["preemptionPolicy"] = "Never"
-    if "guard" in app.features:
+    if "guard" in app.features:  # KEP-4664: only critical pods may preempt in violation of its PDB
         item["allowDisruptionByPriorityGreaterThanOrEqual"] = PRIORITIES["critical"]
     return item
 
@@ -125,6 +135,7 @@ def _workload(app: App, layout: ClusterLayout) -> Iterator[Manifest]:
 def _status(app: App, replica: Replica, time: str) -> Manifest:
     if replica.running:
         return {"phase": "Running", "startTime": time, "conditions": [{"type": "Ready", "status": "True"}]}
+    # With "fallback" (KEP-3990), a hard spread constraint turns soft once the pod's conditions show failure.
     if "fallback" not in app.features:
         return {"phase": "Pending"}
     failed = {"status": "False", "lastTransitionTime": time}
@@ -146,7 +157,7 @@ def _gang(app: App) -> Iterator[Manifest]:
 
     leaf = group("PodGroup", app.name, RACK, {"minCount": len(app.replicas)})
     leaf["apiVersion"] = "scheduling.k8s.io/v1alpha2"
-    if "composite" in app.features:
+    if "composite" in app.features:  # the PodGroup gets a CompositePodGroup as its parent
         root = group("CompositePodGroup", f"{app.name}-root", ZONE, {"minGroupCount": 1})
         leaf["apiVersion"] = "scheduling.k8s.io/v1beta1"
         leaf["spec"]["parentCompositePodGroupName"] = root["metadata"]["name"]

@@ -35,7 +35,7 @@ def marked_object(model, template, parents=()):
     for spellings, annotation in fields_of(model):
         name = spellings[0]  # the current one
         text = template % f"MARK_{model.__name__}_{name}"
-        nested = shape_of(model).parts.get(name)  # None unless the field holds another model
+        nested = shape_of(model).nested_fields.get(name)  # None unless the field holds another model
         if nested and model not in parents:
             value = marked_object(nested.shape.model, template, (*parents, model))
         elif holds_text(annotation):
