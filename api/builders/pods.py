@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from copy import deepcopy
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import KubestowError
 from ...models.kubernetes.pod import Pod
@@ -17,6 +17,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
     from .placement import Labels
+
+_OWNER_API_VERSIONS: Final = {"Job": "batch/v1", "ReplicationController": "v1", "Node": "v1"}
+"""The API versions of the built-in owners of pods that are not in `apps/v1`."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -51,7 +54,8 @@ class PodBuilder(PlacedDraft):
         kind, slash, name = owner.partition("/")
         if not slash:
             raise KubestowError(f"owner: must be KIND/NAME, such as ReplicaSet/web, not {owner!r}")
-        reference = {"apiVersion": "apps/v1", "kind": kind, "name": name, "controller": True}
+        api_version = _OWNER_API_VERSIONS.get(kind, "apps/v1")
+        reference = {"apiVersion": api_version, "kind": kind, "name": name, "controller": True}
         return self.changed(lambda d: d["metadata"].update(ownerReferences=[reference]))
 
     def annotate(self, name: str, text: str) -> PodBuilder:

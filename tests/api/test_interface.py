@@ -195,3 +195,11 @@ def test_manifest_of_a_loaded_cluster_keeps_its_workloads(tmp_path, name):
     kinds = attrgetter("services", "replica_sets", "stateful_sets", "deployments", "daemon_sets")
     assert any(kinds(before.snapshot))
     assert kinds(ks.load(file).snapshot) == kinds(before.snapshot)
+
+
+@pytest.mark.parametrize(
+    ("kind", "api_version"),
+    [("ReplicaSet", "apps/v1"), ("Job", "batch/v1"), ("ReplicationController", "v1"), ("Node", "v1")],
+)
+def test_owner_reference_has_api_version_of_its_kind(kind, api_version):
+    assert ks.pod("p").owned(f"{kind}/x").build().metadata.controller.api_version == api_version
