@@ -7,6 +7,7 @@ keywords to a function's signature.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, Unpack
 
@@ -24,7 +25,7 @@ from .observer import observer, progress_arguments
 from .search import Search, search_options, with_search_keywords
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Sequence
 
     from ..models.kubernetes.label_selectors import CompiledSelector
     from ..models.moves import MoveOptions
@@ -77,7 +78,7 @@ def suggest(
     if name is not None:
         require_string("name", name)
     require_list("node_groups", node_groups)
-    groups = [[item] if isinstance(item, dict) else load_templates(str(item)) for item in node_groups]
+    groups = [[dict(item)] if isinstance(item, Mapping) else load_templates(str(item)) for item in node_groups]
     request = SuggestOptions(
         alternatives=alternatives,
         others_may_wait=others_may_wait,
