@@ -109,9 +109,9 @@ class StudyFolder:
         try:
             for row in decode(part.read_bytes(), self.form):
                 rows_by_run.setdefault(row.run, []).append(row)
-        except FileNotFoundError:
-            raise
         except OSError as error:
+            if isinstance(error, FileNotFoundError) and not part.is_symlink():
+                raise  # `rows` lists the parts again; a dangling link would be listed for ever
             raise InputError(str(part), "", "", f"cannot be read: {error.strerror}") from None
         except ValueError as error:
             raise InputError(str(part), "", "", f"is not a valid study file: {error}") from None

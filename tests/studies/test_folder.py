@@ -289,3 +289,11 @@ def test_invalid_part_file_raises(tmp_path):
         with pytest.raises(InputError, match=r"x\.csv: is not a valid study file"):
             StudyFolder(tmp_path / "out").rows()
         (tmp_path / "out/runs/x.csv").unlink()
+
+
+def test_dangling_link_among_parts_raises(tmp_path):
+    with open_folder(tmp_path) as folder:
+        folder.add(rows_of(RUNS[0]))
+    (tmp_path / "out/runs/link.csv").symlink_to(tmp_path / "missing")
+    with pytest.raises(InputError, match=r"link\.csv.*cannot be read"):
+        StudyFolder(tmp_path / "out").rows()
