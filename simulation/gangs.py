@@ -32,8 +32,7 @@ class TranslatedGangs:
         start = world.scenario.snapshot
         self._custom = {(type(item), item.key): item for item in start.custom_resources}
         self._groups = _translated_groups(start)
-        # The notes of the initial translation, without their trailing pod counts.
-        self._initial_notes = {note.rpartition(" (")[0] for note in start.notes}
+        self._initial_notes = set(map(_without_pod_count, start.notes))
         self._arrived: list[KubeObject] = []
 
     def start(self) -> None:
@@ -91,8 +90,7 @@ class TranslatedGangs:
         for model, key in old_groups:
             if (model, key) not in self._groups:
                 world.change(world.objects.get(model, key), None)
-        # Compare notes without their trailing pod counts, which keep changing.
-        for text in (note.rpartition(" (")[0] or note for note in translated.notes):
+        for text in map(_without_pod_count, translated.notes):
             if text not in self._initial_notes:
                 world.record.note(text)
         self._arrived = []
@@ -115,6 +113,12 @@ class TranslatedGangs:
             world.put(pod)
             if not pod.spec.node_name:
                 world.enqueue_again(pod.key)
+
+
+def _without_pod_count(note: str) -> str:
+    """Cut the count, which keeps changing, from a note such as "left pending: no queue (3 pods)"."""
+    text, bracket, _ = note.rpartition(" (")
+    return text if bracket else note
 
 
 def _may_be_member(pod: Pod) -> bool:

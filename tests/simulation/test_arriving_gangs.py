@@ -1,10 +1,12 @@
 """Gangs of other systems keep their rules when they arrive during a run."""
 
 import json
+from dataclasses import replace
 
 import pytest
 from support.builders.ecosystem import BLOCK, RACK, job, nodes, obj, pod_set, pods, queue, template, workload
 from support.generators.quotas import ANY_FLAVOR, cluster_queue, kueue_job
+from support.runners.simulation import Run, scenario
 
 import kubestow
 
@@ -58,3 +60,19 @@ def test_a_queued_job_starts_when_quota_returns(bindings):
     quota = [ANY_FLAVOR, *cluster_queue("p", 2), *kueue_job("old", "p", cpu=2, on=["a1x"])]
     bound = bindings(nodes(a1x=9) + quota, {"add": kueue_job("new", "p", 2)}, {"delete": "Pod default/old-0"})
     assert [minute for minute, _ in bound] == [2, 2]
+
+
+def test_initial_note_without_pod_count_is_not_reported_as_new(tmp_path):
+    document = {
+        "kind": "Scenario",
+        "duration": "2m",
+        "cluster": {"objects": nodes(a1x=1)},
+        "events": [{"at": "1m", "add": nodes(a1y=1)}],
+    }
+    loaded = scenario(tmp_path, json.dumps(document))
+    with_notes = replace(
+        loaded,
+        snapshot=replace(loaded.snapshot, notes=("plain", "counted (1 pod)")),
+        translate=lambda snapshot, arrived: replace(snapshot, notes=("plain", "counted (2 pods)", "new")),
+    )
+    assert Run(with_notes).record.notes == ["new"]
