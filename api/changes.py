@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal, Unpack
+from typing import TYPE_CHECKING, Any, Literal, TypeVar, Unpack
 
 from ..models.errors import KubestowError
 from ..models.inputs.changes import ChangeSet
@@ -20,7 +20,7 @@ from ..solver.failures import collecting_errors
 from .advice import Advice
 from .arguments import require_integer, require_list, require_one_of, require_string
 from .clusters import Instance, cluster_from
-from .notes import conditions_in, with_notes_and_conditions
+from .notes import conditions_for_answer, with_notes_and_conditions
 from .observer import observer, progress_arguments
 from .search import Search, search_options, with_search_keywords
 
@@ -37,6 +37,8 @@ if TYPE_CHECKING:
     from ..models.results.what_if import WhatIf
     from ..models.snapshot import Snapshot
     from ..solver.options import ProgressCallback
+
+MoveAnswer = TypeVar("MoveAnswer", "Drain", "Rebalance", "Consolidation")
 
 
 @collecting_errors()
@@ -78,7 +80,9 @@ def suggest(
     if name is not None:
         require_string("name", name)
     require_list("node_groups", node_groups)
-    groups = [[dict(item)] if isinstance(item, Mapping) else load_templates(str(item)) for item in node_groups]
+    groups = [
+        [dict(item)] if isinstance(item, Mapping) else load_templates(str(item)) for item in node_groups
+    ]
     request = SuggestOptions(
         alternatives=alternatives,
         others_may_wait=others_may_wait,
@@ -91,7 +95,7 @@ def suggest(
         cluster.snapshot, names, request, options, apply_changes, progress, **progress_arguments(progress)
     )
     notes = (*cluster.notes, *unapplied_pools(cluster.snapshot))
-    return Advice(with_notes_and_conditions(answer, notes, conditions_in(answer, cluster.snapshot)))
+    return Advice(with_notes_and_conditions(answer, notes, conditions_for_answer(answer, cluster.snapshot)))
 
 
 @collecting_errors()
@@ -165,7 +169,6 @@ def drain(
     """
     from ..models.moves import MoveOptions
     from ..models.selector_text import parse_selector
-    from ..planners.apply.execution import with_execution
     from ..planners.disruption.moves.drain import DrainOptions
     from ..planners.disruption.moves.drain import drain as find_order
     from ..planners.disruption.moves.node_selection import chosen_nodes
@@ -190,11 +193,7 @@ def drain(
     answer = find_order(
         cluster.snapshot, selected, request, options, progress, **progress_arguments(progress)
     )
-    return Advice(
-        with_notes_and_conditions(
-            with_execution(answer, cluster.snapshot), cluster.notes, conditions_in(answer, cluster.snapshot)
-        )
-    )
+    return _applicable_advice(answer, cluster.snapshot, cluster.notes)
 
 
 @collecting_errors()
@@ -228,7 +227,6 @@ def rebalance(
         Overrides of which pods are movable.
     """
     from ..models.moves import MoveOptions
-    from ..planners.apply.execution import with_execution
     from ..planners.disruption.rebalance.api import rebalance as search_moves
     from ..planners.disruption.rebalance.round import MoveRequest
 
@@ -245,11 +243,7 @@ def rebalance(
     answer = search_moves(
         cluster.snapshot, request, options, progress, frontier=frontier, **progress_arguments(progress)
     )
-    return Advice(
-        with_notes_and_conditions(
-            with_execution(answer, cluster.snapshot), cluster.notes, conditions_in(answer, cluster.snapshot)
-        )
-    )
+    return _applicable_advice(answer, cluster.snapshot, cluster.notes)
 
 
 @collecting_errors()
@@ -326,7 +320,6 @@ def consolidate(
         As in `solve`.
     """
     from ..instances.what_if.apply import apply_changes
-    from ..planners.apply.execution import with_execution
     from ..planners.capacity.consolidate.answer import consolidate as plan_consolidation
 
     catalogue = _catalogue(node_groups)
@@ -344,13 +337,15 @@ def consolidate(
         begin=begin,
         **progress_arguments(progress),
     )
-    return Advice(
-        with_notes_and_conditions(
-            with_execution(answer, cluster.snapshot),
-            (*cluster.notes, *notes),
-            conditions_in(answer, cluster.snapshot),
-        )
-    )
+    return _applicable_advice(answer, cluster.snapshot, (*cluster.notes, *notes))
+
+
+def _applicable_advice(answer: MoveAnswer, snapshot: Snapshot, notes: Sequence[str]) -> Advice[MoveAnswer]:
+    """Add to an answer its notes, its conditions, and the details that `kubestow apply-plan` needs."""
+    from ..planners.apply.execution import with_execution
+
+    applicable = with_execution(answer, snapshot)
+    return Advice(with_notes_and_conditions(applicable, notes, conditions_for_answer(answer, snapshot)))
 
 
 def _offers(
@@ -364,12 +359,14 @@ def _offers(
     from ..instances.node_groups.node_pools import with_node_pools, with_pools_of
     from ..instances.node_groups.windows import linux_by_default
 
-    base_catalogue = catalogue or existing_shapes(snapshot)
-    offers, notes = with_node_pools(base_catalogue, snapshot)
-    offers, snapshot, os_notes = linux_by_default(
-        offers, with_pools_of(base_catalogue, snapshot), moving=moving
+    all_offers = catalogue or existing_shapes(snapshot)
+    # Karpenter NodePools, from the cluster or from the catalogue, restrict what can be bought.
+    allowed_offers, pool_notes = with_node_pools(all_offers, snapshot)
+    snapshot_with_catalogue_pools = with_pools_of(all_offers, snapshot)
+    offers, adjusted_snapshot, os_notes = linux_by_default(
+        allowed_offers, snapshot_with_catalogue_pools, moving=moving
     )
-    return offers, snapshot, [*notes, *os_notes]
+    return offers, adjusted_snapshot, [*pool_notes, *os_notes]
 
 
 def _catalogue(node_groups: Sequence[str] | Catalogue) -> Catalogue | None:

@@ -62,7 +62,7 @@ def conditions_on(
     return conditions_of(snapshot, ((pod, placed) for pod in pods))
 
 
-def conditions_in(document: DocumentModel, snapshot: Snapshot) -> tuple[VerdictCondition, ...]:
+def conditions_for_answer(document: DocumentModel, snapshot: Snapshot) -> tuple[VerdictCondition, ...]:
     """Return the conditions on the pods that an answer moves, binds, leaves pending or is about."""
     keys: set[str] = set()
     for part in _parts(document):

@@ -17,8 +17,8 @@ from ..models.results.study import Study
 from ..reports.html.reading import (
     EXPECTED_DOCUMENT,
     INSTALL,
+    ChangeAnswer,
     Document,
-    Planned,
     Rounds,
     Simulated,
     read_document,
@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from ..solver.plans.outcome import SolvedRound
 
 
-def read_result(path: str) -> Document | Planned:
+def read_result(path: str) -> Document | ChangeAnswer:
     """Read the JSON or YAML output of a command."""
     return read_document(*load_document(path, EXPECTED_DOCUMENT, "one document"))
 
@@ -54,7 +54,7 @@ class Report:
 
     def __init__(
         self,
-        result: Document | Planned,
+        result: Document | ChangeAnswer,
         snapshot: Snapshot | None,
         log: str | None,
         whys: Sequence[str],
@@ -73,7 +73,7 @@ class Report:
 
     def plot(self, path: str, figure: str | None) -> None:
         """Write one figure."""
-        if isinstance(self._result, Planned):
+        if isinstance(self._result, ChangeAnswer):
             raise KubestowError("a planner's answer has no figure")
         draw(path, self._result, figure, self._solved, self._timelines)
 

@@ -56,8 +56,8 @@ class JudgedSuite:
     scheduler: ExternalScheduler | None = None
 
     @property
-    def unsolved(self) -> str:
-        """A description of the unsolved rounds; empty if there are none."""
+    def unsolved_names(self) -> str:
+        """The names of the unsolved rounds, joined by commas; empty if there are none."""
         names = [item.instance for item in self.regression.instances if item.state in ("failed", "missing")]
         return ", ".join(names)
 

@@ -27,7 +27,7 @@ OWN: Final = _Own()
 
 
 @dataclass(frozen=True, kw_only=True)
-class PlacedDraft:
+class PlacementBuilder:
     """The pod builder's methods for placement constraints."""
 
     doc: Document = field(default_factory=dict)  # the manifest so far
@@ -163,7 +163,7 @@ class PlacedDraft:
         )
 
 
-def own_selectors(spec: Document, own_selector: Document) -> None:
+def fill_default_selectors(spec: Document, own_selector: Document) -> None:
     """Fill unspecified selectors with the pod's own labels."""
     affinity = spec.get("affinity", {})
     entries = list(spec.get("topologySpreadConstraints", ()))

@@ -10,7 +10,7 @@ from ...models.errors import KubestowError
 from ...models.kubernetes.pod import Pod
 from ..arguments import require_integer
 from .making import build_object
-from .placement import PlacedDraft, own_selectors
+from .placement import PlacementBuilder, fill_default_selectors
 from .values import Document, ago
 
 if TYPE_CHECKING:
@@ -23,7 +23,7 @@ _OWNER_API_VERSIONS: Final = {"Job": "batch/v1", "ReplicationController": "v1", 
 
 
 @dataclass(frozen=True, kw_only=True)
-class PodBuilder(PlacedDraft):
+class PodBuilder(PlacementBuilder):
     """An immutable builder of a Pod."""
 
     copies: int = 0  # set by `times`; 0 builds one pod whose name has no index
@@ -183,8 +183,9 @@ class PodBuilder(PlacedDraft):
     def build(self) -> Pod:
         """Build the one pod."""
         doc = deepcopy(self.doc)
-        own_selector = {"matchLabels": dict(doc["metadata"]["labels"])}
-        own_selectors(doc["spec"], own_selector)
+        # A spread or affinity rule that was given no selector matches the pod's own labels.
+        own_labels = {"matchLabels": dict(doc["metadata"]["labels"])}
+        fill_default_selectors(doc["spec"], own_labels)
         return build_object(Pod, doc)
 
     def build_all(self) -> Iterator[Pod]:
