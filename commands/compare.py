@@ -78,7 +78,7 @@ Examples:
     help="Treat movable running pods (those of -n and -l) as pending, and score today's placement.",
 )
 @move_options
-@printing("wide", "name", "json", "yaml", names="the pods that differ", pods=True)
+@printing("wide", "name", "json", "yaml", names_help="the pods that differ", pods=True)
 @weight_option
 @search_options
 @work_limit_option

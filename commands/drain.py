@@ -17,7 +17,7 @@ from .inputs import (
 )
 from .live import live_options
 from .move_options import move_options, moves_of
-from .plugin import is_plugin
+from .plugin import is_kubectl_plugin
 from .printing import Printing, parse_labels, pod_names, printing
 
 if TYPE_CHECKING:
@@ -61,7 +61,7 @@ Examples:
     help="Leave unmovable pods in place. By default they make the drain impossible.",
 )
 @move_options
-@printing("wide", "name", "json", "yaml", names="the moved pods, in order")
+@printing("wide", "name", "json", "yaml", names_help="the moved pods, in order")
 @effort_options
 @live_options
 @input_options
@@ -84,7 +84,7 @@ def drain(
 
     # The arguments are the input's files, if any, followed by node names. The openb format has two files.
     is_openb = cli_options["input_format"] != "manifests"
-    if cli_options["live"] or (is_plugin() and not is_openb and not _is_instance(words[:1])):
+    if cli_options["live"] or (is_kubectl_plugin() and not is_openb and not _is_instance(words[:1])):
         file_count = 0
     else:
         file_count = 2 if is_openb else 1

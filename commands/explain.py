@@ -23,7 +23,7 @@ from .inputs import (
 )
 from .live import live_options
 from .options import was_given
-from .plugin import is_plugin
+from .plugin import is_kubectl_plugin
 from .printing import Printing, pod_names, printing
 from .stderr import delayed_status, observed
 
@@ -68,8 +68,8 @@ Examples:
 )
 @printing(
     *("wide", "name", "json", "yaml"),
-    names="feasible nodes, best first; without POD, unscheduled pods",
-    namespace="The namespace of POD; without POD, show only its pods.",
+    names_help="feasible nodes, best first; without POD, unscheduled pods",
+    namespace_help="The namespace of POD; without POD, show only its pods.",
 )
 @live_options
 @search_options
@@ -172,7 +172,7 @@ def _is_input(last: str, others: tuple[str, ...], cli_options: dict[str, Any]) -
         return False
     if last == "-" or last.endswith((".yaml", ".yml", ".json", ".gz")) or Path(last).is_file():
         return True
-    return not is_plugin() and (Path(last).exists() or last in catalogue.names())
+    return not is_kubectl_plugin() and (Path(last).exists() or last in catalogue.names())
 
 
 def _summarise(instances: tuple[str, ...], printing: Printing, cli_options: dict[str, Any]) -> None:

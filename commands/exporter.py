@@ -9,7 +9,14 @@ import click
 
 from .group import INTERRUPTED, exit_with, print_stderr, serving
 from .help import Command
-from .inputs import clusters, complete_instance, input_options, instance_names, search_of, search_options
+from .inputs import (
+    clusters,
+    complete_instance,
+    input_options,
+    instance_names,
+    read_search_options,
+    search_options,
+)
 from .live import live_options
 from .stderr import status, verbosity_options
 
@@ -89,7 +96,7 @@ def exporter(
         cluster, _ = next(clusters(arguments, cli_options))
         return cluster
 
-    monitor = Monitor(load, search_of(cli_options))
+    monitor = Monitor(load, read_search_options(cli_options))
     if instance is None and not cli_options["live"]:
         raise click.UsageError("specify --live or an INSTANCE")
     instance_names(arguments, cli_options)  # usage errors come before the server starts

@@ -46,7 +46,7 @@ Examples:
     "--evict", is_flag=True, help="Allow preemption of lower-priority pods, within the eviction limits."
 )
 @click.option("--ignore-pending", is_flag=True, help="Ignore the pending pods in the input.")
-@printing("wide", "name", "json", "yaml", names="the nodes that receive copies")
+@printing("wide", "name", "json", "yaml", names_help="the nodes that receive copies")
 @search_options
 @live_options
 @input_options

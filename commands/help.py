@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from .plugin import as_plugin, is_plugin
+from .plugin import as_plugin, is_kubectl_plugin
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-ARGUMENTS: Final = "kubestow.arguments"
+RAW_ARGUMENTS_KEY: Final = "kubestow.arguments"
 """The key of a command's unparsed arguments in `Context.meta`."""
 
 
@@ -38,7 +38,7 @@ def format_examples(epilog: str | None, ctx: click.Context, formatter: click.Hel
     """Write the examples, adapted to the kubectl plugin if needed."""
     if epilog:
         formatter.write_paragraph()
-        formatter.write_text(as_plugin(epilog) if is_plugin(ctx) else epilog)
+        formatter.write_text(as_plugin(epilog) if is_kubectl_plugin(ctx) else epilog)
 
 
 class Command(click.Command):
@@ -50,7 +50,7 @@ class Command(click.Command):
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Parse the arguments; errors name the command."""
-        ctx.meta[ARGUMENTS] = tuple(args)
+        ctx.meta[RAW_ARGUMENTS_KEY] = tuple(args)
         with with_error_context(ctx):
             return super().parse_args(ctx, args)
 

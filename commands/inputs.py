@@ -423,11 +423,11 @@ def search_keywords(cli_options: Mapping[str, Any]) -> dict[str, Any]:
     """Return the search options as keywords for the API, validated here so that errors name flags."""
     from ..api.search import TYPES
 
-    search = search_of(cli_options)
+    search = read_search_options(cli_options)
     return {name: getattr(search, name) for name in TYPES}
 
 
-def search_of(cli_options: Mapping[str, Any]) -> SolveOptions:
+def read_search_options(cli_options: Mapping[str, Any]) -> SolveOptions:
     """Read the search options that a command has."""
     from ..api.search import usable_options
 

@@ -23,7 +23,7 @@ Examples:
 )
 @click.argument("name", required=False, shell_complete=complete_instance)
 @click.option("--path", is_flag=True, help="Print the file path.")
-@printing("name", "json", "yaml", names="the names of instances, not of scenarios")
+@printing("name", "json", "yaml", names_help="the names of instances, not of scenarios")
 def instances(name: str | None, path: bool, printing: Printing) -> None:
     """List or describe the bundled examples.
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from .options import options
-from .plugin import is_plugin
+from .plugin import is_kubectl_plugin
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -42,7 +42,9 @@ def wants_live(arguments: Sequence[str], cli_options: Mapping[str, Any]) -> bool
     """
     if "live" not in cli_options:
         return False
-    if cli_options["live"] or (is_plugin() and not arguments and cli_options["input_format"] == "manifests"):
+    if cli_options["live"] or (
+        is_kubectl_plugin() and not arguments and cli_options["input_format"] == "manifests"
+    ):
         if arguments:
             raise click.UsageError("--live and an INSTANCE cannot be combined")
         if cli_options["input_format"] != "manifests":

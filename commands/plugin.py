@@ -23,7 +23,7 @@ _DEFAULT_DIRECTIVE: Final = ":0"
 _NO_FILES_DIRECTIVE: Final = ":4"
 
 
-def is_plugin(ctx: click.Context | None = None) -> bool:
+def is_kubectl_plugin(ctx: click.Context | None = None) -> bool:
     """Whether kubestow runs as a plugin of kubectl."""
     ctx = ctx or click.get_current_context(silent=True)
     return ctx is not None and ctx.find_root().info_name == PLUGIN

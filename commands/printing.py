@@ -18,10 +18,10 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 import click
 
 from .group import print_stderr
-from .help import ARGUMENTS, shared_option
+from .help import RAW_ARGUMENTS_KEY, shared_option
 from .inputs import write_notes
 from .options import options
-from .plugin import is_plugin
+from .plugin import is_kubectl_plugin
 from .stderr import flush_notes, note, status, verbosity_options
 
 if TYPE_CHECKING:
@@ -125,7 +125,7 @@ class Printing:
         self,
         document: Mapping[str, Any] | Sequence[Any],
         report: Callable[[], RenderableType],
-        names: Callable[[], Iterable[str]] = tuple,
+        make_names: Callable[[], Iterable[str]] = tuple,
         *,
         compact: bool = False,
         several: bool = False,
@@ -138,7 +138,7 @@ class Printing:
             A JSON value.
         report : callable
             Makes the report.
-        names : callable
+        make_names : callable
             Makes the names, one for each line.
         compact : bool
             Whether JSON is one line.
@@ -149,7 +149,7 @@ class Printing:
         if self.output == "name":
             from ..reports.terminal.text import escape_unprintable
 
-            click.echo("".join(f"{escape_unprintable(name)}\n" for name in names()), nl=False)
+            click.echo("".join(f"{escape_unprintable(name)}\n" for name in make_names()), nl=False)
         elif self.output in _DOCUMENTS:
             from ..models.plan_model import versioned
             from ..reports.files.document import as_json, as_yaml
@@ -204,7 +204,7 @@ def pod_names(keys: Iterable[str]) -> list[str]:
 
 
 def printing(
-    *formats: str, names: str = "", pods: bool = False, namespace: str = ""
+    *formats: str, names_help: str = "", pods: bool = False, namespace_help: str = ""
 ) -> Callable[[F], Callable[..., Any]]:
     """Return a decorator that adds the output options and passes them as `printing`.
 
@@ -212,11 +212,11 @@ def printing(
     ----------
     formats : str
         The choices of `-o` besides `table`.
-    names : str
+    names_help : str
         A description of the objects that `-o name` lists.
     pods : bool
         Whether rows are pods, which `-n` and `-l` filter.
-    namespace : str
+    namespace_help : str
         The help of `-n` if rows are not pods. Empty omits the option.
     """
 
@@ -246,11 +246,11 @@ def printing(
                 )
             return function(*arguments, printing=settings, **cli_options)
 
-        decorators = [_output_option(("table", *formats), names), *_TABLE_OPTIONS]
+        decorators = [_output_option(("table", *formats), names_help), *_TABLE_OPTIONS]
         if pods:
             decorators += _POD_OPTIONS
-        elif namespace:
-            decorators.append(_namespace_option(namespace))
+        elif namespace_help:
+            decorators.append(_namespace_option(namespace_help))
         return options(*decorators, verbosity_options)(run)
 
     return decorate
@@ -278,8 +278,10 @@ def parse_namespace(ctx: click.Context, param: click.Parameter, value: str | Non
     return value
 
 
-def _output_option(formats: Sequence[str], names: str) -> Callable[[F], F]:
-    texts = [f"{name}: {text}" for name, text in {**_FORMAT_HELP, "name": names}.items() if name in formats]
+def _output_option(formats: Sequence[str], names_help: str) -> Callable[[F], F]:
+    texts = [
+        f"{name}: {text}" for name, text in {**_FORMAT_HELP, "name": names_help}.items() if name in formats
+    ]
     documents = " and ".join(name for name in formats if name in _DOCUMENTS)
     return shared_option(
         "-o",
@@ -325,16 +327,17 @@ def warn_if_format(file: str | None) -> None:
 def input_arguments(instances: Sequence[str]) -> str:
     """Return the instance and the input options as they were typed, quoted for a shell.
 
-    Reports put them in the commands that they suggest. `INSTANCE` is a placeholder if there is not exactly
-    one input.
+    Reports put them in the commands that they suggest. Such a command takes one input, so the placeholder
+    `INSTANCE` stands in if there is none, or if there are several.
     """
     context = click.get_current_context(silent=True)
-    if context is None or ARGUMENTS not in context.meta:
+    if context is None or RAW_ARGUMENTS_KEY not in context.meta:
         return "INSTANCE"
     # Parse again without conversions or defaults, to get only the options that were typed, as strings.
-    typed, _, _ = context.command.make_parser(context).parse_args(list(context.meta[ARGUMENTS]))
-    if not instances and is_plugin() and "live" not in typed:
-        instances = ["--live"]
+    typed, _, _ = context.command.make_parser(context).parse_args(list(context.meta[RAW_ARGUMENTS_KEY]))
+    if not instances and is_kubectl_plugin() and "live" not in typed:
+        instances = ["--live"]  # the plugin reads the live cluster by default; `kubestow` does not
+    # In the other format, openb, two files are one input.
     several_inputs = len(instances) > 1 and context.params.get("input_format") == "manifests"
     no_input = not instances and "live" not in typed
     arguments = ["INSTANCE"] if several_inputs or no_input else list(instances)

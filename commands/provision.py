@@ -58,7 +58,7 @@ Examples:
     help="The label with the name of a node's group.  [default: the templates' labels]",
 )
 @move_options
-@printing("wide", "name", "json", "yaml", names="the nodes that are bought")
+@printing("wide", "name", "json", "yaml", names_help="the nodes that are bought")
 @search_options
 @live_options
 @input_options

@@ -27,7 +27,7 @@ Examples:
 """,
 )
 @click.argument("cases", nargs=-1, required=True, metavar="CASES...", callback=stdin_once)
-@printing("wide", "name", "json", names="the requeued pods", pods=True)
+@printing("wide", "name", "json", names_help="the requeued pods", pods=True)
 @gates_option
 @kube_version_option
 def hints(cases: tuple[str, ...], printing: Printing, feature_gates: str, kube_version: KubeVersion) -> None:
@@ -63,7 +63,7 @@ Examples:
 """,
 )
 @click.argument("script")
-@printing("wide", "name", "json", names="the pods still pending at the end", pods=True)
+@printing("wide", "name", "json", names_help="the pods still pending at the end", pods=True)
 @gates_option
 @kube_version_option
 def queue(script: str, printing: Printing, feature_gates: str, kube_version: KubeVersion) -> None:

@@ -47,7 +47,7 @@ Examples:
 @click.option("--frontier", is_flag=True, help="Also show the best result for each number of moves.")
 @click.option("--plot", metavar="FILE", help="With --frontier: plot it as .svg, .png or .pdf.")
 @move_options
-@printing("wide", "name", "json", "yaml", names="the pods that move", pods=True)
+@printing("wide", "name", "json", "yaml", names_help="the pods that move", pods=True)
 @effort_options
 @prefer_option
 @live_options

@@ -16,7 +16,7 @@ from .inputs import (
     effort_options,
     gates_option,
     names_or_files,
-    search_of,
+    read_search_options,
     work_limit_option,
 )
 from .options import FiniteRange, options, was_given
@@ -118,15 +118,16 @@ def init(suite: str, instances: tuple[str, ...], printing: Printing, **cli_optio
     from ..api.suites import first_run
     from ..reports.studies.regress import created_report
 
-    search_of(cli_options)  # validate before anything is read
+    read_search_options(cli_options)  # validate before anything is read
     with observed(announce=status) as progress:
         solved = first_run(suite, instances, cli_options, scheduler_of(cli_options), progress)
     result = solved.regression
-    if solved.unsolved or result.interrupted:
+    if result.interrupted or solved.unsolved_names:
         _print(result, printing)
+        _exit_if_interrupted(result)
         exit_with(
             INCOMPLETE,
-            f"{solved.unsolved} failed, so no suite was created; fix the cause and repeat",
+            f"{solved.unsolved_names} failed, so no suite was created; fix the cause and repeat",
         )
     solved.record()
     printing.emit(result.model_dump(by_alias=True), partial(created_report, result, solved.suite.known_file))
@@ -147,7 +148,7 @@ Examples:
     "--accept-worse", is_flag=True, help="With --update: also record worse, changed and removed instances."
 )
 @_judging_options
-@printing("wide", "name", "json", "yaml", names="the instances that a check would not pass")
+@printing("wide", "name", "json", "yaml", names_help="the instances that a check would not pass")
 def run(suite: str, update: bool, accept_worse: bool, printing: Printing, **cli_options: Any) -> None:
     """Solve a suite and show the differences.
 
@@ -157,10 +158,11 @@ def run(suite: str, update: bool, accept_worse: bool, printing: Printing, **cli_
         raise click.UsageError("--accept-worse requires --update")
     judged = _judge_suite(suite, cli_options)
     _print(judged.regression, printing)
+    _exit_if_interrupted(judged.regression)
     if update:
         judged.record(accept_worse=accept_worse)
-    if unsolved := judged.unsolved:
-        exit_with(INCOMPLETE, f"{unsolved} could not be solved")
+    if judged.unsolved_names:
+        exit_with(INCOMPLETE, f"{judged.unsolved_names} could not be solved")
 
 
 @regress.command(
@@ -174,7 +176,7 @@ Examples:
 )
 @_suite_argument
 @_judging_options
-@printing("wide", "name", "json", "yaml", names="the instances that do not pass")
+@printing("wide", "name", "json", "yaml", names_help="the instances that do not pass")
 def check(suite: str, printing: Printing, **cli_options: Any) -> None:
     """Solve a suite and fail on a regression.
 
@@ -185,6 +187,7 @@ def check(suite: str, printing: Printing, **cli_options: Any) -> None:
 
     result = _judge_suite(suite, cli_options).regression
     _print(result, printing)
+    _exit_if_interrupted(result)
     if not result.holds:
         exit_with(INCOMPLETE, f"{suite} does not pass: {failures(result)}")
 
@@ -200,11 +203,13 @@ def _judge_suite(suite: str, cli_options: dict[str, Any]) -> JudgedSuite:
 
 
 def _print(result: Regression, printing: Printing) -> None:
-    """Print the result, and exit if the suite was interrupted."""
     from ..reports.studies.regress import regress_report
 
     wide = printing.output == "wide"
     names = [item.instance for item in result.instances if not item.holds]
     printing.emit(result.model_dump(by_alias=True), partial(regress_report, result, wide=wide), lambda: names)
+
+
+def _exit_if_interrupted(result: Regression) -> None:
     if result.interrupted:
         exit_with(INTERRUPTED, "interrupted; showing the solved rounds; nothing was written")

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ..models.snapshot import Snapshot
-    from ..reports.html.reading import Planned, Rounds
+    from ..reports.html.reading import ChangeAnswer, Rounds
 
 _NO_INSTANCE: Final = "none"
 """The value of --instance that renders a result without its input."""
@@ -96,7 +96,7 @@ def report(
     instance first.
     """
     from ..api import reporting
-    from ..reports.html.reading import Planned, Rounds, Simulated
+    from ..reports.html.reading import ChangeAnswer, Rounds, Simulated
 
     if output is None and plot is None:
         raise click.UsageError("specify -o FILE for a page, or --plot FILE for a figure")
@@ -114,13 +114,13 @@ def report(
     parsed = reporting.read_result(document)
     if log is not None and not isinstance(parsed, Simulated):
         raise click.UsageError("--log requires a result of kubestow simulate")
-    if isinstance(parsed, Planned) and (plot or whys or topology_key):
+    if isinstance(parsed, ChangeAnswer) and (plot or whys or topology_key):
         raise click.UsageError("--plot, --why and --topology-key do not apply to a planner's answer")
-    if not isinstance(parsed, Rounds | Planned) and (instance or topology_key):
+    if not isinstance(parsed, Rounds | ChangeAnswer) and (instance or topology_key):
         raise click.UsageError("--instance and --topology-key require a plan or a comparison")
     if not isinstance(parsed, Rounds) and whys:
         raise click.UsageError("--why requires a plan or a comparison")
-    snapshot = _snapshot(parsed, instance, cli_options) if isinstance(parsed, Rounds | Planned) else None
+    snapshot = _snapshot(parsed, instance, cli_options) if isinstance(parsed, Rounds | ChangeAnswer) else None
     with progress_display() as progress:
         result = reporting.Report(parsed, snapshot, log, whys, progress.watch)
     if plot is not None:
@@ -138,7 +138,7 @@ def _write(output: str, text: str) -> None:
 
 
 def _snapshot(
-    result: Rounds | Planned, instances: Sequence[str], cli_options: Mapping[str, Any]
+    result: Rounds | ChangeAnswer, instances: Sequence[str], cli_options: Mapping[str, Any]
 ) -> Snapshot | None:
     """Load the input of a result, or return None if it is unavailable or not wanted."""
     if tuple(instances) == (_NO_INSTANCE,):

@@ -17,7 +17,7 @@ from .inputs import (
     write_notes,
 )
 from .live import live_options, reject_options_without_live, target_of
-from .plugin import is_plugin
+from .plugin import is_kubectl_plugin
 from .printing import Printing, printing
 from .stderr import is_quiet, progress_display
 
@@ -87,7 +87,7 @@ def simulate(
     from ..api import simulations
     from ..instances import scenarios
 
-    if scenario is None and is_plugin():
+    if scenario is None and is_kubectl_plugin():
         raise click.UsageError("specify a SCENARIO; `kubectl kubestow instances` lists some")
     reject_options_without_live(cli_options)
     if scenario is None and cli_options["live"]:

@@ -65,7 +65,7 @@ Examples:
 )
 @click.option("--export-model", metavar="FILE", help="Write a tier's model: .mps, or CP-SAT's .pb or .pbtxt.")
 @click.option("--export-tier", metavar="TIER", help="The tier to export.  [default: the first]")
-@printing("wide", "name", "json", "yaml", names="unscheduled pods", pods=True)
+@printing("wide", "name", "json", "yaml", names_help="unscheduled pods", pods=True)
 @weight_option
 @search_options
 @work_limit_option

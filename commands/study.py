@@ -19,14 +19,14 @@ from .inputs import (
     OPENB,
     clusters,
     input_options,
-    search_of,
+    read_search_options,
     search_options,
     several_instances,
     weight_option,
     work_limit_option,
 )
 from .live import live_options, reject_options_without_live
-from .plugin import is_plugin
+from .plugin import is_kubectl_plugin
 from .printing import Printing, printing
 from .stderr import flush_notes, status
 from .study_into import into_options, reject_options_without_into, study_into
@@ -78,7 +78,7 @@ def study(instances: tuple[str, ...], printing: Printing, **cli_options: Any) ->
     from ..api.studies import run_study
     from ..models.results.study import ERROR
 
-    options = search_of(cli_options)
+    options = read_search_options(cli_options)
     number = 0
 
     def announce(row: StudiedInstance) -> None:
@@ -112,7 +112,7 @@ def _load_instances(
     from ..models.errors import KubestowError
     from ..models.results.study import StudiedInstance
 
-    live = cli_options["live"] or (is_plugin() and not instances)
+    live = cli_options["live"] or (is_kubectl_plugin() and not instances)
     if not instances and not live:
         raise click.UsageError("specify an INSTANCE or --live")
     if not live:

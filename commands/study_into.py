@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from .group import INCOMPLETE, INTERRUPTED, exit_with
-from .inputs import search_of
+from .inputs import read_search_options
 from .options import options, was_given
 from .stderr import is_quiet
 
@@ -62,7 +62,7 @@ def study_into(
     session = run_into(
         files[0],
         cli_options["into"],
-        search_of(cli_options),
+        read_search_options(cli_options),
         interrupted,
         quiet=is_quiet(),
         **storage_options,

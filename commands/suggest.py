@@ -67,8 +67,8 @@ Examples:
 @click.option("--save", metavar="FILE", type=FILE, help="Write the first suggestion for what-if --scenario.")
 @printing(
     *("wide", "name", "json", "yaml"),
-    names="the objects that the first suggestions change",
-    namespace="The namespace of POD or GROUP.",
+    names_help="the objects that the first suggestions change",
+    namespace_help="The namespace of POD or GROUP.",
 )
 @search_options
 @live_options
@@ -142,11 +142,26 @@ def _changed_objects(document: SuggestDocument) -> list[str]:
 
 
 def _object_names(suggestion: Suggestion) -> Iterator[str]:
-    """Yield `kind/key` for the objects of each step. A node group is no object, and has no such name."""
+    """Yield `kind/key` for the objects that a suggestion changes.
+
+    `step.object` is a text for people, in one of three forms:
+
+    - "Node n-1" is one object.
+    - "Pod shop/a, shop/b" is a list, which may be shortened. The suggestion's patches name every pod.
+    - "node group large" is no Kubernetes object, and is skipped.
+    """
     for step in suggestion.steps:
         kind, _, key = step.object.partition(" ")
-        if " " not in key:
+        is_one_object = " " not in key
+        if is_one_object:
             yield f"{kind.lower()}/{key}"
-        elif kind == "Pod":  # a list of pods, which may be shortened
-            targets = (change.get("patch", "") for change in suggestion.changes["changes"])
-            yield from (f"pod/{each.removeprefix('Pod/')}" for each in targets if each.startswith("Pod/"))
+        elif kind == "Pod":
+            yield from _patched_pods(suggestion)
+
+
+def _patched_pods(suggestion: Suggestion) -> Iterator[str]:
+    """Yield `pod/key` for each pod that any step patches; the changes do not record their step."""
+    for change in suggestion.changes["changes"]:
+        kind, _, key = change.get("patch", "").partition("/")
+        if kind == "Pod":
+            yield f"pod/{key}"

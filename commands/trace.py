@@ -27,7 +27,7 @@ Examples:
 """,
 )
 @several_instances
-@printing("wide", "name", "json", "yaml", names="the pods that are tried, in queue order", pods=True)
+@printing("wide", "name", "json", "yaml", names_help="the pods that are tried, in queue order", pods=True)
 @live_options
 @input_options
 def trace(instances: tuple[str, ...], printing: Printing, **cli_options: Any) -> None:

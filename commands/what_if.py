@@ -75,7 +75,7 @@ Examples:
 @click.option(
     "--save", metavar="FILE", type=FILE, help="Save the changes given as options to a scenario file."
 )
-@printing("wide", "name", "json", "yaml", names="the affected pods", pods=True)
+@printing("wide", "name", "json", "yaml", names_help="the affected pods", pods=True)
 @search_options
 @live_options
 @input_options
