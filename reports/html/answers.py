@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 from ..diagnosis.pending import next_command
 from ..rounds.comparison import comparison_conclusion
 from ..rounds.conditions import condition_text
-from ..rounds.plan import inadmissible_text, summary, verdict, violation_price
+from ..rounds.plan import inadmissible_text, summary, verdict, without_violations_lines
 from ..rounds.upgrade import upgrade_conclusion
 from ..terminal.text import listed, without_node_counts
 from ..terminal.workloads import by_workload
@@ -33,7 +33,7 @@ def headlines(rounds: Rounds) -> list[dict[str, Any]]:
             "name": name,
             "summary": summary(plan),
             "verdict": verdict(plan),
-            "price": violation_price(plan),
+            "price": without_violations_lines(plan),
             "steps": len(plan.steps),
             "verified": plan.stats.verified,
             "warning": _warning(plan),
@@ -66,7 +66,7 @@ def cause_tables(plans: Mapping[str, Plan]) -> list[Table]:
                 (str(len(cause.pods)), cause.text, listed(by_workload(cause.pods), 4), next_command(cause))
                 for cause in plan.pending_causes
             ],
-            numbers=(0,),
+            numeric_columns=(0,),
         )
         for name, plan in plans.items()
         if plan.pending_causes

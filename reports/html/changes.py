@@ -22,7 +22,7 @@ from ..changes.provision import provision_report
 from ..changes.rebalance import rebalance_report
 from ..rounds.conditions import condition_text
 from ..rounds.what_if import what_if_report
-from .pools import TITLE, UNKNOWN, pool_and_zone
+from .pools import POOL_TABLE_TITLE, UNKNOWN, pool_and_zone
 from .tables import Table, blocks
 
 if TYPE_CHECKING:
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from ...models.results.provision import BoughtNodes
     from ...models.results.rebalance import Rebalancing
     from ...models.snapshot import Snapshot
-    from .reading import Planned
+    from .reading import ChangeAnswer
 
 Transfer = tuple[str, str | None, str | None]
 """A pod, its old node and its new node. None stands for no node."""
@@ -56,34 +56,48 @@ class _Change:
     title_suffix: str = ""
 
 
-def headline_and_blocks(answer: Planned, snapshot: Snapshot | None) -> tuple[list[str], list[Table | str]]:
-    """Return the headline and the body. Without the snapshot, node and pod totals are omitted."""
+def headline_and_blocks(
+    answer: ChangeAnswer, snapshot: Snapshot | None
+) -> tuple[list[str], list[Table | str]]:
+    """Return the headline and the body: the terminal report, with conditions and tables of nodes added.
+
+    The headline is the text above the report's first table. Without the snapshot, totals are omitted.
+    """
     report = list(blocks(_report(answer)))
-    headline = [str(line) for line in takewhile(lambda block: isinstance(block, str), report)]
-    body = report[len(headline) :]
-    # Conditions follow the title and the conclusion.
-    headline[2:2] = (f"conditional: {condition_text(item)}" for item in answer.conditions)
+    opening_lines = [str(line) for line in takewhile(lambda block: isinstance(block, str), report)]
+    title_and_conclusion, details = opening_lines[:2], opening_lines[2:]
+    conditions = [f"conditional: {condition_text(item)}" for item in answer.conditions]
+    headline = [*title_and_conclusion, *conditions, *details]
+
+    body = report[len(opening_lines) :]
     if isinstance(answer, Rebalance | Consolidation):
-        body = [
-            _batch_table(answer.optimal) if isinstance(block, Table) and block.title == "Moves" else block
-            for block in body
-        ]
+        body = [_batch_table(answer.optimal) if _is_table_of_moves(block) else block for block in body]
+    node_tables = _all_node_tables(answer, snapshot)
+    if isinstance(answer, WhatIf):  # its first table is the verdict, which stays on top
+        return headline, [*body[:1], *node_tables, *body[1:]]
+    return headline, [*node_tables, *body]
+
+
+def _is_table_of_moves(block: Table | str) -> bool:
+    return isinstance(block, Table) and block.title == "Moves"
+
+
+def _all_node_tables(answer: ChangeAnswer, snapshot: Snapshot | None) -> list[Table]:
+    """Return the tables that show the nodes before and after each change of an answer."""
     pods = snapshot.pods if snapshot else ()
     uncounted = {pod.key for pod in pods if _is_uncounted(pod)}
     pods_before = Counter(
         node for pod, node in _initial_nodes(answer, pods).items() if node and pod not in uncounted
     )
-    tables = [
+    return [
         table
         for change in _changes(answer)
         for table in _node_tables(change, snapshot, pods_before, uncounted)
         if table.rows
     ]
-    leading_blocks = 1 if isinstance(answer, WhatIf) else 0  # its verdict is its first table
-    return headline, [*body[:leading_blocks], *tables, *body[leading_blocks:]]
 
 
-def _initial_nodes(answer: Planned, pods: Iterable[Pod]) -> dict[str, str | None]:
+def _initial_nodes(answer: ChangeAnswer, pods: Iterable[Pod]) -> dict[str, str | None]:
     """Return each pod's node before the change. For what-if, that is after the unchanged cluster's round."""
     nodes = {pod.key: pod.spec.node_name for pod in pods}
     if isinstance(answer, WhatIf):
@@ -93,7 +107,7 @@ def _initial_nodes(answer: Planned, pods: Iterable[Pod]) -> dict[str, str | None
     return nodes
 
 
-def _report(answer: Planned) -> RenderableType:
+def _report(answer: ChangeAnswer) -> RenderableType:
     match answer:
         case Drain():
             return drain_report(answer)
@@ -115,7 +129,7 @@ def _is_uncounted(pod: Pod) -> bool:
     )
 
 
-def _changes(answer: Planned) -> Iterator[_Change]:
+def _changes(answer: ChangeAnswer) -> Iterator[_Change]:
     match answer:
         case Drain():
             moves = [move for stage in answer.stages for batch in stage.batches for move in batch.moves]
@@ -176,7 +190,7 @@ def _node_tables(
         for node, row in zip(changed, rows, strict=True):
             row += [str(pods_before[node]), str(pods_after[node])]
         yield _pool_table(change, pool_of, pods_before, pods_after)
-    yield Table(f"Changed nodes{change.title_suffix}", columns, rows, numbers=range(2, 6))
+    yield Table(f"Changed nodes{change.title_suffix}", columns, rows, numeric_columns=range(2, 6))
 
 
 def _pool_table(
@@ -199,7 +213,7 @@ def _pool_table(
         )
         rows.append([*pool, *map(str, totals)])
     columns = ["pool", "zone", "nodes before", "nodes after", "pods before", "pods after"]
-    return Table(TITLE + change.title_suffix, columns, rows, numbers=range(2, 6))
+    return Table(POOL_TABLE_TITLE + change.title_suffix, columns, rows, numeric_columns=range(2, 6))
 
 
 def _batch_table(plan: Rebalancing | ConsolidationPlan) -> Table:
@@ -219,4 +233,4 @@ def _batch_table(plan: Rebalancing | ConsolidationPlan) -> Table:
             after_binding = False
         if move := moves.get(step.mark or ""):
             rows.append([str(batch), move.pod, move.source, move.target])
-    return Table("Moves by batch", ["batch", "pod", "from", "to"], rows, numbers=(0,))
+    return Table("Moves by batch", ["batch", "pod", "from", "to"], rows, numeric_columns=(0,))

@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from ...models.results.study_report import StudyReport
     from ...models.snapshot import Snapshot
     from ...solver.plans.outcome import SolvedRound
-    from .reading import Planned, Rounds, Simulated
+    from .reading import ChangeAnswer, Rounds, Simulated
     from .timeline import Timeline
 
 _FOLDER: Final = files(__package__)
@@ -74,6 +74,7 @@ def round_page(
     Parameters
     ----------
     rounds : Rounds
+        The plans of one round, by scheduler.
     solved : mapping of SolvedRound, optional
         The same plans on their instance; without it the page has no capacities, constraints and budgets.
     key : str, optional
@@ -124,14 +125,18 @@ def round_page(
     )
 
 
-def changes_page(answer: Planned, snapshot: Snapshot | None = None) -> str:
+def changes_page(answer: ChangeAnswer, snapshot: Snapshot | None = None) -> str:
     """Return the page of a drain, rebalancing, purchase, consolidation or what-if answer."""
     (title, *lines), body = headline_and_blocks(answer, snapshot)
+    # The lines are the terminal report's. There, a drain's are labelled "kubestow:" and "name order:".
+    conclusion_line = lines[0].removeprefix("kubestow:").strip() if lines else ""
+    details = [line.replace("name order:", "Baseline (drain in name order):") for line in lines[1:]]
     variables = {
         "title": title,
-        "conclusion": lines[0].removeprefix("kubestow:").strip() if lines else "",
-        "lines": [line.replace("name order:", "Baseline (drain in name order):") for line in lines[1:]],
+        "conclusion": conclusion_line,
+        "lines": details,
         "notes": answer.notes or (),
+        # Pairs of (is text, blocks). The template puts consecutive lines of text on one card.
         "body": groupby(body, lambda block: isinstance(block, str)),
     }
     return _page("changes.html.j2", {"kind": "changes"}, variables, has_instance=snapshot is not None)
@@ -166,14 +171,14 @@ def statistics_page(report: StudyReport, figures: Mapping[str, bytes]) -> str:
 def simulation_page(simulated: Simulated, timelines: Mapping[str, Timeline] | None = None) -> str:
     """Return the page of a simulation, with charts if its log is given."""
     runs = {name: run.model_dump(by_alias=True) for name, run in simulated.runs.items()}
-    lines = timelines or {}
-    series = {name: line.document() for name, line in lines.items()}
+    timelines = timelines or {}
+    series = {name: timeline.document() for name, timeline in timelines.items()}
     notes = list(dict.fromkeys(note for run in simulated.runs.values() for note in run.notes))
     variables = {
         "title": simulated.scenario,
         "conclusion": simulated.title or "",
         "rows": outcome_rows(runs),
-        "events": event_rows(lines),
+        "events": event_rows(timelines),
         "runs": list(runs),
         "seconds": simulated.seconds,
         "seed": simulated.seed,

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ...framework.state.state import State
     from ...models.kubernetes.node import Node
 
-TITLE: Final = "Summary by pool and zone"
+POOL_TABLE_TITLE: Final = "Summary by pool and zone"
 UNKNOWN: Final = "-"
 MAX_NODES_WITHOUT_SUMMARY: Final = 60
 """Above this many nodes, a page opens with the summary and map.js collapses the map."""
@@ -58,4 +58,4 @@ def pool_summary(cluster: Cluster, states: Mapping[str, State]) -> Table | None:
         "nodes",
         *(f"{measure}, {s}" for measure in ("pods", *resources) for s in states),
     ]
-    return Table(TITLE, columns, rows, range(2, len(columns)))
+    return Table(POOL_TABLE_TITLE, columns, rows, range(2, len(columns)))

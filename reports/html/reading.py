@@ -140,7 +140,7 @@ class Rounds:
 Document = Rounds | Study | Simulated
 """The results that have both a page and figures."""
 
-Planned = Drain | Rebalance | Provision | Consolidation | WhatIf
+ChangeAnswer = Drain | Rebalance | Provision | Consolidation | WhatIf
 """The results of the planners that change a cluster. They share one kind of page (`changes`)."""
 
 INSTALL: Final = "pip install 'kubestow[report]'"
@@ -168,7 +168,7 @@ _KINDS: Final[dict[str, tuple[str, type[BaseModel]]]] = {
 """Maps an identifying field to a document's command and model. The first field that is present decides."""
 
 
-def read_document(name: str, raw: Any) -> Document | Planned:
+def read_document(name: str, raw: Any) -> Document | ChangeAnswer:
     """Recognise a document of `-o json` or `-o yaml`.
 
     Parameters
@@ -201,7 +201,7 @@ def _plans(document: BaseModel) -> tuple[Plan, ...]:
     return (document,) if isinstance(document, Plan) else ()
 
 
-def _validate(name: str, command: str, model: type[BaseModel], raw: Any) -> Document | Planned:
+def _validate(name: str, command: str, model: type[BaseModel], raw: Any) -> Document | ChangeAnswer:
     """Parse a document with its model. Plans and comparisons of plans are returned as `Rounds`."""
     try:
         document = model.model_validate(raw)
@@ -226,5 +226,5 @@ def _validate(name: str, command: str, model: type[BaseModel], raw: Any) -> Docu
         )
     if isinstance(document, Plan):
         return Rounds({document.scheduler: document})
-    assert isinstance(document, Study | Simulated | Planned)
+    assert isinstance(document, Study | Simulated | ChangeAnswer)
     return document

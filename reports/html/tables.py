@@ -19,12 +19,12 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Table:
-    """A titled table of plain text; `numbers` are the indices of right-aligned columns."""
+    """A titled table of plain text; `numeric_columns` are the indices of the right-aligned ones."""
 
     title: str
     columns: Sequence[str]
     rows: Sequence[Sequence[str]]
-    numbers: Collection[int] = ()
+    numeric_columns: Collection[int] = ()
 
 
 def blocks(report: RenderableType) -> Iterator[Table | str]:

@@ -30,9 +30,10 @@ TIERS: Final = "tiers"
 TIMELINE: Final = "timeline"
 PROGRESS: Final = "progress"
 
+# Each completes the message "--figure NAME: ...".
 _WHY_UNAVAILABLE: Final = {
     UTILISATION: "needs a plan and its --instance",
-    TIERS: "is not of a simulation",  # plans and studies always have this figure
+    TIERS: "is not of a simulation",  # that is, only plans and studies have this figure
     TIMELINE: "needs a simulation and its --log",
     PROGRESS: "needs a plan with recorded search progress (stats.progress)",
 }
@@ -94,7 +95,7 @@ def _figure(
     elif isinstance(document, Simulated):
         if timelines is not None:
             available[TIMELINE] = lambda: timeline(timelines)
-    else:
+    else:  # a `Study`, for which `--figure tiers` shows the gaps to the bounds
         available[TIERS] = lambda: gaps(document)
     default = TIMELINE if isinstance(document, Simulated) else next(iter(available))
     name = figure or default

@@ -17,7 +17,7 @@ from ..terminal.output import section
 from ..terminal.section import RowGroup
 from ..terminal.text import count, listed
 from ..terminal.view import EVERYTHING, View
-from .plan import describe_limits, summary, verdict, violation_price
+from .plan import describe_limits, summary, verdict, without_violations_lines
 
 
 def comparison_report(comparison: Comparison, view: View = EVERYTHING) -> RenderableType:
@@ -43,7 +43,7 @@ def comparison_report(comparison: Comparison, view: View = EVERYTHING) -> Render
             comparison_conclusion(comparison), style="bold" if comparison.first_difference else "bold green"
         ),
         *map(Text, move_advice(comparison)),
-        *(Text(line, "yellow") for line in violation_price(optimal)),
+        *(Text(line, "yellow") for line in without_violations_lines(optimal)),
     ]
     if not greedy.stats.admissible:
         parts.append(
@@ -64,10 +64,14 @@ def comparison_report(comparison: Comparison, view: View = EVERYTHING) -> Render
 
 
 def _causes(comparison: Comparison, view: View) -> list[RenderableType]:
-    """List why greedy leaves pods pending, unless the optimal plan places every pod."""
-    causes = comparison.greedy.pending_causes
+    """List why greedy leaves pods pending.
+
+    If the optimal plan places every pod, the cluster needs no change, and the table of the pods that differ
+    shows the remedy. The list is then omitted.
+    """
     if not comparison.optimal.unschedulable:
         return []
+    causes = comparison.greedy.pending_causes
     return causes_section("Why greedy leaves pods pending", causes, view, comparing=True)
 
 

@@ -39,7 +39,7 @@ def plan_report(plan: Plan, view: View = EVERYTHING) -> RenderableType:
         *view.filter_note,
         *causes_section("Why pods stay pending", plan.pending_causes, view),
         *_tiers(plan),
-        *(_placed_pods(plan, view) if view.wide else _placements(plan, view)),
+        *(_placements_in_detail(plan, view) if view.wide else _placements_by_node(plan, view)),
         *_evictions(plan, view),
         *_pod_groups(plan, view),
         *_allocations(plan, view),
@@ -98,7 +98,7 @@ def headline(plan: Plan) -> list[RenderableType]:
         Text.assemble((plan.instance, "bold"), ": ", (summary(plan), style)),
         Text(verdict(plan) + replayed),
     ]
-    lines += [Text(line, "yellow") for line in violation_price(plan)]
+    lines += [Text(line, "yellow") for line in without_violations_lines(plan)]
     if plan.limits is not None:
         lines.append(Text(f"limits: {describe_limits(plan.limits)}"))
     if not plan.stats.admissible:
@@ -106,7 +106,7 @@ def headline(plan: Plan) -> list[RenderableType]:
     return lines
 
 
-def violation_price(plan: Plan) -> list[str]:
+def without_violations_lines(plan: Plan) -> list[str]:
     """Return a line on the best plan without PDB violations, or on how to get it; none without violations."""
     if (alternative := plan.without_violations) is None:
         violates = plan.scheduler == "optimal" and any(eviction.violates for eviction in plan.evictions)
@@ -115,7 +115,7 @@ def violation_price(plan: Plan) -> list[str]:
     caveat = "" if alternative.proven else "; a search with that option may do better"
     difference = ""
     if match := LEVEL_TIER_PATTERN.fullmatch(alternative.first_difference or ""):
-        _, priority, _ = match.groups()
+        _kind, priority, _victim_priority = match.groups()
         direction = "fewer" if alternative.loss > 0 else "more"
         difference = f", {abs(alternative.loss)} {direction} at priority {priority}"
     pods = count(alternative.scheduled, "pod")
@@ -173,8 +173,8 @@ def _tiers(plan: Plan) -> list[RenderableType]:
     )
 
 
-def _placements(plan: Plan, view: View) -> list[RenderableType]:
-    """Return a row for each node, or a row for each pod if there are too many nodes."""
+def _placements_by_node(plan: Plan, view: View) -> list[RenderableType]:
+    """List each node with its new pods. If there are too many nodes, list workloads instead."""
     nominated = {nomination.pod for nomination in plan.nominations}
     on_node: dict[str, list[str]] = defaultdict(list)
     for pod, node in plan.placed().items():
@@ -184,18 +184,18 @@ def _placements(plan: Plan, view: View) -> list[RenderableType]:
     cause = "an eviction" if plan.evictions else "a terminating pod is gone"
     title = "Placements" + (f" (* nominated: after {cause})" if nominated else "")
     if len(rows) > ROWS and not view.show_all:
-        return _placed_workloads(plan, view)
+        return _placements_by_workload(plan, view)
     return section(title, ("node", "pods", ""), rows, right_aligned=(1,), plural_noun="nodes")
 
 
-def _placed_workloads(plan: Plan, view: View) -> list[RenderableType]:
-    """Return a row for each pod, which a long table groups by workload."""
+def _placements_by_workload(plan: Plan, view: View) -> list[RenderableType]:
+    """List the placements briefly: `section` merges the rows of a long table by workload."""
     rows = [(pod, node) for pod, node in sorted(plan.placed().items()) if view.shows(pod)]
     return section("Placements", ("pod", "node"), rows, plural_noun="pods")
 
 
-def _placed_pods(plan: Plan, view: View) -> list[RenderableType]:
-    """Return a row for each pod."""
+def _placements_in_detail(plan: Plan, view: View) -> list[RenderableType]:
+    """List each placed pod with its node, its victims and the view's extra columns."""
     victims = {nomination.pod: nomination.victims for nomination in plan.nominations}
     rows = [
         (pod, *view.pod_cells(pod), node, *view.node_cells(node), ", ".join(victims.get(pod, ())))
