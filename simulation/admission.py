@@ -11,7 +11,7 @@ from ..models.errors import InputError
 from ..models.kubernetes.admission import PriorityClasses, admit
 from ..models.kubernetes.base import KubeModel
 from ..models.kubernetes.features import FeatureGates
-from ..models.kubernetes.pod import Pod
+from ..models.kubernetes.pod import Pod, PodSpec
 from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup, PriorityClass
 
 M = TypeVar("M", bound=KubeModel)
@@ -21,7 +21,10 @@ _MAX_CACHED_SPECS: Final = 1024
 
 @dataclass(frozen=True, slots=True)
 class _AdmittedPod:
-    """A pod as it was submitted and as it is stored; cached for all pods that share its spec."""
+    """A cache entry: a pod as it was submitted, and as it is stored.
+
+    The caches are keyed by `id`. Holding `source` keeps Python from reusing that id for another object.
+    """
 
     source: Pod
     stored: Pod
@@ -50,20 +53,20 @@ class Admission:
         self._now = now
         self._classes: PriorityClasses | None = None
         self._uid_count = 0
-        # Admission depends only on a pod's spec, so its result is cached by the `id` of the spec. A
-        # *prototype* is the stored form of a template pod, cached by the `id` of the template.
+        # By the `id` of a pod's spec, which is all that admission depends on.
         self._by_spec: dict[int, _AdmittedPod] = {}
+        # By the `id` of a template pod: the stored form that `arrival` copies.
         self._prototypes: dict[int, _AdmittedPod] = {}
 
     def forget_classes(self) -> None:
-        """Record that a PriorityClass was added, changed or deleted."""
+        """Record that a PriorityClass was added, changed or deleted, so cached priorities are stale."""
         self._classes = None
+        self._by_spec.clear()
         self._prototypes.clear()
 
     def _priorities(self) -> PriorityClasses:
         if self._classes is None:
             self._classes = PriorityClasses(self._objects.all(PriorityClass))
-            self._by_spec.clear()
         return self._classes
 
     def group(self, item: PodGroup) -> PodGroup:
@@ -82,7 +85,7 @@ class Admission:
         InputError
             If it names a group of v1alpha1.
         """
-        admitted = self._admitted(pod)
+        spec = self._admitted_spec(pod)
         meta = dict(meta or {})
         metadata = pod.metadata
         if not metadata.uid:
@@ -91,10 +94,7 @@ class Admission:
         if metadata.creation_timestamp is None:
             meta["creation_timestamp"] = self._now()
         update: dict[str, Any] = {"metadata": metadata.model_copy(update=meta)} if meta else {}
-        if admitted.source is not pod:
-            update |= {"spec": admitted.stored.spec}
-            return pod.model_copy(update=update)
-        return admitted.stored.model_copy(update=update)
+        return pod.model_copy(update=update | {"spec": spec})
 
     def arrival(self, template: Pod, name: str, key: str, annotations: dict[str, str]) -> Pod:
         """Return a new pod created from a template, as it is stored. This is a faster form of `pod`.
@@ -127,10 +127,7 @@ class Admission:
 
     def _prototype(self, template: Pod) -> _AdmittedPod:
         """Return the fields that all pods of a template share."""
-        admitted = self._admitted(template)
-        stored = admitted.stored
-        if admitted.source is not template:
-            stored = template.model_copy(update={"spec": stored.spec})
+        stored = template.model_copy(update={"spec": self._admitted_spec(template)})
         # A model records the names of its explicitly set fields. Marking these in advance lets all copies
         # share that set, which saves memory.
         meta = _with_fields_set(stored.metadata, ("name", "annotations", "uid", "creation_timestamp"))
@@ -146,8 +143,8 @@ class Admission:
         self._uid_count += 1
         return f"{key}#{self._uid_count}"
 
-    def _admitted(self, pod: Pod) -> _AdmittedPod:
-        """Return the first pod that was submitted with this pod's spec object, and its admitted form.
+    def _admitted_spec(self, pod: Pod) -> PodSpec:
+        """Return a pod's spec after admission; the same spec object gives the same result object.
 
         Pods of one template thereby share one admitted spec, which makes their equivalence cheap to detect.
         """
@@ -163,7 +160,7 @@ class Admission:
                 self._by_spec.clear()
             stored = pod.model_copy(update={"spec": admit(pod, classes, self._name).spec})
             admitted = self._by_spec[id(pod.spec)] = _AdmittedPod(pod, stored)
-        return admitted
+        return admitted.stored.spec
 
 
 def _with_fields_set(part: M, names: Iterable[str]) -> M:

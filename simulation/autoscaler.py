@@ -282,7 +282,7 @@ class Autoscaler:
             trial_state.renumber(sources)
         for n, node in enumerate(nodes, start=cluster.n_nodes):
             for daemon in (*self._daemons.of(node), *self._static_pods(node)):
-                trial_cluster.reserve(n, pod_requests(daemon))
+                trial_cluster.reserve_for_daemon(n, pod_requests(daemon))
         return trial_cluster, trial_state
 
     # -- the cloud ------------------------------------------------------------

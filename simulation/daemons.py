@@ -70,7 +70,7 @@ class Daemons:
         self._dirty_sets: dict[WorkloadKey, None] = {}
         self._dirty_nodes: dict[str, None] = {}
         self._run_is_scheduled = False
-        world.listeners.add(self._changed, "Pod", owned=True)
+        world.listeners.add(self._changed, "Pod", owned=True)  # only pods that have an owner
         world.listeners.add(self._changed, "DaemonSet")
         # Node changes are ignored until there is a DaemonSet.
         self._node_subscription = world.listeners.add(
@@ -91,21 +91,7 @@ class Daemons:
         """Record the DaemonSets and nodes that a change affects, and schedule their reconciliation."""
         item = new if new is not None else old
         if isinstance(item, Pod):
-            if old is not None and new is not None and not item.is_terminal:
-                return
-            key = self._owned_pods.parent(item)
-            if key is not None:
-                self._owned_pods.record_change(key, old, new)
-                node = target_node(item)
-                pod_keys = self._pods_by_node.setdefault((key, node), {})
-                if new is not None:
-                    pod_keys[item.key] = None
-                else:
-                    pod_keys.pop(item.key, None)
-                self._dirty_nodes[node] = None
-                if self._world.objects.get(DaemonSet, key[1]) is None:
-                    self._dirty_sets[key] = None
-                self._schedule_run()
+            self._pod_changed(item, old, new)
         elif isinstance(item, DaemonSet):
             self._world.listeners.wake(self._node_subscription)
             if new is None:
@@ -116,10 +102,34 @@ class Daemons:
             self._dirty_nodes[item.name] = None
             self._schedule_run()
 
+    def _pod_changed(self, pod: Pod, old: KubeObject | None, new: KubeObject | None) -> None:
+        """If the pod belongs to a DaemonSet, record its change and have its node reconciled."""
+        is_update = old is not None and new is not None
+        if is_update and not pod.is_terminal:
+            return  # it still counts as its node's pod, so there is nothing to create or delete
+        set_key = self._owned_pods.parent(pod)
+        if set_key is None:
+            return
+        self._owned_pods.record_change(set_key, old, new)
+        node = target_node(pod)
+        pod_keys = self._pods_by_node.setdefault((set_key, node), {})
+        if new is not None:
+            pod_keys[pod.key] = None
+        else:
+            pod_keys.pop(pod.key, None)
+        self._dirty_nodes[node] = None
+        if self._daemon_set(set_key) is None:  # the pod may be an orphan
+            self._dirty_sets[set_key] = None
+        self._schedule_run()
+
+    def _daemon_set(self, set_key: WorkloadKey) -> DaemonSet | None:
+        _kind, key = set_key
+        return self._world.objects.get(DaemonSet, key)
+
     def _schedule_run(self) -> None:
         if not self._run_is_scheduled:
             self._run_is_scheduled = True
-            self._world.agenda.after(0, self._run, LATE)
+            self._world.agenda.after(0, self._run, LATE)  # after the other events of this instant
 
     def _run(self) -> None:
         """Reconcile the changed DaemonSets on all nodes, and all DaemonSets on the changed nodes."""
@@ -128,7 +138,7 @@ class Daemons:
         nodes, self._dirty_nodes = self._dirty_nodes, {}
         world = self._world
         for key in sets:
-            item = world.objects.get(DaemonSet, key[1])
+            item = self._daemon_set(key)
             if item is None:
                 for pod in self._owned_pods.orphans(key):
                     self._disruptions.delete(pod)
@@ -209,7 +219,8 @@ def _spec(item: DaemonSet, node: Node) -> PodSpec:
 
 def _eligibility(item: DaemonSet, node: Node, gates: FeatureGates) -> _Eligibility:
     template = item.spec.template
-    if not selects(Pod(metadata=template.metadata, spec=template.spec), node):
+    matches_node_labels = selects(Pod(metadata=template.metadata, spec=template.spec), node)
+    if not matches_node_labels:
         return _Eligibility(should_schedule=False, should_keep=False)
     if template.spec.node_name not in (None, "", node.name):
         return _Eligibility(should_schedule=False, should_keep=False)

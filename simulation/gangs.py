@@ -76,6 +76,7 @@ class TranslatedGangs:
             notes=(),
         )
         translated = scenario.translate(snapshot, self._arrived)
+        # Translation may also change nodes, and it creates the claims of new pods.
         for item in (*translated.nodes, *translated.persistent_volume_claims, *translated.resource_claims):
             old = world.objects.get(type(item), item.key)
             if item is not old and item != old:
@@ -89,7 +90,7 @@ class TranslatedGangs:
         self._update_pods(translated)
         for model, key in old_groups:
             if (model, key) not in self._groups:
-                world.change(world.objects.get(model, key), None)
+                world.change(old=world.objects.get(model, key), new=None)  # deletes it
         for text in map(_without_pod_count, translated.notes):
             if text not in self._initial_notes:
                 world.record.note(text)

@@ -188,7 +188,8 @@ class IndexUpdater:
         self.revision += 1
         # If no node was added or removed, the numbering stays.
         if len(existing) == len(changed) and all(name in old_index for name in changed):
-            if cluster.change_nodes({old_index[node.name]: node for node in existing}):
+            counts_are_stale = cluster.change_nodes({old_index[node.name]: node for node in existing})
+            if counts_are_stale:
                 state.forget_counts()
             return
         for name, node in changed.items():
@@ -214,32 +215,16 @@ class IndexUpdater:
         for key, change in dirty.items():
             slot = slots.get(key)
             pod = pods.get(key)
-            # A single change of a known kind takes a shortcut.
-            if change is not PodChange.OTHER:
-                if slot is not None:
-                    if self._apply_change(cluster, state, key, slot, pod, change):
-                        continue
-                elif change is PodChange.CREATED and pod is not None:
-                    without_slot.append((key, pod, self.shapes.of(pod)))
-                    continue
-            if slot is not None and pod is not None and self._only_status_changed(state, slot, pod):
-                self._update_status(cluster.pods[slot.index], slot, pod)
+            if slot is not None and self._try_shortcut(cluster, state, key, slot, pod, change):
                 continue
-            # Otherwise, compute the pod's shape. It keeps its slot only if its shape and UID are unchanged.
-            if pod is not None and not self._affects_scheduling(pod):
-                pod = None
-            shape = None if pod is None else self._shape_of(pod, slot)
-            if slot is not None and (
-                pod is None or slot.uid != identity(pod) or slot.shape_slots.shape != shape
-            ):
+            if slot is None and change is PodChange.CREATED and pod is not None:
+                without_slot.append((key, pod, self.shapes.of(pod)))
+            elif pod is not None and self._affects_scheduling(pod):
+                shape = self._shape_of(pod, slot)
+                if slot is None or not self._update_or_release_slot(cluster, state, slot, pod, shape):
+                    without_slot.append((key, pod, shape))
+            elif slot is not None:
                 self._release_slot(state, key, slot)
-                slot = None
-            if pod is None:
-                continue
-            if slot is None:
-                without_slot.append((key, pod, shape))
-            else:
-                self._update_slot(cluster, state, slot, pod)
         # Assign slots last, so that those released above can be reused.
         for key, pod, shape in without_slot:
             shape_slots = self._slots.of_shape(shape)
@@ -251,6 +236,16 @@ class IndexUpdater:
             cluster.forget_starts()
             self._start_times_changed = False
 
+    def _update_or_release_slot(
+        self, cluster: LiveCluster, state: LiveState, slot: Slot, pod: Pod, shape: Hashable
+    ) -> bool:
+        """Return whether a changed pod keeps its slot, which it does if its UID and shape are the same."""
+        if slot.uid == identity(pod) and slot.shape_slots.shape == shape:
+            self._update_slot(cluster, state, slot, pod)
+            return True
+        self._release_slot(state, pod.key, slot)
+        return False
+
     def _shape_of(self, pod: Pod, slot: Slot | None) -> Hashable:
         """Return a pod's shape. A bound pod keeps its slot's, unless its spec, labels or owner changed."""
         if slot is None or slot.uid != identity(pod) or not pod.spec.node_name:
@@ -259,31 +254,28 @@ class IndexUpdater:
             return slot.shape_slots.shape
         return self.shapes.of(pod)
 
-    def _apply_change(
+    def _try_shortcut(
         self, cluster: LiveCluster, state: LiveState, key: str, slot: Slot, pod: Pod | None, change: PodChange
     ) -> bool:
-        """Apply a single change to a pod's slot; return False if it needs a full update."""
+        """Apply a deletion, status update or binding without computing a shape; return whether it was one."""
         if change is PodChange.DELETED:
             self._release_slot(state, key, slot)
             return True
         if pod is None:
             return False
-        if change is PodChange.STATUS_UPDATED:
-            self._update_status(cluster.pods[slot.index], slot, pod)
-            return True
-        if change is not PodChange.BOUND or pod.is_terminating:
-            return False
-        node = cluster.node_index.get(pod.spec.node_name or "")
-        if node is None:
-            return False
         i = slot.index
-        self._update_status(cluster.pods[i], slot, pod)
-        if state.nominated:
-            state.withdraw_nomination(i)
-        state.place(
-            i, node, self._allocations.pop(key, NO_ALLOCATIONS) if self._allocations else NO_ALLOCATIONS
-        )
-        return True
+        if change is PodChange.BOUND and not pod.is_terminating:
+            node = cluster.node_index.get(pod.spec.node_name or "")
+            if node is not None:
+                self._update_status(cluster.pods[i], slot, pod)
+                if state.nominated:  # only saves a call
+                    state.withdraw_nomination(i)
+                state.place(i, node, self._allocations.pop(key, NO_ALLOCATIONS))
+                return True
+        if change is PodChange.STATUS_UPDATED or self._only_status_changed(state, slot, pod):
+            self._update_status(cluster.pods[i], slot, pod)
+            return True
+        return False
 
     def _add_slots(self, cluster: LiveCluster, state: LiveState, shape_slots: ShapeSlots) -> bool:
         """Double the slots of a shape; return whether that was possible without a rebuild."""
@@ -303,7 +295,7 @@ class IndexUpdater:
 
     def _release_slot(self, state: LiveState, key: str, slot: Slot) -> None:
         i = slot.index
-        if state.nominated:
+        if state.nominated:  # only saves a call
             state.withdraw_nomination(i)
         if state.node_of[i] >= 0:
             state.remove(i)
@@ -379,7 +371,8 @@ class IndexUpdater:
             if n_pods > 1:
                 spare_shapes += [shape] * n_pods
         slot_pods += [_unbound(first_of_shape[shape]) for shape in spare_shapes]
-        # The budgets' allowances, and the disruptions already charged, are read on demand.
+        # A PDB's status changes without a rebuild, so the index must not keep its `disrupted_pods`.
+        # `Disruptions.pdb_tracker` reads the current ones for each preemption.
         uncharged = tuple(
             budget.model_copy(update={"status": budget.status.model_copy(update={"disrupted_pods": {}})})
             for budget in self._objects.all(PodDisruptionBudget)

@@ -105,8 +105,12 @@ class LiveCluster(Cluster):
             self._domains = domains
         return True
 
-    def reserve(self, n: int, requests: Mapping[str, int]) -> None:
-        """Reduce a node's allocatable by the given amounts and by one pod slot."""
+    def reserve_for_daemon(self, n: int, requests: Mapping[str, int]) -> None:
+        """Subtract a DaemonSet or static pod from the allocatable of a node that the autoscaler tries out.
+
+        Call it only right after `set_nodes`. It edits the arrays in place and drops no cache, which is safe
+        only then: the arrays are new, so no fork shares them, and nothing is cached from them yet.
+        """
         for name, amount in requests.items():
             r = self.resource_index.get(name)
             if r is not None:
@@ -114,19 +118,18 @@ class LiveCluster(Cluster):
         self.allowed_pods[n] -= 1
 
     def grow(self, sources: Sequence[int]) -> bool:
-        """Add a slot equivalent to each of these slots; return whether that was possible."""
+        """Add a slot equivalent to each of these slots; return False if the index must be rebuilt instead."""
         usage = np.concatenate([self.usage, self.usage[sources]])
-        nonzero = np.concatenate([self.nonzero, self.nonzero[sources]])
-        # `Cluster` switches to Python's integers at the limit. Half of it is a margin that asks for a rebuild
-        # early, which then decides exactly.
-        if self.dtype is not object and float(usage.sum() + nonzero.sum()) >= _EXACT_IN_64_BITS / 2:
+        nonzero_requests = np.concatenate([self.nonzero, self.nonzero[sources]])
+        # Only a rebuild can switch to Python's integers. This sum is inexact, so give up at half the limit.
+        if self.dtype is not object and float(usage.sum() + nonzero_requests.sum()) >= _EXACT_IN_64_BITS / 2:
             return False
         first = len(self.pods)
         copies = [self.pods[i].copy() for i in sources]
         for index, info in enumerate(copies, start=first):
             info.index = index
         self.pods = (*self.pods, *copies)
-        self.usage, self.nonzero = usage, nonzero
+        self.usage, self.nonzero = usage, nonzero_requests
         self.count_class_of = np.concatenate([self.count_class_of, self.count_class_of[sources]])
         invalidate(self, Dependency.PODS)
         for framework in existing_frameworks(self):
@@ -180,7 +183,10 @@ class LiveCluster(Cluster):
         invalidate(self, Dependency.NODES | Dependency.TAINTS)
 
     def fork(self) -> Self:
-        """Return a copy whose nodes can be changed without affecting this cluster."""
+        """Return a copy whose nodes can be changed without affecting this cluster.
+
+        The arrays are shared until `set_nodes` or `change_nodes` replaces them.
+        """
         other = copy(self)
         other.nodes = tuple(self.nodes)
         other._forget_nodes()  # noqa: SLF001 (another of this class)
@@ -275,7 +281,6 @@ class LiveState(State):
         self.terminating = np.concatenate([self.terminating, np.zeros(slots, dtype=np.bool_)])
         self._counters.register_pods(self.cluster.count_class_of)
         # Rebuild the nominations for the new number of pods. They do not change, so their version stays.
-        # No pod is in flight here: that is set only on the trial copies of a group's cycle.
         nominated = dict(self.nominated)
         self.nominations = Nominations(self.cluster)
         for i, node in nominated.items():

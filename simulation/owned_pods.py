@@ -10,7 +10,7 @@ Source: kubernetes pkg/controller/controller_ref_manager.go, controller_utils.go
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from typing import Any
+from typing import Any, NamedTuple
 
 from ..models.kubernetes.admission import PriorityClasses, admit
 from ..models.kubernetes.admission_policies import ResourceQuota
@@ -29,6 +29,14 @@ WorkloadKey = tuple[str, str]
 """Kind and key of a workload."""
 
 
+class _TemplateKey(NamedTuple):
+    """Everything on which the pod made from a template depends."""
+
+    workload: WorkloadKey
+    template_id: int
+    factory: PodFactory  # adds the defaults of LimitRanges and RuntimeClasses; replaced when those change
+
+
 class OwnedPods:
     """The pods of some kinds of workloads.
 
@@ -45,7 +53,7 @@ class OwnedPods:
         self._owned: dict[WorkloadKey, dict[str, None]] = {}  # the keys of its pods, as an ordered set
         self._deleted: dict[WorkloadKey, KubeObject] = {}
         self._next_number: Counter[WorkloadKey] = Counter()
-        self._templates: dict[tuple[WorkloadKey, int, PodFactory], tuple[PodTemplateSpec, Pod]] = {}
+        self._template_pods: dict[_TemplateKey, tuple[PodTemplateSpec, Pod]] = {}  # see `_template_pod`
 
     def parent(self, item: KubeObject) -> WorkloadKey | None:
         """Return the workload of these kinds that controls an object, None if there is none."""
@@ -66,7 +74,8 @@ class OwnedPods:
             owned.pop(old.key, None)
             if isinstance(old, Pod):
                 for claim in ephemeral_claims(old):
-                    self._world.change(self._world.objects.get(PersistentVolumeClaim, claim.key), None)
+                    stored = self._world.objects.get(PersistentVolumeClaim, claim.key)
+                    self._world.change(old=stored, new=None)  # the claim is deleted with its pod
 
     def deleted(self, item: KubeObject) -> None:
         """Record a workload's deletion, which makes its pods orphans."""
@@ -121,8 +130,8 @@ class OwnedPods:
             pod = pod.model_copy(update={"spec": pod.spec.model_copy(update=spec)})
         pod, claims = with_volume_claims(pod.model_copy(update={"metadata": meta}), item)
         claims = [claim for claim in claims if world.objects.get(PersistentVolumeClaim, claim.key) is None]
-        n_accepted, reason = self._admissible_copies(pod, item)
-        if n_accepted == 0:
+        reason = self._rejection_reason(pod, item)
+        if reason is not None:
             world.record.note(f"{item.kind} {item.key} cannot create a pod: {reason}")
             return False
         # A StatefulSet's claims have no owner, and are stored before the pod. The claims of ephemeral volumes
@@ -141,29 +150,32 @@ class OwnedPods:
         All pods of the template share its spec object, so their equivalence is cheap to detect.
         """
         factory = self._world.factory
-        key = (item.kind, item.key), id(template), factory
-        if key not in self._templates:
+        key = _TemplateKey((item.kind, item.key), id(template), factory)
+        if key not in self._template_pods:
             # The entry holds the template so that its `id` stays valid.
-            self._templates[key] = (
+            self._template_pods[key] = (
                 template,
                 factory.with_admission_changes(from_template(item, template, name)),
             )
-        _, pod = self._templates[key]
+        _, pod = self._template_pods[key]
         return pod
 
-    def _admissible_copies(self, pod: Pod, owner: KubeObject) -> tuple[int, str]:
-        """Return how many copies of a pod admission accepts, and the reason for that limit."""
+    def _rejection_reason(self, pod: Pod, owner: KubeObject) -> str | None:
+        """Return why admission rejects a pod, or None if it accepts it."""
         world = self._world
         quotas = tuple(
             quota for quota in world.objects.all(ResourceQuota) if quota.namespace == pod.namespace
         )
-        if not quotas:
-            return world.factory.admissible_copies([pod])
-        current = snapshot_of_store(world.objects, world.scenario.snapshot, world.now)
-        factory = self._factory_with_current_usage(current, quotas)
-        # Unlike LimitRanges, quotas can select pods by priority, and they also count claims.
-        with_priority = admit(pod, PriorityClasses(current.priority_classes))
-        return factory.admissible_copies(factory.with_claims(with_priority, owner))
+        factory = world.factory
+        new_objects: list[KubeObject] = [pod]
+        if quotas:
+            current = snapshot_of_store(world.objects, world.scenario.snapshot, world.now)
+            factory = self._factory_with_current_usage(current, quotas)
+            # A quota can select pods by priority, and counts their claims too, so add both.
+            with_priority = admit(pod, PriorityClasses(current.priority_classes))
+            new_objects = factory.with_claims(with_priority, owner)
+        n_admissible, reason = factory.admissible_copies(new_objects)
+        return reason if n_admissible == 0 else None
 
     def _factory_with_current_usage(self, current: Snapshot, quotas: tuple[ResourceQuota, ...]) -> PodFactory:
         """Return a factory whose `quotas` are charged with the objects that exist now."""
@@ -171,12 +183,14 @@ class OwnedPods:
         # The claim controller may not have created the claims of pending pods yet, but they must count.
         for pod in current.pods:
             if not pod.spec.node_name:
-                factory.store(factory.with_claims(pod))
+                pod_and_claims = factory.with_claims(pod)
+                factory.store(pod_and_claims)
         # A quota's status describes the start: subtract the objects of that time, and add the current ones.
         start = self._world.scenario.snapshot
         factory.quotas = Quotas(replace(start, resource_quotas=quotas))
-        factory.quotas.charge(objects_of(start), -1)
-        factory.quotas.charge(objects_of(factory.result()))
+        factory.quotas.charge(objects_of(start), sign=-1)
+        current_with_claims = factory.result()
+        factory.quotas.charge(objects_of(current_with_claims), sign=1)
         return factory
 
 

@@ -23,28 +23,32 @@ def document_of(scenario: Scenario, runs: Mapping[str, Simulation]) -> dict[str,
 def summary(run: Simulation) -> dict[str, Any]:
     """Return the result of a run.
 
-    Returns
-    -------
-    dict
-        `pods` (created unbound, scheduled, waiting at the end, deleted before that), `timeToSchedule`
-        (seconds from creation to binding: p50, p99, max; null if nothing was scheduled), `attempts` (total,
-        wasted), `evictions`, `violations`, `fallbacks`, `nodeHours`, `rounds` (of an optimal scheduler),
-        `hints` (asked, queue, run), `notes` (remarks about the run).
+    These keys need explaining:
+
+    - `pods` counts only pods that were created without a node. `deleted` ones were never bound.
+    - `timeToSchedule` is in seconds from creation to binding, and null if nothing was scheduled.
+    - `attempts.wasted` are the scheduling attempts that did not bind their pod.
+    - `violations` are the evictions that violated a PodDisruptionBudget.
+    - `fallbacks` are the pods bound with a spread constraint that fell back to a soft one (KEP-3990).
+    - `rounds` is the number of rounds that an optimal scheduler solved.
+    - `hints` counts queueing hints, which decide whether an event requeues a pending pod. kube-scheduler
+      would call `asked` of them, and `queue` of those requeue the pod. The simulator calls only `run`,
+      because equivalent pods share one call.
     """
-    record, counts = run.record, run.world.queue.counts
-    waits = sorted(record.waits)
+    record, queue_counts = run.record, run.world.queue.counts
+    times_to_schedule = sorted(record.waits)
     return {
         "seconds": run.scenario.duration / SECOND,
         "pods": {
             "created": record.created,
-            "scheduled": len(waits),
+            "scheduled": len(times_to_schedule),
             "waiting": record.waiting,
             "deleted": record.deleted_unbound,
         },
         "timeToSchedule": {
-            "p50": _quantile(waits, 0.5),
-            "p99": _quantile(waits, 0.99),
-            "max": _quantile(waits, 1.0),
+            "p50": _quantile(times_to_schedule, 0.5),
+            "p99": _quantile(times_to_schedule, 0.99),
+            "max": _quantile(times_to_schedule, 1.0),
         },
         "attempts": {"total": sum(record.metrics.attempts.values()), "wasted": record.wasted},
         "evictions": record.evictions,
@@ -53,16 +57,18 @@ def summary(run: Simulation) -> dict[str, Any]:
         "nodeHours": round(record.node_hours, 3),
         "rounds": record.rounds,
         "hints": {
-            "asked": sum(counts.hints.values()),
-            "queue": sum(n for (_, _, verdict), n in counts.hints.items() if verdict != "QueueSkip"),
-            "run": counts.evaluations,
+            "asked": sum(queue_counts.hints.values()),
+            "queue": sum(
+                n for (_plugin, _event, verdict), n in queue_counts.hints.items() if verdict != "QueueSkip"
+            ),
+            "run": queue_counts.evaluations,
         },
         "notes": record.notes,
     }
 
 
-def _quantile(waits: list[int], share: float) -> float | None:
-    """Return a quantile of the sorted waits in seconds, by the nearest-rank method."""
-    if not waits:
+def _quantile(times: list[int], share: float) -> float | None:
+    """Return a quantile of the sorted times in seconds, by the nearest-rank method."""
+    if not times:
         return None
-    return round(waits[max(0, ceil(share * len(waits)) - 1)] / SECOND, 3)
+    return round(times[max(0, ceil(share * len(times)) - 1)] / SECOND, 3)

@@ -33,10 +33,10 @@ def without_shortcuts():
 
     record_change = IndexUpdater.record_pod_change
     patches = (
-        patch.object(EventHandlers, "came", lambda self, new: self.change(None, new)),
-        patch.object(EventHandlers, "bound", EventHandlers.change),
-        patch.object(EventHandlers, "ran", EventHandlers.change),
-        patch.object(EventHandlers, "gone", lambda self, old: self.change(old, None)),
+        patch.object(EventHandlers, "pod_added", lambda self, new: self.change(None, new)),
+        patch.object(EventHandlers, "pod_bound", EventHandlers.change),
+        patch.object(EventHandlers, "pod_updated", EventHandlers.change),
+        patch.object(EventHandlers, "pod_removed", lambda self, old: self.change(old, None)),
         patch.object(
             IndexUpdater,
             "record_pod_change",
