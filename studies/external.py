@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ..models.plan import Plan
 
 SchedulerFunction = Callable[[Snapshot], Mapping[str, str | None]]
-PYTHON: Final = "python:"  # the prefix of a scheduler that is a Python function
+PYTHON_PREFIX: Final = "python:"  # the prefix of a scheduler that is a Python function
 _MAX_OUTPUT_BYTES: Final = 1 << 30
 
 
@@ -61,8 +61,8 @@ class ExternalScheduler:
         folder = os.path.abspath(folder)
         if callable(scheduler):
             return cls(name, timeout, folder, function=pack(scheduler))
-        if isinstance(scheduler, str) and scheduler.startswith(PYTHON):
-            return cls(name, timeout, folder, function=scheduler.removeprefix(PYTHON))
+        if isinstance(scheduler, str) and scheduler.startswith(PYTHON_PREFIX):
+            return cls(name, timeout, folder, function=scheduler.removeprefix(PYTHON_PREFIX))
         try:
             command = tuple(shlex.split(scheduler) if isinstance(scheduler, str) else map(str, scheduler))
         except (TypeError, ValueError) as error:

@@ -57,7 +57,7 @@ class StudyFolder:
         self.manifest = _manifest(self.path)
         if self.manifest is None:
             raise InputError(str(path), "", "", f"is not a study folder: there is no {MANIFEST}")
-        self.form = cast("Format", self.manifest["rows"])
+        self.row_format = cast("Format", self.manifest["rows"])  # "parquet" or "csv"
 
     @property
     def name(self) -> str:
@@ -107,7 +107,7 @@ class StudyFolder:
     def _read_part(self, part: Path) -> dict[str, list[StudyRow]]:
         rows_by_run: dict[str, list[StudyRow]] = {}
         try:
-            for row in decode(part.read_bytes(), self.form):
+            for row in decode(part.read_bytes(), self.row_format):
                 rows_by_run.setdefault(row.run, []).append(row)
         except OSError as error:
             if isinstance(error, FileNotFoundError) and not part.is_symlink():
@@ -124,7 +124,7 @@ class StudyFolder:
 
     def _parts(self) -> list[Path]:
         """Return the part files: compacted ones first, oldest first."""
-        files = list((self.path / _RUNS).glob(f"[!.]*.{self.form}"))
+        files = list((self.path / _RUNS).glob(f"[!.]*.{self.row_format}"))
         compacted = [file for file in files if file.name.startswith(_COMPACTED)]
         return [*sorted(compacted, key=_compaction_number), *sorted(set(files) - set(compacted))]
 
@@ -140,7 +140,7 @@ class StudyWriter(StudyFolder):
         KubestowError
             If it cannot be written.
         """
-        write_file(self.path / _RUNS / f"{rows[0].run}.{self.form}", encode(rows, self.form))
+        write_file(self.path / _RUNS / f"{rows[0].run}.{self.row_format}", encode(rows, self.row_format))
 
     def compact(self) -> None:
         """Merge all parts into one file. If this is interrupted, some runs may be stored twice."""
@@ -151,7 +151,9 @@ class StudyWriter(StudyFolder):
             (_compaction_number(part) for part in parts if part.name.startswith(_COMPACTED)), default=0
         )
         rows = [row for run in self.rows().values() for row in run]
-        write_file(self.path / _RUNS / f"{_COMPACTED}{number:06d}.{self.form}", encode(rows, self.form))
+        write_file(
+            self.path / _RUNS / f"{_COMPACTED}{number:06d}.{self.row_format}", encode(rows, self.row_format)
+        )
         for part in parts:
             part.unlink()
 
@@ -167,7 +169,7 @@ def writing(
     path: str | Path,
     study: StudyFile,
     runs: Sequence[Run],
-    form: Format,
+    row_format: Format,
     versions: Mapping[str, str],
     *,
     resume: bool = False,
@@ -187,7 +189,7 @@ def writing(
         If the folder holds other files, is locked, or was started with other versions or another format.
     """
     directory = Path(path)
-    require(form)
+    require(row_format)
     if resume and _manifest(directory) is None:
         raise KubestowError(f"{path}: there is no study to resume")
     try:
@@ -201,17 +203,13 @@ def writing(
         if stored is None:
             _reject_unrelated_files(directory)
         else:
-            _reject_incompatible(directory, stored, form, {} if resume else versions)
-        # A variant's `kubeVersion` is stored only if the study file sets it; otherwise it is detected.
-        unset_fields = {
-            k: {"kube_version"} - variant.model_fields_set for k, variant in enumerate(study.variants)
-        }
+            _reject_incompatible(directory, stored, row_format, {} if resume else versions)
         manifest = {
             "layout": _LAYOUT,
-            "rows": form,
-            "detectsRelease": detects_release(directory),
+            "rows": row_format,
+            "detectsRelease": uses_release_detection(directory),
             "versions": dict(versions),
-            "study": study.model_dump(mode="json", by_alias=True, exclude={"variants": unset_fields}),
+            "study": _study_document(study),
             "runs": [run.id for run in runs],
         }
         write_file(directory / MANIFEST, orjson.dumps(manifest, option=orjson.OPT_INDENT_2))
@@ -221,8 +219,23 @@ def writing(
         folder.compact()
 
 
-def detects_release(path: str | Path) -> bool:
-    """Whether runs without `kubeVersion` detect it. Folders begun before 0.2 keep the default instead."""
+def _study_document(study: StudyFile) -> dict[str, Any]:
+    """Return a study as JSON, without a `kubeVersion` in the variants that do not set one.
+
+    Such a variant takes the release from each instance, so storing the field's default would be wrong.
+    """
+    document = study.model_dump(mode="json", by_alias=True)
+    for variant, stored in zip(study.variants, document["variants"], strict=True):
+        if "kube_version" not in variant.model_fields_set:
+            stored.pop("kubeVersion", None)
+    return document
+
+
+def uses_release_detection(path: str | Path) -> bool:
+    """Whether a variant without `kubeVersion` takes the Kubernetes release from each instance.
+
+    In folders that were begun before kubestow 0.2, it uses the default release instead.
+    """
     stored = _manifest(Path(path)) if Path(path).is_dir() else None
     return stored is None or bool(stored.get("detectsRelease"))
 
@@ -252,9 +265,9 @@ def _reject_unrelated_files(directory: Path) -> None:
 
 
 def _reject_incompatible(
-    directory: Path, stored: Mapping[str, Any], form: Format, versions: Mapping[str, str]
+    directory: Path, stored: Mapping[str, Any], row_format: Format, versions: Mapping[str, str]
 ) -> None:
-    if stored["rows"] != form:
+    if stored["rows"] != row_format:
         raise KubestowError(f"{directory}: was started with --rows {stored['rows']}")
     for name, version in versions.items():
         if stored["versions"].get(name) != version:

@@ -19,7 +19,7 @@ from ..instances.parsing.documents import single_document
 from ..instances.parsing.files import read_file
 from ..instances.what_if.file import parse_profile, read_changes
 from ..models.inputs.changes import ChangeSet, UseProfile
-from .external import PYTHON, ExternalScheduler
+from .external import PYTHON_PREFIX, ExternalScheduler
 from .origins import Instance, digest_of, existing_path, resolve_path
 from .sources import instances_of
 
@@ -52,9 +52,9 @@ class LoadedVariant:
 
 @dataclass(frozen=True)
 class External:
-    """A user's scheduler, as the study file defines it, with the hash of its files at planning time."""
+    """A user's scheduler: its settings in the study file, how to run it, and the hash of its files."""
 
-    entry: OwnScheduler
+    settings: OwnScheduler
     scheduler: ExternalScheduler
     digest: str
 
@@ -67,7 +67,7 @@ class Run:
     ----------
     id : str
         A hash of the run's input and settings.
-    conditions : LoadedVariant
+    loaded_variant : LoadedVariant
         The variant under which the instance is solved.
     seed : int or None
         None for greedy.
@@ -80,7 +80,7 @@ class Run:
     id: str
     instance: Instance
     scheduler: str
-    conditions: LoadedVariant
+    loaded_variant: LoadedVariant
     seed: int | None
     time_limit: float
     threads: int
@@ -90,7 +90,7 @@ class Run:
     def __str__(self) -> str:
         """Describe the run briefly."""
         seed = "" if self.seed is None else f", seed {self.seed}"
-        return f"{self.instance.name} ({self.scheduler}, {self.conditions.variant.name}{seed})"
+        return f"{self.instance.name} ({self.scheduler}, {self.loaded_variant.variant.name}{seed})"
 
 
 def plan_of(study: StudyFile, file: str) -> list[Run]:
@@ -107,19 +107,22 @@ def plan_of(study: StudyFile, file: str) -> list[Run]:
     ]
     schedulers = [each if isinstance(each, str) else _external(each, file) for each in study.schedulers]
     return [
-        _run(study, instance, scheduler, conditions, seed)
+        _run(study, instance, scheduler, loaded_variant, seed)
         for instance in instances_of(study, file)
-        for conditions in variants
+        for loaded_variant in variants
         for scheduler in schedulers
         for seed in (study.seeds if scheduler == _OPTIMAL else (None,))
     ]
 
 
-def _external(entry: OwnScheduler, file: str) -> External:
+def _external(settings: OwnScheduler, file: str) -> External:
     scheduler = ExternalScheduler.of(
-        entry.command or PYTHON + entry.python, math.inf, entry.name, resolve_path(file, ".")
+        settings.command or PYTHON_PREFIX + settings.python,
+        timeout=math.inf,  # each run sets its own
+        name=settings.name,
+        folder=resolve_path(file, "."),
     )
-    return External(entry, scheduler, scheduler.digest())
+    return External(settings, scheduler, scheduler.digest())
 
 
 def _load_variant(variant: Variant, file: str, location: str) -> LoadedVariant:
@@ -136,19 +139,23 @@ def _load_variant(variant: Variant, file: str, location: str) -> LoadedVariant:
 
 
 def _run(
-    study: StudyFile, instance: Instance, entry: str | External, conditions: LoadedVariant, seed: int | None
+    study: StudyFile,
+    instance: Instance,
+    scheduler: str | External,
+    loaded_variant: LoadedVariant,
+    seed: int | None,
 ) -> Run:
-    """Build one run, with its id. `entry` is a built-in scheduler's name, or a user's scheduler."""
-    scheduler = entry if isinstance(entry, str) else entry.entry.name
-    external = None if isinstance(entry, str) else entry
-    variant = conditions.variant
+    """Build one run, with its id. `scheduler` is a built-in scheduler's name, or a user's scheduler."""
+    name = scheduler if isinstance(scheduler, str) else scheduler.settings.name
+    external = None if isinstance(scheduler, str) else scheduler
+    variant = loaded_variant.variant
     time_limit = variant.time_limit or study.time_limit
     definition: dict[str, Any] = {
         "instance": instance.definition(),
         "family": instance.family,
-        "scheduler": scheduler,
+        "scheduler": name,
         "variant": variant.model_dump(mode="json", exclude={"time_limit", "weight_by"}),
-        "files": conditions.digests,
+        "files": loaded_variant.digests,
         "seed": seed,
         "timeLimit": time_limit,
         "threads": study.threads,
@@ -159,11 +166,11 @@ def _run(
     if variant.weight_by != "pods":  # The default is omitted, so that the ids of earlier releases stay valid.
         definition["weightBy"] = variant.weight_by
     if external is not None:
-        definition["external"] = [external.entry.model_dump(), external.digest]
+        definition["external"] = [external.settings.model_dump(), external.digest]
     if study.work_limit is not None:
         definition["workLimit"] = study.work_limit
     text = orjson.dumps(definition, option=orjson.OPT_SORT_KEYS)
     run_id = hashlib.sha256(text).hexdigest()[:_ID_LENGTH]
     return Run(
-        run_id, instance, scheduler, conditions, seed, time_limit, study.threads, study.work_limit, external
+        run_id, instance, name, loaded_variant, seed, time_limit, study.threads, study.work_limit, external
     )

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ..models.results.study_report import FailedRun, StudyReport
 from .folder import StudyFolder
-from .results import Result, answers_of, results_of
+from .results import Result, paired_with_best, results_of
 from .statistics.bootstrap import Bootstrap
 from .statistics.contests import contests
 from .statistics.gaps import gaps
@@ -31,16 +31,11 @@ def report_of(path: str | Path, bootstrap: Bootstrap | None = None) -> StudyRepo
     settings = bootstrap or Bootstrap()
     stored = folder.rows()
     planned = folder.planned
-    results = results_of(row for run in planned for row in stored.get(run, ()))
-    answers = answers_of(results)
-    # A resumed study may have runs of several versions. Without runs, use those that last wrote the folder.
-    versions = {}
-    for name, latest in folder.versions.items():
-        used = {getattr(result.first_row, name, latest) for result in results}
-        versions[name] = ", ".join(sorted(used)) or latest
+    results = results_of(row for run in planned for row in stored.get(run, ()))  # one for each finished run
+    pairs = paired_with_best(results)  # each scheduler's run, with the best run on the same instance
     return StudyReport(
         study=folder.name,
-        versions=versions,
+        versions=_versions(folder, results),
         planned=len(planned),
         done=len(results),
         beside=len(stored.keys() - set(planned)),  # stored runs that are no longer part of the study
@@ -48,13 +43,23 @@ def report_of(path: str | Path, bootstrap: Bootstrap | None = None) -> StudyRepo
         confidence=settings.confidence,
         resamples=settings.resamples,
         seed=settings.seed,
-        matchups=matchups(results),
-        shares=shares(answers, settings),
-        gaps=gaps(answers, settings),
-        contests=contests(results, folder.weights),
-        survival=survival(results),
-        profiles=profiles(results),
+        matchups=matchups(results),  # wins and losses between schedulers
+        shares=shares(pairs, settings),  # how often a scheduler is optimal
+        gaps=gaps(pairs, settings),  # how far it is behind the best plan
+        contests=contests(results, folder.weights),  # wins and losses between variants
+        survival=survival(results),  # the share of runs still unproven over time
+        profiles=profiles(results),  # performance profiles of the time to proof
     )
+
+
+def _versions(folder: StudyFolder, results: list[Result]) -> dict[str, str]:
+    """Return the versions of each package that the runs used; a resumed study may have several."""
+    versions = {}
+    for package, latest in folder.versions.items():
+        # A row has a field for each package, such as `ortools`.
+        used = {getattr(result.first_row, package, latest) for result in results}
+        versions[package] = ", ".join(sorted(used)) or latest
+    return versions
 
 
 def _failed(result: Result) -> FailedRun:

@@ -146,7 +146,7 @@ class CaseResults:
         return self.scored.first_row.scheduler
 
 
-def answers_of(results: Iterable[Result]) -> list[CaseResults]:
+def paired_with_best(results: Iterable[Result]) -> list[CaseResults]:
     """Pair each scheduler's run with the best run, wherever the optimal scheduler has run too."""
     answers = []
     for (variant, instance), runs in best_runs(results).items():

@@ -39,7 +39,7 @@ def versions() -> dict[str, str]:
 
 def run_fields(run: Run, digest: str) -> dict[str, Any]:
     """Return a row with the run's identity and zero results."""
-    variant = run.conditions.variant
+    variant = run.loaded_variant.variant
     return {
         "run": run.id,
         "instance": run.instance.name,

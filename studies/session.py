@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ..solver.api import load_solver
 from .execute import Executed, execute
-from .folder import detects_release, writing
+from .folder import uses_release_detection, writing
 from .plan import plan_of
 from .reading import read_study
 from .rows import versions
@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
+    from ..models.inputs.study_file import StudyFile
     from ..solver.options import SolveOptions
     from .execute import Listener
     from .parts import Format
@@ -51,11 +52,20 @@ def run_study(
         If the study cannot start; nothing has run in that case.
     """
     file, study = read_study(path)
-    if not detects_release(into):
-        # Copying the default marks it as explicitly set, so that an old folder's runs keep their ids.
-        pinned = tuple(v.model_copy(update={"kube_version": v.kube_version}) for v in study.variants)
-        study = study.model_copy(update={"variants": pinned})
+    if not uses_release_detection(into):
+        study = _with_pinned_releases(study)
     runs = plan_of(study, file)
     with writing(into, study, runs, form, versions(), resume=resume) as folder:
         load_solver()
         return execute(folder, runs, options, listener, solve_run, stopped, retry_errors=retry_errors)
+
+
+def _with_pinned_releases(study: StudyFile) -> StudyFile:
+    """Return the study as if each variant without a `kubeVersion` had named the default release.
+
+    Normally such a variant takes the release from each instance, and its runs have other ids. Pinning lets
+    a folder from before that rule keep its finished runs.
+    """
+    # The value stays the same, but pydantic now lists the field in `model_fields_set`.
+    pinned = tuple(v.model_copy(update={"kube_version": v.kube_version}) for v in study.variants)
+    return study.model_copy(update={"variants": pinned})

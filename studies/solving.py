@@ -1,7 +1,7 @@
 """Execute one run: load or generate its instance, apply its variant, and solve.
 
-A *variant* is a named set of scheduling settings (`run.conditions`). The result is one row for each tier of
-the plan's objective, or a single error row.
+A *variant* is a named set of scheduling settings (`run.loaded_variant`). The result is one row for each
+tier of the plan's objective, or a single error row.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ def solve_run(shared: object, run: Run, report: Callable[[Any], None]) -> Solved
 
 
 def _load_instance(run: Run) -> tuple[Snapshot, str]:
-    instance, variant = run.instance, run.conditions.variant
+    instance, variant = run.instance, run.loaded_variant.variant
     snapshot, digest = instance.origin.load(instance.name, FeatureGates.parse(variant.feature_gates))
     if instance.digest and digest != instance.digest:
         raise KubestowError(f"{instance.name}: has changed since the study started; start it again")
@@ -65,7 +65,7 @@ def _load_instance(run: Run) -> tuple[Snapshot, str]:
 
 
 def _apply_variant_changes(run: Run, snapshot: Snapshot) -> Snapshot:
-    for change_set in run.conditions.changes:
+    for change_set in run.loaded_variant.changes:
         # `with_daemons_and_budgets` adds the DaemonSet pods of new nodes, and recounts the PDBs.
         snapshot, _ = with_daemons_and_budgets(snapshot, apply_changes(snapshot, change_set))
     return snapshot
@@ -73,7 +73,7 @@ def _apply_variant_changes(run: Run, snapshot: Snapshot) -> Snapshot:
 
 def _solve_snapshot(run: Run, snapshot: Snapshot, digest: str, load_seconds: float) -> Solved:
     """Run the run's scheduler, and build a row for each tier."""
-    prefer = run.conditions.variant.prefer
+    prefer = run.loaded_variant.variant.prefer
     if run.external is not None:
         plan = _external_plan(run.external, snapshot, SolveOptions(time_limit=run.time_limit, prefer=prefer))
     elif run.scheduler == "greedy":
@@ -103,7 +103,7 @@ def _solve_snapshot(run: Run, snapshot: Snapshot, digest: str, load_seconds: flo
 
 
 def _external_plan(external: External, snapshot: Snapshot, options: SolveOptions) -> Plan:
-    scheduler = replace(external.scheduler, timeout=external.entry.timeout or options.time_limit)
+    scheduler = replace(external.scheduler, timeout=external.settings.timeout or options.time_limit)
     if os.path.isdir(scheduler.folder) and scheduler.digest() != external.digest:
         raise KubestowError(f"scheduler {scheduler.name}: its files have changed; start the study again")
     placements, seconds = scheduler.timed_place(snapshot)

@@ -25,20 +25,21 @@ def judge_vector(
     recorded: Sequence[KnownTier],
     current: Sequence[Tier],
     version: str,
-    limits: Sequence[ConditionalBound] = (),
+    optimal_bounds: Sequence[ConditionalBound] = (),
 ) -> JudgedRound:
     """Compare the `current` tiers, which kubestow `version` found, with the `recorded` ones.
 
     Parameters
     ----------
-    limits : sequence of ConditionalBound
-        Bounds on every plan of the round, including greedy's; see `recorded_and_new_bounds`.
+    optimal_bounds : sequence of ConditionalBound
+        The optimal scheduler's bounds, which hold for other schedulers' plans too. The bounds in `recorded`
+        and `current`, the scheduler's own, are always checked.
     """
     difference = first_difference(recorded, current)
     comparable_tiers = tiers_down_to(current, difference.name if difference else None)
     contradictions = (
-        *_contradictions(recorded, comparable_tiers, version),
-        *_bound_violations(limits, scheduler, recorded, current, version),
+        *_own_bound_violations(recorded, comparable_tiers, version),
+        *_optimal_bound_violations(optimal_bounds, scheduler, recorded, current, version),
     )
     recorded_by_name = {tier.name: tier for tier in recorded}
     verdict: Verdict = "equal"
@@ -95,15 +96,17 @@ class ConditionalBound(NamedTuple):
 
     Attributes
     ----------
-    values : dict
-        The values of the earlier tiers by name, followed by that of the bounded tier itself.
+    tier : str
+    earlier_values : dict
+        The values of the earlier tiers, by name.
     sense : str
     bound : int
     description : str
         A clause that names the bound and its source.
     """
 
-    values: dict[str, int]
+    tier: str
+    earlier_values: dict[str, int]
     sense: Sense
     bound: int
     description: str
@@ -115,14 +118,16 @@ def recorded_and_new_bounds(
     """Return the optimal scheduler's recorded and new bounds."""
     stored = [(tier, f"the bound {tier.bound} that {tier.bound_by} proved") for tier in recorded]
     new = [(tier, f"the bound {tier.bound} that {version} proves") for tier in current]
-    limits: list[ConditionalBound] = []
+    optimal_bounds: list[ConditionalBound] = []
     for described_tiers in (stored, new):
-        values: dict[str, int] = {}
+        earlier_values: dict[str, int] = {}
         for tier, description in described_tiers:
-            values = {**values, tier.name: tier.value}
             if tier.bound is not None:
-                limits.append(ConditionalBound(values, tier.sense, tier.bound, description))
-    return limits
+                optimal_bounds.append(
+                    ConditionalBound(tier.name, dict(earlier_values), tier.sense, tier.bound, description)
+                )
+            earlier_values[tier.name] = tier.value
+    return optimal_bounds
 
 
 def tiers_down_to(current: Sequence[Tier], differing_tier: str | None) -> list[Tier]:
@@ -142,10 +147,10 @@ def is_tighter(sense: Sense, bound: int | None, other: int | None) -> bool:
     return violates_bound(sense, other, bound)  # a tighter bound rules out the value of the other
 
 
-def _contradictions(
+def _own_bound_violations(
     recorded: Sequence[KnownTier], comparable_tiers: Sequence[Tier], version: str
 ) -> Iterator[str]:
-    """Yield a message for each new value beyond a stored bound, and each stored value beyond a new bound."""
+    """Describe each new value beyond its recorded bound, and each recorded value beyond its new bound."""
     recorded_by_name = {tier.name: tier for tier in recorded}
     for current in comparable_tiers:
         previous = recorded_by_name.get(current.name)
@@ -163,29 +168,29 @@ def _contradictions(
             )
 
 
-def _bound_violations(
-    limits: Sequence[ConditionalBound],
+def _optimal_bound_violations(
+    optimal_bounds: Sequence[ConditionalBound],
     scheduler: str,
     recorded: Sequence[KnownTier],
     current: Sequence[Tier],
     version: str,
 ) -> Iterator[str]:
-    """Describe each recorded or new value that beats a bound."""
+    """Describe each recorded or new value that beats a bound of the optimal scheduler."""
     reported = set()
     vectors = (
         ({tier.name: tier.value for tier in current}, f"is %d by {version}"),
         ({tier.name: tier.value for tier in recorded}, "was %d"),
     )
     for values, phrase in vectors:
-        for limit in limits:
-            *earlier_tiers, name = limit.values
+        for conditional in optimal_bounds:
+            name, bound = conditional.tier, conditional.bound
             value = values.get(name)
-            bound_applies = all(values.get(tier) == limit.values[tier] for tier in earlier_tiers)
-            if value is not None and bound_applies and violates_bound(limit.sense, value, limit.bound):
-                if (name, value, limit.bound) in reported:
-                    continue
-                reported.add((name, value, limit.bound))
-                yield f"{scheduler}'s {name} {phrase % value}, beyond {limit.description} of any plan"
+            applies = conditional.earlier_values.items() <= values.items()
+            if value is None or not applies or not violates_bound(conditional.sense, value, bound):
+                continue
+            if (name, value, bound) not in reported:
+                reported.add((name, value, bound))
+                yield f"{scheduler}'s {name} {phrase % value}, beyond {conditional.description} of any plan"
 
 
 def _bound(tier: KnownTier | None) -> int | None:

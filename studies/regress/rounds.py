@@ -167,7 +167,7 @@ def _judge_round(
     current = vectors(row)
     # If `admissible` is false, the optimal scheduler returned greedy's outcome, which breaks a rule of plans
     # (docs/model.md). Bounds hold only for plans that obey those rules.
-    limits = (
+    optimal_bounds = (
         recorded_and_new_bounds(recorded.tiers["optimal"], current["optimal"], version)
         if row.admissible
         else []
@@ -176,7 +176,11 @@ def _judge_round(
     bounded = {"optimal": False, "greedy": True, "given": row.given_admissible}
     judgements = tuple(
         judge_vector(
-            scheduler, recorded.tiers.get(scheduler, ()), tiers, version, limits if bounded[scheduler] else ()
+            scheduler,
+            recorded.tiers.get(scheduler, ()),
+            tiers,
+            version,
+            optimal_bounds if bounded[scheduler] else (),
         )
         for scheduler, tiers in current.items()
     )

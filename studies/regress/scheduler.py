@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ...models.errors import InputError, KubestowError
-from ..external import PYTHON, ExternalScheduler
+from ..external import PYTHON_PREFIX, ExternalScheduler
 
 if TYPE_CHECKING:
     from ...models.inputs.suite import Suite
@@ -26,7 +26,7 @@ def scheduler_in(suite: Suite, timeout: float | None = None) -> ExternalSchedule
         raise InputError(suite.file, "", "scheduler.folder", message)
     try:
         return ExternalScheduler.of(
-            entry.command or PYTHON + entry.python, timeout or entry.timeout, folder=entry.folder
+            entry.command or PYTHON_PREFIX + entry.python, timeout or entry.timeout, folder=entry.folder
         )
     except KubestowError as error:
         raise InputError(suite.file, "", "", str(error)) from None

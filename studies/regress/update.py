@@ -48,27 +48,26 @@ def best_of(
     """
     difference = first_difference(recorded, current)
     differing_tier = difference.name if difference else None
-    comparable_tiers = {tier.name: tier for tier in tiers_down_to(current, differing_tier)}
-    recorded_by_name = {tier.name: tier for tier in recorded}
+    new_tiers = first_known(current, version)
     keep_recorded = difference is not None and difference.is_worse and not accept_worse
-    merged = []
-    for tier in recorded if keep_recorded else first_known(current, version):
-        new = comparable_tiers.get(tier.name)  # None below the first difference
-        previous = recorded_by_name.get(tier.name)
-        value_source = tier
-        bound_source = tier
-        if new is not None and previous is not None:
-            value_source = previous if previous.value == tier.value else tier
-            has_tighter_bound = is_tighter(tier.sense, new.bound, previous.bound)
-            bound_source = first_known([new], version)[0] if has_tighter_bound else previous
-        merged.append(
-            KnownTier(
-                name=tier.name,
-                sense=tier.sense,
-                value=tier.value,
-                by=value_source.by,
-                bound=bound_source.bound,
-                bound_by=bound_source.bound_by,
-            )
-        )
-    return tuple(merged)
+    merged = {tier.name: tier for tier in (recorded if keep_recorded else new_tiers)}
+    recorded_by_name = {tier.name: tier for tier in recorded}
+    for new in first_known(tiers_down_to(current, differing_tier), version):
+        if new.name in recorded_by_name:
+            merged[new.name] = _merged_tier(recorded_by_name[new.name], new, keep_recorded=keep_recorded)
+    return tuple(merged.values())
+
+
+def _merged_tier(previous: KnownTier, new: KnownTier, *, keep_recorded: bool) -> KnownTier:
+    """Return a tier with the value of the vector that is kept, and the tighter of the two bounds."""
+    kept = previous if keep_recorded else new
+    first_finder = previous if previous.value == kept.value else new
+    tighter = new if is_tighter(kept.sense, new.bound, previous.bound) else previous
+    return KnownTier(
+        name=kept.name,
+        sense=kept.sense,
+        value=kept.value,
+        by=first_finder.by,
+        bound=tighter.bound,
+        bound_by=tighter.bound_by,
+    )

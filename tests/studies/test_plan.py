@@ -478,7 +478,7 @@ def test_variant_changes_round(study_dir):
         "{instances: [rounds/a.yaml], timeLimit: 5, variants: [{name: plain, configuration: profile.yaml}, "
         "{name: cordoned, changes: [cordon.yaml]}]}",
     )
-    values = {(run.conditions.variant.name, run.scheduler): solve_rows(run)[0].value for run in runs}
+    values = {(run.loaded_variant.variant.name, run.scheduler): solve_rows(run)[0].value for run in runs}
     assert values == {
         ("plain", "optimal"): 1,
         ("plain", "greedy"): 1,

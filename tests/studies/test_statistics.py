@@ -3,7 +3,7 @@
 import pytest
 
 from kubestow.models.results.study_row import StudyRow
-from kubestow.studies.results import answers_of, results_of
+from kubestow.studies.results import paired_with_best, results_of
 from kubestow.studies.statistics.bootstrap import Bootstrap
 from kubestow.studies.statistics.contests import contests, sign_test
 from kubestow.studies.statistics.gaps import gaps
@@ -64,7 +64,7 @@ def results(*runs):
 def test_optimal_share_is_bounded_by_proofs_and_refutations():
     """Four instances: greedy equals a proven plan, equals an unproven one, and is behind one of each."""
     [share] = shares(
-        answers_of(
+        paired_with_best(
             results(
                 both("proven and equal", (3, 1), (3, 1)),
                 both("unproven and equal", (3, 1), (3, 1), status=UNPROVEN),
@@ -80,7 +80,7 @@ def test_optimal_share_is_bounded_by_proofs_and_refutations():
 def test_seeds_are_repetitions_of_one_instance():
     """The best plan over all seeds represents the instance, and a proof from one seed is enough."""
     [share] = shares(
-        answers_of(
+        paired_with_best(
             results(
                 run("i", (2, 0), seed=0, status=UNPROVEN),
                 run("i", (3, 0), seed=1),
@@ -93,7 +93,7 @@ def test_seeds_are_repetitions_of_one_instance():
 
 def test_greedys_wasted_eviction_counts_by_its_values():
     rows = run("i", (3, 0)) + run("i", (3, 1), scheduler="greedy", admissible=False)
-    [share] = shares(answers_of(results(rows)))
+    [share] = shares(paired_with_best(results(rows)))
     assert (share.n, share.behind, share.failed, share.gap) == (1, 1, 0, 0)
 
 
@@ -103,7 +103,7 @@ def failed(instance, **more):
 
 
 def test_failed_and_invalid_runs_stay_in_n_with_whole_gap():
-    answers = answers_of(
+    answers = paired_with_best(
         results(
             *(run(instance, (4, 0)) for instance in "ijkl"),
             run("i", (4, 0), scheduler="mine"),
@@ -123,7 +123,7 @@ def test_pods_of_low_priority_do_not_close_gap():
         first, second = run("i", (high, low), **more)
         return [first, second.model_copy(update={"tier": "scheduled[priority=0]", "sense": "max"})]
 
-    [share] = shares(answers_of(results(placing(3, 1), placing(2, 9, scheduler="mine"))))
+    [share] = shares(paired_with_best(results(placing(3, 1), placing(2, 9, scheduler="mine"))))
     assert share.gap == 1 / 4
 
 
@@ -133,7 +133,7 @@ def test_arguments_that_differ_split_family():
         f"packing{nodes} priorities=1 seed={seed}"
         for nodes, seed in (("", 0), (" nodes=6", 1), (" nodes=8", 0))
     ]
-    rows = shares(answers_of(results(*(both(name, (1, 0), (1, 0)) for name in names))))
+    rows = shares(paired_with_best(results(*(both(name, (1, 0), (1, 0)) for name in names))))
     assert [(share.family, share.axes, share.n) for share in rows] == [
         (None, {}, 3),
         ("f nodes=6", {"nodes": "6"}, 2),
@@ -169,7 +169,7 @@ def test_holm_multiplies_by_remaining_tests_and_keeps_order():
 
 def test_shares_are_reported_overall_and_per_family():
     rows = shares(
-        answers_of(
+        paired_with_best(
             results(both("i", (1, 0), (1, 0), family="left"), both("j", (1, 0), (0, 0), family="right"))
         )
     )
@@ -185,14 +185,14 @@ def test_shares_are_reported_overall_and_per_family():
 
 def test_lower_tier_counts_where_tiers_above_agree():
     """The first tier has gaps of 2 and 0, so the second tier is compared only on the second instance."""
-    answers = answers_of(results(both("i", (5, 9), (3, 0)), both("j", (5, 1), (5, 4))))
+    answers = paired_with_best(results(both("i", (5, 9), (3, 0)), both("j", (5, 1), (5, 4))))
     first, second = gaps(answers, Bootstrap())
     assert (first.n, first.mean, first.largest, first.priority) == (2, 1.0, 2, 10)
     assert (second.n, second.mean, second.low, second.high, second.priority) == (1, 3.0, None, None, 10)
 
 
 def test_gap_to_unproven_plan_is_counted_as_unproven():
-    answers = answers_of(results(both("i", (5, 0), (3, 0), status=UNPROVEN), both("j", (5, 0), (5, 0))))
+    answers = paired_with_best(results(both("i", (5, 0), (3, 0), status=UNPROVEN), both("j", (5, 0), (5, 0))))
     assert [(gap.n, gap.unproven) for gap in gaps(answers, Bootstrap())] == [(2, 1), (1, 0)]
 
 
