@@ -378,7 +378,7 @@ MOVED: Final[dict[str, str]] = {
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 
 RENAMED: Final[dict[str, str]] = {
-    "solver.bounds.lp_relaxation:LinearSolution": "solver.backends.lp:LinearSolution",
+    "solver.bounds.lp_relaxation:LinearSolution": "solver.backends.lp:LastIterate",
     "commands.study_report:is_study": "api.reporting:is_study",
     "commands.study_report:page_of_study": "api.reporting:page_of_study",
     "commands.suites:complete_suite": "commands.regress:complete_suite",
@@ -387,7 +387,7 @@ RENAMED: Final[dict[str, str]] = {
     "solver.why.clock:LEAST": "planners.diagnosis.why.placeable:MIN_SECONDS",
     "solver.deadline:until": "api.legacy:until",
     "solver.model.interrupts:run_or_leave": "api.legacy:run_or_leave",
-    "commands.inputs:effort_of": "search_of",
+    "commands.inputs:effort_of": "read_search_options",
     "solver.bounds.lp_relaxation:solved": "solver.backends.lp:solve_rows",
     "api.rounds:simulate": "api.simulations:simulate",
     "encoders:Encoder": "Family",

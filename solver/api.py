@@ -262,7 +262,8 @@ class _Round:
             if searching and len(self._cluster.pending) >= _HEAD_START_PODS:
                 from .decomposition.head_start import start_local_search
 
-                # An error is dropped here: the main search meets it again, and reports it.
+                # Turn an internal error into a note, and discard the note: the main search meets the
+                # error again, and reports it.
                 with collecting_errors(), containing_errors():
                     self._head_start = start_local_search(self._cluster, options, self._start, listener)
             self._greedy, self._greedy_value = greedy_outcome(self._cluster, options.prefer, listener)
@@ -362,7 +363,11 @@ class _Round:
         return plan.model_copy(update={"certificates": tuple(certificates), "stats": stats})
 
     def _polished(self, result: RoundResult) -> RoundResult:
-        """Polish the best plan. Ctrl-C waits for this, unless it comes twice."""
+        """Polish the best plan. Ctrl-C waits for this, unless it comes twice.
+
+        Moving pods to preferred nodes is optional, and gets a short deadline. Undoing needless evictions
+        matters more, and may use all the remaining time. At a timeout, `polished` returns its edits so far.
+        """
         from .polish.finishing import polished
 
         options = self._options
@@ -370,18 +375,19 @@ class _Round:
         seconds = max(_MIN_POLISH_SECONDS, min(remaining, _MAX_POLISH_SHARE * options.time_limit))
         if not is_metering():
             seconds = min(seconds, _POLISH_BASE_SECONDS + _POLISH_GREEDY_SHARE * self._greedy_duration.wall)
-        skips_relocation = result.interrupted or options.tiers is not None
-        relocation_deadline = Deadline.after(0 if skips_relocation else seconds)
-        reprieve_deadline = Deadline.after(max(remaining, _MIN_REPRIEVE_SECONDS))
+        # A caller that optimises only the leading tiers does not care which nodes the pods get.
+        skips_moves = result.interrupted or options.tiers is not None
+        move_deadline = Deadline.after(0 if skips_moves else seconds)
+        final_deadline = Deadline.after(max(remaining, _MIN_REPRIEVE_SECONDS))
         try:
-            with reprieve_deadline.enforced():
+            with final_deadline.enforced():
                 result, interrupted = run_to_the_end(
                     lambda: polished(
-                        self._cluster, result, self._greedy.placed, options.prefer, relocation_deadline
+                        self._cluster, result, self._greedy.placed, options.prefer, move_deadline
                     )
                 )
         except KeyboardInterrupt:
-            raise Unreplayed from None
+            raise Unreplayed from None  # a second Ctrl-C: there is no verified plan to return
         return replace(result, interrupted=result.interrupted or interrupted)
 
     def _search(self, progress: ProgressCallback | None, known: Outcome | None) -> RoundResult:
@@ -398,7 +404,7 @@ class _Round:
             require_engine(self._options)
             if not self._interrupted:
                 options = replace(self._options, time_limit=self._divide_time())
-                with containing_errors():
+                with containing_errors():  # after an internal error, continues below the block
                     return search_round(
                         cluster,
                         candidate,
@@ -413,6 +419,7 @@ class _Round:
             if not is_interrupt(error):
                 raise
             self._interrupted = True
+        # Reached after Ctrl-C, before or during the search, or after an internal error.
         from .decomposition.search import round_unsearched
 
         return round_unsearched(cluster, candidate, self._options.prefer, interrupted=self._interrupted)
@@ -493,10 +500,12 @@ def _bounds_of_greedy(
 ) -> dict[str, tuple[int, bool]]:
     """Return the bounds for an inadmissible greedy outcome that beats every admissible plan found.
 
-    Each bound comes with whether it proves the tier. The bounds are kept down to the first tier in which the
-    two plans differ. If the `best` value was proven there, no admissible plan reaches greedy's, so greedy's
-    outcome is optimal. Otherwise the bounds only have to admit it: each is valid for every plan that is at
-    least as good as `best` in the higher tiers, as greedy's is.
+    Each bound comes with whether it proves its tier. Tiers in which `best` and greedy still agree keep their
+    bounds. Suppose that they first differ in a tier where `best` schedules 5 pods and greedy 6:
+
+    - If 5 is proven, no admissible plan matches greedy. Its values in this and all later tiers are optimal.
+    - Otherwise these tiers keep their bounds, loosened if greedy's value is beyond them. For example, a later
+      bound of at least 2 evictions becomes 1 if greedy evicts only 1.
     """
     merged: dict[str, tuple[int, bool]] = {}
     differs = is_optimal = False

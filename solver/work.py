@@ -25,10 +25,10 @@ MOVE: Final = 1e-4  # a move of local search in Python
 STEP: Final = 2e-6  # a step of the compiled local search
 OPERATION: Final = 4e-9  # an operation of the node relaxation's kernel
 ROUND: Final = 1e-3  # the fixed cost of one round of the node relaxation
-CALL: Final = 5e-3  # a call of an external solver
-ENTRY: Final = 3e-5  # a variable or row in that call
-CP_SAT: Final = 2.0  # one unit of CP-SAT's deterministic time
-PIVOT: Final = 5e-8  # one simplex iteration on one row
+PER_SOLVER_CALL: Final = 5e-3  # a call of an external solver
+PER_MODEL_ENTRY: Final = 3e-5  # a variable or row in that call
+PER_DETERMINISTIC_SECOND: Final = 2.0  # one unit of CP-SAT's deterministic time
+PER_PIVOT_ROW: Final = 5e-8  # one simplex iteration on one row
 
 
 @dataclass

@@ -120,14 +120,12 @@ def solve(
     bounds: list[float] = []
     if early_bounds:
         solver.best_bound_callback = bounds.append
-    if work.is_metering():  # deterministic time and one worker make the result repeatable
-        parameters = solver.parameters
-        limit = parameters.max_time_in_seconds / work.CP_SAT
-        parameters.max_deterministic_time = min(parameters.max_deterministic_time, limit)
-        parameters.max_time_in_seconds, parameters.num_workers = math.inf, 1
+    if work.is_metering():
+        _limit_work_instead_of_time(solver)
     status, interrupted = run_interruptibly(lambda: solver.solve(model, callback), solver.stop_search)
     if work.is_metering():
-        work.charge(spent(solver) + work.ENTRY * (len(model.proto.variables) + len(model.proto.constraints)))
+        model_entries = len(model.proto.variables) + len(model.proto.constraints)
+        work.charge(spent(solver) + work.PER_MODEL_ENTRY * model_entries)
     if interrupted and if_interrupted == "raise":
         raise KeyboardInterrupt
     has_solution = status in (cp_model.OPTIMAL, cp_model.FEASIBLE)
@@ -145,9 +143,24 @@ def solve(
     )
 
 
+def _limit_work_instead_of_time(solver: cp_model.CpSolver) -> None:
+    """Make a run repeatable, with one worker and a limit on CP-SAT's deterministic time.
+
+    Under a work limit (`solver.work`), all "seconds" are work units, including the solver's time limit.
+    """
+    parameters = solver.parameters
+    work_units = parameters.max_time_in_seconds
+    deterministic_seconds = work_units / work.PER_DETERMINISTIC_SECOND
+    parameters.max_deterministic_time = min(parameters.max_deterministic_time, deterministic_seconds)
+    parameters.max_time_in_seconds = math.inf
+    parameters.num_workers = 1
+
+
 def spent(solver: cp_model.CpSolver) -> float:
-    """Return the seconds, or work units, of the solver's last run."""
-    return work.CALL + work.CP_SAT * solver.deterministic_time if work.is_metering() else solver.wall_time
+    """Return the seconds of the solver's last run, or its work units under a work limit."""
+    if work.is_metering():
+        return work.PER_SOLVER_CALL + work.PER_DETERMINISTIC_SECOND * solver.deterministic_time
+    return solver.wall_time
 
 
 def values(source: cp_model.CpSolver | Incumbent) -> Ints:

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 LARGE = 1_000_000
 
 
-class LpSolution(NamedTuple):
+class OptimalSolution(NamedTuple):
     """An optimal solution: primal values by variable and dual values by row."""
 
     objective: float
@@ -72,7 +72,7 @@ class LinearProgram:
         self.variables.append(variable)
         return len(self.variables) - 1
 
-    def optimize(self, seconds: float) -> LpSolution | None:
+    def optimize(self, seconds: float) -> OptimalSolution | None:
         """Return the optimum, or None if there is none or it was not found in time."""
         from ortools.math_opt.python import mathopt
 
@@ -88,11 +88,13 @@ class LinearProgram:
             if result.termination.reason != mathopt.TerminationReason.OPTIMAL:
                 break
             values = _dense(result.variable_values(), len(self.variables))
-            return LpSolution(result.objective_value(), values, _dense(result.dual_values(), len(self.rows)))
+            return OptimalSolution(
+                result.objective_value(), values, _dense(result.dual_values(), len(self.rows))
+            )
         return None
 
 
-class LinearSolution(NamedTuple):
+class LastIterate(NamedTuple):
     """The solver's last iterate, which may be neither optimal nor feasible; see `bounds.safe_bounds`."""
 
     duals: Floats | None = None
@@ -106,8 +108,11 @@ def solve_rows(
     interrupter: SolveInterrupter | None = None,
     *,
     simplex: bool = False,
-) -> LinearSolution:
-    """Minimise a cost over rows without enforcement literals; `simplex` uses GLOP at any size."""
+) -> LastIterate:
+    """Minimise a cost over rows; `simplex` uses GLOP at any size.
+
+    The caller must pass only unconditional rows: enforcement literals are not read.
+    """
     from ortools.math_opt.core.python import solver
     from ortools.math_opt.python import mathopt
 
@@ -125,17 +130,17 @@ def solve_rows(
             interrupter and interrupter.pybind_interrupter,
         )
     except Exception:  # as in `LinearProgram.optimize`
-        return LinearSolution()
+        return LastIterate()
     _charge(result, len(rows.row_lower), len(rows.variable_lower))
     if not result.solutions:
-        return LinearSolution()
+        return LastIterate()
     solution = result.solutions[0]
     duals = values = None
     if solution.HasField("dual_solution"):
         duals = np.array(solution.dual_solution.dual_values.values)
     if solution.HasField("primal_solution"):
         values = np.array(solution.primal_solution.variable_values.values)
-    return LinearSolution(duals, values)
+    return LastIterate(duals, values)
 
 
 def new_interrupter() -> SolveInterrupter:
@@ -146,12 +151,15 @@ def new_interrupter() -> SolveInterrupter:
 
 
 def _solve_limits(seconds: float, rows: int) -> mathopt.SolveParameters:
-    """Return a time limit, or under a work limit the iterations that the same number of units allow."""
+    """Return the limits of one solve.
+
+    Under a work limit (`solver.work`), `seconds` are work units, and are converted to an iteration limit.
+    """
     from ortools.math_opt.python import mathopt
 
     seconds = min(max(seconds, 0.01), 1e9)
     if work.is_metering():
-        iterations = min(seconds / work.PIVOT / max(rows, 1), 2**30)
+        iterations = min(seconds / work.PER_PIVOT_ROW / max(rows, 1), 2**30)
         return mathopt.SolveParameters(iteration_limit=int(iterations), threads=1)
     return mathopt.SolveParameters(time_limit=timedelta(seconds=seconds), threads=1)
 
@@ -170,7 +178,11 @@ def _nonzeros_only() -> mathopt.ModelSolveParameters:
 def _charge(result: Any, rows: int, variables: int) -> None:
     """Count a solve's deterministic effort towards the work limit."""
     iterations = result.solve_stats.simplex_iterations + result.solve_stats.first_order_iterations
-    work.charge(work.CALL + work.ENTRY * (rows + variables) + work.PIVOT * rows * iterations)
+    work.charge(
+        work.PER_SOLVER_CALL
+        + work.PER_MODEL_ENTRY * (rows + variables)
+        + work.PER_PIVOT_ROW * rows * iterations
+    )
 
 
 def limits(bounds: Ints) -> Floats:

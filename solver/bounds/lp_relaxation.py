@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
     from ortools.util.python.solve_interrupter import SolveInterrupter
 
-    from ..backends.lp import LinearSolution
+    from ..backends.lp import LastIterate
     from ..backends.sparse_rows import Ints
     from .safe_bounds import Floats
 
@@ -48,7 +48,7 @@ def solve_inequalities(
     upper: Sequence[int],
     cost: Mapping[int, int],
     seconds: float,
-) -> LinearSolution:
+) -> LastIterate:
     """Minimise `cost` over real variables between zero and `upper`.
 
     Each row is a pair `(coefficient by variable, limit)` and requires `Σ coefficient·variable <= limit`.

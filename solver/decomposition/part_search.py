@@ -86,7 +86,7 @@ def search_part(shared: SharedRound, task: PartTask, report: Callable[[Progress]
     start = monotonic()
     options = replace(shared.options, time_limit=max(task.seconds, MIN_SECONDS), workers=task.workers)
     cluster = shared.cluster.with_queue(task.pods)
-    candidate = in_part(cluster, task.candidate)
+    candidate = with_admissibility_in_part(cluster, task.candidate)
     try:
         problem = build_with_grace(cluster, start, Deadline(start + options.time_limit))
     except OutOfTime:
@@ -115,7 +115,7 @@ def unsearched_part(cluster: Cluster, candidate: Outcome, prefer: str, *, interr
     return PartResult(result.best, values, result.bounds, result.bounds, 0, 0, interrupted)
 
 
-def in_part(cluster: Cluster, greedy: Outcome) -> Outcome:
+def with_admissibility_in_part(cluster: Cluster, greedy: Outcome) -> Outcome:
     """Check greedy's outcome in a part, in which it may be admissible even if the whole is not.
 
     The steps are replayed, because a victim that no plan may evict belongs to no part and frees no capacity.

@@ -14,8 +14,7 @@ d. If x*_k is best in X_k, then v_k(x*_k) <= v_k(x_k) for each k, and adding the
 <= v(x) for every x in X. So the union of the parts' best plans is optimal in all tiers. Likewise, if each
 part's plan is no worse than greedy's in that part, the union is no worse than greedy's plan.
 
-**Violating victims.** They are chosen for the whole round. A PDB that can be exceeded has all its possible
-victims in one part, so the best choice is the union of the parts' best choices.
+**PDB violations.** These add up too: if a PDB can be exceeded, all its possible victims are in one part.
 
 **Bounds.** A tier's bound holds for the plans that are no worse in the higher tiers. Such a plan can be worse
 in one part only if it is better in another. So a part's bound applies for as long as all other parts are at
@@ -45,7 +44,14 @@ from ..search.tier_search import RoundSearch
 from ..warm import COLD, WarmStart
 from .components import Part, find_parts, merged
 from .outcomes import restrict, unite
-from .part_search import PartResult, PartTask, SharedRound, in_part, search_part, unsearched_part
+from .part_search import (
+    PartResult,
+    PartTask,
+    SharedRound,
+    search_part,
+    unsearched_part,
+    with_admissibility_in_part,
+)
 from .progress import CombinedProgress
 from .records import PartRecord, added_up
 from .unsearched import build_with_grace, result_without_search
@@ -155,9 +161,13 @@ def bounds_of_parts(names: Iterable[str], results: Sequence[PartResult]) -> Iter
         pairs = zip(results, applies, strict=True)
         bounds = [(result.bounds if is_valid else result.trivial_bounds)[name] for result, is_valid in pairs]
         yield bounds
-        # A part's bounds go on applying only if no other part is short of its bound in this tier.
         unproven = {k for k, result in enumerate(results) if bounds[k] != result.values[name]}
-        applies = [is_valid and unproven <= {k} for k, is_valid in enumerate(applies)]
+        # If another part can still improve in this tier, part k may get worse in it at no total cost. Its
+        # later bounds assume that it does not, so they no longer apply.
+        for k in range(len(results)):
+            other_unproven_parts = unproven - {k}
+            if other_unproven_parts:
+                applies[k] = False
 
 
 def _total_statistics(results: Sequence[PartResult]) -> tuple[MethodStats, ...]:
@@ -277,7 +287,7 @@ class _PartSearches:
     def _unsearched(self, part: Part) -> PartResult:
         """Return the result of a part without a search, marked as interrupted."""
         cluster = self._cluster.with_queue(part.pods)
-        candidate = in_part(cluster, restrict(self._cluster, self._greedy, part))
+        candidate = with_admissibility_in_part(cluster, restrict(self._cluster, self._greedy, part))
         return unsearched_part(cluster, candidate, self._options.prefer, interrupted=True)
 
     def _show_progress(self, progress: Progress) -> None:
@@ -328,12 +338,17 @@ class _PartSearches:
             point.model_copy(update={"seconds": round(start_time + point.seconds, 3)})
             for point in part.points
         ]
-        initial_values = dict(part.values)
-        if points and self._greedy.admissible:
-            earliest_values: dict[str, int] = {}
-            for point in points:
-                earliest_values.setdefault(point.tier, point.value)
-            initial_values |= earliest_values
-        elif points:
-            initial_values |= self._empty_plan.by_name()
-        return PartRecord(points, initial_values, part.trivial_bounds)
+        return PartRecord(points, self._initial_values(part), part.trivial_bounds)
+
+    def _initial_values(self, part: PartResult) -> dict[str, int]:
+        """Return the tier values that a part had before its search."""
+        final_values = dict(part.values)
+        if not part.points:  # no progress was recorded
+            return final_values
+        if not self._greedy.admissible:  # the only plan known to be valid was the empty one
+            return final_values | self._empty_plan.by_name()
+        # The search started from greedy's plan, whose values by part are not kept. Use the earliest recorded.
+        earliest_values: dict[str, int] = {}
+        for point in part.points:
+            earliest_values.setdefault(point.tier, point.value)
+        return final_values | earliest_values

@@ -68,7 +68,7 @@ class _Step:
 
 
 class LargeNeighbourhoodSearch:
-    """Large-neighbourhood search from one plan of a model."""
+    """Large-neighbourhood search on a model. Call `start` with a plan, then `run`, then read `solution`."""
 
     def __init__(self, model: RoundModel, options: SolveOptions, params: LnsParams = DEFAULT) -> None:
         self._model, self._options, self._params = model, options, params
@@ -81,7 +81,7 @@ class LargeNeighbourhoodSearch:
         self._is_decision: Bools  # by variable
         self._auxiliary: Sparse  # the auxiliary variables of each row
         self._auxiliary_node: Ints  # by variable; see `_auxiliary_nodes`
-        self._submodels: Submodels  # also holds the current solution
+        self._submodels: Submodels  # cuts submodels out of the model, around the current solution
         # These have a cost for each variable:
         self._cost = np.zeros(0, dtype=np.int64)  # of the searched tiers, as one weighted sum
         self._protected_costs: Ints  # a row for each protected tier
@@ -129,17 +129,13 @@ class LargeNeighbourhoodSearch:
 
     def _auxiliary_nodes(self, rows: Rows) -> Ints:
         """Return the node of each auxiliary variable that rows link to a single node, else -1."""
-        nodes = self.variable_index.node_of(rows.terms.column)
-        has_node = nodes >= 0
-        # A row belongs to a single node if the lowest and highest node of its decision variables are equal.
-        row_lowest, row_highest = min_max_by_group(rows.terms.row[has_node], nodes[has_node], rows.n_rows)
-        row = self._auxiliary.row
-        single = row_lowest[row] == row_highest[row]
-        # Apply the same test to the nodes of such rows, for each auxiliary variable.
-        lowest, highest = min_max_by_group(
-            self._auxiliary.column[single], row_lowest[row[single]], rows.n_variables
-        )
-        return np.where(lowest == highest, lowest, -1)
+        node_of_term = self.variable_index.node_of(rows.terms.column)
+        has_node = node_of_term >= 0
+        node_of_row = _only_node(rows.terms.row[has_node], node_of_term[has_node], rows.n_rows)
+        # An *entry* is one auxiliary variable in one row. Rows that span several nodes are ignored.
+        node_of_entry = node_of_row[self._auxiliary.row]
+        has_node = node_of_entry >= 0
+        return _only_node(self._auxiliary.column[has_node], node_of_entry[has_node], rows.n_variables)
 
     @property
     def point(self) -> Ints:
@@ -149,7 +145,7 @@ class LargeNeighbourhoodSearch:
     @property
     def solution(self) -> Solution:
         """The current solution, by class and node."""
-        return self.variable_index.solution(self._submodels.x)
+        return self.variable_index.solution(self.point)
 
     def run(self, deadline: Deadline) -> Generator[bool, None, None]:
         """Take steps; yield after each whether it improved the plan. Closing it stops the running steps."""
@@ -188,7 +184,7 @@ class LargeNeighbourhoodSearch:
         return None
 
     def _step(self, operator: NeighbourhoodOperator, submodel: Submodel, seconds: float) -> _Step:
-        base = self._submodels.x[submodel.variables]
+        base = self.point[submodel.variables]
         submodel.set_objective(self._objective(submodel))
         # Some steps get no hint, so that they can find another solution of equal cost.
         is_hinted = self._steps % self._params.unhinted_every != 0
@@ -233,6 +229,7 @@ class LargeNeighbourhoodSearch:
         evictions there. If a group is evicted whole, the evictions of its members on other nodes are freed
         too.
         """
+        # The eviction variables of all members of such groups, and the node of each.
         group_evictions, member_nodes = self.variable_index.unit_evictions(nodes)
         free = self.variable_index.variables_on(nodes)
         free = np.concatenate((free, np.setdiff1d(group_evictions, free)))
@@ -243,13 +240,18 @@ class LargeNeighbourhoodSearch:
         # Breadth-first search along shared rows.
         frontier = free
         for _ in range(self._params.max_distance):
-            positions, _ = row_entry_positions(self._auxiliary.start, self._submodels.rows_with(frontier))
-            frontier = np.setdiff1d(self._auxiliary.column[positions], free)
+            frontier = np.setdiff1d(self._auxiliaries_linked_to(frontier), free)
             frontier = frontier[is_free_node[self._auxiliary_node[frontier]]]
             if len(frontier) == 0 or len(free) + len(frontier) > self._params.max_free:
                 break
             free = np.concatenate((free, frontier))
         return free
+
+    def _auxiliaries_linked_to(self, variables: Ints) -> Ints:
+        """Return the auxiliary variables that share a row with any of these variables, with repeats."""
+        rows = self._submodels.rows_with(variables)
+        entries, _ = row_entry_positions(self._auxiliary.start, rows)
+        return self._auxiliary.column[entries]
 
     def _search(self, step: _Step) -> StepResult:
         return StepResult(None) if self._stopped.is_set() else step.search()
@@ -278,6 +280,12 @@ class LargeNeighbourhoodSearch:
     def _update_neighbourhoods(self, variables: Ints, change: Ints) -> None:
         is_decision = self._is_decision[variables]
         self._neighbourhoods.update(variables[is_decision], change[is_decision])
+
+
+def _only_node(groups: Ints, nodes: Ints, n_groups: int) -> Ints:
+    """Return each group's node, given (group, node) pairs; -1 if it has no node, or several."""
+    lowest, highest = min_max_by_group(groups, nodes, n_groups)  # they differ for an empty group
+    return np.where(lowest == highest, lowest, -1)
 
 
 def _tie_break_tiers(searched_tiers: Sequence[str], protected_tiers: Sequence[str]) -> list[str]:

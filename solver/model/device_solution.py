@@ -50,7 +50,7 @@ class ClaimSolution:
     """The values of the variables of one `ClaimAssignment`.
 
     `pods` is the number of pods that take each alternative. `device_counts` pairs each of the assignment's
-    nonzero device counts with its value.
+    nonzero `DeviceCount` variables, which count the devices of one kind for one alternative, with its value.
     """
 
     assignment: ClaimAssignment
@@ -93,8 +93,11 @@ def read_devices(
         device_counts = tuple((item, n) for item in assignment.device_counts if (n := evaluate(item.count)))
         return ClaimSolution(assignment, {key: n for key, n in pods.items() if n}, device_counts)
 
+    def value_of(variable: cp_model.IntVar) -> int:
+        return evaluate(Terms().add(variable, upper=1))  # `evaluate` does not read the upper bound
+
     def holds(literal: cp_model.IntVar) -> bool:
-        return evaluate(Terms().add(literal, 1)) == 1
+        return value_of(literal) == 1
 
     private = {
         key: [read(assignment) for assignment in assignments]
@@ -113,7 +116,7 @@ def read_devices(
             if holds(literal)
         },
         released=frozenset(key for key, literal in variables.released.items() if holds(literal)),
-        values=tuple(evaluate(Terms().add(variable, 1)) for variable in variables.decision_variables()),
+        values=tuple(value_of(variable) for variable in variables.decision_variables()),
     )
 
 
@@ -155,9 +158,12 @@ def _deallocated(
     A claim needs none if no pod needs its devices, or if evicting its consumers deallocates it anyway.
     """
     claim_solutions = chain(*solution.private.values(), solution.common.values())
-    # A kind's `holder` is the claim that has its devices before the round.
-    needed_claims = {count.kind.holder for claim in claim_solutions for count, _ in claim.device_counts}
-    needed_claims |= set(solution.common)
+    # The claims that now have devices which the solution gives to others.
+    blocking_claims = {
+        variable.kind.holder for claim in claim_solutions for variable, _ in claim.device_counts
+    }
+    # A released common claim that gets a new allocation must lose its old one first.
+    blocking_claims |= set(solution.common)
     # With shared capacities or counters, a claim can be in the way of pods that get other devices.
     has_shared = any(kind.shared or kind.device.counters for kind in devices.kinds)
     keys = claim_keys(problem.cluster)
@@ -165,7 +171,7 @@ def _deallocated(
     for key in sorted(solution.released):
         consumers = devices.claims.reserved.get(key, frozenset())
         is_implicit = bool(consumers) and consumers <= victims
-        if (key in needed_claims or has_shared) and not is_implicit:
+        if (key in blocking_claims or has_shared) and not is_implicit:
             claim_indices.append(keys.index(key))
     return tuple(claim_indices)
 
@@ -178,12 +184,12 @@ class _ClaimDevices:
         self.node = solution.assignment.node
         self.devices: dict[AlternativeKey, deque[Pick]] = {}
 
-    def add(self, count: DeviceCount, device: Device) -> None:
+    def add(self, variable: DeviceCount, device: Device) -> None:
         """Add a device."""
         pick = Pick(
-            count.alternative, device, count.alternative.consumption(device) if device.shared else None
+            variable.alternative, device, variable.alternative.consumption(device) if device.shared else None
         )
-        key = AlternativeKey(count.attribute_value, count.request, count.rank)
+        key = AlternativeKey(variable.attribute_value, variable.request, variable.rank)
         self.devices.setdefault(key, deque()).append(pick)
 
     def has(self, device: Device) -> bool:
@@ -251,41 +257,47 @@ class _DevicePool:
         """Set aside the devices for all claims of some equivalent pods, except those for admin access."""
         claims = [_ClaimDevices(solution) for solution in solutions]
         for claim in claims:
-            for count, number in claim.solution.device_counts:
-                if not count.alternative.admin:
-                    self._take(claim, count, number)
+            for variable, number in claim.solution.device_counts:
+                if not variable.alternative.admin:
+                    self._take(claim, variable, number)
         return claims
 
-    def _take(self, claim: _ClaimDevices, count: DeviceCount, number: int) -> None:
+    def _take(self, claim: _ClaimDevices, variable: DeviceCount, number: int) -> None:
         free = [
-            d for d in self._matching(count, claim.node) if count.kind.shared or d.number not in self._used
+            d
+            for d in self._matching(variable, claim.node)
+            if variable.kind.shared or d.number not in self._used
         ]
         # A shared kind is a single device, which gives all the shares.
         for k in range(number):
-            device = free[0] if count.kind.shared else free[k]
+            device = free[0] if variable.kind.shared else free[k]
             self._used.add(device.number)
-            claim.add(count, device)
+            claim.add(variable, device)
 
     def take_for_admin(self, claims: Sequence[_ClaimDevices]) -> None:
         """Choose the devices for admin access, preferring unallocated ones.
 
         An exclusive device is skipped if the same claim already has it, or a later claim of the pod uses it.
+        The allocator handles a pod's claims in order, and gives a later claim no device that is already
+        picked. Admin access itself may take a device of an earlier claim.
         """
         for k, claim in enumerate(claims):
-            for count, number in claim.solution.device_counts:
-                if not count.alternative.admin:
+            for variable, number in claim.solution.device_counts:
+                if not variable.alternative.admin:
                     continue
                 for _ in range(number):
                     available = [
                         d
-                        for d in self._matching(count, claim.node)
-                        if count.kind.shared
+                        for d in self._matching(variable, claim.node)
+                        if variable.kind.shared
                         or not (claim.has(d) or any(later.consumes(d) for later in claims[k + 1 :]))
                     ]
-                    claim.add(count, min(available, key=lambda d: (d.number in self._used, d.number)))
+                    claim.add(variable, min(available, key=lambda d: (d.number in self._used, d.number)))
 
-    def _matching(self, count: DeviceCount, node: int) -> list[Device]:
+    def _matching(self, variable: DeviceCount, node: int) -> list[Device]:
         """Return a kind's devices on the node that match the request."""
         return [
-            d for d in self._devices.matching(count.alternative, node) if self._devices.kind(d) is count.kind
+            d
+            for d in self._devices.matching(variable.alternative, node)
+            if self._devices.kind(d) is variable.kind
         ]

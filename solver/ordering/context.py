@@ -84,9 +84,9 @@ class GangTracker:
     def __init__(self, cluster: Cluster, placed: Mapping[int, int]) -> None:
         self._gang = {i: gang for i in placed if (gang := gang_of(cluster, i)) is not None}
         self._bound: dict[int, int] = dict.fromkeys(self._gang.values(), 0)
-        self.nodes: dict[int, set[int]] = {}
+        self._nodes_by_gang: dict[int, set[int]] = {}
         for i, gang in self._gang.items():
-            self.nodes.setdefault(gang, set()).add(placed[i])
+            self._nodes_by_gang.setdefault(gang, set()).add(placed[i])
 
     def record_binding(self, pod: int) -> None:
         """Record that a pod was bound."""
@@ -106,8 +106,12 @@ class GangTracker:
         """Whether two pods belong to the same gang."""
         return other is not None and pod in self._gang and self._gang[pod] == self._gang.get(other)
 
-    def nodes_losing_preemptor(self, pod: int, node: int) -> set[int]:
-        """Return the nodes whose victims could lose a preemptor if the pod is bound to `node` now."""
+    def nodes_affected_by_binding(self, pod: int, node: int) -> set[int]:
+        """Return the nodes whose victims could lose a preemptor if the pod is bound to `node` now.
+
+        A bound pod can no longer preempt, which affects its own node. Binding the first member of a gang
+        also ends preemption for the other members, which affects all of their nodes.
+        """
         if pod in self._gang and not self.has_started(pod):
-            return self.nodes[self._gang[pod]]
+            return self._nodes_by_gang[self._gang[pod]]
         return {node}

@@ -65,7 +65,7 @@ def count_by_class(problem: Problem, outcome: Outcome) -> tuple[dict[tuple[int, 
 def apply_and_fill(
     problem: Problem,
     moves: Sequence[Move],
-    chosen: Mapping[str, Allocation] = NO_ALLOCATIONS,
+    chosen_devices: Mapping[str, Allocation] = NO_ALLOCATIONS,
     *,
     order: Iterable[int] | None = None,
     choose: Callable[[State, int, Ints], int] = first_node,
@@ -73,11 +73,12 @@ def apply_and_fill(
 ) -> Completed:
     """Apply valid moves, then bind every pending pod that still fits.
 
+    `chosen_devices` has the allocation of each claim that the moves allocate.
     `order` defaults to queue order. `choose(state, pod, feasible nodes)` defaults to the first node.
     """
     cluster = problem.cluster
     state = problem.state.copy()
-    apply_moves(cluster, state, moves, chosen)
+    apply_moves(cluster, state, moves, chosen_devices)
     already_bound = bound_nodes(moves)
     extra: list[Move] = []
     unschedulable: set[Hashable] = set()
@@ -92,8 +93,8 @@ def apply_and_fill(
         if (node := choose_node(state, i, choose)) < 0:
             unschedulable.add(kind)
             continue
-        # Allocate again: the devices that were chosen for it may have gone to other pods.
         move = Bind(i, node)
+        # Without `chosen_devices`, the allocator picks: those meant for this pod may have gone to others.
         apply_moves(cluster, state, [move])
         extra.append(move)
     allocations = new_allocations(problem.state, state)
@@ -114,7 +115,7 @@ def order_and_complete(
     return apply_and_fill(problem, moves, assignment.allocations)
 
 
-def salvage(problem: Problem, moves: Sequence[Move], chosen: Mapping[str, Allocation]) -> list[Move]:
+def salvage(problem: Problem, moves: Sequence[Move], chosen_devices: Mapping[str, Allocation]) -> list[Move]:
     """Return the admissible part of a sequence of steps.
 
     It omits bindings that the filters reject, evictions without a preemptor, pod groups that break their
@@ -128,9 +129,9 @@ def salvage(problem: Problem, moves: Sequence[Move], chosen: Mapping[str, Alloca
         for move in moves:
             if not isinstance(move, Deallocate) and move.pod in dropped:
                 continue
-            if isinstance(move, Bind) and not fits(cluster, state, move.pod, move.node, chosen):
+            if isinstance(move, Bind) and not fits(cluster, state, move.pod, move.node, chosen_devices):
                 continue
-            apply_moves(cluster, state, [move], chosen)
+            apply_moves(cluster, state, [move], chosen_devices)
             retained.append(move)
         evicted = pods_leaving(retained)
         wasted = {v for v, p in preemptor_by_victim(cluster, retained).items() if p is None}

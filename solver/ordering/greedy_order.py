@@ -113,9 +113,9 @@ class GreedyOrder:
         bound = False
         ready = self._ready[phase]
         unfinished = []  # the batches that had a pod bound and have more
-        if only_one:
+        if only_one:  # pop from the heap itself, so that the batches that are not reached stay in it
             candidates = ready
-        else:  # take a snapshot, so that batches that become ready meanwhile wait for the next call
+        else:  # pop from a copy (a sorted list is a heap); newly ready batches wait for the next call
             candidates = sorted(ready)
             ready.clear()
         while candidates and not (only_one and bound):
@@ -144,7 +144,7 @@ class GreedyOrder:
         """Return the events that may let a batch's next pod bind; none if it can be bound now."""
         pod, node = batch.pods[0], batch.node
         if self._is_last_preemptor(pod, node):
-            return [("node", n) for n in self._gangs.nodes_losing_preemptor(pod, node)]
+            return [("node", n) for n in self._gangs.nodes_affected_by_binding(pod, node)]
         if self._context.fits(self._state, pod, node, self._assignment):
             return []
         devices = self._context.problem.devices
@@ -171,21 +171,23 @@ class GreedyOrder:
         """Whether binding the pod now would leave a running victim without a preemptor."""
         if not self._victims:
             return False
-        nodes = self._gangs.nodes_losing_preemptor(pod, node)
-        return any(not self._has_preemptor(v, pod) for n in nodes for v in self._victims.get(n, ()))
+        nodes = self._gangs.nodes_affected_by_binding(pod, node)
+        return any(
+            not self._has_preemptor(v, once_bound=pod) for n in nodes for v in self._victims.get(n, ())
+        )
 
-    def _has_preemptor(self, victim: int, excluded: int | None = None) -> bool:
-        """Whether an unbound pod, other than `excluded` and its gang, could be the victim's preemptor."""
+    def _has_preemptor(self, victim: int, once_bound: int | None = None) -> bool:
+        """Whether an unbound pod could be the victim's preemptor, now or after binding pod `once_bound`."""
         for node in self._context.preemptor_nodes_of[victim]:
             for batch in self._on_node.get(node, ()):
                 if not batch.pods:
                     continue
                 pod = batch.pods[0]  # stands for all pods of the batch
-                if pod == excluded and len(batch.pods) == 1:
-                    continue
+                if pod == once_bound and len(batch.pods) == 1:
+                    continue  # that binding empties the batch; otherwise its next pod can preempt
                 # A gang's victims must leave before its first member binds. For a gang that has started, or
-                # that `excluded` is about to start, it is too late.
-                if self._gangs.has_started(pod) or self._gangs.same_gang(pod, excluded):
+                # that `once_bound` is about to start, it is too late.
+                if self._gangs.has_started(pod) or self._gangs.same_gang(pod, once_bound):
                     continue
                 if self._context.may_preempt(pod, victim):
                     return True

@@ -104,10 +104,10 @@ class Sequencer:
         result = self._search(moves, assignment, everything, base, limit, deadline)
         if result.verdict is Verdict.FOUND:
             return OrderResult(result.moves)
-        if problem.devices is not None and not problem.devices.distinct_devices:
-            # The solution only counts devices, so another choice of them might have an order. `_failure`
-            # allows for that only if the choice is known to matter (`ignores_identity`). Here the components
-            # have affected each other in an unforeseen way, so any choice might matter.
+        only_counts_devices = problem.devices is not None and not problem.devices.distinct_devices
+        if only_counts_devices:
+            # Another choice of devices might have an order, so no conflict is proven. This is more cautious
+            # than `_failure`, because the components have affected each other in an unforeseen way.
             return OrderResult(None, partial=partial)
         return self._failure(result.verdict, everything, assignment, partial)
 
@@ -169,9 +169,10 @@ class Sequencer:
         They could if it matters which device a claim gets, but the model only counts devices.
         """
         devices = self._problem.devices
-        if verdict is Verdict.LIMIT_REACHED or (
+        other_devices_may_help = (
             devices is not None and component.depends_on_devices and devices.ignores_identity
-        ):
+        )
+        if verdict is Verdict.LIMIT_REACHED or other_devices_may_help:
             return OrderResult(None, partial=partial)
         return OrderResult(None, component, self._relaxing(component, assignment), partial)
 
@@ -208,9 +209,14 @@ class Sequencer:
         return self.context.relations.component_of_victim.get(self.context.victim_class[victim].index)
 
     def _merged(self, assignment: Assignment) -> list[Component]:
-        """Return the assignment's components, merged if a victim of one makes way for a pod of another."""
+        """Return the assignment's components, merged if a victim of one makes way for a pod of another.
+
+        For example, a victim of component A is evicted from the node on which a pod of component B is placed.
+        The pod may need the victim's capacity, or be its preemptor, so the steps of A and B must be ordered
+        together.
+        """
         sets = DisjointSets(len(self.context.relations.components))
-        # By node: the components of the victims that are evicted for it, and of the pods that it affects.
+        # The components to merge, for each node on which a victim's preemptor may be placed.
         components_on: dict[int, set[int]] = {}
         used: set[int] = set()
         for v in assignment.victims:
@@ -224,7 +230,7 @@ class Sequencer:
             k = self.context.relations.component_of_class.get(self.context.class_of[i].index)
             if k is not None:
                 used.add(k)
-                for n in gangs.nodes_losing_preemptor(i, node) & components_on.keys():
+                for n in gangs.nodes_affected_by_binding(i, node) & components_on.keys():
                     components_on[n].add(k)
         for together in components_on.values():
             first, *rest = sorted(together)

@@ -53,7 +53,9 @@ def objects_of(
     end : State
         The state in which the moves end; it is only read.
     """
-    covered, refused = _eviction_verdicts(cluster, in_request_order(steps, violating))
+    # Evictions that respect their PDBs are sent to the API server first, so they get the PDBs' allowances.
+    steps_as_sent = in_request_order(steps, violating)
+    pdbs_by_victim, refused = _eviction_verdicts(cluster, steps_as_sent)
     volumes = _volume_claims(cluster, moves, end)
     pods = []
     for i in dict.fromkeys(m.pod for m in moves if not isinstance(m, Deallocate)):
@@ -62,7 +64,7 @@ def objects_of(
             TouchedPod(
                 pod=info.key,
                 uid=info.pod.metadata.uid,
-                budgets=covered.get(i, ()),
+                budgets=pdbs_by_victim.get(i, ()),
                 refused=i in refused,
                 needs_admission=NEEDS_ADMISSION in info.pod.metadata.annotations,
                 reservations=_reservations(cluster, i, allocations) if info.initial_node < 0 else (),
@@ -79,13 +81,16 @@ def objects_of(
 def _eviction_verdicts(
     cluster: Cluster, steps: Iterable[Step]
 ) -> tuple[dict[int, tuple[str, ...]], frozenset[int]]:
-    """Return each victim's PDBs as the Eviction API sees them, and the victims that it rejects.
+    """Return each victim's PDBs as the Eviction API sees them, and the victims whose PDB refuses them.
 
-    For the API an empty selector matches all pods, whereas for preemption it matches none. The API does not
-    evaluate the PDBs of a pod that has several. Source: registry/core/pod/storage/eviction.go.
+    For the API an empty selector matches all pods, whereas for preemption it matches none. Source:
+    registry/core/pod/storage/eviction.go.
+
+    The API cannot evict a pod with several PDBs at all. Such a pod is not counted as refused:
+    `planners.apply.requests` sees its PDBs, and deletes it without trying an eviction.
     """
     allowed = {b.key: b.status.disruptions_allowed or 0 for b in cluster.snapshot.pod_disruption_budgets}
-    covered: dict[int, tuple[str, ...]] = {}
+    pdbs_by_victim: dict[int, tuple[str, ...]] = {}
     refused = set()
     for step in steps:
         if step.mark is None:
@@ -93,14 +98,14 @@ def _eviction_verdicts(
         i = cluster.pod_index[step.mark]
         pod = cluster.pods[i].pod
         pdbs = [budget.source for budget in budgets_covering(cluster, i)]
-        covered[i] = tuple(b.key for b in pdbs)
+        pdbs_by_victim[i] = tuple(b.key for b in pdbs)
         if len(pdbs) != 1 or pod.name in pdbs[0].status.disrupted_pods:
             continue
         if allowed[pdbs[0].key] <= 0:
             refused.add(i)
         else:
             allowed[pdbs[0].key] -= 1
-    return covered, frozenset(refused)
+    return pdbs_by_victim, frozenset(refused)
 
 
 def _volume_claims(

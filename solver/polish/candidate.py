@@ -22,7 +22,7 @@ T = TypeVar("T")
 
 
 @dataclass
-class Candidate:
+class EditablePlan:
     """An admissible plan with its objective vector."""
 
     cluster: Cluster

@@ -10,7 +10,7 @@ from ..deadline import OutOfTime
 from ..failures import containing_errors
 from ..plans.trivial_bounds import trivial_bound
 from ..search.incumbent import Incumbent
-from .candidate import Candidate
+from .candidate import EditablePlan
 from .relocation import relocate
 from .reprieve import drop_needless_waits, reprieve
 
@@ -31,7 +31,7 @@ def polished(
     that tier is the user's own criterion. The caller may enforce a later deadline on all passes; an aborted
     pass keeps the edits that it has verified.
     """
-    plan = Candidate(cluster, result.best, result.valuation, prefer)
+    plan = EditablePlan(cluster, result.best, result.valuation, prefer)
     proven = all(attained for _, attained in result.bounds.values())
     if not proven:
         with containing_errors(), suppress(OutOfTime):

@@ -33,12 +33,14 @@ from .candidate import apply_by_bisection
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+    from numpy.typing import NDArray
+
     from ...framework.definitions.arrays import Bools, Ints
     from ...framework.dra.allocation import Allocation
     from ...framework.state.moves import Move
     from ..deadline import Deadline
     from ..plans.outcome import Outcome
-    from .candidate import Candidate
+    from .candidate import EditablePlan
 
 Edit = dict[int, int]
 """The new node of each pod in one relocation, swap or permutation."""
@@ -58,7 +60,7 @@ _MAX_PODS_WITHOUT_SOFT: Final = 20_000
 _SEARCH_SHARE: Final = 0.6
 
 
-def relocate(plan: Candidate, baseline: Mapping[int, int], deadline: Deadline) -> None:
+def relocate(plan: EditablePlan, baseline: Mapping[int, int], deadline: Deadline) -> None:
     """Move the plan's new pods to their `baseline` nodes, or to nodes with better scores."""
     if all(baseline.get(pod) == node for pod, node in plan.outcome.placed.items()):
         return
@@ -111,7 +113,7 @@ class _Relocation:
     that only this pod uses.
     """
 
-    def __init__(self, plan: Candidate, baseline: Mapping[int, int]) -> None:
+    def __init__(self, plan: EditablePlan, baseline: Mapping[int, int]) -> None:
         self._cluster = cluster = plan.cluster
         self._baseline = baseline
         self._state = end_state(cluster, plan.outcome)
@@ -215,12 +217,20 @@ class _Relocation:
         if node is None or self._move({pod: node}):
             return
         current = self._node(pod)
-        for other in self._partners(
-            pod, self._movable_array[self._state.node_of[self._movable_array] == node]
-        ):
-            indifferent = self._baseline.get(other) == current or not self._has_soft_constraints[other]
-            if indifferent and self._baseline.get(other) != node and self._move({pod: node, other: current}):
+        for other in self._partners(pod, self._movable_array[self._nodes_of_movable() == node]):
+            if self._loses_nothing(other, old=node, new=current) and self._move({pod: node, other: current}):
                 return
+
+    def _loses_nothing(self, pod: int, *, old: int, new: int) -> bool:
+        """Whether a pod can change nodes without leaving its baseline node or risking a soft constraint."""
+        baseline = self._baseline.get(pod)
+        if baseline == old:
+            return False
+        return baseline == new or not self._has_soft_constraints[pod]
+
+    def _nodes_of_movable(self) -> NDArray[np.int32]:
+        """Return the current node of each pod in `_movable_array`."""
+        return self._state.node_of[self._movable_array]
 
     def _move_by_score(self, pod: int) -> None:
         """Move a pod to the best feasible node, then try a swap that suits the soft constraints better."""
@@ -228,13 +238,17 @@ class _Relocation:
         nodes, scores = self._feasible_scores(pod)
         if scores.max() > scores[nodes == current][0]:
             self._move({pod: int(nodes[scores.argmax()])})
-        if not self._has_soft_constraints[pod]:
-            return
+        if self._has_soft_constraints[pod]:
+            self._swap_for_soft_constraints(pod)
+
+    def _swap_for_soft_constraints(self, pod: int) -> None:
+        """Swap a pod with one on a node that it prefers, if it gains more score than the other pod loses."""
         current = self._node(pod)
         nodes, scores = self._soft_scores(pod)
         gains = np.zeros(self._cluster.n_nodes, dtype=np.int64)
         gains[nodes] = scores - scores[nodes == current][0]
-        others = self._movable_array[gains[self._state.node_of[self._movable_array]] > 0]
+        is_on_better_node = gains[self._nodes_of_movable()] > 0
+        others = self._movable_array[is_on_better_node]
         for other in self._partners(pod, others, gains):
             target = self._node(other)
             if self._loss(other, current) < gains[target] and self._move({pod: target, other: current}):
@@ -290,15 +304,19 @@ class _Relocation:
         """Return a few of `others` that have the resources to swap with a pod.
 
         `gains` is how much the pod's score would rise on each node; partners on the best nodes come first.
+        Among those, partners without soft constraints come first, because they have nothing to lose.
         """
         cluster, state, current = self._cluster, self._state, self._node(pod)
         free = np.maximum(cluster.allocatable - state.requested, 0)
         others = others[self._class_of[others] != self._class_of[pod]]
         for r, usage in enumerate(cluster.usage.T):
-            growth = usage[others] - usage[pod]
-            others = others[(growth <= free[r, current]) & (-growth <= free[r, state.node_of[others]])]
+            extra = usage[others] - usage[pod]  # how much more each partner uses than the pod
+            partner_fits = extra <= free[r, current]
+            pod_fits = -extra <= free[r, state.node_of[others]]
+            others = others[partner_fits & pod_fits]
         if gains is not None:
-            others = others[np.lexsort((self._has_soft_constraints[others], -gains[state.node_of[others]]))]
+            gain = gains[state.node_of[others]]
+            others = others[np.lexsort((self._has_soft_constraints[others], -gain))]  # the last key leads
         return list(others[:_SWAP_PARTNERS].tolist())
 
     def _allowed(self, pod: int, origin: int) -> Bools:

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ...framework.dra.allocation import Allocation
     from ...framework.index.cluster import Cluster
     from ..plans.outcome import Outcome
-    from .candidate import Candidate
+    from .candidate import EditablePlan
 
 Unit = tuple[int, ...]
 """Victims that are reprieved together: one pod, or the members of a group that is evicted whole."""
@@ -41,18 +41,22 @@ _FEW_STEPS: Final = 40
 _ORDER_STATES: Final = 1_000
 
 
-def reprieve(plan: Candidate) -> None:
+def reprieve(plan: EditablePlan) -> None:
     """Remove needless evictions from a plan, the most expensive first."""
     _reprieve(plan, terminating=False)
 
 
-def drop_needless_waits(plan: Candidate) -> None:
+def drop_needless_waits(plan: EditablePlan) -> None:
     """Remove needless waits for terminating pods. They count in no tier, but delay applying the plan."""
     _reprieve(plan, terminating=True)
 
 
-def _reprieve(plan: Candidate, *, terminating: bool) -> None:
-    """Undo evictions, or waits for `terminating` pods, until every remaining one is needed."""
+def _reprieve(plan: EditablePlan, *, terminating: bool) -> None:
+    """Undo evictions, or waits for `terminating` pods, until every remaining one is needed.
+
+    Each pass tries the units that a cheap check of their nodes allows. It either removes some from the plan,
+    or marks all that it tried as `needed`. The loop ends when the check allows no other unit.
+    """
     reprieves = _Reprieves(plan)
     needed: set[Unit] = set()  # the units that the current plan cannot do without
     while units := [unit for unit in _units(plan, terminating=terminating) if unit not in needed]:
@@ -71,7 +75,7 @@ def _reprieve(plan: Candidate, *, terminating: bool) -> None:
             needed.clear()
 
 
-def _units(plan: Candidate, *, terminating: bool) -> list[Unit]:
+def _units(plan: EditablePlan, *, terminating: bool) -> list[Unit]:
     """Return the units of the plan's evicted or terminating pods, in the order in which to reprieve them."""
     pods = plan.cluster.pods
 
@@ -91,7 +95,7 @@ def _units(plan: Candidate, *, terminating: bool) -> list[Unit]:
 class _Reprieves:
     """Tries a plan without some of its evictions."""
 
-    def __init__(self, plan: Candidate) -> None:
+    def __init__(self, plan: EditablePlan) -> None:
         self._plan = plan
 
     @cached_property
@@ -143,6 +147,8 @@ class _NodeCheck:
             return False
         state, pods = self._state, self._cluster.pods
         nodes = {pods[v].initial_node for v in unit}
+        # This check binds only the node's own new pods, so it may reject one even in a valid plan, such as a
+        # pod with affinity to a new pod on another node. Only further rejections are due to the victims.
         rejected_before = {node: self._rejected(node, self._outcome.allocations) for node in nodes}
         for v in unit:
             allocated = () if state.claims is None else state.claims.allocations

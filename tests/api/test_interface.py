@@ -198,7 +198,7 @@ def test_manifest_of_a_loaded_cluster_keeps_its_workloads(tmp_path, name):
 
 
 @pytest.mark.parametrize(
-    ("kind", "api_version"),
+    "kind, api_version",
     [("ReplicaSet", "apps/v1"), ("Job", "batch/v1"), ("ReplicationController", "v1"), ("Node", "v1")],
 )
 def test_owner_reference_has_api_version_of_its_kind(kind, api_version):

@@ -25,7 +25,7 @@ from kubestow.solver.api import SolveOptions, solve_round
 from kubestow.solver.deadline import Deadline
 from kubestow.solver.plans.nominations import derive_nominations
 from kubestow.solver.plans.objective import evaluate_outcome
-from kubestow.solver.polish.candidate import Candidate
+from kubestow.solver.polish.candidate import EditablePlan
 from kubestow.solver.polish.reprieve import drop_needless_waits
 from kubestow.solver.warm import is_restriction
 
@@ -154,6 +154,6 @@ def test_plan_waits_only_for_terminating_pods_that_are_in_the_way():
     index, state = solved.cluster.pod_index, State.initial(solved.cluster)
     needed = [Leave(index["default/old"]), Bind(index["default/new"], 0)]
     outcome = derive_nominations(solved.cluster, state, [Leave(index["default/unrelated"]), *needed], {})
-    plan = Candidate(solved.cluster, outcome, evaluate_outcome(solved.cluster, outcome), "none")
+    plan = EditablePlan(solved.cluster, outcome, evaluate_outcome(solved.cluster, outcome), "none")
     drop_needless_waits(plan)
     assert list(plan.outcome.moves) == list(solved.outcome.moves) == needed

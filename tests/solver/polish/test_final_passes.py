@@ -11,7 +11,7 @@ from kubestow.solver.deadline import NEVER
 from kubestow.solver.ordering.deferring import apply_with_retries
 from kubestow.solver.plans.objective import end_state, evaluate_outcome
 from kubestow.solver.polish import relocation, reprieve
-from kubestow.solver.polish.candidate import Candidate, apply_by_bisection
+from kubestow.solver.polish.candidate import EditablePlan, apply_by_bisection
 from kubestow.solver.polish.relocation import relocate
 
 WEB = pod("web").label(app="web").req(cpu="1")
@@ -23,7 +23,7 @@ def plan_of(*objects, nodes):
     evictions = [step(i) for i in index.bound for step in (Mark, Leave)]
     bindings = [Bind(i, n) for i, n in zip(index.pending, nodes, strict=True)]
     outcome = apply_with_retries(index, [*evictions, *bindings]).outcome()
-    return Candidate(index, outcome, evaluate_outcome(index, outcome), "none")
+    return EditablePlan(index, outcome, evaluate_outcome(index, outcome), "none")
 
 
 def unmet(plan):
