@@ -164,9 +164,8 @@ def _add_gang_cuts(ctx: Context, atomic_gangs: Sequence[tuple[Group, PodClass]])
     for entries in equivalent.values():
         gangs = [group for group, _ in entries]
         classes = [cls for _, cls in entries]
-        if (
-            not classes[0].checks_resources or classes[0].served_by_devices
-        ):  # the nodes' resources do not limit these pods
+        # The nodes' resources do not limit these pods.
+        if not classes[0].checks_resources or classes[0].served_by_devices:
             continue
         _count_gangs(ctx, gangs, classes[0])
         level = classes[0].priority

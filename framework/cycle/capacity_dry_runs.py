@@ -95,9 +95,8 @@ class CapacityDryRuns:
         """Recompute the stale results of `nodes`; `forced` holds each node's forced victim, or -1."""
         log = attempt.state.nominations.dirty_nodes
         changed_nominations = log.since(self._moment)
-        if (
-            changed_nominations is None
-        ):  # the log does not reach back far enough, so any node may have changed
+        # The log does not reach back far enough, so any node may have changed.
+        if changed_nominations is None:
             self._versions[:] = 0
         else:
             self._versions[changed_nominations] = 0

@@ -224,9 +224,8 @@ class NodeAccess:
         """Return the names of the nodes that can access a device."""
         spec = published.slice_.spec
         selection: _NodeSelection = published.device if spec.per_device_node_selection else spec
-        entry = self._with_access.get(
-            id(selection)
-        )  # the entry keeps the object alive, so its id is not reused
+        # The entry keeps the object alive, so its id is not reused.
+        entry = self._with_access.get(id(selection))
         if entry is None:
             candidates = {selection.node_name} & self._all_nodes if selection.node_name else self._all_nodes
             entry = (

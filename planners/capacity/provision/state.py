@@ -264,9 +264,8 @@ class PurchaseState(BuyingState):
             evaluation = self.try_purchase(
                 self.supply.counts(packing.offers), self.supply.node_name_by_pod(packing)
             )
-            is_rejected = (
-                self.local_search.costs < self.incumbent.valuation.costs
-            )  # the plan is worse than promised
+            # The plan is worse than promised.
+            is_rejected = self.local_search.costs < self.incumbent.valuation.costs
             if is_rejected:
                 self.top_up(evaluation)
                 self.local_search.restart(self.packing())

@@ -273,9 +273,8 @@ class NodeEmptier:
                 steps += remove_pod(state, pod)
             self._uncordoned[node] = True
             steps.append(Uncordon(node))
-            pending = dict.fromkeys(
-                map(self._move_cluster.replacement_of, unplaced), -1
-            )  # -1: no node to avoid
+            # -1: no node to avoid.
+            pending = dict.fromkeys(map(self._move_cluster.replacement_of, unplaced), -1)
             binds = place_replacements(rules, state, pending, highest_score, self._uncordoned)
             if len(binds) == len(unplaced):
                 self._state = state

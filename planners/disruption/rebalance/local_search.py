@@ -139,9 +139,8 @@ class MoveLocalSearch(NodeExchange):
         super().__init__(base_model(problem), prices, seed)
         placement = Placement(problem, kernel, seed)
         self.placement = placement
-        self._in_use = (
-            placement.may_receive_pods
-        )  # by node; the kernel's own array, so it is changed in place
+        # By node; the kernel's own array, so it is changed in place.
+        self._in_use = placement.may_receive_pods
         # The position of each running pod in the placement's arrays.
         self._position = {
             pod: placement.position[replacement]

@@ -257,10 +257,8 @@ def test_group_waiting_on_preemption_nominates_fitting_member():
         NO_PLACEMENT,
         None,
     )
-    assert entry["preemption"] == {
-        "code": "Success",
-        "tries": 2,
-    }  # once without any victim, once with v reprieved
+    # Once without any victim, once with v reprieved.
+    assert entry["preemption"] == {"code": "Success", "tries": 2}
 
 
 # -- units and budgets --
@@ -334,9 +332,8 @@ def test_a_unit_stops_at_its_first_pod_that_breaks_a_budget():
         budget("one", allowed=1, y="1"),
     )
     assert unit_names(cluster_index, victim_units) == ["m-0 m-1", "z"]
-    assert breaking(victim_units, PdbTracker(cluster_index)) == {
-        0
-    }  # m-1 has not drawn on the budget that z needs
+    # m-1 has not drawn on the budget that z needs.
+    assert breaking(victim_units, PdbTracker(cluster_index)) == {0}
 
 
 # -- to quiescence --

@@ -401,9 +401,8 @@ def test_opaque_selector_keeps_its_strings_with_note():
         "devices": [{"name": "d", "attributes": attributes}],
     }
     expression = 'device.attributes["gpu.acme.com"].model.startsWith("A1")'
-    kind = manifest_of(
-        "DeviceClass", "A100", "resource.k8s.io/v1"
-    )  # a name that equals a kept value is kept too
+    # A name that equals a kept value is kept too.
+    kind = manifest_of("DeviceClass", "A100", "resource.k8s.io/v1")
     kind["spec"] = {"selectors": [{"cel": {"expression": expression}}]}
     anonymiser = Anonymiser()
     renamed = list(anonymous([slices, kind], anonymiser))
