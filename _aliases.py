@@ -679,6 +679,7 @@ RENAMED: Final[dict[str, str]] = {
     "reports.html.changes:content": "headline_and_blocks",
     "studies.regress.judge:comparable": "tiers_down_to",
     "planners.capacity.provision.master:NODES": "NEW_NODES_TIER",
+    "encoders.family:never_beside": "never_bound_last",
 }
 """`module:OldName` to `NewName`, or to `other.module:Name` if the name left the module.
 
