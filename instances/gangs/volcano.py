@@ -299,9 +299,8 @@ def _with_topology(
             gang.members,
             certain=False,
         )
-    elif highest_allowed > max(
-        numbers
-    ):  # above all HyperNodes lies the whole cluster, which is no constraint
+    # Above all HyperNodes lies the whole cluster, which is no constraint.
+    elif highest_allowed > max(numbers):
         return gang
     else:
         gang.required = (tier_label(max(tier for tier in numbers if tier <= highest_allowed)),)
