@@ -138,18 +138,16 @@ def find_victims(
     if not first.feasible:
         if first.error:
             return PreemptionResult(Code.ERROR, first.error, tries=1)
+        message = no_placement_message(variant, n_placements=1)
+        if not protected_pods:
+            return PreemptionResult(Code.UNSCHEDULABLE, message, tries=1)
         # To choose the message, test whether the group would fit without the protected pods, too.
         for unit in lower_priority_units:
             if not protected_pods.isdisjoint(unit.pods):
                 remove_for_trial(trial, unit.pods)
-        if (
-            protected_pods
-            and try_placement(variant, trial, info, everywhere, pdb_tracker, post_filter=False).feasible
-        ):
-            return PreemptionResult(
-                Code.UNSCHEDULABLE, protected_victims_status(cluster, protected_pods).message, tries=2
-            )
-        return PreemptionResult(Code.UNSCHEDULABLE, no_placement_message(variant, n_placements=1), tries=1)
+        if try_placement(variant, trial, info, everywhere, pdb_tracker, post_filter=False).feasible:
+            message = protected_victims_status(cluster, protected_pods).message
+        return PreemptionResult(Code.UNSCHEDULABLE, message, tries=2)
 
     victims = _reprieve_in_order(variant, state, trial, info, evictable, pdb_tracker)
     tries = 1 + len(evictable)  # once without all units, then once for each

@@ -235,6 +235,14 @@ def test_failed_group_preemption_reports_reason(objects, code, reason):
     assert (entry["preemption"]["code"], entry["preemption"]["message"]) == (code, reason)
 
 
+@pytest.mark.parametrize("other_priority", [0, 10], ids=["would fit", "would still not fit"])
+def test_attempt_without_protected_pods_counts_as_a_try(other_priority):
+    guarded = running_pod("v", "a").label(app="v").guard(99)
+    other = running_pod("w", "b", priority=other_priority)
+    round_ = Round(TWO_NODES, GANG, PAIR, guarded, other, budget("keep", app="v", allowed=0))
+    assert round_.group_cycles["g"]["preemption"]["tries"] == 2
+
+
 def test_group_does_not_preempt_without_plugin():
     no_preemption = {"profiles": [{"plugins": {"postFilter": {"disabled": [{"name": "DefaultPreemption"}]}}}]}
     entry = Round(TWO_NODES, GANG, PAIR, *LOW_PODS, configuration=no_preemption).group_cycles["g"]
