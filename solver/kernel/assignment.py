@@ -94,10 +94,10 @@ def choose_cards(s: SearchArrays, node: int, cls: int, leaving: int) -> float:
 
 
 def overload_change(s: SearchArrays, node: int, cls: int, leaving: int) -> float:
-    """Return the change in a node's overload penalty plus its footprint.
+    """Return the change in overload penalty plus footprint if a pod enters a node and another leaves it.
 
-    A pod of class `cls` enters and the item `leaving` leaves. Either may be `NONE`, which selects a row of
-    zeros.
+    The entering pod has the class `cls`, and `leaving` is an item. Either may be `NONE`, for no pod: as an
+    index, that selects the row of zeros at the end of `demand` and `load`.
     """
     change = 0.0
     for d in range(s.free.shape[1]):
@@ -129,7 +129,8 @@ def passes_static_filters(s: SearchArrays, item: int, node: int) -> bool:
 def passes_filters(s: SearchArrays, item: int, node: int, leaving: int) -> bool:
     """Whether an item passes a node's static filters and hard constraints between pods, ignoring capacity.
 
-    The item `leaving`, unless it is `NONE`, is about to leave that node, so its constraints are not tested.
+    The item `leaving`, unless it is `NONE`, is about to leave that node, so constraints that involve it are
+    not tested.
     """
     if not passes_static_filters(s, item, node):
         return False
@@ -162,7 +163,10 @@ def can_move_alone(s: SearchArrays, item: int) -> bool:
 
 
 def add_absence_cost(s: SearchArrays, item: int, sign: int) -> None:
-    """Add the cost of an item's absence (1), or take it back (-1). That includes exceeded budgets."""
+    """Add the cost of an item's absence (`sign` 1), or take it back (-1).
+
+    That includes the cost of exceeding a *budget*, a limit on absent items such as a PodDisruptionBudget.
+    """
     cls = s.item_class[item]
     for k in range(s.costs.start[cls], s.costs.start[cls + 1]):
         s.cost[s.costs.values[k, COST_TIER]] += sign * s.costs.values[k, COST_AMOUNT]
@@ -179,7 +183,8 @@ def add_absence_cost(s: SearchArrays, item: int, sign: int) -> None:
 def _update_peers(s: SearchArrays, item: int, sign: int) -> None:
     """Update `peers` as an item becomes absent (1) or present (-1).
 
-    It lists the items by the tier that counts them, and within each tier the absent ones first.
+    `peers` lists the items by the tier that counts them, and within each tier the absent ones first. The item
+    changes sides by trading places with the one at the border between absent and present.
     """
     group = s.peer_group[item]
     first_present = s.peer_start[group] + s.n_absent[group]

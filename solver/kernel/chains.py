@@ -88,7 +88,8 @@ def _try_gang_around(s: SearchArrays, item: int, node: int) -> None:
 def _refill(s: SearchArrays, node: int, tier: int) -> None:
     """Use the capacity that a chain has freed on a node: for its victims, and then for random absent pods.
 
-    The first pod is drawn from a random tier down to `tier`, and the others from `tier`.
+    The first pod is drawn from the absent pods of a random tier, `tier` or above, and the others from those
+    of `tier`.
     """
     reprieve(s, node)
     for attempt in range(_REFILLS):
@@ -118,7 +119,8 @@ def _take_out(s: SearchArrays, item: int, tier: int) -> None:
 def _place_ejected_pods(s: SearchArrays, checkpoint: int, depth: int, tier: int) -> None:
     """Place the pending pods that were ejected since a checkpoint; `depth` of them may eject others.
 
-    The journal is the queue, and grows with each further ejection.
+    `checkpoint` is an earlier length of the journal. The entries after it are the queue of pods to place,
+    which grows with each further ejection.
     """
     failed_class = NONE
     k = checkpoint

@@ -77,7 +77,11 @@ def excess_of(s: SearchArrays, counter: int, matching: int, carriers: int) -> in
 
 
 def _recount(s: SearchArrays, counter: int) -> int:
-    """Recompute the lowest count of a spread counter's domains, and return the counter's total excess."""
+    """Recompute the lowest count of a spread counter's domains, and return the counter's total excess.
+
+    `MINIMUM` stores that count, and `AT_MINIMUM` the number of domains that have it. `OCCUPIED` is the number
+    of domains with a matching pod, so the minimum is 0 unless that is all of them.
+    """
     first = s.counters[counter, FIRST_CELL]
     end = first + s.counters[counter, CELL_MASK] + 1
     minimum, at_minimum = 0, s.counters[counter, DOMAINS] - s.counters[counter, OCCUPIED]
@@ -144,8 +148,8 @@ def is_counted_by(s: SearchArrays, cls: int, counter: int) -> bool:
 def blocking_counter(s: SearchArrays, cls: int, source: int, node: int, leaving: int, tier: int) -> int:
     """Return a counter whose excess would grow if a pod of a class entered a node, or `NONE`.
 
-    The pod comes from the node `source`, which may be `NONE`. Counters of tiers after `tier` are skipped, and
-    so are those of the class `leaving`, since a pod of that class is about to leave the node.
+    The pod comes from the node `source`, and a pod of the class `leaving` is about to leave `node`; either
+    may be `NONE`. Counters of tiers after `tier` are skipped, and so are those that count the leaving pod.
     """
     for k in range(s.counters_of_class.start[cls], s.counters_of_class.start[cls + 1]):
         counter = s.counters_of_class.values[k, COUNTER]
@@ -156,7 +160,7 @@ def blocking_counter(s: SearchArrays, cls: int, source: int, node: int, leaving:
             continue
         cell = find_cell(s, counter, domain)
         matching, carriers = s.cells[cell, MATCHING], s.cells[cell, CARRIERS]
-        if s.counters[counter, RULE] == COLOCATION:
+        if s.counters[counter, RULE] == COLOCATION:  # all matching pods must share one domain
             blocks = matching == 0 and s.counters[counter, OCCUPIED] > 0
         else:
             new_matching = matching + s.counters_of_class.values[k, MATCHES]

@@ -27,7 +27,7 @@ from .search_state import (
     SearchArrays,
 )
 
-# The domains that take a gang, and are compared with each other.
+# The search for a gang's domain ends once the gang has been placed on trial in this many.
 _MAX_COMPARED_DOMAINS: Final = 4
 # With ejections, the random domains that are tried for a gang after the first.
 _MAX_RETRIES_WITH_EJECTION: Final = 16
@@ -98,7 +98,8 @@ def _free_capacity(s: SearchArrays, node_list: int) -> float:
 def _score(s: SearchArrays, gang: int, node_list: int, eject: bool, checkpoint: int) -> float:
     """Rate the placement of a gang that was just made; lower is better.
 
-    With ejections, the cheapest wins. Without, the one with the most members wins, and then the tightest.
+    With `eject`, the score is the price of the pods ejected since the journal had `checkpoint` entries.
+    Without, more placed members are better, and then less free capacity left in `node_list`.
     """
     if eject:
         return ejected_price(s, checkpoint)

@@ -1,8 +1,9 @@
 """Pricing: find columns with a negative reduced cost for the master problem of the node relaxation.
 
 To price a node type is to solve a bounded multidimensional knapsack over the pending pods and the victims
-that may stay. Its solution is a *pattern*: the new pods and the victims that stay. Its reduced cost is that
-of the empty node minus its profit.
+that may stay. Its solution is a *pattern*: the new pods and the victims that stay. The pattern's reduced cost
+is that of the empty node, on which every victim is evicted, minus the pattern's profit.
+
 `knapsack_items` lists the items. `knapsack_bounds` merges the capacity dimensions into one *surrogate*
 dimension, in which each item has a `SIZE`, and bounds the profit. `knapsack_search` branches. If the
 search stops at its `work` limit, a bound takes the place of the optimum, so the result is valid either way.
@@ -102,7 +103,10 @@ def _list_candidates(m: MasterArrays, n_items: int, best_profit: float) -> tuple
 def _solve_knapsack(
     m: MasterArrays, node_type: int, n_items: int, profit_to_beat: float, work: int, needs_bound: bool
 ) -> tuple[float, float]:
-    """Search for a better pattern; return the best profit, and by how much the optimum may exceed it."""
+    """Search for a better pattern; return the best profit, and by how much the optimum may exceed it.
+
+    Without `needs_bound`, only a sample of the items is searched, and the second number is not reliable.
+    """
     round_capacity(m, node_type, n_items)
     solve_lp(m, n_items)
     n_candidates, bound, capacity = _list_candidates(m, n_items, profit_to_beat)
@@ -118,8 +122,9 @@ def _solve_knapsack(
         bound = min(bound, dynamic_programming_bound(m, n_candidates, work))
         is_optimal = bound <= profit + m.tolerance
     elif needs_bound and unrestricted_profit > profit * (1 + ROUNDING):
-        # A better pattern lacked a pod that may preempt its victims. Its profit still bounds all others, but
-        # dominance may have hidden the best valid pattern, so search again without it.
+        # The most profitable pattern evicts a victim, but has no pod that may preempt it. Its profit still
+        # bounds all others. The best valid pattern may have been skipped as dominated, so search again
+        # without skipping.
         bound = unrestricted_profit
         n_candidates, _, _ = _list_candidates(m, n_items, profit)
         skip_dominated = False
@@ -140,7 +145,8 @@ def _price(m: MasterArrays, node_type: int, work: int, needs_bound: bool) -> Non
     if profit > known_profit + ROUNDING * abs(known_profit):
         _add_best_pattern(m, node_type)
     m.block_gap[node_type] = gap  # by how much an unfinished search may have missed the optimum
-    # The bound allows for the two margins within which the search does not look for gains.
+    # The search ignores relative gains below `ROUNDING` and absolute ones below `tolerance`, so the bound
+    # allows for both.
     m.block_cost[node_type] = empty_cost - (profit + gap) * (1 + 2 * ROUNDING) - m.tolerance
 
 
@@ -171,7 +177,8 @@ def _add_pod_column(m: MasterArrays, variable: int, node_type: int) -> None:
 def _price_pods_on(m: MasterArrays, node_type: int) -> int:
     """Lower each pending variable's `block_cost` to its cost on a node type.
 
-    Return one variable that gains there, drawn with a bias towards large gains; or `NONE`.
+    Return one variable that costs less there than its `previous_cost`, drawn with a bias towards large gains;
+    or `NONE`.
     """
     drawn, best_score = NONE, 0.0
     add_fixed_to_rules(m, node_type, 1)
@@ -196,7 +203,8 @@ def _price_pods_on(m: MasterArrays, node_type: int) -> int:
 def price_pods(m: MasterArrays, node_types: IntVector) -> None:
     """Price each pending variable by itself, and lower `block_cost` to its cost on the cheapest node type.
 
-    Each variable gets a column there. All variables tend to choose the same few nodes, so each node type also
+    A variable *gains* on a node type if it costs less there than in its known columns. One that gains gets a
+    column on its cheapest node type. All variables tend to choose the same few nodes, so each node type also
     gets a column of one variable that gains on it.
     """
     for variable in range(m.n_pending):

@@ -29,12 +29,15 @@ from .master_state import (
 )
 from .node_rules import UNAVAILABLE_PROFIT, add_to_rules, max_copies, needs_supporter
 
-# A quick search chooses from about this many pending pods, or twice or four times as many.
+# `sample_items` keeps about this many pending pods or, at random, twice or four times as many.
 _SAMPLE_SIZE: Final = 32
 
 
 def _write_item(m: MasterArrays, item: int, variable: int, node_type: int, copies: int, bundled: int) -> bool:
-    """Write an item: one pod, or else `bundled` pods with their supporter. Return whether it can gain."""
+    """Write an item, of which a pattern may take `copies`; return whether it fits the node and has a profit.
+
+    The item is one pod of the variable if `bundled` is 0, and else that many pods with their supporter.
+    """
     n_pods = max(bundled, 1)
     supporter = m.supporter[variable]
     m.items[item, VARIABLE] = variable
@@ -150,7 +153,7 @@ def _is_replaceable(m: MasterArrays, item: int, n_others: int) -> bool:
 def drop_dominated(m: MasterArrays, count: int, work: int) -> int:
     """Remove from `order` the items that a better one can always replace; return how many remain.
 
-    The comparisons grow with the square of the items that remain, so they stop once that exceeds `work`.
+    Keeping n items takes about n * n comparisons. Once that exceeds `work`, the rest are kept untested.
     """
     n_retained = 0
     for k in range(count):

@@ -48,7 +48,7 @@ ROUNDING: Final = 1e-8
 
 # The work of bounding one branch.
 _WORK_PER_BOUND: Final = 8
-# The share of the surrogate capacity from which an item is large.
+# An item is *large* if its size is at least this share of the surrogate capacity, and else *small*.
 _LARGE_SHARE: Final = 0.1
 # Codes are computed in floats, which are exact below the first limit. The second one prevents overflow.
 _MAX_CODES: Final = 2.0**53
@@ -95,7 +95,7 @@ def _encode_items(m: MasterArrays, count: int) -> bool:
 def _visit(m: MasterArrays, code: int, position: int, profit: float) -> bool:
     """Record a pattern whose last item is at `position`; return False if an earlier one dominates it.
 
-    That one has the same code, no less profit, and no fewer items left to choose from.
+    A dominating pattern has the same code, no less profit, and no fewer items left to choose from.
     """
     progress = (position << 32) + m.items[m.order[position], TAKEN]  # orders by position, and then by copies
     folded = (code ^ (code >> 27)) & 0x7FF_FFFF
@@ -143,9 +143,10 @@ def _bound_of_small_items(m: MasterArrays, position: int, count: int, size_left:
 
 
 def _bound_from(m: MasterArrays, position: int, n_large: int, count: int, size_left: float) -> float:
-    """Return the linear bound of the items from a position on.
+    """Return the linear bound on the profit of the items from a position on, within the size `size_left`.
 
-    The large items and the small ones after them are each sorted by efficiency, so the two are merged.
+    `order` has `n_large` large items and then the small ones. Each part is sorted by efficiency, so the two
+    are merged.
     """
     bound = 0.0
     small_position = max(position, n_large)
@@ -171,7 +172,7 @@ def _bound_from(m: MasterArrays, position: int, n_large: int, count: int, size_l
 def _prepare(m: MasterArrays, count: int, capacity: float) -> int:
     """Start a search from the empty pattern; return the number of large items.
 
-    Those cause the gap of the linear bound, so they move to the front of `order` and are decided first.
+    Large items cause the gap of the linear bound, so they move to the front of `order` and are decided first.
     """
     n_large = 0
     for k in range(count):

@@ -62,7 +62,7 @@ def variable_price(m: MasterArrays, variable: int, node_type: int) -> float:
 
 
 def expand_columns(m: MasterArrays) -> None:
-    """Compute the entries of all columns from their patterns, omitting rows that have no effect."""
+    """Compute the matrix entries of all columns from their patterns, omitting rows that are switched off."""
     end = 0
     for column in range(len(m.weight)):
         start = end
@@ -121,7 +121,8 @@ def _balance_block(m: MasterArrays, block: int) -> None:
     count = m.block_start[block + 1] - first
     if count < 2:
         return
-    # The pivot is the first column with weight from a random start. The indices wrap around the block.
+    # The *pivot*, with which the other columns are compared, is the first column with weight from a random
+    # start. The indices wrap around the block.
     start, pivot = random_below(m, count), first
     for k in range(count):
         pivot = first + _wrap(start + k, count)
@@ -166,7 +167,7 @@ def _balance_variable(m: MasterArrays, variable: int) -> None:
 
 
 def add_activities(m: MasterArrays) -> None:
-    """Add the penalties times the rows' activities to `unclipped_dual`."""
+    """Add `penalty * activity` to each row's `unclipped_dual`."""
     for column in range(len(m.weight)):
         weight, m.weight[column] = m.weight[column], 0.0  # `_add_weight` restores it
         _add_weight(m, column, weight)

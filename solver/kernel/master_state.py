@@ -114,8 +114,8 @@ class MasterArrays(NamedTuple):
     unclipped_dual: FloatVector  # multiplier + penalty * (activity - limit)
     price: FloatVector  # the dual values that pricing uses
 
-    # The variables that belong to no block: auxiliary ones, and absent pods or, in the linear form,
-    # evictions.
+    # The variables that belong to no block. Besides the auxiliary ones, they count the absent pods in the
+    # pattern form, and the evictions in the linear form.
     free_variables: IntVector
     value: FloatVector  # float[J]: their values
 
@@ -133,7 +133,7 @@ class MasterArrays(NamedTuple):
     block_cost: FloatVector  # float[blocks]: the cheapest column's cost; after pricing, a lower bound
     block_gap: FloatVector  # float[blocks]: after pricing, the best known column's distance from that bound
     free_variable_cost: FloatVector  # float[J]: the reduced costs, in the order of `free_variables`
-    new_block: IntVector  # the columns that pricing found, laid out like the others
+    new_block: IntVector  # with the next four, the columns that pricing found, laid out like those above
     new_type: IntVector
     new_weight: FloatVector
     new_start: IntVector

@@ -128,7 +128,10 @@ def _cheapest_relief(s: SearchArrays, node: int) -> int:
 
 
 def _conflicting_item(s: SearchArrays, counter: int, node: int) -> int:
-    """Return an item of a counter in a node's domain, preferably on the node itself; or `NONE`."""
+    """Return an item to eject that matches or carries a counter in a node's domain; or `NONE`.
+
+    Items on the node itself are preferred.
+    """
     for kind in range(N_NODE_LISTS):  # its new pods, and then its victims
         item = first_item(s, node, kind)
         while is_item(s, item):
@@ -177,9 +180,10 @@ def _force_onto(s: SearchArrays, item: int, node: int) -> bool:
 
 
 def _last_supporter(s: SearchArrays, item: int, node: int) -> tuple[int, int]:
-    """Follow the affinity of an item on a node to a pod that needs no other; return it and a node for it.
+    """Return the first pod to place so that an item's affinity can hold on a node, and a node for that pod.
 
-    That is the item itself if its affinity holds. The node is `NONE` if the search fails.
+    If the item needs a pending pod B in its domain, and B needs C, that is C. It is the item itself if its
+    affinity holds already. The returned node is `NONE` if the search fails.
     """
     pod, target = item, node
     for _ in range(_MAX_SUPPORTERS):

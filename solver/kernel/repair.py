@@ -7,8 +7,12 @@ Many plans have the same cost. Among them the search prefers a small *footprint*
 the present pods use. Exchanging a pod for one with a smaller footprint frees capacity for a later insertion.
 
 An *item* is a pod that the search decides on, and it is *absent* if it is on no node. `cost_limit` holds a
-limit for each tier, and `totals` the change of the footprint since those limits were set. `patience` is the
-number of steps that a repair may take without a gain. `search_state` describes the arrays `s`.
+limit for each tier, and `totals` the change of the footprint since those limits were set. Costs are compared
+with their limits lexicographically, down to the argument `tier`. `patience` is the number of steps that a
+repair may take without reducing the total overload. `search_state` describes the arrays `s`.
+
+Each `move` is recorded twice (`assignment`). The *log* lets `commit_or_undo` revert a whole insertion or
+replacement. The *journal*, which has a fixed length, lets a single step revert its own moves.
 """
 
 from __future__ import annotations
@@ -68,7 +72,7 @@ _REPARTITION_ODDS: Final = 12
 
 
 def least_overloaded_node(s: SearchArrays, item: int) -> int:
-    """Return the admitting node that an absent item overloads least, among a sample; or `NONE`."""
+    """Sample the nodes whose filters an absent item passes; return the one it overloads least, or `NONE`."""
     if is_victim(s, item):
         return int(s.initial_node[item]) if passes_filters(s, item, s.initial_node[item], NONE) else NONE
     node_list = node_list_index(s, item)
@@ -92,7 +96,7 @@ def least_overloaded_node(s: SearchArrays, item: int) -> int:
 
 
 def _cheapest_node(s: SearchArrays, item: int) -> int:
-    """Return the admitting node on which an absent item has the least footprint, among a sample."""
+    """Sample the nodes whose filters an absent item passes; return that of the least footprint, or `NONE`."""
     if is_victim(s, item):
         return least_overloaded_node(s, item)
     node_list, cls = node_list_index(s, item), s.item_class[item]
@@ -137,7 +141,7 @@ def repair(s: SearchArrays, tier: int, patience: int) -> bool:
     last_step = s.scalars[STEPS] + _MAX_PATIENCE_MULTIPLE * patience
     while True:
         if s.scalars[N_OVERLOADED] == 0:
-            clear_journal(s)  # only the moves' own trials use it; `commit_or_undo` uses the log
+            clear_journal(s)  # so that the moves below cannot overflow it; the log can still revert them all
             restore_victims_on_changed_nodes(s)  # victims that return may overload their nodes
         if s.scalars[N_OVERLOADED] == 0:
             return within_limit(s, tier)
@@ -170,7 +174,8 @@ def insert(s: SearchArrays, item: int, tier: int, patience: int) -> bool:
         return False
     limit_to_current_cost(s)
     s.cost_limit[tier] -= 1  # demand a gain
-    # If running pods may move, the last tier counts the moves, and the caller allows some more for this pod.
+    # If running pods may move, `MOVED_PODS` is the last tier, which counts them. This insertion may move
+    # `EXTRA_MOVES` more of them to make room.
     s.cost_limit[MOVED_PODS] += s.scalars[EXTRA_MOVES]
     move(s, item, node, ANY_CARDS)
     if not within_limit(s, tier):
@@ -178,13 +183,19 @@ def insert(s: SearchArrays, item: int, tier: int, patience: int) -> bool:
         return False
     if repair(s, tier, patience):
         return commit_or_undo(s, True)
-    s.cost_limit[tier] += 1  # settle for the old cost, which lets another item leave instead
+    # No gain was found, so allow the old cost again. The repair can then afford to take another item out of
+    # the plan, in exchange for the inserted one.
+    s.cost_limit[tier] += 1
     commit_or_undo(s, repair(s, tier, patience // 4) and is_no_worse(s, tier))
     return False
 
 
 def replace(s: SearchArrays, item: int, other: int, tier: int, patience: int) -> bool:
-    """Lower the footprint by exchanging a present item for an absent one, or for itself elsewhere."""
+    """Take the present `item` out and put the absent `other` in; return whether that was committed.
+
+    It is committed if it lowers the cost, or keeps the cost and lowers the footprint. If `other` is `item`,
+    the item is put back on a newly chosen node.
+    """
     s.scalars[STEPS] += 1
     if is_absent(s, item) or (other != item and not is_absent(s, other)) or not can_move_alone(s, item):
         return False

@@ -8,9 +8,11 @@ An *item* is a pod that the search decides on, and it is *absent* if it is on no
 - *repartition*: several pods are redistributed between two nodes.
 
 A move's *change* is its effect on the overload penalty and the footprint (`repair`), so lower is better.
-`removal_change`, a negative number, is the change if the item just left its node. A move that gains as much
-is good enough to end the search for one. `d` is the overloaded
-dimension: a resource if it is below `first_card`, and else a shared device. `search_state` describes `s`.
+`removal_change`, a negative number, is the change if the item just left its node. A move whose change is
+that low is good enough, and ends the search for a better one.
+
+`d` is the overloaded dimension: a resource if it is below `first_card`, and else a shared device.
+`search_state` describes the arrays `s`.
 """
 
 from __future__ import annotations
@@ -74,7 +76,8 @@ def _as_resource(s: SearchArrays, d: int) -> int:
 def _may_stay_absent(s: SearchArrays, item: int) -> bool:
     """Whether an item may leave the plan. In a search that only moves pods, none may.
 
-    Such a search has all its items in the peer group of the last tier.
+    An item's `peer_group` is the tier in which its absence costs. Such a search gives all its items the last
+    tier, `len(s.cost) - 1`.
     """
     return bool(s.peer_group[item] < len(s.cost) - 1) and can_move_alone(s, item)
 
@@ -168,7 +171,8 @@ def _draw_item(s: SearchArrays, node: int, d: int) -> int:
 def _draw_smaller(s: SearchArrays, item: int, d: int) -> int:
     """Draw an item that requests a little less of a resource; `NONE` if no item requests less.
 
-    It is among the nearest half of the smaller items, or the nearest quarter, and so on down to a 32nd.
+    The smaller items are the first `n_smaller` of `by_demand[d]`, in increasing order. The draw is from the
+    largest half of them or, at random, the largest quarter, and so on down to a 32nd.
     """
     n_smaller = s.demand_rank[d, s.item_class[item]]
     if n_smaller == 0:
@@ -248,7 +252,10 @@ def _best_close_swap(
 def _best_exchange(
     s: SearchArrays, item: int, d: int, removal_change: float, best_change: float, tier: int
 ) -> tuple[int, int]:
-    """Return the absent item, and its node, whose exchange for an item beats `best_change` by most."""
+    """Return the best absent item to enter the plan in place of `item`, and a node for it.
+
+    Both are `NONE` if no exchange has a change below `best_change`.
+    """
     source = s.node[item]
     best_entering = best_node = NONE
     # The candidates: for a running pod all victims of its node, then random items, then smaller pods.
@@ -336,7 +343,9 @@ def _penalty_after_transfer(s: SearchArrays, source: int, target: int) -> float:
 
 
 def _best_subset(s: SearchArrays, source: int, target: int, n_on_source: int, n_items: int) -> int:
-    """Return the items of `subset` that should change sides, as a bit mask. Those of `source` come first.
+    """Return the items of `subset[:n_items]` that should go to the other node, as a bit mask by position.
+
+    The first `n_on_source` items are on `source`, and the others on `target`.
 
     The subsets are visited in Gray code order: step k toggles the item at the lowest set bit of k.
     """

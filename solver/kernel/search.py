@@ -62,14 +62,17 @@ UNDO_OVERLOADING: Final = 9  # the same, and also placements on overloaded nodes
 ENFORCE_PREEMPTORS: Final = 10  # put back the victims that have no preemptor
 REPAIR: Final = 11  # remove all overload by moving items
 
-# Share of the ejection chains, in eighths, that start from a placed pod.
+# Of every eight ejection chains, this many start from a placed pod on average.
 _RELOCATION_EIGHTHS: Final = 3
 # The draws with which a chain looks for an item to start from.
 _MAX_DRAWS: Final = 16
 
 
 def _count_fixed_pods(s: SearchArrays, pairs: IntVector) -> int:
-    """Count the pods that run in every plan; `pairs` alternates a counter that one matches and its node."""
+    """Add the pods that run in every plan to the counters that they match.
+
+    `pairs` is flat, `[counter, node, counter, node, ...]`, with one pair for each pod and counter.
+    """
     matching, carriers = 1, 0
     for k in range(0, len(pairs), 2):
         add_to_counter(s, pairs[k], pairs[k + 1], matching, carriers)
@@ -170,7 +173,10 @@ def _fill(s: SearchArrays, items: IntVector, tier: int) -> int:
 
 
 def _insert(s: SearchArrays, items: IntVector, tier: int, patience: int, steps: int) -> int:
-    """Insert absent items until the tier's bound or about `steps` steps; return how many were tried."""
+    """Insert absent items; return how many of `items` were dealt with.
+
+    It stops early once the tier's cost reaches its bound, or after about `steps` steps.
+    """
     last_step = s.scalars[STEPS] + steps
     failed_class = NONE
     for k in range(len(items)):
@@ -184,7 +190,10 @@ def _insert(s: SearchArrays, items: IntVector, tier: int, patience: int, steps: 
 
 
 def _replace(s: SearchArrays, pairs: IntVector, tier: int, patience: int, steps: int) -> int:
-    """Try exchanges, each a present and an absent item, for about `steps` steps; return how many gained."""
+    """Try exchanges for about `steps` steps; return how many gained.
+
+    `pairs` is flat: `[present item, item to put in instead, present item, ...]`.
+    """
     last_step = s.scalars[STEPS] + steps
     n_gains = 0
     for k in range(0, len(pairs), 2):
@@ -234,7 +243,10 @@ def _is_in_partial_gang(s: SearchArrays, item: int) -> bool:
 
 
 def _undo_eviction(s: SearchArrays, victim: int) -> bool:
-    """Put a victim back for good and return True if its eviction is invalid; else perhaps on trial."""
+    """Put a victim back if its eviction is invalid, and return whether it is.
+
+    A valid eviction that might cause a breach is undone too, as a trial for `_undo_invalid` to judge.
+    """
     has_breaches, is_gang_partial = s.cost[HARD] > 0, _is_in_partial_gang(s, victim)
     restore_unjustified_victims(s, s.initial_node[victim])
     if not is_absent(s, victim):  # it had no preemptor
@@ -245,7 +257,11 @@ def _undo_eviction(s: SearchArrays, victim: int) -> bool:
 
 
 def _undo_placement(s: SearchArrays, item: int, if_overloaded: bool) -> bool:
-    """Take a pod out for good and return True if its placement is invalid; else perhaps on trial."""
+    """Take a pod out if its placement is invalid, and return whether it is.
+
+    A valid placement that might cause a breach, or with `if_overloaded` an overload, is undone too, as a
+    trial for `_undo_invalid` to judge.
+    """
     node = s.node[item]
     is_invalid = _is_in_partial_gang(s, item) or not passes_static_filters(s, item, node)
     if is_invalid or s.cost[HARD] > 0 or (if_overloaded and s.n_exceeded[node] > 0):
@@ -292,7 +308,7 @@ def _repair(s: SearchArrays, patience: int, extra_moves: int) -> int:
 
 
 def run_task(s: SearchArrays, task: int, items: IntVector, tier: int, patience: int, steps: int) -> int:
-    """Run a task. `REPAIR` has no limit on steps, and takes its `extra_moves` in that place."""
+    """Run a task. For `REPAIR`, the argument `steps` carries `extra_moves` instead."""
     if task == COUNT_FIXED:
         return _count_fixed_pods(s, items)
     if task == ASSIGN:

@@ -66,15 +66,13 @@ OVERFLOW: Final = 6  # 1 if the journal was too short, so that the changes must 
 N_PENALISED: Final = 7  # the number of entries in `penalised`
 CARDS: Final = 8  # the result of `choose_cards`
 CHAIN_NUMBER: Final = 9  # the number of the current chain
-EJECTS_PENDING_FREELY: Final = (
-    10  # 1 while that chain treats ejecting a pending pod as free, hoping to move it
-)
+EJECTS_PENDING_FREELY: Final = 10  # 1 while that chain ejects pending pods for free, hoping to move them
 EXTRA_MOVES: Final = 11  # the running pods that one insertion may take off their nodes
 N_SCALARS: Final = 12
 
 # Entries of `SearchArrays.totals`.
 TOTAL_OVERLOAD: Final = 0  # over all nodes, weighted by `initial_penalty`
-FOOTPRINT_CHANGE: Final = 1  # its change since `limit_to_current_cost`
+FOOTPRINT_CHANGE: Final = 1  # the change of the footprint since `limit_to_current_cost`
 MAX_FOOTPRINT_CHANGE: Final = 2  # the largest such change that `is_no_worse` accepts
 N_TOTALS: Final = 3
 
@@ -111,7 +109,7 @@ QUORUM: Final = 2  # the fewest present members, unless there are none
 PRESENT: Final = 3  # the number of its members that are on a node
 N_GANG_COLUMNS: Final = 4
 
-# Columns of the other tables.
+# Columns of the other tables. Each line names the fields of `SearchArrays` that it describes.
 ITEM, OLD_NODE, OLD_CARDS, N_LOG_COLUMNS = range(4)  # `log` and `journal`
 TARGET_NODE, TARGET_CARDS = range(2)  # `target`
 COST_TIER, COST_AMOUNT = range(2)  # `costs` and `budget_costs`

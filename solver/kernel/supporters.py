@@ -1,7 +1,9 @@
 """Find the supporter that a pod lacks: a pending pod that would satisfy its required affinity on a node.
 
 An *item* is a pod that local search decides on. A *counter* is a constraint between pods, here an affinity
-term, with the number of matching pods in each topology domain. `search_state` describes the arrays `s`.
+term. For each topology domain it has a *cell*, a row of `cells`, whose column `MATCHING` counts the pods
+there that the term selects. In `counters_of_class`, the column `MATCHES` is 1 if the term selects the pods of
+that class. `search_state` describes the arrays `s`.
 """
 
 from __future__ import annotations
@@ -18,9 +20,10 @@ _MAX_SCANNED: Final = 256
 
 
 def unmet_affinity(s: SearchArrays, item: int, node: int) -> int:
-    """Return an affinity counter of a pod that has no matching pod in a node's domain; `NONE` if all have.
+    """Return the counter of an affinity term that a pod would not satisfy on a node; else `NONE`.
 
-    Counters that the pod matches are skipped: it is a supporter of those, or its own.
+    A term is unsatisfied if the node's domain has no matching pod. Terms that select the pod itself are
+    skipped, since the domain would have a matching pod as soon as this one is there.
     """
     cls = s.item_class[item]
     for k in range(s.counters_of_class.start[cls], s.counters_of_class.start[cls + 1]):
@@ -58,10 +61,13 @@ def choose_supporter(s: SearchArrays, counter: int) -> int:
 
 
 def node_for_supporter(s: SearchArrays, item: int, counter: int, node: int) -> int:
-    """Return a node for a supporter in the domain of `node`, if possible one that it fits; else `NONE`."""
+    """Return a node for the supporter `item`, in the same domain of a counter as `node`; or `NONE`.
+
+    A node with enough free capacity is preferred, but the result may be a full one.
+    """
     fallback = node if passes_static_filters(s, item, node) else NONE  # an allowed node, which may be full
     n_nodes = len(s.free)
-    if s.counters[counter, DOMAINS] >= n_nodes:  # each node is a domain
+    if s.counters[counter, DOMAINS] >= n_nodes:  # as many domains as nodes, so `node` is alone in its domain
         return fallback
     key = s.counters[counter, KEY]
     node_list = node_list_index(s, item)

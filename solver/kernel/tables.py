@@ -50,7 +50,7 @@ def lists_of(lists: Sequence[Any], width: int = 0) -> Lists:
 
 
 def concatenated_ranges(starts: IntVector, lengths: IntVector) -> IntVector:
-    """Concatenate the ranges with these starts and lengths."""
+    """Concatenate ranges: the starts [10, 20] and the lengths [2, 3] give [10, 11, 20, 21, 22]."""
     offsets = np.repeat(starts - (np.cumsum(lengths) - lengths), lengths)
     return np.asarray(offsets + np.arange(len(offsets)), dtype=np.int64)
 
