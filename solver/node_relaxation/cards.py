@@ -2,6 +2,7 @@
 
 A *card* is such a device, and a *share* is the amount that a pod takes of one. Adding up a node's cards
 ignores that each share must fit on a single card. So shares and cards are measured with a function f instead.
+For example, two cards of 10 hold only two shares of 6, not three; f(6) = f(10) = 1 expresses that.
 
 Give each share size a value, and let f(a) be the highest total value of any shares that fit in the amount a.
 Then f is superadditive, so the f of a card's shares add up to at most the f of its capacity. The values that
@@ -25,13 +26,14 @@ if TYPE_CHECKING:
 
 # Amounts are rounded down to a grid of at most this many steps.
 _GRID: Final = 2_000
-# Values are rounded to integers on this scale, on which all fractions from 1/2 to 1/10 are exact.
+# Values are multiplied by this and rounded to integers, which keeps 1/2, 1/3, ..., 1/10 exact.
 _SCALE: Final = 5_040
 # Dual values are clipped to this, which only an LP in numerical trouble exceeds.
 _MAX_DUAL: Final = 1e3
-# A pattern enters the LP if it beats its card's dual value by this factor, and by the rounding errors.
+# A set of shares for one card enters the LP if its value exceeds the card's dual value times this factor,
+# plus a margin for rounding errors.
 _MIN_GAIN: Final = 1.001
-# The lowest priorities that each get a dimension, and the most rounds of column generation for one.
+# How many priorities, from the lowest, get a dimension, and the most rounds of column generation for each.
 _LEVELS: Final = 3
 _ROUNDS: Final = 150
 _LP_SECONDS: Final = 1.0

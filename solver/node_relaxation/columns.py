@@ -45,7 +45,7 @@ class Columns(NamedTuple):
     def of(
         cls, block: Ints, node_type: Ints, weight: float | Ints | FloatVector, length: Ints, pattern: Ints
     ) -> Columns:
-        """Return new columns."""
+        """Return columns of age 0. A single `weight` applies to all of them."""
         return cls(block, node_type, np.zeros(len(block)) + weight, np.zeros_like(block), length, pattern)
 
     @classmethod
@@ -65,7 +65,7 @@ class Columns(NamedTuple):
         return Columns._make(map(np.concatenate, zip(self, other, strict=True)))
 
     def entries(self, program: Program) -> tuple[Ints, Ints, FloatVector]:
-        """Return the column, row and coefficient of each entry. A row may recur within a column."""
+        """Return the column, row and coefficient of each LP matrix entry. A row may recur within a column."""
         variables, counts = self.pattern.T
         # A variable has a list of *terms*, its coefficients in the program's rows. Each gives one entry.
         n_terms = np.diff(program.terms.start)[variables]
@@ -86,7 +86,10 @@ def _count_pairs(major: Ints, minor: Ints, n_minor: int) -> tuple[Ints, Ints, In
 
 
 def node_patterns(program: Program, placements: Ints, evictions: Ints) -> Columns:
-    """Return a plan's pattern for each node, from rows of (variable, node) and evictions by victim class."""
+    """Return a plan's pattern for each node.
+
+    `placements` has a pair (variable, node) for each new pod, and `evictions` a count for each victim class.
+    """
     placed_variables, placed_nodes = placements.T
     nodes, variables, counts = _count_pairs(placed_nodes, placed_variables, n_minor=len(program.upper))
     victims = np.flatnonzero(evictions)
@@ -105,7 +108,7 @@ def node_patterns(program: Program, placements: Ints, evictions: Ints) -> Column
 
 
 def pod_columns(program: Program, placements: Ints, absent: Ints, optional: Ints) -> Columns:
-    """Return a plan in the linear form, from rows of (variable, node) for its new pods.
+    """Return a plan in the linear form. `placements` has a pair (variable, node) for each new pod.
 
     `absent` counts the pods without a node, by pending variable. The variables listed in `optional` get a
     column for those pods too. That column uses no node, so its node type, 0, means nothing.

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ...framework.definitions.arrays import Bools, Ints
     from ..arrays.model import ArrayModel
 
-# Distinct node masks times nodes times pairs of dimensions, beyond which every demand is kept.
+# Every demand is kept, untested, if distinct node masks * nodes * pairs of dimensions exceeds this.
 _MAX_WORK: Final = 50_000_000
 
 

@@ -48,7 +48,7 @@ class Row(NamedTuple):
 
 
 class IntegerResult(NamedTuple):
-    """A bound on the tier's cost, and the best solution as rows of (variable, node type, count).
+    """A bound on the tier's cost, and the best solution as triples (variable, node type, count).
 
     `complete` means that solving again would not help.
     """
@@ -59,7 +59,7 @@ class IntegerResult(NamedTuple):
 
 
 def count_pairs(program: Program, upper: Ints) -> int:
-    """Return an upper bound on the placement variables, given the `upper` bounds of a tier."""
+    """Count the pairs of a pending variable with a positive `upper` bound and a node type that it may use."""
     is_used = upper[: len(program.classes)] > 0
     # `allowed` holds sets of node types, and `region` says which set each pending variable may use.
     n_feasible_types = program.allowed.sum(axis=1)[program.region]
@@ -137,11 +137,11 @@ class IntegerForm:
         return IntegerResult(bound, self.counts(cpsat.values(solver)), complete=result.optimal)
 
     def counts(self, values: Ints) -> Ints:
-        """Return the rows of (variable, node type, count) of some column values."""
+        """Return a triple (variable, node type, count) for each column with a positive value."""
         return np.column_stack((self._variable, self.node_type, values))[values > 0]
 
     def values(self, placements: Ints, evictions: Ints) -> Ints:
-        """Return a plan's column values, from rows of (variable, node) and the evictions by victim class."""
+        """Return a plan's column values, from a pair (variable, node) per new pod and evictions by class."""
         program, types = self._program, self._program.n_types
         # Encode each pair of a variable and a node type as one number, and count each column's pods.
         placed = np.sort(placements[:, 0] * types + program.type_of_node[placements[:, 1]])
@@ -152,7 +152,7 @@ class IntegerForm:
         return np.asarray(np.minimum(values, self.upper))
 
     def _columns(self) -> Ints:
-        """Return rows of (variable, node type, upper bound), the placements first."""
+        """Return a triple (variable, node type, upper bound) for each column, the placements first."""
         program, upper = self._program, self._tier_program.upper
         pending = len(program.classes)
         capacity, _ = self._tier_program.capacity_and_fixed_counts()

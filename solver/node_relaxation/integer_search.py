@@ -1,8 +1,7 @@
 """Run CP-SAT on the relaxation's integer program (`integer_form`), for bounds and starting points.
 
 It solves either the whole program, or a few *racks* at a time: topology domains that gangs must stay within.
-A tier is identified by `given`, the costs of
-the tiers above it.
+A tier is identified by `given`, the costs of the tiers above it.
 
 A solution has three forms: an *assignment* gives each pod a node, *counts* give the pods of each class on
 each *node type*, a set of interchangeable nodes, and *values* are those of CP-SAT's variables. Callers get

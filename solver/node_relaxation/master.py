@@ -54,7 +54,7 @@ _TIER_PENALTY: Final = 20.0
 _SWEEPS: Final = 30
 # Above the relative error of a sum of some thousand floats; longer sums use `math.fsum`.
 _ROUNDING: Final = 1e-12
-# In a dive, a dual value may grow to this multiple of its first value plus the largest dual value of a tier.
+# A dive caps each dual value at this times (its value at the start + the largest dual value of a tier's row).
 _DIVE_DUAL: Final = 3.0
 # Rounds after which a column without weight is dropped.
 _MAX_AGE: Final = 8
@@ -84,8 +84,8 @@ class DualBound:
     step : int
         Every cost of the tier is a multiple of it.
     prices : float array
-        The dual values behind it, without capacity rows. In the linear form, a class row has its
-        block's cost.
+        The dual values behind it, without the capacity rows. The linear form has no class rows, so each
+        class's entry then holds the cost of its block.
     """
 
     constant: float
@@ -181,7 +181,7 @@ class Master:
         return node_patterns(self.program, *self._relevant(placements, evictions))
 
     def start_from(self, placements: Ints, evictions: Ints) -> None:
-        """Start from a plan: rows of (variable, node) for its new pods, and its evictions by victim class."""
+        """Start from a plan: a pair (variable, node) for each new pod, and its evictions by victim class."""
         program, pending = self.program, self._n_pending
         placements, evictions = self._relevant(placements, evictions)
         absent = np.maximum(self.upper[:pending] - np.bincount(placements[:, 0], minlength=pending), 0)
@@ -316,7 +316,10 @@ class Master:
         return prices[program.type_of_node]
 
     def copy_for_dive(self) -> Master:
-        """Return a copy whose nodes may be fixed. It may then miss the tiers above, at a high price."""
+        """Return a copy on which a dive may call `fix`.
+
+        Its dual values are capped, so it may exceed its rows, including the tiers above, at a high price.
+        """
         dive = copy(self)
         for name in ("row_limits", "upper", "prices", "free_values", "multiplicity"):
             setattr(dive, name, np.copy(getattr(self, name)))
@@ -355,7 +358,10 @@ class Master:
         return group_by(column[taken], entries, len(columns.block)), available
 
     def fix(self, fixed: Columns) -> None:
-        """Give one node to each of some patterns, and take their pods out of the other columns."""
+        """Give one node to each of some patterns, and take their pods out of the other columns.
+
+        What they use of each row, their cost in the tiers included, is subtracted from `row_limits`.
+        """
         _, rows, amounts = fixed.entries(self.program)
         self.row_limits -= np.bincount(rows, amounts, len(self.row_limits))
         self.multiplicity -= np.bincount(fixed.block, minlength=len(self.multiplicity))

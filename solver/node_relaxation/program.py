@@ -228,9 +228,9 @@ class _Packer:
         )
 
     def _add_class_rows(self, first_row: int) -> Ints:
-        """Add each pending variable's row and its absent pods; return the cost of unplaceable pods by tier.
+        """Add each pending variable's class row, and the variable that counts its absent pods.
 
-        Those pods are not part of the row.
+        Pods that no plan can place are left out of both. Return their cost by tier.
         """
         builder, model = self._builder, self._model
         unavoidable_cost = np.zeros(len(model.costs.names) + 1, np.int64)
@@ -270,7 +270,10 @@ class _Packer:
         return priority
 
     def _supporters(self) -> tuple[Ints, Ints]:
-        """Return `Program.supporter` and `region_without_supporter`. Such classes are never merged."""
+        """Return `Program.supporter` and `region_without_supporter`.
+
+        A class that has or is a supporter is never merged with another, so it is a variable of its own.
+        """
         supporter = np.full(len(self._terms), NONE)
         region = np.zeros(len(self._terms), dtype=np.int64)
         variable_of = {cls: j for j, cls in enumerate(self._first_classes)}
@@ -280,7 +283,7 @@ class _Packer:
         return supporter, region
 
     def _fixed_counts(self, type_of: Ints, n_types: int) -> Lists:
-        """Return, by node type, a row (rule, 1) for each matching pod that runs there in every plan."""
+        """Return, by node type, a pair (rule, 1) for each matching pod that runs there in every plan."""
         nodes = [ceiling.counter.nodes_of_fixed_pods for ceiling in self._builder.node_rules]
         rules = np.repeat(np.arange(len(nodes)), [len(each) for each in nodes]).astype(np.int64)
         types = type_of[np.concatenate([np.zeros(0, dtype=np.int64), *nodes])]

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from .integer_form import IntegerForm
 
 _STEP_SECONDS: Final = 0.4
-# The racks of the first step, and their change after a step that was solved in time, or was not.
+# The number of racks in the first step. It grows after a step that was solved in time, and else shrinks.
 _FIRST_SIZE: Final = 3.0
 _GROWTH: Final = 1.05
 _SHRINKAGE: Final = 0.8

@@ -49,16 +49,17 @@ _SAMPLED_ITERATIONS: Final = 3
 _SAMPLED_NODES: Final = 100
 # Passes of sequential pricing in an iteration of the pattern form.
 _SEQUENTIAL_PASSES: Final = 2
-# Work on one knapsack: in every iteration, and at most when the bound is worth refining.
+# The work on one knapsack in every iteration. To *refine* the bound is to search the unsolved knapsacks again
+# with more work, until that reaches the maximum.
 _QUICK_EFFORT: Final = 10_000
 _MAX_EFFORT: Final = 30_000_000
 # Each refinement multiplies the effort by this.
 _EFFORT_GROWTH: Final = 8
 # The share of a master's work that refinements may take while it is far from converging.
 _REFINING_SHARE: Final = 0.25
-# The knapsacks' gap is minor below this share of the distance.
+# The *knapsacks' gap*, the estimate minus the bound, is minor below this share of the distance.
 _MINOR_GAP: Final = 0.25
-# It is stubborn if a refinement leaves more than this share of it.
+# That gap is stubborn if a refinement leaves more than this share of it.
 _STUBBORN_GAP: Final = 0.8
 # An iteration makes progress if it raises the estimate by this much, plus this share of it.
 _MIN_GAIN: Final = 0.1
@@ -71,8 +72,8 @@ _FIRST_BOUND: Final = 0.02
 # iterations.
 _NEARLY_SOLVED: Final = 0.15
 _ITERATIONS_BEFORE_DIVE: Final = 12
-# Successive dives. Small steps are slow, but seldom miss a tier above. After a better solution, the same
-# style is repeated.
+# The styles of successive dives. Small steps are slow, but seldom exceed the cost of a tier above. After a
+# better solution, the same style is repeated.
 _DIVES: Final = (
     DiveStyle(nodes=250, step=0.2),
     DiveStyle(nodes=50, step=0.2),
@@ -182,8 +183,7 @@ class NodeRelaxation:
         """Whether a tier has a master that suits the `given` costs.
 
         If a tier above is *tight*, at its unavoidable cost, the master fixes at 0 the evictions that would
-        cost there. It can follow
-        other changes of the costs above, but not a change of which tiers are tight.
+        cost there. So a master can be reused for other costs above only if the same tiers are tight.
         """
         search, unavoidable = self._searches.get(len(given)), self._program.unavoidable_cost
         tight = {tier for tier, cost in enumerate(given, start=1) if cost <= unavoidable[tier]}

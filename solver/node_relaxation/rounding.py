@@ -29,8 +29,8 @@ if TYPE_CHECKING:
 
 # Rounds of column generation after a step of a dive.
 _DIVE_ROUNDS: Final = 3
-# Fixing a pattern that already has a weight of 1 loses nothing, so a step may fix this many times more of
-# those.
+# A step of a dive usually fixes the share `DiveStyle.step` of the free nodes. If more patterns than that have
+# a weight of 1 or more, it fixes up to this multiple of the share, since those need no rounding.
 _WHOLE_STEP: Final = 2.5
 # A weight within this of an integer counts as whole.
 _WHOLE_TOLERANCE: Final = 0.01
@@ -47,7 +47,7 @@ _LAST_NODES: Final = 10
 
 
 class DiveStyle(NamedTuple):
-    """The nodes of the plan that a dive frees, and the share of the free nodes that each step fixes.
+    """A dive frees `nodes` nodes of the plan, and fixes the share `step` of the free nodes in each step.
 
     The LP spends all the slack of the tiers above, and rounding then tends to exceed them. So a dive may hold
     back a `reserve` of each such tier's cost, such as half a pod, for its last steps.
@@ -67,7 +67,7 @@ class DiveResult(NamedTuple):
 
 
 def counts_of(model: ArrayModel, program: Program, assignment: Assignment) -> tuple[Ints, Ints]:
-    """Return an assignment as rows of (variable, node) for its new pods, and evictions by victim class."""
+    """Return a pair (variable, node) for each new pod of an assignment, and its evictions by victim class."""
     variable_of = np.zeros(model.n_pod_classes, dtype=np.int64)
     for variable, classes in enumerate(program.classes):
         variable_of[classes] = variable
@@ -89,17 +89,21 @@ def dive(
 
     The dive starts with the `unchanged` patterns fixed. It returns None once its cost clearly exceeds
     `cutoff`.
+
+    Row t of the master is the cost of tier t, counted from 1. `Master.fix` subtracts what the fixed patterns
+    use from `row_limits`, so those hold what is left for the free nodes. The row of the tier being solved
+    starts with the limit 0, so its limit becomes minus the cost of the fixed patterns.
     """
     master = master.copy_for_dive()
     master.fix(unchanged)
     fixed = unchanged
-    # Row t of the master limits the cost of tier t, counted from 1.
     with_slack = [tier for tier in range(1, master.tier) if tier not in master.tight_tiers]
     step = style.step
     reserve = 0.0
     while nodes := int(master.multiplicity.sum()):  # the free nodes
         previous_reserve = reserve
         reserve = style.reserve if nodes > _LAST_NODES else 0.0
+        # Lower the limits of the tiers above by the reserve, in place of the previous step's reserve.
         master.row_limits[with_slack] += previous_reserve - reserve
         is_first_step = fixed is unchanged
         rounds = 2 * _DIVE_ROUNDS if is_first_step else _DIVE_ROUNDS
@@ -109,8 +113,8 @@ def dive(
                 break
             master.improve_patterns(_DIVE_EFFORT, random, deadline)
         master.solve_restricted()
-        # The limit of the tier's own row starts at 0, and `fix` subtracts the cost of the fixed patterns. The
-        # objective may be too high by as much as the violation, since the master is solved only roughly.
+        # The objective covers the free nodes, and subtracting the negative limit adds the fixed ones. The sum
+        # may be too high by as much as the violation, since the master is solved only roughly.
         if master.objective - master.row_limits[master.tier] - master.violation > cutoff:
             return None
         n_whole = int(np.floor(master.columns.weight + _WHOLE_TOLERANCE).sum())
@@ -122,7 +126,7 @@ def dive(
         fixed = fixed.joined(patterns)
         np.subtract.at(master.columns.weight, chosen, 1)
         master.fix(patterns)
-    master.row_limits[with_slack] += reserve
+    master.row_limits[with_slack] += reserve  # release any reserve that is still held back
     master.solve_restricted()
     return DiveResult(fixed, master.objective - master.row_limits[master.tier], master.violation)
 
@@ -136,7 +140,7 @@ def patterns_to_keep(master: Master, plan: Columns, free: int, random: np.random
 
 
 def _heaviest(master: Master, count: int, random: np.random.Generator) -> Ints:
-    """Choose up to `count` patterns by weight, with repetition, that do not compete for pods or rows."""
+    """Choose up to `count` columns by weight, with repetition, that fit the master's rows together."""
     columns = master.columns
     copies = np.ceil(columns.weight - 1e-6).astype(np.int64) * (master.multiplicity[columns.block] > 0)
     candidates = np.repeat(np.arange(len(copies)), copies)
@@ -144,6 +148,7 @@ def _heaviest(master: Master, count: int, random: np.random.Generator) -> Ints:
     first_candidate = (np.cumsum(copies) - copies)[candidates]
     weights = np.minimum(columns.weight[candidates] - np.arange(len(candidates)) + first_candidate, 1)
     order = candidates[np.argsort(-weights - _WEIGHT_NOISE * random.random(len(weights)))].tolist()
+    # For column c, `usage.values[start[c]:start[c + 1]]` has a pair (row, amount) for each row that it uses.
     usage, available = master.usage()
     nodes = master.multiplicity.tolist()  # the free nodes of each block
     start = usage.start.tolist()
@@ -164,15 +169,16 @@ def from_patterns(model: ArrayModel, master: Master, columns: Columns, base: Ass
     order = np.argsort(columns.block, kind="stable")
     nodes = np.empty(len(order), dtype=np.int64)
     nodes[order] = program.nodes_by_type.values
-    variables, n_pods = columns.pattern.T  # `length` such entries for each pattern
-    rows = np.column_stack((variables, nodes.repeat(columns.length)))
-    return _assignment(model, program, master.absence_has_cost, rows.repeat(n_pods, axis=0), base)
+    # `pattern` has the pairs (variable, count) of all columns in order, `length[c]` of them for column c.
+    variables, n_pods = columns.pattern.T
+    pairs = np.column_stack((variables, nodes.repeat(columns.length)))
+    return _assignment(model, program, master.absence_has_cost, pairs.repeat(n_pods, axis=0), base)
 
 
 def from_counts(
     model: ArrayModel, program: Program, absence_has_cost: Bools, counts: Ints, base: Assignment
 ) -> Assignment:
-    """Return the assignment of rows of (variable, node type, count), like `from_patterns`.
+    """Return the assignment of `counts`, which are triples (variable, node type, count); see `_assignment`.
 
     Within a node type, pods go largest first to the first node that fits, or else to the least overloaded.
     """
@@ -182,7 +188,7 @@ def from_counts(
     order = np.argsort(-shares.max(axis=1, initial=0), kind="stable")
     # By node and dimension, as shares of capacity.
     free = np.ones((len(program.type_of_node), shares.shape[1]))
-    rows = []
+    pairs = []
     for (variable, node_type, count), share in with_checkpoints(
         zip(counts[order].tolist(), shares[order], strict=True)
     ):
@@ -193,21 +199,25 @@ def from_counts(
             overload = -(free[nodes] - share).min(axis=1, initial=0)
             node = nodes[np.maximum(overload, 1e-9).argmin()]  # all nodes that fit tie, so the first one wins
             free[node] -= share
-            rows.append((variable, node))
-    return _assignment(model, program, absence_has_cost, np.array(rows, dtype=np.int64).reshape(-1, 2), base)
+            pairs.append((variable, node))
+    return _assignment(model, program, absence_has_cost, np.array(pairs, dtype=np.int64).reshape(-1, 2), base)
 
 
 def _assignment(
     model: ArrayModel, program: Program, absence_has_cost: Bools, rows: Ints, base: Assignment
 ) -> Assignment:
-    """Turn a row of (variable, node) for each new pod and each eviction into an assignment."""
+    """Build an assignment from `rows`, an array with a pair (variable, node) for each new pod and eviction.
+
+    The relaxation decides only on the pending variables whose absence costs in this tier or above
+    (`absence_has_cost`), or whose pods can let others be placed (`enables_others`). All other pending pods
+    belong to lower tiers, and keep their nodes in `base`.
+    """
     nodes, n_pending = base.nodes.copy(), len(program.classes)
-    variables, row_nodes = rows[np.lexsort((rows[:, 1], rows[:, 0]))].T  # by variable, and then by node
-    first_row = np.searchsorted(variables, np.arange(n_pending + 1))
-    # The other pods belong to lower tiers, which the master has left out.
+    variables, pod_nodes = rows[np.lexsort((rows[:, 1], rows[:, 0]))].T  # by variable, and then by node
+    first_pod = np.searchsorted(variables, np.arange(n_pending + 1))  # by pending variable
     for variable in np.flatnonzero(absence_has_cost | program.enables_others).tolist():
-        classes, targets = program.classes[variable], row_nodes[first_row[variable] : first_row[variable + 1]]
-        if (key := program.gang_key[variable]) != CLUSTER_KEY:
+        classes, targets = program.classes[variable], pod_nodes[first_pod[variable] : first_pod[variable + 1]]
+        if (key := program.gang_key[variable]) != CLUSTER_KEY:  # gangs that each need one domain
             targets = _whole_gangs(targets, model.keys.domains[key][targets], model.class_size[classes[0]])
         items = model.items_of(classes)
         nodes[items] = np.append(targets, np.full(len(items), OUT))[: len(items)]  # padded with OUT

@@ -119,7 +119,10 @@ class RowBuilder:
         return len(self.upper) - 1
 
     def add_rows(self, limits: Iterable[int], key: int, *groups: tuple[Iterable[int], int]) -> int:
-        """Add a row for each domain of a key; return the first. `groups` are (variables, coefficient)."""
+        """Add a row for each domain of a key, each with its entry of `limits`; return the first row.
+
+        Each group is (variables, coefficient): `([a, b], 1), ([c], -2)` gives `a + b - 2c <= limit`.
+        """
         first = len(self.limits)
         self.limits += limits
         for variables, coefficient in groups:

@@ -5,8 +5,8 @@ domain. A *carrier* is a pod that has the constraint in its spec, and a *fixed* 
 
 Spread, anti-affinity and host ports become a *ceiling*: a limit on the matching pods in each domain that
 receives a carrier. For spread, that limit is maxSkew plus the *minimum*, the lowest count of any domain.
-Within one node, the knapsack that prices the node enforces it exactly. Across nodes it
-becomes rows (`topology_rows`).
+If the domains are single nodes, the knapsack that prices a node enforces the ceiling exactly. A ceiling
+across nodes becomes rows (`topology_rows`).
 
 The array model numbers the classes of pending pods first, and then those of victims.
 """

@@ -31,13 +31,14 @@ if TYPE_CHECKING:
     from .row_builder import RowBuilder, Term
     from .rules import Ceiling
 
-# Domains of a ceiling up to which each gets rows of its own.
+# A ceiling or an affinity with at most this many domains gets rows for each domain.
 _MAX_DOMAINS: Final = 32
-# Rows up to which gangs, and spread constraints with more domains, still get them.
+# Gangs, and spread constraints with more domains than that, get rows only within this limit on rows.
 _MAX_ROWS: Final = 150_000
 # The rows of a spread constraint in each domain: `ceiling`, `skew` and `minimum`.
 _SPREAD_ROWS: Final = 3
-# Pods of a class up to which pricing bundles each number of them with their supporter.
+# The most pods of a class that pricing bundles with their supporter, the pending pod that their affinity
+# needs. Each number of them up to the class's size is one knapsack item.
 _MAX_BUNDLE: Final = 16
 
 
@@ -125,6 +126,8 @@ class _CeilingRows:
 def _last_step_line(slots: Sequence[int], n_pods: int) -> tuple[int, int] | None:
     """Return (a, b) with `min(n_pods, slots[r]) <= a + b * r` for every rise r of a spread's minimum.
 
+    `slots[r]` is the number of new pods that all domains together take once the minimum has risen by r.
+
     The minimum rises in whole steps, and the last step admits only the pods that are left. Without this cut,
     a small rise in every domain would admit them. The line reaches `n_pods` at the first rise that admits
     all pods, and only grows after it. Return None if no rise, or every rise, admits them all.
@@ -145,8 +148,9 @@ def add_ceiling_rows(builder: RowBuilder) -> None:
 def add_affinity_rows(builder: RowBuilder) -> None:
     """Require a pending match in each domain that receives a carrier and has no running match.
 
-    By node and between two classes, pricing enforces that: it bundles the carriers with their *supporter*.
-    With few domains, each gets the row `placed carriers <= all carriers · placed matches`.
+    If the domains are nodes and only two classes take part, pricing enforces that: it bundles the carriers
+    with a matching pod, their *supporter*. Otherwise, if there are few domains, each gets the row
+    `placed carriers <= all carriers · placed matches`.
     """
     model = builder.model
     bundled: set[int] = set()  # the classes that have or are a supporter
