@@ -32,11 +32,11 @@ class Relations:
     """
 
     def __init__(self, problem: Problem) -> None:
-        # Elements are the classes, followed by the victim classes.
+        # In `_sets` and `_related`, pod class c is element c, and victim class v is element `_n_classes + v`.
         self._n_classes = len(problem.classes)
         self._sets = DisjointSets(self._n_classes + len(problem.victims))
         self._related: dict[int, None] = {}  # the elements in any relation, as an ordered set
-        # The first relation with each identity of `classes` and `victims`, and value of `supporting`.
+        # The relations whose lists have been joined, by (`id(classes)`, `id(victims)`, `supporting`).
         self._joined: dict[tuple[int, int, bool], Relation] = {}
         self._carriers: set[int] = set()
         self._supporting: set[int] = set()  # victim classes that a filter may need while they run
@@ -62,11 +62,12 @@ class Relations:
         carrier = relation.carrier.index
         self._carriers.add(carrier)
         self._related[carrier] = None
-        if relation.choosing:
+        if relation.choosing:  # the filter also depends on the solution's choice of devices
             self._device_carriers.add(carrier)
         if not (relation.classes or relation.victims):
             return
-        # Carriers of one rule share its lists, whose members need to be joined only once.
+        # The relations of all carriers of one rule share the same two list objects. The first carrier is
+        # joined with every member of those lists, so each later one only needs to be joined with that first.
         first = self._joined.setdefault(
             (id(relation.classes), id(relation.victims), relation.supporting), relation
         )
@@ -104,17 +105,20 @@ def _classes_bound_last(problem: Problem) -> frozenset[int]:
     bound_last: set[int] = set()
     if len(by_profile) > 1:
         for profile, classes in by_profile.items():
-            others = [c for name, members in by_profile.items() if name != profile for c in members]
-            # For built-in encoders, one class per profile and set of requested resources is enough.
+            of_other_profiles = [
+                c for name, members in by_profile.items() if name != profile for c in members
+            ]
+            # `heedless` tells whether a class uses, without checking it, something that other classes check.
+            # For a built-in encoder, only the profile and the requested resources of those others matter, so
+            # it is given one class for each such combination.
             pods = problem.cluster.pods
-            by_signature = {(pods[c.pod].scheduler, (c.request > 0).tobytes()): c for c in others}
-            samples = list(by_signature.values())
-            # `heedless` tells whether a class uses, without checking it, something that the others check.
+            by_signature = {(pods[c.pod].scheduler, (c.request > 0).tobytes()): c for c in of_other_profiles}
+            representatives = list(by_signature.values())
             bound_last.update(
                 cls.index
                 for cls in classes
                 if any(
-                    family.heedless(problem, cls, samples if family.built_in else others)
+                    family.heedless(problem, cls, representatives if family.built_in else of_other_profiles)
                     for family in ENCODERS
                 )
             )

@@ -26,9 +26,9 @@ MAX_DEPTH = 400
 class DfsOrder:
     """The `SearchSpace` of one component's bindings, evictions and deallocations.
 
-    The search starts in the state `base`. The assignment's claims are deallocated as early as possible. Those
-    in `claims` (indices in `claim_keys`) may be deallocated at any step. At most `max_states` states are
-    expanded.
+    The search starts in the state `base`, and expands at most `max_states` states. The claims in
+    `assignment.deallocated` are deallocated as early as possible. For those in `claims` (indices in
+    `claim_keys`), the search chooses the step instead.
 
     Part of a search state lives in this object: the unbound pods, the gangs and the claims to deallocate.
     `successors` changes them before each `yield` and restores them after it. So `key` and `is_goal` are
@@ -66,8 +66,9 @@ class DfsOrder:
         self._victims = [
             v for v in sorted(assignment.victims) if context.victim_class[v].index in component.victims
         ]
-        # A marked victim no longer counts for topology spread, but still runs. A pause between marking and
-        # leaving thus helps only if some pod needs the victim, as with pod affinity. These need no pause.
+        # A victim is first marked as terminating, and then leaves. In between it no longer counts for
+        # topology spread, but still runs. Other steps in between thus help only if some pod needs the victim,
+        # as with pod affinity. Every other victim is marked and removed in one step of the search.
         self._marked_and_removed_together = {
             v for v in self._victims if not context.relations.may_be_depended_on(context.victim_class[v])
         }

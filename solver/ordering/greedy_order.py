@@ -1,8 +1,8 @@
 """Order an assignment's steps greedily: bind each pod when it fits, and evict victims as late as possible.
 
 Each victim needs a *preemptor*: a pod that may preempt it, bound after it has left (`plans.preemptors`).
-So the last such pod waits for the eviction. A *component* is a set of pods whose filters depend on each
-other, and a *carrier* is a pod that has such a filter (`components`).
+So if only one such pod is still unbound, it waits for the eviction. A *component* is a set of pods whose
+filters depend on each other, and a *carrier* is a pod that has such a filter (`components`).
 """
 
 from __future__ import annotations

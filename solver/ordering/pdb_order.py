@@ -48,8 +48,9 @@ def compliant_victims_first(
 def _orders(cluster: Cluster, outcome: Outcome, value: ObjectiveVector) -> Iterator[Sequence[Move]]:
     """Yield the orders to try.
 
-    The first moves the evictions of compliant victims forward, the second moves only their marks, and the
-    third delays the violating victims.
+    A victim is *compliant* if a budget covers it and it is not violating. In the first order, those are
+    marked and leave before the first violating victim is marked. In the second, only their marks come that
+    early. The third delays the violating victims instead.
     """
     moves = outcome.moves
     compliant = {v for v in outcome.victims if v not in value.violates and charged_budgets(cluster, v)}

@@ -39,8 +39,8 @@ class OrderResult:
     conflict : Component or None
         A component that is proven to have no order.
     relaxing : Component
-        The victims on the conflict's nodes, and the possible preemptors of its victims. Evicting or placing
-        more of them may permit an order; fewer never do.
+        Pods outside the conflict: the victims on the nodes of its pods, and the possible preemptors of its
+        victims. Evicting or placing more of them may permit an order; fewer never do.
     partial : tuple
         The steps that the greedy order took before it got stuck.
     """
@@ -166,7 +166,7 @@ class Sequencer:
         """Return the result of a failed search.
 
         The component is a conflict only if the search was exhaustive and other devices could not have helped.
-        They could if it matters which device a claim gets, but the model only counts devices.
+        Other devices could help if it matters which device a claim gets, while the model only counts them.
         """
         devices = self._problem.devices
         other_devices_may_help = (
