@@ -26,8 +26,8 @@ if TYPE_CHECKING:
     from .array_search import ArraySearch
     from .state import SearchState
 
-# A method's weight in the division of time is relative to the others; the default is 1.
-# That of the integer program: for gangs with victims, for gangs without, and for other rounds.
+# The integer program's `Method.time_weight`, whose default is 1: in rounds with gangs and victims, in rounds
+# with gangs and no victims, and in all others.
 _SHARE_FOR_PREEMPTING_GANGS: Final = 20.0
 _SHARE_FOR_GANGS: Final = 4.0
 _SHARE_WITHOUT_GANGS: Final = 0.5
@@ -138,7 +138,7 @@ class RelaxedRound(RelaxedProblem):
         )
 
     def adopt(self, tier: int, hint: Assignment, deadline: Deadline) -> None:
-        """Let local search repair a solution. A gain in the lower tiers alone is not credited."""
+        """Let local search repair a solution. It counts as the method's gain only in `tier` or above."""
         local, best_known = self._local, self.costs(tier)
         with search_lock_released():
             improved = local.adopt(hint, best_known, deadline)

@@ -44,17 +44,18 @@ if TYPE_CHECKING:
     from .incumbent import Incumbent
     from .state import SearchState
 
-# Seconds to decode one step, until that has been measured; and the time between decodings, as a multiple of
-# one.
+# Seconds to decode one step, until that has been measured.
 _DECODING_PER_STEP: Final = 1e-4
+# The time between two decodings, as a multiple of the time that one takes.
 _DECODING_INTERVAL: Final = 8
 # The time kept for the last decoding, as a multiple of its estimate.
 _DECODING_MARGIN: Final = 1.5
-# With less time left, no kernel is loaded, so a missing one is not worth a note to the user.
+# With fewer seconds left, there may be no time to load a kernel, so the user is not told that it is missing.
 _LOADING_SECONDS: Final = 0.6
 # Amounts must be exact as floats.
 _MAX_AMOUNT: Final = 2**52
-# The share of pinned pods up to which the array model counts as a description of the round.
+# If more than this share of the pending pods is pinned (`ArraySearch`), local search no longer counts as
+# handling the round's tiers.
 _MAX_PINNED: Final = 0.1
 
 
@@ -212,6 +213,7 @@ class ArraySearch:
 
     def _decoding_seconds(self, solution: Solution) -> float:
         assert self.local is not None
+        # `victim_node` is `OUT` for a pending pod, so this marks the placed pods and the evicted victims.
         changed = solution.assignment.nodes != self.local.model.victim_node[self.local.model.item_class]
         return self._decoding_per_step * int(changed.sum())
 
@@ -219,7 +221,7 @@ class ArraySearch:
         """Record the latest bounds, and return the candidate's costs; empty if there is no candidate.
 
         The candidate is first decoded if that is cheap, or if it attains all bounds. The search's deadline is
-        moved forward, to leave time for decoding a last one.
+        made earlier, to leave time for decoding a last one.
         """
         state = self._state
         if (candidate := self._candidate()) is not None:
@@ -270,7 +272,9 @@ class ArraySearch:
             moves = salvage(state.problem, attempt.moves, allocations)
             state.offer(*apply_and_fill(state.problem, moves, allocations, deadline=self._end))
             self._pin({move.pod for move in attempt.rejected})
-        elif local.pinned[: local.model.n_pod_classes].any():  # let them place the pods that it may not move
+        elif local.pinned[
+            : local.model.n_pod_classes
+        ].any():  # let the filters place any pinned pods that fit
             allocations = new_allocations(state.problem.state, attempt.end)
             state.offer(*apply_and_fill(state.problem, attempt.moves, allocations, deadline=self._end))
         self._decoded_at = monotonic()

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ..plans.outcome import Outcome
     from .state import SearchState
 
-# A resource's weight is this power of demand over free capacity, spread over its free units.
+# One unit of a resource weighs `(demand / free) ** _SCARCITY / free`, with the totals of the whole cluster.
 _SCARCITY: Final = 4
 
 

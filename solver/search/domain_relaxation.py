@@ -55,7 +55,7 @@ _FIRST_SOLUTION_SHARE = 0.1  # of a level's time; after it, neighbourhood search
 
 
 _Floors = tuple[int, ...]
-"""The group members that a solution must place in each priority above the one that is solved."""
+"""For each priority above the one being solved, the number of group members that a solution must place."""
 
 
 class _MasterWithCuts:
@@ -64,9 +64,10 @@ class _MasterWithCuts:
     Attributes
     ----------
     refuted, undecided : list
-        The cuts: sets of (group, domain) pairs that did not fit, by proof or after an unfinished search.
+        The cuts, each a set of (group, domain) pairs: those that are proven not to fit, and those for which
+        the search ended without a solution or a proof.
     bounds : dict
-        By floors: an upper bound on the members of the next priority that any plan places.
+        By `_Floors`: an upper bound on the members of the next priority that a plan with those floors places.
     solved : set
         The floors whose bound is the master's optimum.
     solutions : dict
@@ -304,9 +305,10 @@ class DomainRelaxation:
     def _expand(
         self, with_cuts: _MasterWithCuts, chosen: list[tuple[int, int]], deadline: Deadline
     ) -> tuple[Assignment, bool]:
-        """Place the chosen pods, separately for each set of overlapping domains; also return if all fit.
+        """Give the pods of the `chosen` groups their nodes; return the assignment, and whether all fit.
 
-        A choice that does not fit is recorded as a cut, and dropped with the groups that depend on it.
+        Each set of overlapping domains is solved separately. A set whose groups do not fit is recorded as a
+        cut. Its groups are dropped, and so are those that depend on them.
         """
         placed: dict[int, int] = {}
         allocations: dict[str, Allocation] = {}

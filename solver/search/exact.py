@@ -37,12 +37,12 @@ _FIRST_SHARE: Final = 0.1
 # Share of the time limit, and the most seconds, that are kept for ordering the last solution.
 _ORDER_SHARE: Final = 0.08
 _ORDER_SECONDS: Final = 5.0
-# Nodes up to which a neighbourhood is the whole model.
+# With this many nodes or fewer, a neighbourhood would be the whole model.
 _FEW_NODES: Final = 4
 # Time between two decodings in neighbourhood search: at least some seconds, and a multiple of the last one.
 _DECODE_SECONDS: Final = 0.5
 _DECODE_FACTOR: Final = 5
-# Overrun of the LP solver, as a multiple of the time to read the model.
+# How long the LP solver may run past its time limit, as a multiple of the time to read the model.
 _LP_OVERRUN: Final = 2.0
 
 
@@ -190,7 +190,7 @@ class Neighbourhoods(ModelMethod):
         return True
 
     def _follow(self, tier: int, names: list[str], deadline: Deadline) -> bool:
-        """Run the search, and decode its solution from time to time.
+        """Run the search, and decode its solution from time to time. A plan should attain it in `names`.
 
         Return True if a decoded plan differs from its solution, so that the search must restart.
         """

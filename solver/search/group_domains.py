@@ -52,7 +52,7 @@ class GroupDomains(Method):
         return self.time_weight > 0 and tier == next(placements, None) and self._relaxation.applies
 
     def first_budget(self, tier: int) -> float:
-        """Return a long first turn, because a turn that is cut short starts again."""
+        """Return a long first turn, because the work of a turn that is cut short must be repeated."""
         return max(_MIN_BUDGET, _BUDGET_SHARE * self.state.options.time_limit)
 
     def run(self, tier: int, deadline: Deadline) -> bool:

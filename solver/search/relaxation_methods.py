@@ -30,19 +30,19 @@ if TYPE_CHECKING:
     from ..node_relaxation.relaxation import NodeRelaxation
     from .relaxed_problem import RelaxedProblem
 
-# Seconds of a first turn on the integer form, and more for each variable if it solves the whole form.
+# Seconds of a first turn on the integer form. `IntegerProgram` gets more for each variable.
 _INTEGER_BUDGET: Final = 1.0
 _BUDGET_PER_VARIABLE: Final = 5e-4
 # Variables up to which branching often closes a tier within its first turn.
 _SMALL_FORM: Final = 10_000
 # A dive ignores its turn's deadline, and may take this share of the search's remaining time.
 _DIVE_SHARE: Final = 0.7
-# Column generation and dives share a tier's master and its scratch arrays.
+# Column generation and dives both use a tier's master LP, so their turns share this `exclusion_key`.
 _MASTER: Final = "master"
 
 
 class RelaxedMethod(Method):
-    """A method on the relaxation of a problem."""
+    """A method on the relaxation of a problem. `share` becomes its `time_weight`."""
 
     concurrent = True
 
@@ -200,7 +200,7 @@ class IntegerProgram(_IntegerMethod):
         self._searched_tiers: set[int] = set()
 
     def is_urgent(self, tier: int) -> bool:
-        """Whether gangs need domains, the form is small, and the first open tier has had no turn."""
+        """Whether it has yet to run on the first open tier, gangs need domains, and the form is small."""
         if tier in self._searched_tiers or any(self.state.gaps()[:tier]):
             return False
         integer = self._relaxation(tier).integer

@@ -3,8 +3,8 @@
 `turns` has the rule that divides the time. Each method has an `Account` for each open tier. Its *debt* is the
 time that it has used, divided by its weight, and the lowest debt gets the next turn.
 
-One lock guards the search state. A turn holds it throughout,
-except in its `search_lock_released` blocks, so only those run in parallel.
+One lock guards the search state. A turn holds it throughout, except in its `search_lock_released` blocks, so
+only those run in parallel.
 """
 
 from __future__ import annotations
@@ -132,7 +132,7 @@ class _Scheduler:
         self.threads = threads
         self._accounts: dict[tuple[Method, int], Account] = defaultdict(Account)
         self._open_tiers: dict[int, float] = {}  # with their weights, as of the last choice of a turn
-        # The turns without a gain, by the costs down to a tier.
+        # The number of turns on a tier that gained nothing. The key is the costs down to that tier.
         self._stalls: Counter[tuple[int, ...]] = Counter()
         self._failed: set[Method] = set()
         self._running: list[_Turn] = []
@@ -173,7 +173,7 @@ class _Scheduler:
                 self._lock.release()
 
     def _next_turn(self, *, is_main: bool) -> _Turn | None:
-        """Choose the method and tier with the least time per weight. Only the main thread heeds urgency."""
+        """Choose the method and tier with the lowest debt. In the main thread, an urgent turn has debt 0."""
         costs = self._state.refresh_costs()
         bids = []
         stalls = {tier: self._stalls[costs[: tier + 1]] for tier in range(len(costs))}
@@ -193,7 +193,7 @@ class _Scheduler:
                         urgent = is_main and method.is_urgent(tier)
                         debt = 0 if urgent else account.debt(budget, method.time_weight * weight)
                         bids.append(_Bid(debt, rank, tier, seconds=account.budget_multiplier * budget))
-        # A method may have failed on a later tier than that of its bid.
+        # Drop the bids that a method made before it raised an error for a later tier.
         bids = [bid for bid in bids if self._methods[bid.rank] not in self._failed]
         if not bids:
             return None

@@ -49,7 +49,8 @@ if TYPE_CHECKING:
 # The parts of `sweep_seconds`: a base, and more for each pod.
 _SWEEP_SECONDS: Final = 0.2
 _SECONDS_PER_POD: Final = 2e-5
-# The share of the remaining time for ordering one solution. If that fails, its valid part must be completed.
+# The share of the remaining time for ordering one solution. The rest is needed if no order is found, to turn
+# the valid steps into a plan.
 _ORDERING_SHARE: Final = 0.5
 
 

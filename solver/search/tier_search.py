@@ -110,7 +110,7 @@ class RoundSearch:
         state, arrays = self.state, self._arrays
 
         def needs_construction() -> bool:
-            """On a large round, local search takes its place if it runs, or can run, on the first tier."""
+            """Return False on a large round if local search runs, or can run, on the first tier."""
             return not (state.is_large and (arrays.is_searching_tier(tier=0) or self._local.applies(tier=0)))
 
         construction = Construction(state, is_needed=needs_construction)
@@ -128,8 +128,8 @@ class RoundSearch:
     def run(self, candidates: Iterable[Outcome], warm_start: WarmStart = COLD) -> None:
         """Improve on the candidates until every tier is proven or time is out.
 
-        An inadmissible candidate is repaired if possible. The warm start is used after the candidates, if
-        they leave a tier open.
+        The `candidates` are the starting plans, such as greedy's. An inadmissible one is repaired if
+        possible. The warm start's plan is offered after them, if they leave a tier open.
         """
         state = self.state
         waiting = list(candidates)  # each is removed only after it was offered, in case of Ctrl-C
