@@ -20,9 +20,9 @@ _TURN: Final = 1.0
 
 
 class BackgroundSearch:
-    """Threads that each build a solution, and then improve the best one in the first `tiers` tiers.
+    """Threads that each build a solution, and then improve the best one.
 
-    `seconds` sums their time.
+    `tiers` is how many of the first tiers they search; None means all. `seconds` sums the threads' time.
     """
 
     def __init__(self, local: LocalSearch, threads: int, tiers: int | None = None) -> None:

@@ -51,12 +51,10 @@ _FIRST_DYNAMIC: Final = SearchArrays._fields.index("scalars")
 
 
 class Items(NamedTuple):
-    """The items of a search, as in `SearchArrays`."""
+    """The items of a search, as in `SearchArrays`. Each array has one entry for each item."""
 
     item_class: Ints
-    class_when_moved: (
-        Ints  # the class on a node other than the initial one; NONE for a victim, which has none
-    )
+    class_when_moved: Ints  # the class on any node but the initial one; NONE for a victim, which cannot move
     initial_node: Ints  # NONE for a pending pod
 
     @classmethod
@@ -69,7 +67,11 @@ class Items(NamedTuple):
 
 
 def usable_nodes(model: ArrayModel) -> list[Bools]:
-    """Return the nodes that local search gives each pod class: not overcommitted, and open to its gang."""
+    """Return a mask of the nodes that local search may use for each pod class.
+
+    These are its feasible nodes, without those that are overcommitted in a dimension that it needs, and
+    without those that its gang may not use.
+    """
     masks = [model.node_masks[region] for region in model.mask_of_class.tolist()]
     if model.overcommitted.any():
         for c, demand in enumerate(model.demand[: model.n_pod_classes]):
@@ -222,7 +224,7 @@ class _StateBuilder:
         n_users = np.maximum(model.class_size @ (demand > 0), 1)
         total_demand = np.maximum(model.class_size @ demand, 1)
         penalty = n_users / total_demand
-        # The array model adds the total over a node's cards as its last resource. Each card takes its
+        # The array model's last resource is the total over a node's cards. Each card gets that resource's
         # penalty.
         penalty[first_card:] = penalty[first_card - 1]
         size = resource_demand @ self._scarcity(resource_demand, free, masks)
@@ -247,7 +249,7 @@ class _StateBuilder:
     def _scarcity(self, demand: FloatVector, free: FloatVector, masks: Sequence[Bools]) -> FloatVector:
         """Return the size of one unit of each resource: its share of a mean node, weighted by utilisation.
 
-        Only the nodes count on which some pending pod that needs the resource may run.
+        A node is counted only if some pending pod that needs the resource may run on it.
         """
         model, sizes = self._model, np.zeros(demand.shape[1])
         for d in range(len(sizes)):
@@ -318,7 +320,10 @@ class _StateBuilder:
         return {"leaf": leaf_of_item, "leaf_items": leaf_items, "leaves": leaf_rows, "gangs": gang_rows}
 
     def _prices(self, costs: Sequence[Cost], absence: Lists) -> FloatVector:
-        """Fold each cost into one number, in which a tier outweighs `_TIER_RATIO` pods of the next."""
+        """Fold each cost into one number, in which a tier outweighs `_TIER_RATIO` pods of the next.
+
+        `absence` has the pairs (tier, amount) of all classes, which show the most that a pod costs in a tier.
+        """
         tiers, amounts = absence.values.T
         max_pod_cost = np.ones(self._n_tiers)
         np.maximum.at(max_pod_cost, tiers, amounts)
@@ -370,8 +375,9 @@ class _StateBuilder:
     def peers(self) -> dict[str, Any]:
         """Group the items by the last tier in which their absence costs, and the victims by node."""
         absence_costs = self._model.costs.absence_cost
-        # Items that cost nothing go to group 0, which no tier uses. If all do, the search only moves pods.
-        # They then go to the last group, whose items `repair_moves._may_stay_absent` never takes out.
+        # Items whose absence costs nothing go to group 0, which no tier uses. If that is true of all items,
+        # the search only moves pods. They then go to the last group instead, whose items a repair never takes
+        # out (`repair_moves._may_stay_absent`).
         costless_group = FORBIDDEN_TIER if any(absence_costs) else self._n_tiers - 1
         last_tier = [max(tier for tier, _ in cost) if cost else costless_group for cost in absence_costs]
         group = np.array(last_tier, np.int64)[self._items.item_class]

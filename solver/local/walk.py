@@ -42,12 +42,13 @@ _FIRST_PATIENCE: Final = 16
 _QUICK_PATIENCE: Final = 64
 _MATCHING_PATIENCE: Final = 2_048
 _MAX_PATIENCE: Final = 8_192
-# Steps, and items of other tasks, between two looks at the deadline.
+# The steps of one call of the kernel. The deadline is checked only between calls.
 _BATCH: Final = 8_000
+# The items of one call of the task `FILL`, which has no limit on steps.
 _CHUNK: Final = 2_000
 # A pass of insertions or of chains gets at least this many steps for each unit of patience.
 _MIN_STEPS_PER_PATIENCE: Final = 16
-# The work of one call of the kernel, in steps: a fixed part, and one step for so many items.
+# A call of the kernel is charged these extra steps, and one more for every `_ITEMS_PER_STEP` items.
 _STEPS_PER_CALL: Final = 10
 _ITEMS_PER_STEP: Final = 20
 # The weight of the footprint in a repair, relative to an overload of the same amount.
@@ -60,8 +61,8 @@ _FOOTPRINT_TOLERANCE: Final = 1e-3
 _MISPLACED_RATIO: Final = 1.05
 # A pass of replacements counts as progress if more than this share of them succeeds.
 _MIN_SUCCESS_RATE: Final = 0.02
-# Shares of the remaining time, the rest being for the tiers below: to search a tier, to match the costs of a
-# hint, and to search each lower tier while it is rebuilt.
+# The shares of the remaining time to search a tier, to match the costs of a hint, and to search each lower
+# tier while it is rebuilt. The rest of the time is for the tiers below.
 _TIER_SHARE: Final = 0.8
 _REGAIN_SHARE: Final = 0.7
 _LOWER_TIER_SHARE: Final = 0.5
@@ -69,7 +70,7 @@ _NO_ITEMS: Final = np.zeros(0, dtype=np.int64)
 
 
 class Solution(NamedTuple):
-    """An assignment that satisfies the array model, and its cost in each tier from position 1."""
+    """An assignment that satisfies the array model, and its costs; tier t has `costs[t - 1]`."""
 
     costs: tuple[int, ...]
     assignment: Assignment
@@ -81,13 +82,14 @@ class TierItems:
 
     Attributes
     ----------
-    affecting_tier : list of int64[K]
-        By tier: the items whose absence can cost in that tier, or whose node can.
+    affecting_tier : list of int arrays
+        By tier: the items whose absence, or whose choice of node, can cost in that tier.
     first_tier : int64[I]
         The first tier in which an item's absence can cost; one past the last if there is none.
     parkable : bool[I]
-        False for victims under a hard limit, and for those that a constraint over several nodes counts: a new
-        pod on another node could come to depend on their eviction without being able to preempt them.
+        Whether an item may be parked. Victims may not if their eviction counts against a hard limit, or if a
+        constraint over several nodes counts them. In the second case, a new pod on another node could come to
+        depend on their eviction without being able to preempt them.
     """
 
     affecting_tier: list[Ints]
@@ -209,7 +211,8 @@ class Walk:
         self._clear(hint, tier)
         is_running = s.initial_node != NONE
         items = np.flatnonzero(s.movable & (self._items.first_tier <= tier))
-        # Running pods go first, and then the largest shares of devices, which choose their cards in turn.
+        # Running pods go first. The others follow by decreasing share of a device, since each pod chooses its
+        # devices when it is assigned.
         items = items[np.lexsort((-s.share[s.item_class[items]], ~is_running[items]))]
         lower_victims = np.flatnonzero(s.movable & (self._items.first_tier > tier) & is_running)
         # Victims of lower tiers that could not be parked follow the hint too, since its pods may need their
@@ -218,7 +221,7 @@ class Walk:
         self._run(search.ASSIGN, np.append(lower_victims[~s.parked[lower_victims]], items))
         if not self._make_valid(np.append(lower_victims, items)):
             return None
-        # Those among them that were evicted return if they still fit.
+        # Of the unparked victims of lower tiers, the evicted ones return if they still fit.
         self._fill(self._last_tier + 1, lower_victims[~s.parked[lower_victims]], deadline)
         self._regain(
             items[hint.nodes[items] != NONE], tuple(costs_to_match), deadline.fraction(_REGAIN_SHARE)
@@ -255,7 +258,8 @@ class Walk:
 
         No move may worsen any of those tiers. Each pass inserts the hinted items, then any item of the first
         tier that is still worse, and then runs chains from the hinted items that remain. The patience doubles
-        with each pass. The quick passes are made even if the costs match already, since they may beat them.
+        with each pass. Passes up to `_QUICK_PATIENCE` are made even if the costs match already, since they
+        may find lower costs.
         """
         s = self.state
         tier = len(costs_to_match)
@@ -362,8 +366,9 @@ class Walk:
     def _fill(self, tier: int, items: Ints, deadline: Deadline) -> None:
         """Place absent items wherever they fit. If `tier` is beyond the last, the cost need not fall.
 
-        The items with the least size per cost come first. As many of them as the total free capacity could
-        hold are placed in reverse order, as in first-fit decreasing.
+        The items are sorted by increasing size per cost. Pending pods at the front of that order, as many as
+        the total free capacity could hold, are then reversed, so that the largest go first as in first-fit
+        decreasing.
         """
         s = self.state
         items = items[(s.node[items] == NONE) & s.movable[items]]
@@ -429,7 +434,7 @@ class Walk:
             self._run(search.CHAINS, starts, tier, steps=min(_BATCH, int(last_step - s.scalars[STEPS])))
 
     def _set_prices(self, given: Sequence[int]) -> bool:
-        """Follow the dual values of a tier's capacities, scaled to the overload penalties; False if none."""
+        """Load the capacities' dual values for the tier below the `given` costs; False if there are none."""
         s, prices = self.state, self._prices(given)
         if prices is not self._priced:
             self._priced = prices
