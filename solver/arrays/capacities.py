@@ -46,7 +46,7 @@ class Capacities:
     release : int64[V, D]
         The amount that evicting one pod of each victim class frees.
     uncounted : frozenset of int
-        Classes with device requests that no dimension describes.
+        The pod classes with device requests that no dimension describes.
     """
 
     free: Ints
@@ -136,7 +136,8 @@ def _static_volumes(problem: Problem) -> Iterator[_Dimension]:
             # A verdict is nonzero on the nodes where no volume can be provisioned.
             if not claim.shared and provisioning_verdicts(cluster, claim.requirements).all():
                 claims.setdefault(claim.requirements, Counter())[cls.index] += 1
-    # Volumes that the same nodes can access form an *access group*. A key here is pairs of volume and group.
+    # Volumes that the same nodes can access form an *access group*. For each set of matching volumes, given
+    # as pairs (volume, access group), count the claims that one pod of each class has for that set.
     demands: dict[frozenset[tuple[int, int]], Counter[int]] = {}
     for requirements, counts in claims.items():
         volumes = frozenset(

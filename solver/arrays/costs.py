@@ -36,7 +36,7 @@ Cost: TypeAlias = tuple[tuple[int, int], ...]
 _FORBIDDEN_COST: Final[Cost] = ((FORBIDDEN_TIER, 1),)
 
 _LevelOf: TypeAlias = "Callable[[int, int | None], int | None]"
-"""An eviction's level, from the victim's priority and, in a violation, its guard."""
+"""Gives an eviction's level from the victim's priority, and from its guard if it violates a PDB."""
 
 
 @dataclass(frozen=True)
@@ -121,8 +121,8 @@ def build_costs(problem: Problem, names: Sequence[str]) -> Costs:
         classes = [offset + v.index for v in victims]
         # Local search must not exceed this PDB if violations are limited, or if some victim may not violate.
         hard = limits.violations is not None or not all(k in violation for k in classes)
-        # The search does not know which victim violates. It takes the worst case, the cost with the lowest
-        # position, which is in the most important tier.
+        # The search does not know which victim violates, so it assumes the most expensive one. That is the
+        # `min`: a cost starts with its tier's position, and a lower position is a more important tier.
         excess_cost = _FORBIDDEN_COST if hard else min(violation[k] for k in classes)
         budgets.append(Allowance(max(budget.allowed, 0), classes, excess_cost))
     eviction_limits = []

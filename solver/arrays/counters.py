@@ -2,8 +2,9 @@
 
 A pod that has a constraint is its *carrier*, and a pod that the constraint selects is *matching*. A counter
 counts the matching pods in each domain, and restricts that count in every domain that contains a carrier.
-Classes are numbered as in the array model: pending classes first, then victim classes. A *fixed*
-pod is a running pod that no plan evicts.
+
+Classes are numbered as in the array model: pending classes first, then victim classes. A *fixed* pod is a
+running pod that no plan evicts.
 """
 
 from __future__ import annotations
@@ -108,7 +109,7 @@ class TopologyKeys:
             self._numbers[domains.tobytes()] = len(self.domains) - 1
 
     def number(self, ids: NDArray[np.integer]) -> int:
-        """Return the key of a partition, adding it if it is new."""
+        """Return the key of a partition, adding it if it is new. `ids` has each node's domain, or -1."""
         ids = np.asarray(ids, dtype=np.int32)
         raw = ids.tobytes()
         if raw not in self._numbers:
@@ -202,8 +203,8 @@ class _CounterBuilder:
     ) -> DomainCounter:
         """Keep the pending pods that a term matches out of the domains of its running carriers.
 
-        A counter restricts its carriers, so the `repelled` pods take that role, and it counts the running
-        ones.
+        A counter restricts only its own `carriers`, so the roles are swapped: the `repelled` pending classes
+        become the counter's carriers, and the running pods that have the term become its matching pods.
         """
         return DomainCounter(
             Rule.CEILING,

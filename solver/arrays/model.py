@@ -72,7 +72,8 @@ class ArrayModel:
     capacity : int64[N, D]
         Free capacity once all victims have left.
     overcommitted : bool[N, D]
-        Dimensions in which running pods exceed the capacity, so that `capacity` is too large.
+        Whether the running pods exceed the node's capacity. `capacity` counts that as exactly full, and so
+        overstates what evictions free.
     mask_of_class : int64[C]
         For each pod class, the index in `node_masks` of its feasible nodes.
     shares : Shares
