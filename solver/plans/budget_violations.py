@@ -34,6 +34,8 @@ class VictimKind(NamedTuple):
 class Charge:
     """One victim: the budgets that cover it, the cost if it violates them, and whether it may do so.
 
+    A budget is given by its index in `allowed`, the list of the disruptions that each budget still allows.
+
     The first nonzero entry of `cost` is positive, so removing a victim always improves a violating set.
     """
 
@@ -58,8 +60,8 @@ def violating_victims(
     Parameters
     ----------
     charges : sequence of Charge
-        In the order of their evictions. Of equally good sets, the one that the eviction API would refuse in
-        this order is chosen if it is among them; otherwise the last victims of each kind.
+        In the order of their evictions. If the victims that the Eviction API would refuse in this order are
+        a cheapest set, that set is chosen. Otherwise, among equivalent victims, the last ones violate.
     allowed : sequence of int
         The number of disruptions that each budget still allows.
     max_violations : int, optional

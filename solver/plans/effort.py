@@ -37,7 +37,8 @@ if TYPE_CHECKING:
 # The number of steps that are timed.
 _SAMPLE_STEPS: Final = 256
 
-# How often the initial state is built outside the sampled work; measured on generated racks and on openb.
+# How often the initial state is built outside the sampled work; measured on generated clusters with racks,
+# and on the openb trace.
 _INITIAL_STATES: Final = 4
 
 # The ratio of all work to the sampled work, measured on the same rounds. The sample omits some work, such as
@@ -114,7 +115,7 @@ def _unscheduled_seconds(
     if len(outcome.placed) == len(cluster.pending):
         return 0.0
     end = end_state(cluster, outcome)
-    # Each is either placed or explained in the plan, never both.
+    # The final plan either places such a pod or explains it, never both, so the larger estimate is taken.
     placing_seconds = seconds_per_step * _extra_placements(cluster, outcome, end)
     return max(placing_seconds, _diagnosis_seconds(cluster, outcome, end, greedy.cpu))
 
