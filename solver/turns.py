@@ -84,10 +84,13 @@ class Account:
 
 
 def tier_weights(values: Sequence[int], gaps: Sequence[int], stalls: Mapping[int, int]) -> dict[int, float]:
-    """Weight the open tiers, by position. `stalls` counts each tier's turns since its cost last fell.
+    """Return the weight of each open tier, by its position from 0.
 
-    A tier that still improves keeps most of the time, because each gain voids the work below it. The longer
-    it stalls, the more time those tiers get, especially if it is nearly closed.
+    `values` has each tier's value or cost, and `gaps` its distance from its bound. `stalls` counts each
+    tier's turns since its cost last fell.
+
+    A tier that still improves keeps most of the time, because each gain voids the work on the tiers below it.
+    The longer it stalls, the more time those get, especially if it is nearly closed.
     """
     weights = {}
     weight = 1.0

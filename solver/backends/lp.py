@@ -60,7 +60,7 @@ class LinearProgram:
         return np.arange(first, len(self.rows))
 
     def add_variable(self, cost: float, *entries: Entries, lower: float = 0, upper: float = math.inf) -> int:
-        """Add a variable and return its index."""
+        """Add a variable and return its index. Each of `entries` is (rows, its coefficients in them)."""
         variable = self._model.add_variable(lb=float(lower), ub=float(upper))
         if cost:
             self._model.objective.set_linear_coefficient(variable, float(cost))

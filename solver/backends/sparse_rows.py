@@ -152,7 +152,10 @@ def row_entry_positions(start: Ints, picked: Ints) -> tuple[Ints, Ints]:
 
 
 def min_max_by_group(groups: Ints, values: Ints, number: int) -> tuple[Ints, Ints]:
-    """Return the minimum and maximum of each group's non-negative values; an empty maximum is -1."""
+    """Return the minimum and maximum value of each of `number` groups; `values[i]` is in group `groups[i]`.
+
+    The values must not be negative. An empty group gets the largest int64 as its minimum, and the maximum -1.
+    """
     minima, maxima = np.full(number, np.iinfo(np.int64).max), np.full(number, -1)
     np.minimum.at(minima, groups, values)
     np.maximum.at(maxima, groups, values)
@@ -169,7 +172,10 @@ def rows_of(
     variable: int = 0,
     listener: ProgressListener = ignore_progress,
 ) -> Rows:
-    """Read constraints (linear, clauses, at-most-one) and variable domains from the given indices on."""
+    """Read a model's constraints (linear, clauses, at-most-one) and variable domains.
+
+    `constraint` and `variable` are the indices of the first ones to read; earlier ones are skipped.
+    """
     proto = model.proto
     new_variables = range(variable, len(proto.variables))
     domains = np.array([tuple(proto.variables[k].domain) for k in new_variables], dtype=np.int64).reshape(

@@ -1,6 +1,7 @@
 """Lower bounds from dual values that remain valid despite floating-point rounding.
 
-For any dual values y, the Lagrangian
+The LP minimises c·x subject to `floor_r <= (Ax)_r <= ceiling_r` for each row r, and `low_j <= x_j <= high_j`
+for each variable j. For any dual values y, the Lagrangian
 
     Σ_r (y_r·floor_r if y_r > 0 else y_r·ceiling_r) + Σ_j min(d_j·low_j, d_j·high_j),    d = c − Aᵀy
 
@@ -51,7 +52,7 @@ def _usable_duals(rows: Rows, duals: Floats) -> tuple[Floats, Floats]:
 
 
 def reduced_costs(columns: Sparse, cost: Ints, duals: Floats) -> tuple[Floats, Floats]:
-    """Bound c − Aᵀy from below and above; `columns` is Aᵀ."""
+    """Return a lower and an upper bound on each variable's reduced cost, c − Aᵀy; `columns` is Aᵀ."""
     variable, size = columns.row, len(cost)
     products = columns.value.astype(float) * duals[columns.column]
     reduced = cost - np.bincount(variable, weights=products, minlength=size)

@@ -33,8 +33,8 @@ if TYPE_CHECKING:
 class Part:
     """Pending pods that can be planned independently, and their feasible nodes.
 
-    `weight` counts (class, node) pairs, to estimate the model's size. `own_moves` says whether claim
-    deallocations belong to this part.
+    `weight` counts (class, node) pairs, to estimate the model's size. `own_moves` says whether the steps that
+    name no pod, the deallocations of ResourceClaims, belong to this part.
     """
 
     pods: tuple[int, ...]
@@ -86,7 +86,7 @@ def merged(parts: Iterable[Part], min_weight: int) -> list[Part]:
 
 
 class _ComponentLabels:
-    """Components of nodes and classes under construction, as one label for each."""
+    """Labels each node and class with its component so far. `_label` has the nodes, and then the classes."""
 
     def __init__(self, nodes: int, classes: int) -> None:
         self._nodes = nodes

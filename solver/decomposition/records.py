@@ -1,8 +1,8 @@
 """Add up the search histories of a round's independent parts into the history of the round.
 
-A history is a list of *points*, each a tier's value and bound at some time. The parts' bounds for a tier are
-added only while every part has proven the higher tiers; otherwise their trivial bounds are. The final bounds
-(`search.bounds_of_parts`) can be tighter.
+A history is a list of *points*, each a tier's value and bound at some time. The round's bound for a tier is
+the sum of the parts' bounds while every part has proven the higher tiers, and otherwise the sum of their
+trivial bounds. The final bounds (`search.bounds_of_parts`) can be tighter.
 """
 
 from __future__ import annotations

@@ -3,16 +3,16 @@
 `search_round` is the entry point. If there are several parts, `_PartSearches` runs them on an engine and
 combines the results. *Greedy* is kube-scheduler's plan. The rest of this text shows why adding up is exact.
 
-Let X be the product of the parts' sets of admissible plans X_k (`solver.decomposition.components`), and v the
-vector of tiers as costs. Every tier is a sum over the parts, plus a constant c that is the empty
-plan's value:
+Let X_k be the admissible plans of part k (`solver.decomposition.components`), and X their product: the plans
+of the round. Let v(x) be the costs of plan x, tier by tier. Every tier is a sum over the parts, plus a
+constant c that is the empty plan's value:
 
     v(x) = c + Σ_k v_k(x_k)
 
-**Values.** Vectors of integers with the lexicographic order are an ordered group: a < b implies a + d < b +
-d. If x*_k is best in X_k, then v_k(x*_k) <= v_k(x_k) for each k, and adding these up keeps the order: v(x*)
-<= v(x) for every x in X. So the union of the parts' best plans is optimal in all tiers. Likewise, if each
-part's plan is no worse than greedy's in that part, the union is no worse than greedy's plan.
+**Values.** Addition keeps the lexicographic order of vectors: a < b implies a + d < b + d. If x*_k is best in
+X_k, then v_k(x*_k) <= v_k(x_k) for each k, and adding these up gives v(x*) <= v(x) for every x in X. So the
+union of the parts' best plans is optimal in all tiers. Likewise, if each part's plan is no worse than
+greedy's in that part, the union is no worse than greedy's plan.
 
 **PDB violations.** These add up too: if a PDB can be exceeded, all its possible victims are in one part.
 
@@ -103,9 +103,9 @@ def search_round(
 ) -> RoundResult:
     """Search a round, split into parts if several reach the weight `min_weight` (default `MIN_PART_WEIGHT`).
 
-    `greedy` is a candidate wherever it is admissible. `start` is the round's start on the monotonic clock.
-    The bounds of `warm_start` apply only if the round is not split. `head_start` is a local search of the
-    round that already runs.
+    `greedy` is the starting plan, and is repaired if it is inadmissible. `start` is the round's start on the
+    monotonic clock. The bounds of `warm_start` apply only if the round is not split. `head_start` is a local
+    search of the round that is already running.
     """
     deadline = Deadline(start + options.time_limit)
     try:

@@ -99,11 +99,11 @@ class Neighbourhoods:
     def update(self, variables: Ints, change: Ints) -> None:
         """Update the unscheduled pods and the free capacity after some counts and evictions changed."""
         index = self.variable_index
-        row = index.class_of(variables)
-        node, is_placement = index.node_of(variables), row < len(self._sizes)
-        np.subtract.at(self._unplaced, row[is_placement], change[is_placement])
+        classes = index.class_of(variables)  # victim classes are numbered after the pod classes
+        node, is_placement = index.node_of(variables), classes < len(self._sizes)
+        np.subtract.at(self._unplaced, classes[is_placement], change[is_placement])
         for r, request in enumerate(self._usage.T):
-            np.subtract.at(self._capacity[r], node, request[row] * change)
+            np.subtract.at(self._capacity[r], node, request[classes] * change)
 
     def draw(self) -> tuple[NeighbourhoodOperator, Ints]:
         """Choose an operator and let it choose nodes."""
@@ -215,7 +215,7 @@ class Neighbourhoods:
         ]
 
     def _domains_in_model(self, ids: Ints) -> Ints:
-        """Return the domains that contain a node of the model."""
+        """Return the domains that contain a node of the model. `ids` has each node's domain, or -1."""
         domains = ids[self.variable_index.nodes]
         return np.unique(domains[domains >= 0])
 

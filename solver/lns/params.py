@@ -14,8 +14,8 @@ class LnsParams:
     min_size: int = 2
     max_size: int = 400
     growth: float = 1.02  # factor on an operator's size after a step is solved optimally within its target
-    shrinkage: float = 0.9  # factor after a step is not solved optimally, or takes `slow_factor` targets
-    slow_factor: float = 3
+    shrinkage: float = 0.9  # factor after a step is not solved optimally, or is slow
+    slow_factor: float = 3  # a step is slow if it takes more than this multiple of its target time
     step_seconds: float = 0.02  # target time of a step; grows at a stall, shrinks after an improvement
     max_step_seconds: float = 0.5
     step_seconds_growth: float = 2

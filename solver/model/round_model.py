@@ -176,7 +176,10 @@ class RoundModel:
             yield from zip(devices.decision_variables(), solution.devices.values, strict=True)
 
     def _outside(self, variable: cp_model.IntVar, value: int, *, or_below: bool) -> list[cp_model.IntVar]:
-        """Return literals that force a variable above a value and, if `or_below` is set, below it."""
+        """Return a literal that forces a variable above a value and, with `or_below`, one for below it.
+
+        A literal is omitted if the variable's domain has no such value.
+        """
         # Copy to a list: CP-SAT's repeated fields return 0 for a negative index.
         low, *_, high = list(variable.proto.domain)
         ranges = [(value + 1, high), (low, value - 1)] if or_below else [(value + 1, high)]
@@ -249,8 +252,8 @@ class RoundModel:
     ) -> SearchResult:
         """Optimise adjacent tiers as one weighted sum, which the caller keeps within `WEIGHT_LIMIT`.
 
-        `listener` receives the first tier's value and bound at each new solution. By default all workers
-        search. A single worker is deterministic unless it times out.
+        `listener` receives the first tier's value and bound at each new solution. If `workers` is 0, the
+        options give their number. A single worker is deterministic unless it times out.
         """
         model = self.context.model
         objective = WeightedSum([self.goals[n] for n in names])

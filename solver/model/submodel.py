@@ -147,7 +147,7 @@ class Triplets:
         return Triplets(self.row[is_selected], self.column[is_selected], self.value[is_selected])
 
     def activities(self, x: Ints, rows: int) -> Ints:
-        """Value of each row."""
+        """Return the value of each row at `x`; `rows` is the number of rows."""
         return _row_totals(self.row, self.value * x[self.column], rows)
 
     def activity_range(self, low: Ints, high: Ints, rows: int) -> tuple[Ints, Ints]:

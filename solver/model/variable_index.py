@@ -78,7 +78,10 @@ class VariableIndex:
         return self._by_node[row_entry_positions(self._start, nodes)[0]]
 
     def unit_evictions(self, nodes: Ints) -> tuple[Ints, Ints]:
-        """Return the evictions of the groups on `nodes` that are evicted whole: variables and nodes."""
+        """Find the groups that are evicted whole and have a member on `nodes`.
+
+        Return the eviction variables of all their members, on any node, and the node of each.
+        """
         units = self._unit[np.isin(self.victim_node[self._in_unit], nodes)]
         positions = self._in_unit[np.isin(self._unit, units)]
         return self.evictions[positions], self.victim_node[positions]

@@ -284,7 +284,10 @@ class _Relocation:
     def _score(
         self, pod: int, current: int, candidates: Ints, only_plugins: Sequence[str] | None = None
     ) -> tuple[Ints, Ints]:
-        """Return the candidates to which an unbound pod may move, then its `current` node, with scores."""
+        """Return the candidate nodes to which an unbound pod may move, and their scores.
+
+        Its `current` node is always included, as the last one.
+        """
         nodes = candidates[self._allowed(pod, current)[candidates]]
         nodes = np.append(nodes[nodes != current], current)
         by_plugin = framework_for(self._cluster, pod).score(self._state, pod, nodes) if len(nodes) > 1 else {}
@@ -322,7 +325,8 @@ class _Relocation:
     def _allowed(self, pod: int, origin: int) -> Bools:
         """Return the nodes to which an unbound pod may move from `origin`.
 
-        It must stay in every topology domain on which a tier, its group or another pod's affinity depends.
+        The pod must stay in its domain of every topology key that a tier, its pod group or another pod's
+        affinity depends on.
         """
         cluster = self._cluster
         allowed = nodes_for_member(cluster, self._state, pod)
