@@ -99,7 +99,7 @@ class _CopySolver:
     start : float
         The time at which `search.time_limit` began.
     copy_limits : tuple
-        The numbers of copies beyond which the user or the API server wants no more.
+        The most copies that the user asks for (None for no limit), and the most that the API server admits.
     """
 
     snapshot: Snapshot
@@ -112,7 +112,7 @@ class _CopySolver:
     _ungrouped_by_copies: dict[int, UngroupedResult] = field(default_factory=dict, init=False)
 
     def solve(self, n_copies: int, share: float) -> _SolvedCopies:
-        """Solve the round with some copies, in a share of the time that the ungrouped search leaves."""
+        """Solve the round with `n_copies`. It gets a `share` of the time left after the ungrouped search."""
         round_ = self.template.add_copies(self.snapshot, n_copies)
         ungrouped = self._solve_ungrouped(round_, n_copies)
         warm_start = None if ungrouped is None else ungrouped.gang_outcome
@@ -220,7 +220,9 @@ def _solve_until_proven(
 ) -> _SolvedCopies:
     """Solve rounds until the maximum is proven or the time is up; return the last that was solved.
 
-    If all copies fit, they are doubled. If an unproven round had only a `share` of the time, it gets all.
+    `solve_copies` takes a number of copies and a share of the remaining time, at first `n_copies` and
+    `share`. If all copies fit, their number is doubled. If an unproven round had a share below 1, it is
+    solved again with all the time.
     """
     solved: _SolvedCopies | None = None
     while True:
@@ -261,7 +263,10 @@ def _beyond_greedy(
     listener: ProgressListener,
     deadline: Deadline,
 ) -> int:
-    """Return a number of copies that greedy cannot place in full, unless `max_copies` or time ends first."""
+    """Double the copies until greedy cannot place them all, and return their number.
+
+    The doubling also ends at `max_copies`, or if time is short.
+    """
     n_copies = min(max_copies, FIRST_COPIES)
     while n_copies < max_copies:
         round_start = monotonic()

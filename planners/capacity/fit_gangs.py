@@ -1,8 +1,8 @@
 """Speed up `fit` for gangs, by first counting their members as *ungrouped* pods, without their pod group.
 
 If no pod is evicted and a gang may span all nodes, no filter depends on gang membership: a gang's m members
-are equivalent to m ungrouped pods. Every plan with gangs is also a plan with ungrouped pods, so a bound on
-those bounds the members. A plan with p ungrouped pods yields one with p // m gangs, if it replays.
+are equivalent to m ungrouped pods. So if at most p ungrouped pods fit, at most p // m gangs do. Conversely, a
+plan with p ungrouped pods yields one with p // m gangs, provided that it passes the replay.
 
 Ungrouped pods form one class of the model, whereas each gang forms its own, so the search is faster. See
 docs/fit.md.
@@ -45,7 +45,10 @@ class UngroupedResult:
     gang_outcome: Outcome | None
 
     def max_gangs(self, plan: Plan, template: Template) -> int | None:
-        """Return an upper bound on the gangs, with the higher levels fixed; None if unknown."""
+        """Return an upper bound on the gangs, given `plan`, the plan with gangs; None if unknown.
+
+        The bound carries over only if each higher tier is proven here, and has the same value in `plan`.
+        """
         name = tiers.scheduled(template.level)
         for ungrouped_tier, gang_tier in zip(self.plan.tiers, plan.tiers, strict=False):
             if ungrouped_tier.name == name:

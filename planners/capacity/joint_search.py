@@ -145,8 +145,8 @@ class JointModel(Method):
             result, counts = master.search(deadline)
             state.interrupted |= result.interrupted
             if result.infeasible:
-                # If the best purchase is excluded, no other one exists, so the best plan is optimal. If it is
-                # not, the model has rejected a valid plan: it is then no relaxation, and proves nothing.
+                # No other purchase exists. If the best is among the excluded, its plan is optimal. Otherwise
+                # the model has rejected a valid plan, so it is no relaxation, and proves nothing.
                 if state.best_purchase in master.excluded:
                     self._record_bounds(state.incumbent.valuation.by_name())
                 break
@@ -180,7 +180,9 @@ class JointModel(Method):
 def bounds_of_all_purchases(best: Sequence[TierValue], master_bounds: Mapping[str, int]) -> dict[str, int]:
     """Turn the master problem's bounds into bounds for all purchases, including the excluded ones.
 
-    Those are proven no better than the `best` plan. The result ends at the first tier that has a gap.
+    `best` has the tiers of the best plan, and no excluded purchase is better than that plan. So a tier's
+    bound is the master's bound or the best plan's value, whichever is better. The result ends with the first
+    tier in which another purchase may still beat the best plan.
     """
     bounds: dict[str, int] = {}
     for tier in best:

@@ -79,6 +79,10 @@ class ConsolidationRequest:
 
         Parameters
         ----------
+        snapshot : Snapshot
+            The cluster of the round: that of `expanded`, or a relaxed copy of it.
+        expanded : ExpandedCluster
+            Supplies the names of the new nodes of each offer.
         prepaid : bool
             Whether new nodes are paid for even if they end up empty.
         """

@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 _BASELINE_SHARE: Final = 0.1
 _PURCHASE_SHARE: Final = 0.4  # for one of several purchases
 _RELAXATION_SHARE: Final = 0.05
-# Multiples of `trial_seconds`: the time to build the round after one purchase.
+# Multiples of `trial_seconds`, which is the time that building the round after one purchase takes.
 _TRIALS_PER_PURCHASE: Final = 3  # the minimum for searching one purchase
 _TRIALS_FOR_ANSWER: Final = 4  # reserved for building the result document
 
@@ -119,7 +119,8 @@ class AggregateBounds(Method):
     def __init__(self, state: ConsolidationState, purchases: list[Counts]) -> None:
         super().__init__(state)
         self._purchases = purchases
-        self._bounded: set[tuple[int, ...]] = set()  # the costs above each tier that has been bounded
+        # `state.costs[:tier]` at each turn so far. The length identifies the tier that the turn bounded.
+        self._bounded: set[tuple[int, ...]] = set()
         self._limits = PurchaseLimits(state.request.provisioning.catalogue, budget=None)
 
     @cached_property
@@ -136,7 +137,7 @@ class AggregateBounds(Method):
         return MoveRelaxation(problem, state.names, copies), nodes_by_offer
 
     def _bound_placements(self) -> None:
-        """Bound the placed pods of each priority by those that an existing node or an offer accepts."""
+        """Bound the placed pods of each priority: a pod counts only if some node or offer accepts it."""
         state, provisioning = self.state, self.state.request.provisioning
         problem, _ = state.problem_with_sample_nodes
         pods = problem.cluster.pods

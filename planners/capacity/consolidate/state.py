@@ -79,8 +79,8 @@ class ConsolidationState(BuyingState):
     best : PurchasePlan
         The best plan, with its purchase.
     plan_by_purchase : dict
-        By purchase: the initial plans, and each later one that was the best when it was found. The rounds of
-        other purchases are not kept.
+        Purchase -> its plan. It has the plans with which the search starts, and each later plan that was the
+        best when it was found. Any other purchase needs its round built again.
     """
 
     request: ConsolidationRequest
@@ -90,7 +90,7 @@ class ConsolidationState(BuyingState):
     _searches: int = field(default=0, init=False)
 
     def evaluate(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
-        """Return the tiers of `best`, for `update_incumbent`. The arguments cannot describe a purchase."""
+        """Return the tiers of `best`, for `update_incumbent`. The arguments are ignored."""
         return ObjectiveVector(self.best.tiers, {}, within_limits=True)
 
     def trivial_bound(self, name: str) -> int:

@@ -1,8 +1,10 @@
 """A greedy covering heuristic that chooses further nodes for pods that stay pending.
 
-Each step takes the *first* class of pods that is left: that of the highest priority, and then the largest. It
-fills one node of each offer, starting with that class. Of the nodes that hold such a pod, it adds the one
-that holds the most for its price. Array shapes use C for pod classes and K for offers.
+Classes of equivalent pods are sorted by priority and then by the size of a pod, highest first. Each step
+fills one empty node of each offer (a kind of node that can be bought) with the remaining pods, in that order.
+Among the nodes that take a pod of the first class, it adds the one that holds the most for its price.
+
+Array shapes use C for pod classes and K for offers.
 """
 
 from __future__ import annotations
@@ -58,7 +60,7 @@ class Covering:
         # A pod's size is its share of the total demand, summed over the dimensions.
         size = self._demand @ (1 / np.maximum(pods @ self._demand, 1)) + 1e-9
         order = np.lexsort((-size, -self._priority))
-        spreads_nodes = not self._colocated[pods > 0].any()
+        should_spread_nodes = not self._colocated[pods > 0].any()
         added: list[int] = []
         while len(active := order[pods[order] > 0]):
             classes = active[:: 1 + len(active) // _MAX_CLASSES]
@@ -66,8 +68,8 @@ class Covering:
             useful = np.flatnonzero(contents[0])  # the offers that hold a pod of the first class
             # Rounding keeps floating-point noise from deciding between equally good offers.
             price_per_size = np.round(self._prices[useful] / (size[classes] @ contents)[useful], 3)
-            # Among those, prefer the least bought, which spreads the nodes over zones.
-            tie_breaker = np.array(counts)[useful] if spreads_nodes else np.zeros_like(useful)
+            # At equal price per size, prefer the least bought offer, which spreads the nodes over zones.
+            tie_breaker = np.array(counts)[useful] if should_spread_nodes else np.zeros_like(useful)
             for offer in useful[np.lexsort((tie_breaker, price_per_size))].tolist():
                 larger = self._limits.with_one_node([offer], counts)
                 is_within_limits = larger != counts
@@ -81,7 +83,11 @@ class Covering:
         return added
 
     def _fill(self, classes: Ints, pods: Ints, pod_limits: Ints) -> Ints:
-        """Return the pods of some classes that one node of each offer holds, first fit; (classes, K)."""
+        """Fill one empty node of each offer with pods of `classes`, in that order.
+
+        `pods` has the pods to place by class, and `pod_limits` the most on one node by class and offer. Entry
+        [j, k] of the result is the number of pods of `classes[j]` on the node of offer k.
+        """
         free: Floats = self._capacity.copy()
         contents = np.minimum(pod_limits[classes], pods[classes, None])
         for row, demand in zip(contents, self._demand[classes], strict=True):
@@ -92,7 +98,7 @@ class Covering:
 
 
 def _is_colocated(sample: OfferSample, pod: int) -> bool:
-    """Whether a pod must share a domain of several nodes with others, so that its nodes should too."""
+    """Whether a gang or affinity ties a pod to a domain such as a zone. New nodes should then not spread."""
     cluster = sample.problem.cluster
     group = group_of(cluster, pod)
     terms = required_affinity(cluster, pod)

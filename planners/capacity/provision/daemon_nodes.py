@@ -58,7 +58,8 @@ def _nodes_for_spread(
     # A count class is a set of pods that selectors cannot tell apart.
     pods_by_count_class = np.bincount(cluster.count_class_of)
     count_classes_by_offer = [cluster.count_class_of[daemons].tolist() for daemons in daemons_by_offer]
-    # New nodes that host a pod or that a group must have. Their daemons raise the count to be matched.
+    # The most nodes that are bought for another reason: to host a pod, or for a group's minimum size. Their
+    # daemons may all be in the fullest domain.
     other_nodes = sum(len(cls.pods) for cls in problem.classes) + minimum_nodes
     max_nodes = [0] * len(daemons_by_offer)
     multi_node_constraints: set[Hashable] = set()  # those that count a daemon in domains of several nodes

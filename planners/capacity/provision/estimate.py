@@ -74,7 +74,8 @@ class Estimator:
     def _ranked_offers(self, pods: Sequence[str], expander: Expander) -> list[int]:
         """Return the offers that accept some of `pods`, the most promising first.
 
-        The expander's score is estimated from total demand and capacity. The zones alternate in the result.
+        The expander's score is estimated from total demand and capacity. The result has the best offer of
+        each zone, then the second best of each zone, and so on.
         """
         sample, offers = self._sample, self._provisioning.catalogue.offers
         problem, pod_keys = sample.problem, {*pods}

@@ -76,7 +76,7 @@ class PurchaseSearch(NodeExchange):
         return is_best
 
     def restart(self, packing: Packing) -> None:
-        """Return to a worse packing, because the filters rejected the best."""
+        """Make `packing` the best although it is worse, because the filters rejected the previous best."""
         self.best, self.costs = packing, self._supply.costs(packing)
         self.count_successes_as_failures()  # or the same exchanges would lead back to the rejected packing
 
@@ -88,14 +88,14 @@ class PurchaseSearch(NodeExchange):
     def start_from(self, hint: Packing, deadline: Deadline) -> bool:
         """Pack a purchase, and add nodes while that places more pods; return whether that is the best.
 
-        The work is done in passes. Each starts from the best packing of the last, without its empty nodes.
-        They end when one places no further pod, or does so only after the deadline.
+        The work is done in passes of `_add_nodes`, which also decides whether another pass follows. Each
+        further pass starts from the packing with the most pods so far, without its empty nodes.
         """
         current = self._pack(hint, self._all_placed, deadline.remaining / 2)
         best = current
         while True:
-            best, is_worth_repeating = self._add_nodes(current, best, deadline)
-            if not is_worth_repeating:
+            best, needs_next_pass = self._add_nodes(current, best, deadline)
+            if not needs_next_pass:
                 return self._keep_and_trim(best)
             current = self._supply.without_empty_nodes(best)
 
@@ -105,23 +105,28 @@ class PurchaseSearch(NodeExchange):
         Each step adds nodes for the unplaced pods, and packs again. To stop buying where it does not help, a
         class is barred from the zones of those nodes if over half of its unplaced pods remain unplaced.
 
-        When no allowed offer is left, a pass that has placed more pods ends. Any other pass gets one more
-        chance: it adds nodes for the pods that block or support the unplaced ones.
+        The pass is the last one if it places all pods, or becomes too expensive to be the best. Otherwise it
+        reaches a step at which no node can be added, and the first of these cases applies:
+
+        1. It has placed more pods than `best`, the latest of them before the deadline: another pass follows.
+        2. It has not tried *indirect help* yet: it adds nodes for the pods that block or support the unplaced
+           ones, and goes on. If there are no such nodes, it is the last pass.
+        3. It is the last pass.
         """
         supply, covering = self._supply, self._covering
         zone_of_offer = self.zones[supply.sample.nodes]
         allowed = np.ones(covering.pod_limits.shape, dtype=np.bool_)  # by class and offer
-        deserves_next_pass = False
-        has_had_last_chance = False
+        has_gained_in_time = False
+        has_tried_indirect_help = False
         while (unplaced := supply.unplaced_by_class(current)).any() and not self._is_too_expensive(current):
             counts = supply.counts(current.offers)
             added = covering.additional_nodes(counts, unplaced, allowed)
-            if not added and deserves_next_pass:
+            if not added and has_gained_in_time:
                 return best, True
-            if not added and not has_had_last_chance:
+            if not added and not has_tried_indirect_help:
                 added = covering.additional_nodes(counts, self._blocking_pods(current, unplaced))
                 added += self._nodes_for_supporters(self._with_nodes(current, added), unplaced)
-                has_had_last_chance = True
+                has_tried_indirect_help = True
             if not added:
                 break
             current = self._pack(self._with_nodes(current, added), self._all_placed, self._attempt_seconds)
@@ -130,17 +135,22 @@ class PurchaseSearch(NodeExchange):
             allowed[np.ix_(is_mostly_unplaced, is_in_tried_zone)] = False
             if self._level_costs(current) < self._level_costs(best):
                 best = current
-                deserves_next_pass = not deadline.expired
+                has_gained_in_time = not deadline.expired
         return best, False
 
     def _with_nodes(self, packing: Packing, offers: Sequence[int]) -> Packing:
         return self._supply.with_nodes_exchanged(packing, closing=(), opening=offers)
 
     def _blocking_pods(self, packing: Packing, unplaced: Ints) -> Ints:
-        """Count, by class, some pods that could leave an existing node which an unplaced pod may use."""
+        """Choose some placed pods at random that could make way for the unplaced ones; count them by class.
+
+        Such a pod fits on an offer, and is now on an existing node that an unplaced pod may use. `unplaced`
+        has the number of unplaced pods of each class.
+        """
         supply, model = self._supply, self.model
         masks = [model.node_masks[k] for k in np.unique(model.mask_of_class[unplaced > 0])]
         is_usable = np.logical_or.reduce(masks)  # by node of the sample: whether an unplaced pod may use it
+        # A packing lists the existing nodes first, so an index into `supply.existing` is also a position.
         is_blocking = np.isin(packing.nodes, np.flatnonzero(is_usable[supply.existing]))  # by pod
         fits_an_offer = self._covering.pod_limits[supply.pod_class].any(axis=1)  # by pod
         pods = np.flatnonzero(is_blocking & fits_an_offer)
@@ -237,12 +247,17 @@ class PurchaseSearch(NodeExchange):
         return gained
 
     def _pack(self, hint: Packing, level_costs: Sequence[int], seconds: float) -> Packing:
-        """Place pods on the nodes of a hint, until it reaches `level_costs` or the time is up."""
+        """Place pods on the nodes of `hint`, starting from its placement, for at most about `seconds`.
+
+        `level_costs` says how many placed pods are enough, negated: (-5, -2) stops the search once 5 pods of
+        the highest priority and 2 of the next have a node.
+        """
         supply = self._supply
         if not len(supply.existing) + len(hint.offers):
             return hint
         priced = supply.fixed_model(hint.offers)
-        # Our cost of a level is minus its placed pods, whereas the model's cost is its unplaced pods.
+        # The model counts unplaced pods instead. For a level of 8 pods, our cost -5 means 5 placed pods, and
+        # becomes the target "at most 3 unplaced".
         min_placed = [-cost for cost in level_costs]
         targets = [
             priced.max_cost_of_value(name, placed)
@@ -250,14 +265,17 @@ class PurchaseSearch(NodeExchange):
         ]
 
         def target_of_tier(costs_above: Sequence[int]) -> int:
+            """Return the target of the tier that follows those with `costs_above`."""
             index = len(costs_above)
             return targets[index] if index < len(targets) else _ALWAYS_MET
 
         local = LocalSearch(priced.model, self.kernel, seed=int(self.random.integers(2**24)))
-        local.lower_bound = target_of_tier  # it stops a tier at its lower bound, so that serves as a target
+        # `LocalSearch` stops improving a tier once it reaches `lower_bound`. The targets are no true bounds,
+        # but passing them as such makes it stop as soon as enough pods are placed.
+        local.lower_bound = target_of_tier
         deadline = Deadline.after(seconds)
-        all_nodes = priced.choice.always_in_use  # the purchase is fixed, so this mask is all true
-        shared_devices = hint.cards
+        all_nodes = priced.choice.always_in_use  # all True: `fixed_model` leaves no node optional
+        shared_devices = hint.cards  # by pod: a bit mask of the shared devices, such as GPUs, that it uses
         local.construct(priced.assignment(hint.nodes, in_use=all_nodes, cards=shared_devices), deadline)
         for index, target in enumerate(targets):
             if local.best is not None and local.best.costs[index] > target and not deadline.expired:

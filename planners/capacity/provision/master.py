@@ -5,7 +5,8 @@ capacity, and a domain without nodes does not count. A solution is a purchase an
 add only necessary conditions, so the optimum bounds every purchase. A round then evaluates the purchase; if
 it provably places fewer pods, a no-good cut excludes it and the model is solved again.
 
-Copies of one offer are equivalent, so they are bought in order.
+The model has several equivalent nodes of each offer, its *copies*. To remove that symmetry, a copy can be
+bought only if the previous one is.
 """
 
 from __future__ import annotations

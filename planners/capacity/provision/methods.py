@@ -56,7 +56,7 @@ _LOCAL_SEARCH_SECONDS_PER_POD: Final = 2e-4
 # The first turn of `BestRound`: time to search, plus time to set up and replay, in units of `trial_seconds`.
 _ROUND_SEARCH_SECONDS: Final = 1
 _ROUND_TRIALS: Final = 4
-# A model that was built for a price limit is reused while that limit is within this factor of the best price.
+# `PricedPurchases` reuses a model while the model's price limit is at most this many times the best price.
 _REUSE_FACTOR: Final = 1.3
 
 
@@ -135,7 +135,10 @@ class AggregateBounds(_PurchaseMethod):
         self._solve(PRICE, self.state.values_above(price_tier), deadline)
 
     def _bound_all_tiers(self, tier: int, deadline: Deadline) -> None:
-        """Bound the price of placing the most pods, and the nodes at that price. Queue the purchase."""
+        """Bound the price of placing the most pods, and the nodes at that price.
+
+        The relaxation's purchase goes to `starts`. `tier` only decides how much time the nodes get.
+        """
         state = self.state
         placed = [(name, state.trivial_bound(name)) for name in state.supply.level_tiers]  # all pods
         cheapest = self._solve(PRICE, placed, deadline)
@@ -162,7 +165,10 @@ class AggregateBounds(_PurchaseMethod):
             self._starts.append(state.supply.packing_without_pods(self._relaxation.purchase(copies_in_use)))
 
     def _bound_placements(self, deadline: Deadline) -> list[tuple[str, int]]:
-        """Return each level's name and its most placed pods, if the levels above attain their bounds."""
+        """Return each level's tier name and an upper bound on its placed pods.
+
+        Each bound assumes that the levels above place as many pods as their own bounds allow.
+        """
         state = self.state
         bounds: list[tuple[str, int]] = []
         for tier, name in enumerate(state.supply.level_tiers):
@@ -282,7 +288,7 @@ class PricedPurchases(PricedSearch):
         return next((limit for limit in earlier_limits if price <= limit <= _REUSE_FACTOR * price), price)
 
     def has_model_for(self, tier: int) -> bool:
-        """Whether the model has few enough nodes. It minimises new nodes only once the price is proven."""
+        """Whether the model has few enough nodes. `NEW_NODES_TIER` also waits until the price is closed."""
         state = self.state
         if state.local_search is None or (state.names[tier] == NEW_NODES_TIER and any(state.gaps()[:tier])):
             return False

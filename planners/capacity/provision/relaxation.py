@@ -49,7 +49,10 @@ class _NodeType:
     max_nodes: int = 0
 
     def dominates(self, other: _NodeType, sizes: Ints) -> bool:
-        """Whether it can replace every node of a type that costs no less, given the classes' sizes."""
+        """Whether a node of this type can replace each node of `other`, which must cost at least as much.
+
+        `sizes` has the number of pods in each class.
+        """
         # It cannot run out if it has a node for each pod that it accepts.
         is_unlimited = self.max_nodes >= sizes[self.pod_limits > 0].sum()
         return bool(

@@ -54,9 +54,10 @@ class OfferSample:
 
     @cached_property
     def placeable(self) -> list[tuple[int, ...]]:
-        """For each class, as many of its pods as any purchase can place. They are equivalent, so any will do.
+        """For each class, its first n pods, where n is an upper bound on those that any purchase places.
 
-        Topology spread limits them if domains are fewer than minDomains, or if nothing is offered in one.
+        n is 0 if no node or offer accepts the class. Topology spread lowers n if there are fewer domains than
+        minDomains, or if some domain has no offer.
         """
         problem = self.problem
         pods = [cls.pods if cls.mask.any() else () for cls in problem.classes]
@@ -67,7 +68,8 @@ class OfferSample:
             max_pods = _max_new_pods(group, is_new)
             if max_pods is None:
                 continue
-            # The limit applies to classes that have the constraint, match it, and count on all their nodes.
+            # The limit applies to a class that has the constraint and matches its selector, unless the class
+            # can go to a node that the constraint does not count.
             for cls in group.self_matching_carriers:
                 uncounted_nodes = cls.mask & ~group.eligible & (group.domain_of >= 0)
                 if not uncounted_nodes.any():
@@ -91,6 +93,8 @@ def _max_new_pods(group: SpreadGroup, is_new: Bools) -> int | None:
 
     A domain in which nothing is offered cannot gain capacity. If it can hold 3 matching pods and maxSkew is
     1, then the minimum over the domains is at most 3, and no domain can have more than 4.
+
+    `group` is the constraint, and `is_new` marks the sample's nodes that stand for offers.
     """
     domains = [list(group.members(d)) for d in group.domains]  # the nodes of each
     # By node: the matching pods that run now. Provisioning evicts no pod, so all of them are `fixed`. A new

@@ -60,11 +60,12 @@ class PurchaseResult:
     Attributes
     ----------
     bounds : dict
-        By tier, each given the best values above it; `price` is in millionths.
+        By tier name: a bound for the plans that equal the best in the higher tiers. `price` is in millionths.
     autoscaler_purchases : dict
         Each expander's purchase, with kube-scheduler's plan.
     unsteered : PurchaseEvaluation or None
-        If kube-scheduler places fewer pods on the best purchase: one on which it places as many.
+        A purchase on which kube-scheduler by itself places as many pods as the best plan. None if it does so
+        on the best purchase already, or if no such purchase was found.
     """
 
     best: PurchaseEvaluation
@@ -197,7 +198,7 @@ def _improve(state: PurchaseState, autoscaler_packing: Packing) -> None:
         schedule(state, methods(state, starts))
     except KeyboardInterrupt:
         state.interrupted = True
-    is_untried = bool(starts)  # the autoscaler's packing is at the bottom of the stack
+    is_untried = bool(starts)  # the autoscaler's packing is popped last, so it is untried if any is left
     if is_untried and state.local_search is not None and not state.places_max_pods:
         # It may place more pods than kube-scheduler did on the same purchase.
         state.local_search.keep_if_best(autoscaler_packing)

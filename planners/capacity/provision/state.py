@@ -84,7 +84,7 @@ class PurchaseState(BuyingState):
             )
 
     def evaluate(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
-        """Return the tiers of `best`, for `update_incumbent`. The arguments cannot describe a purchase."""
+        """Return the tiers of `best`, for `update_incumbent`. The arguments are ignored."""
         best = self.best
         placed = (
             TierValue(name, "max", n)
@@ -187,7 +187,11 @@ class PurchaseState(BuyingState):
     def try_purchase(
         self, counts: Counts, hint: Mapping[str, str] | None = None, seconds: float = 0
     ) -> PurchaseEvaluation:
-        """Solve the round after a purchase, with some seconds for its search, and keep it unless worse."""
+        """Solve the round after a purchase, and keep the result unless it is worse than the best.
+
+        `hint` maps pod keys to the node names from which the search starts. `seconds` is the time for the
+        search, in addition to `trial_seconds`.
+        """
         with uninterrupted():  # the search's deadline must not abort it; Ctrl-C still does
             evaluation = self.supply.provisioning.evaluate(
                 counts, max(seconds, _ROUND_SECONDS) + self.trial_seconds, hint
@@ -264,7 +268,7 @@ class PurchaseState(BuyingState):
             evaluation = self.try_purchase(
                 self.supply.counts(packing.offers), self.supply.node_name_by_pod(packing)
             )
-            # The plan is worse than promised.
+            # Whether even the best replayed plan is worse than the packing.
             is_rejected = self.local_search.costs < self.incumbent.valuation.costs
             if is_rejected:
                 self.top_up(evaluation)

@@ -141,7 +141,7 @@ class Supply:
         return Packing(offers, node_of_pod, cards=np.where(node_of_pod == OUT, 0, packing.cards))
 
     def without_empty_nodes(self, packing: Packing) -> Packing:
-        """Remove the empty new nodes, as far as the groups' minimum sizes allow."""
+        """Remove the empty new nodes, the most expensive first, as far as the groups' minimum sizes allow."""
         first_new = len(self.existing)
         counts = list(self.counts(packing.offers))
         pods = np.bincount(
@@ -165,7 +165,7 @@ class Supply:
         return Packing(offers, nodes, np.zeros_like(nodes))
 
     def node_name_by_pod(self, packing: Packing) -> dict[str, str]:
-        """Return the node name of each placed pod. As in any plan, the first pods of a class are placed."""
+        """Return the node name of each placed pod, by key. If n pods of a class are placed, its first n."""
         names = self._names(packing.offers)
         # Pods of a class are interchangeable. Within each class, move the placed entries to the front.
         order = np.lexsort((packing.nodes == OUT, self.pod_class))
@@ -211,7 +211,8 @@ class Supply:
     def _limit_rows(self) -> Iterator[Limit]:
         """Yield the user's limits: group sizes, limits that groups share, and the maximum price.
 
-        Each is a weight by node, and an upper limit on the total weight in use. A minimum is negated.
+        Each is a pair: a weight by node of the sample, and the most that the nodes in use may weigh together.
+        A minimum is negated, so "at least 2 copies of node 7" is `({7: -1}, -2)`.
         """
         catalogue, nodes = self.provisioning.catalogue, self.sample.nodes.tolist()
         for group in catalogue.limits:

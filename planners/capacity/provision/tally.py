@@ -67,8 +67,8 @@ class _Counter:
 class _SkewLimit(NamedTuple):
     """A pod may join a domain only if the domain's count is at most `skew` above the minimum count.
 
-    With fewer domains than `min_domains`, the minimum is 0. For anti-affinity and host ports that must always
-    be so, and `min_domains` is infinite.
+    With fewer domains than `min_domains`, the minimum is taken as 0. Anti-affinity and host ports need a
+    count of 0, so they have a `skew` of 0 and an infinite `min_domains`.
     """
 
     counter: _Counter
@@ -164,10 +164,10 @@ class FirstFitPacker:
                 self._affinities[cls.index] = counters, cls in matched.classes
 
     def place_on_nodes(self, purchase: Counts, placed: Placed) -> tuple[Placed, list[str]]:
-        """Place pods on the first node by name that takes them; return all placements, and the other pods.
+        """Place each pod on the first node by name that takes it; return all placements and unplaced pods.
 
         `placed` has the placements that the last call returned, plus those of the `expansion_option` that the
-        caller has chosen since. The latter are not in the tally yet.
+        caller has chosen since. This call adds that option's pods to the tally.
         """
         cluster = self._sample.problem.cluster
         nodes = self._nodes_in_name_order(purchase)
@@ -275,7 +275,7 @@ class FirstFitPacker:
         for counter, skew, min_domains in self._skew_limits[c]:
             pods_by_domain = self._tally[counter]
             count = pods_by_domain.get(counter.domain(node), 0)
-            if count > skew:  # otherwise any minimum will do, and it is slow to find
+            if count > skew:  # a lower count passes whatever the minimum is, which is slow to find
                 minimum = 0 if len(pods_by_domain) < min_domains else min(pods_by_domain.values())
                 if count - minimum > skew:
                     return False

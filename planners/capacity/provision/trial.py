@@ -95,7 +95,7 @@ class ExpandedCluster:
     nodes : tuple
         Names of the new nodes of each offer.
     daemons : tuple of str
-        Keys of those pods.
+        Keys of the DaemonSet pods of the new nodes.
     """
 
     snapshot: Snapshot
@@ -119,7 +119,7 @@ class ProvisioningProblem:
     Attributes
     ----------
     too_small : dict
-        The reason for each offer whose nodes cannot hold their DaemonSet pods. Its stock is set to 0.
+        The offers whose nodes cannot hold their DaemonSet pods, as name -> reason. Their stock is set to 0.
     evaluations : dict
         The best evaluation of each purchase so far.
     """

@@ -30,7 +30,7 @@ _MANY_TRIALS: Final = 8
 _PATIENCE: Final = 6
 # How often the whole purchase is then doubled.
 _DOUBLINGS: Final = 3
-# In choosing nodes to remove, the saving counts this many times if the best purchase has fewer of them.
+# `_remove_nodes` multiplies an offer's saving by this if the best purchase has fewer nodes of that offer.
 _EXTRA_NODE_WEIGHT: Final = 1e3
 
 
@@ -79,7 +79,8 @@ class UnsteeredSearch:
     def _add_nodes(self) -> None:
         """Add nodes until greedy places enough pods.
 
-        Greedy also puts other pods on new nodes, so each step buys for a growing multiple of the unplaced.
+        Greedy fills new nodes with other pods too, so capacity for just the unplaced pods may not suffice.
+        The steps therefore buy nodes for 2, 4, 8, ... times as many pods, and grow faster if time is short.
         """
         supply = self._supply
         trial = self._best.with_greedy_plan
@@ -121,7 +122,11 @@ class UnsteeredSearch:
             self._greedy(counts)
 
     def _remove_nodes(self, cheapest: PurchaseEvaluation) -> PurchaseEvaluation:
-        """Remove nodes while greedy still places enough pods. An offer's step is halved when it fails."""
+        """Remove nodes while greedy still places enough pods.
+
+        Each try removes several nodes of one offer. After a failure, that offer's next try removes half as
+        many.
+        """
         supply, best = self._supply, self._best
         # The nodes to remove at once, by offer: at first half of those beyond the best purchase.
         steps = np.maximum((np.array(cheapest.counts) - best.counts + 1) // 2, 1)
