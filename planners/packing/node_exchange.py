@@ -28,9 +28,10 @@ if TYPE_CHECKING:
 
 # Failures after which an exchange is no longer proposed.
 _MAX_FAILURES: Final = 8
-# Failures charged to each exchange behind a rejected packing. Few may be at fault, so none is banned at once.
+# If the filters reject a packing, each exchange that led to it is charged this many failures. Perhaps only a
+# few of them are at fault, so one rejection alone bans none.
 _FAILURES_PER_REJECTION: Final = _MAX_FAILURES // 2
-# Exchanges that are compared before one is tried, and the draws in which they must be found.
+# Random exchanges are drawn until one has never failed, `_CANDIDATES` are usable, or `_DRAWS` are used up.
 _CANDIDATES: Final = 8
 _DRAWS: Final = 400
 # The most nodes that a small exchange closes, and the most that it opens.
@@ -104,7 +105,7 @@ class NodeExchange(ABC):
         self._failures: Counter[_FailureKey] = Counter()
         self._successes: set[_FailureKey] = set()
         # How many of the emptiest nodes to close at once. It doubles with each success and halves with each
-        # failure. Below 2, no such batch is proposed; At 0, doubling has no effect, so batches stay off until
+        # failure. Below 2, no such batch is proposed. At 0, doubling has no effect, so batches stay off until
         # `_next_exchange` has to draw a random exchange, and resets it to 1.
         self._batch_size = 1
 
@@ -155,7 +156,10 @@ class NodeExchange(ABC):
         self._batch_size = 0
 
     def _next_exchange(self, proposals: _Proposals, max_saving: int) -> Exchange | None:
-        """Return a large exchange that is likely to succeed, or else a random one that has seldom failed."""
+        """Return a large exchange that is likely to succeed, or else a random one that has seldom failed.
+
+        `max_saving` is the distance of the price from its lower bound. At 0, only the tie cost can fall.
+        """
         layout = proposals.layout
 
         def failures(exchange: Exchange) -> int:
@@ -178,7 +182,8 @@ class NodeExchange(ABC):
 def _failure_key(layout: Layout, exchange: Exchange) -> _FailureKey:
     """Identify an exchange by its nodes of the problem.
 
-    Large exchanges rarely repeat exactly, so only their distinct nodes and their size to a power of 2 count.
+    Large exchanges rarely repeat exactly. Two of them share a key if they involve the same distinct nodes,
+    and close a similar number: both 8 to 15, both 16 to 31, and so on.
     """
     closed, opened = sorted(layout.nodes[exchange.closing].tolist()), sorted(exchange.opening)
     if len(closed) <= _SMALL_EXCHANGE:
@@ -204,9 +209,9 @@ class _Proposals:
         self._free = self._capacity - self._load
         by_position = np.argsort(layout.pod_position, kind="stable")
         starts = np.searchsorted(layout.pod_position[by_position], np.arange(1, len(layout.nodes)))
-        self._classes_on = np.split(layout.pod_class[by_position], starts)
-        # The *size* of each node of the problem adds up the shares of the total load that it could hold in
-        # each dimension. They are weighted by a high power of the utilisation, so the scarcest dominates.
+        self._classes_on = np.split(layout.pod_class[by_position], starts)  # by node in use: each pod's class
+        # A node's *size* is a sum over the dimensions: its capacity as a share of the total load. Each share
+        # is weighted by that dimension's utilisation to the 4th power, so the scarcest dimension dominates.
         total_load = np.maximum(self._load.sum(axis=0), 1)
         utilisation = total_load / np.maximum(self._capacity.sum(axis=0), 1)
         size = self._model.capacity @ (utilisation**4 / total_load)
@@ -260,8 +265,11 @@ class _Proposals:
         return Exchange(positions[is_spare].tolist(), []) if is_spare.sum() > 1 else None
 
     def draw(self, max_saving: int) -> Exchange | None:
-        """Draw an exchange among interchangeable nodes that lowers the price by at most `max_saving`."""
-        charge(2 * MOVE)
+        """Draw an exchange that lowers the price by at most `max_saving`; None if this draw finds none.
+
+        It draws a first node to close, and involves only nodes that could take over from that one.
+        """
+        charge(2 * MOVE)  # count this draw against the work limit
         random, nodes = self._random, self.layout.nodes
         power = 1 if max_saving else _GREEDINESS[random.integers(len(_GREEDINESS))]
         # Sorting by exponential / weight**power draws the nodes one by one, with chances proportional to
@@ -278,7 +286,11 @@ class _Proposals:
         return self._replace_few(closing, offers, slack, max_saving)
 
     def _nearby_nodes(self, position: int) -> Bools:
-        """Return the problem's nodes that could take over from a node, judging by one of its pods."""
+        """Return the problem's nodes that could take over from the node in use at `position`.
+
+        These *nearby* nodes are feasible for one of its pods, chosen at random. If pods have constraints over
+        zones, they are usually limited to its zone as well.
+        """
         search, node = self._search, self.layout.nodes[position]
         nearby = np.ones(len(self._prices), dtype=np.bool_)
         if len(classes := self._classes_on[position]):
@@ -338,10 +350,13 @@ class _Proposals:
         return int(sample[costs[sample].argmin()])
 
     def _replace_many(self, positions: Ints, offer: int, slack: Floats, max_saving: int) -> Exchange | None:
-        """Replace the first few of some nodes by copies of one offer. Another mix may pack better."""
+        """Close a random prefix of `positions`, and open as many copies of `offer` as still cost less.
+
+        That changes the mix of nodes, which may pack better. `slack` is as in `_replace_few`.
+        """
         positions = positions[self.layout.nodes[positions] != offer]
         price = max(int(self._prices[offer]), 1)
-        # Entry k of these arrays is for closing the first k + 1 nodes. The copies must cost less than those.
+        # Entry k of these arrays is for closing the first k + 1 nodes.
         closed_price = np.cumsum(self._prices[self.layout.nodes[positions]])
         copies = np.minimum((closed_price - 1) // price, self.layout.max_openable[offer])
         slack = slack + copies[:, None] * self._model.capacity[offer]

@@ -49,7 +49,7 @@ NEW_NODES_TIER: Final = "nodes"
 NODES_IN_USE_TIER: Final = "pack"
 """The tier of `--prefer pack`, which counts all nodes in use. `tiers.FREE_NODES` counts the other nodes."""
 
-# The engines' tolerances suit costs up to about this; finer prices are rounded down.
+# The most units of cost for one node, which suits the engines' tolerances. Prices are rounded down to units.
 _PRICE_STEPS: Final = 2_000
 # Amounts must be exact as floats.
 _MAX_AMOUNT: Final = 2**52
@@ -62,7 +62,8 @@ Limit = tuple["Mapping[int, int]", int]
 A minimum has negative weights: "at least 2 copies of node 7" is `({7: -1}, -2)`.
 """
 
-# A constraint on placed pods and evicted victims: a coefficient by class, and an upper limit on the sum.
+# A linear constraint: a coefficient by class, and an upper limit on the sum. The coefficient multiplies the
+# placed pods of a pod or placeholder class, and the evicted pods of a victim class.
 _Row = tuple[dict[int, int], int]
 
 
@@ -140,8 +141,8 @@ class PricedModel:
         min_unit = -(-max(prices, default=0) // _PRICE_STEPS)  # rounded up
         self.price_unit = max(gcd(*prices), min_unit, 1)
         self._n_real_classes = len(problem.classes)  # the placeholder classes follow these
-        # Node of the problem -> node of the model. Of several copies the last wins, which is harmless: only
-        # the nodes of victims are looked up, and those are existing nodes, with one copy.
+        # Node of the problem -> node of the model. A node with several copies maps to its last. That is
+        # harmless: only the nodes of victims are looked up, and those are existing nodes, with one copy.
         self._position = np.full(problem.cluster.n_nodes, OUT)
         self._position[choice.nodes] = np.arange(len(choice.nodes))
         self.model = self._build()
@@ -159,7 +160,12 @@ class PricedModel:
         return offset + sign * unit * cost
 
     def _conversion(self, name: str) -> tuple[int, int, int]:
-        """Return the sign, offset and unit in: value = offset + sign * unit * cost."""
+        """Return the sign, offset and unit in: value = offset + sign * unit * cost.
+
+        A *value* is what the planner reports, and a *cost* what the engines minimise. With 10 pending pods,
+        the cost is the unplaced ones, so value = 10 - cost. In the tiers about nodes, the cost covers only
+        the optional nodes in use, and the offset is the value if none of them is.
+        """
         choice = self.choice
         if name == tiers.PRICE:
             return 1, int(choice.prices[choice.nodes[choice.always_in_use]].sum()), self.price_unit
@@ -377,6 +383,8 @@ class PricedModel:
 
         A counter is `necessary` if every valid plan satisfies it, and bounds use only such counters. The copy
         treats all nodes as present, so it stays necessary only if unbought nodes cannot make it stricter.
+
+        `keys` and `key_of` are the two results of `_topology_keys`.
         """
         # Without placeholders (`groups`), renumbering would change nothing, so it is skipped to save time.
         matching = self._renumber_classes(counter.matching) if self.groups else counter.matching
@@ -389,7 +397,7 @@ class PricedModel:
         if len(fixed_nodes):  # each copy of a node gets that node's fixed pods
             fixed_by_node = np.bincount(fixed_nodes, minlength=len(self._position))[self.choice.nodes]
             fixed_nodes = np.repeat(np.arange(len(fixed_by_node)), fixed_by_node)
-            # Those of an unbought node would wrongly count against the other nodes of its domain.
+            # The fixed pods of an unbought node would wrongly count against the other nodes of its domain.
             necessary &= keys.is_per_node(key) or not self._may_not_exist[fixed_nodes].any()
         if isinstance(counter.source, SpreadConstraint):
             n_pods = len(fixed_nodes) + int(self._base.class_size[list(counter.matching)].sum())
@@ -481,7 +489,8 @@ class PricedModel:
     def _node_limit_rows(self) -> Iterator[_Row]:
         """Yield a row for each of the user's limits that some choice of nodes could break."""
         for weights, limit in self.choice.limits:
-            # The weight of the nodes in use is that of all nodes, less that of the nodes with a placeholder.
+            # A node is in use unless it holds a placeholder, so the limit reads:
+            #     total weight of all nodes - weight of the placed placeholders <= limit
             total = sum(weights.get(node, 0) for node in self.choice.nodes.tolist())
             placeholder_classes = enumerate(self._group_node, start=self._n_real_classes)
             coefficients = {index: -weights.get(node, 0) for index, node in placeholder_classes}

@@ -80,8 +80,8 @@ class PricedSearch(RelaxedProblem):
         """Record a lower bound on a tier's cost as a bound on its value."""
         state, name = self.state, self.state.names[tier]
         # `state.costs` may be those of a *candidate*: a solution of local search that has not been replayed.
-        # If it is invalid, it can cost less than a true bound, which would make the tier's gap negative.
-        # Lowering the bound to its cost avoids that, and a lower bound that is lowered stays valid.
+        # An invalid candidate can cost less than a true bound, which would make the tier's gap negative. So
+        # the bound is capped at the candidate's cost, which only weakens it.
         has_candidate = state.costs != state.incumbent.valuation.costs
         if has_candidate:
             cost = min(cost, self.costs(tier)[-1])

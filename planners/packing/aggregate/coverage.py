@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from .dimensions import Dimension
     from .variables import Variables
 
-# Node sets for each dimension, besides their union: those with the most pods.
+# For each dimension, the node sets S are the union of all regions, and this many regions with the most pods.
 _MAX_SETS: Final = 40
 # Rounded rows for each dimension and set, and the request sizes that are considered as their units.
 _MAX_UNITS: Final = 3
@@ -130,9 +130,8 @@ def _running_groups(problem: Problem, existing: Bools, *, within_domains: bool) 
     for index, victims in movable_by_class(problem).items():
         cls = problem.classes[index]
         region = cls.mask.copy()
-        region[[victim.node for victim in victims]] = (
-            True  # a pod may stay, even on a node that now rejects it
-        )
+        # A pod may stay, even on a node that now rejects it.
+        region[[victim.node for victim in victims]] = True
         keys = [c.topology_key for c in hard_constraints(cluster, cls.pod) if c.topology_key != HOSTNAME]
         # `within_domains` only guides a proposal, so one topology key is enough if there are several.
         domains = cluster.domains(keys[0]).ids if keys and within_domains else None
@@ -147,7 +146,10 @@ def _running_groups(problem: Problem, existing: Bools, *, within_domains: bool) 
 
 
 def _rounding_units(supply: Ints, demand: Ints, pods: Ints) -> list[int]:
-    """Return the request sizes for which rounding down raises the utilisation of some nodes most."""
+    """Return the rounding units that tighten a node set's row most: they give the highest demand per supply.
+
+    `supply` is by node. `demand` and `pods` are by group: the demand of one pod, and the number of pods.
+    """
     sizes = np.unique(demand[demand > 1])[::-1]
     supplies, nodes = np.unique(supply, return_counts=True)
 

@@ -84,7 +84,7 @@ def _unbounded_capacities(problem: Problem) -> Capacities:
 def counting_dimensions(problem: Problem, existing: Bools) -> Iterator[Dimension]:
     """Yield the limits on pods per node: in total, from anti-affinity and host ports, and from spread.
 
-    Nodes that are not `existing` may be absent, or be bought many times.
+    `existing` is a mask of nodes. Any other node may be missing from a plan, or be bought many times.
     """
     cluster, movable = problem.cluster, movable_by_class(problem)
     victim_nodes = np.array([victim.node for victim in problem.victims], dtype=np.int64)

@@ -36,7 +36,8 @@ if TYPE_CHECKING:
     from ....framework.definitions.arrays import Bools, Ints
     from .variables import Variables
 
-# Pairs of a class and a pool beyond which equivalent classes are merged, and existing nodes share few pools.
+# With more pairs of a class and a pool than `_MAX_PAIRS`, classes of equal demand are merged, and the nodes
+# that are always in use share at most `_MAX_POOLS` pools.
 _MAX_PAIRS: Final = 4_000
 _MAX_POOLS: Final = 48
 # Rounded rows for each pool and dimension.
@@ -122,7 +123,8 @@ def _add_pool(variables: Variables, groups: _ClassGroups, nodes: Ints, supply: I
 def _permanent_pools(problem: Problem, variables: Variables, limits: Ints) -> list[Ints]:
     """Pool the nodes that are in use in every plan.
 
-    Nodes share a pool if they accept the same classes. If that gives too many pools, they are coarser.
+    Nodes share a pool if they accept the same classes. If that gives too many pools, `_coarse_pools` decides
+    instead. `limits` has the most pods of each class on each node, with shape (C, N).
     """
     nodes = np.flatnonzero(variables.always_in_use & limits.any(axis=0))
     keys: list[Hashable] = [column.tobytes() for column in (limits[:, nodes] > 0).T]
@@ -156,7 +158,10 @@ def _group_classes(variables: Variables, demand: Ints, limits: Ints) -> list[Int
 def _stranding_units(free: Ints, demand: Ints, pods: Ints) -> list[int]:
     """Return the request sizes that are worth a rounded row, largest first.
 
-    Pods of such a size leave over a tenth of the `free` capacity unusable, and not all of them fit.
+    A size qualifies if pods of that size would leave over a tenth of the capacity unusable, and its row could
+    be violated. For example, pods of 3 CPUs leave 2 unusable on a node with 8.
+
+    `free` is by node of the pool. `demand` and `pods` are by group: one pod's demand, and the most pods.
     """
     units = []
     for size in np.unique(demand[demand > 0])[::-1].tolist():
@@ -169,8 +174,9 @@ def _stranding_units(free: Ints, demand: Ints, pods: Ints) -> list[int]:
 def _coarse_pools(problem: Problem) -> Ints:
     """Return each node's pool, for at most `_MAX_POOLS` pools; int64[N].
 
-    One pool is split repeatedly: by feasible nodes, spread domains, node sizes and stranded capacity. The
-    divisions that concern the most pods come first.
+    All nodes start in one pool. The pools are then split by each class's feasible nodes, by spread domains,
+    by node size and by stranded capacity, starting with the division that concerns the most pods. A division
+    that would give too many pools is skipped.
     """
     # A *division* gives each node a label. It is weighted by the number of pods that it concerns.
     pods_by_division: Counter[bytes] = Counter()

@@ -51,14 +51,15 @@ class _Ceiling(NamedTuple):
 def spread_floors(problem: Problem, existing: Bools) -> dict[int, list[tuple[Bools, int]]]:
     """Return the floors of each class, as pairs of a domain's node mask and its minimum of movable pods.
 
-    Nodes that are not `existing` may be absent, or be bought many times.
+    `existing` is a mask of nodes. Any other node may be missing from a plan, or be bought many times.
     """
     floors: dict[int, list[tuple[Bools, int]]] = {}
     for group, cls, counted_domain_of, victims, ceiling in _ceilings(problem, existing):
         if group.constraint.topology_key != HOSTNAME:
             running = Counter(counted_domain_of[victim.node] for victim in victims for _ in victim.pods)
             limits = {domain: max(ceiling, running[domain]) for domain in group.domains}
-            # If all other domains are full, a domain still holds its own limit less the spare capacity.
+            # Even if all other domains are full, a domain holds its limit less `spare`. With 8 pods and three
+            # domains with a limit of 3, `spare` is 1, and each domain holds at least 2.
             spare = sum(limits.values()) - running.total()
             if minima := [
                 (counted_domain_of == d, limit - spare) for d, limit in limits.items() if limit > spare
