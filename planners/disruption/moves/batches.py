@@ -25,6 +25,8 @@ class BatchMover:
 
     Parameters
     ----------
+    choose : callable
+        Given the state, a replacement and a mask of allowed nodes, returns its node, or -1 for none.
     uncordoned : bool[N], optional
         The nodes that are not cordoned. If given, topology spread is checked with the others cordoned.
 
@@ -129,7 +131,7 @@ class BatchMover:
             steps += remove_pod(state, pod)
         bound: dict[int, int] = {}
         original_of = {move_cluster.replacement_of(pod): pod for pod in batch}
-        # A replacement avoids the node that its pod left, unless its whole group restarts (-1).
+        # A replacement avoids the node that its pod left. If its whole group restarts, it avoids none (-1).
         avoided = {
             pod: -1 if pod in self._allowances.restarted_with else source for pod, source in sources.items()
         }

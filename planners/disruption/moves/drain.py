@@ -60,7 +60,7 @@ _MIN_SECONDS: Final = 1e-6
 # The maximum number of movable pods for an exhaustive search over orders.
 _MAX_EXHAUSTIVE_PODS: Final = 12
 
-# How many gangs are tried one at a time, with their members on other nodes moving too.
+# `_move_whole_gangs` tries at most this many gangs singly, before it tries all together.
 _MAX_SINGLE_GANGS: Final = 12
 
 
@@ -179,7 +179,7 @@ def _search_to_the_end(drain_search: _DrainSearch, baseline_run: in_name_order.N
 
 
 def _with_one_disruption(snapshot: Snapshot, budgets: Collection[str | None]) -> Snapshot:
-    """Return a cluster in which some budgets allow one disruption each."""
+    """Return a cluster in which the PDBs with the keys `budgets` allow one disruption each."""
     return replace(
         snapshot,
         pod_disruption_budgets=tuple(

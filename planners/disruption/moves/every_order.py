@@ -25,12 +25,12 @@ EFFORT: Final = 3_000
 
 
 class _Position(NamedTuple):
-    """A node of the search tree: the state of a partly completed drain.
+    """A state of the search: a partly completed drain.
 
     Attributes
     ----------
     todo, draining : frozenset of int
-        Nodes still to drain, and nodes being drained. The latter are cordoned.
+        Nodes whose drain has not begun, and the cordoned nodes that are being drained.
     pending : dict
         Maps each replacement that is not yet bound to the evicted pod and its former node.
     below_quorum : frozenset of int

@@ -120,7 +120,8 @@ def move_cluster_from(
     # The pods of the input keep their numbers: the replacements come after them.
     snapshot = with_movable_groups(with_new.snapshot)
     if drain:
-        # Some operators relax their PDB during a drain, a database's only once another instance takes over.
+        # Some operators relax their PDB during a drain. A database's operator does so only once another
+        # instance takes over.
         def can_take_over(pod: Pod) -> bool:
             """Whether an instance keeps running meanwhile. In a rolling drain, the nodes take turns."""
             return rolling or before.pod_index.get(pod.key) not in on_selected_nodes

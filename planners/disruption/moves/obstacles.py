@@ -1,7 +1,7 @@
 """Find obstacles that no order of moves avoids: unmovable pods, exhausted PDBs and insufficient capacity.
 
-A budget that allows no disruption (a *closed* one) stays that way, unless replacing unhealthy pods can change
-it.
+A budget is *closed* if it allows no disruption. It stays closed during the drain, unless it gains disruptions
+when unhealthy pods are replaced.
 
 A `Shortage` says that some pods do not fit while all other pods stay where they are. In a rolling drain, it
 therefore only proves that their node cannot be emptied first: later on, other pods have moved.
@@ -71,7 +71,7 @@ def closed_budgets(move_cluster: MoveCluster, pods: Iterable[int]) -> Iterator[O
     for key, covered in pods_by_budget.items():
         nodes = dict.fromkeys(cluster.node_names[cluster.pods[i].initial_node] for i in covered)
         members = [cluster.pods[i].pod for i in covered]
-        # The kind of an operator that may open the budget by itself as things are; empty if there is none.
+        # If an operator may open the budget without any change to the cluster, its kind; otherwise empty.
         operator = operator_kind_for_budget(
             kinds, owners, sources[key], members, siblings[owner_key(members[0])]
         )
@@ -164,7 +164,7 @@ def capacity_shortage(
 
 
 def _by_class(move_cluster: MoveCluster, pods: Sequence[int]) -> Iterator[tuple[int, list[int]]]:
-    """Yield a replacement of each class, with the running pods that this class replaces."""
+    """Group running pods by the class of their replacements; yield one replacement and the pods of each."""
     by_class: dict[int, list[int]] = defaultdict(list)
     for old in pods:
         by_class[move_cluster.cluster.pods[move_cluster.replacement_of(old)].cls].append(old)

@@ -39,7 +39,10 @@ if TYPE_CHECKING:
 
 
 class PlacementNeed(NamedTuple):
-    """A requirement that at least `number` of `pods` fit on other nodes, possibly because of a `budget`."""
+    """A requirement that at least `number` of `pods` fit on other nodes.
+
+    If a PDB is the reason, `budget` is its key: of 5 pods whose PDB allows 2 disruptions, 3 must fit.
+    """
 
     pods: list[int]
     number: int
@@ -152,7 +155,10 @@ def _slow_evictions_may_help(task: DrainTask) -> bool:
 
 
 def _for_every_first_node(task: DrainTask, prove: Proof) -> Iterator[Obstacle]:
-    """Yield a proof for each set of nodes that could be emptied first, if every set has one."""
+    """Yield an obstacle for each way to begin the drain, or nothing if `prove` fails for one of them.
+
+    A rolling drain may empty any one of its nodes first. Any other drain empties all its nodes together.
+    """
     state = task.start()
     # By PDB, the disruptions that it may gain when unhealthy pods are replaced.
     gains = possible_gains(task.move_cluster.cluster, task.pods)

@@ -136,8 +136,9 @@ def replay_changes(
 class _ReplayState:
     """The state, the cordoned nodes, and the pods in transit.
 
-    A pod is in transit, and counts against its budgets, from its mark until its replacement is bound. One
-    that terminates in the input may leave at any time, and is not replaced.
+    A pod counts against its budgets from its `Mark` until its replacement is bound. It is in `_marked` until
+    its `Leave`, and *in transit* after that. A pod that is terminating in the input may leave at any time,
+    and is not replaced.
     """
 
     def __init__(self, move_cluster: MoveCluster, state: State, closed: set[int], waiting: set[int]) -> None:

@@ -151,7 +151,7 @@ def round_of(
         elif i in reserved:
             round_pods.append(with_spec(pod, node_name=node_names[move_cluster.rules.nominees[i]]))
         elif i in departing or node < 0:
-            # `without_pods` removes it below. It must find the pod there to release its claims and quota.
+            # The pod is kept for now, so that `without_pods` below also releases its claims and quota.
             removed.add(pod.key)
             round_pods.append(pod)
         elif pod.spec.node_name:

@@ -119,7 +119,7 @@ def applied(state: State, moves: Iterable[Move]) -> State:
 def evictions(
     move_cluster: MoveCluster, state: State, pods: Iterable[int]
 ) -> Iterator[tuple[int, Sequence[Change], State]]:
-    """Yield each eviction that budgets and Jobs allow now."""
+    """Yield each of `pods` that budgets and Jobs allow to evict now, with its steps and the state after."""
     for pod in pods:
         if move_cluster.rules.allowances.may_evict(state, pod):
             after = state.copy()
@@ -127,7 +127,7 @@ def evictions(
 
 
 class _Position(NamedTuple):
-    """A node of the search tree.
+    """A state of the search.
 
     `away` has the evicted pods whose replacement is not bound yet, and `todo` the pods still to evict.
     `below_quorum` has the bound replacements whose gang is still incomplete.

@@ -50,11 +50,12 @@ class DecodedMoves:
     Attributes
     ----------
     outcome, end : Outcome, State
-        The plan and its final state. If no order was found, this is the part for which one was.
+        The plan and its final state. Without a complete order, the plan has the moves that could be ordered.
     is_complete : bool
-        Whether it is all of the solution.
+        Whether the plan has all moves of the solution.
     conflict : (Component, Component) or None
-        If no order exists: the pods in conflict, and those whose eviction might resolve it.
+        If it is proven that no order exists: the pods in conflict, and the other pods whose eviction might
+        resolve the conflict.
     """
 
     outcome: Outcome

@@ -3,10 +3,12 @@
 The goal `spread` minimises the sum of the squared loads, where a node's *load* is its number of pods.
 
 The squared load of a node with k pods falls by 2k − 1 when a pod leaves, then by 2k − 3, and so on. It rises
-by 2k + 1 when a pod arrives, then by 2k + 3. With m moves the sum falls by at most the m largest decreases
-minus the m smallest increases: a node in both sets gains less than it costs. Unmovable pods stay, and a node
-accepts pods up to its slots if it is feasible for any movable class. All other rules are relaxed, so the
-bound is valid for every plan.
+by 2k + 1 when a pod arrives, then by 2k + 3. The bound pairs the largest decrease with the smallest increase,
+then the second of each, and so on, for as long as a pair lowers the sum. For loads of 5 and 1, the pairs are
+(9, 3) and (7, 5), so the sum falls from 26 to 20 and to 18.
+
+Unmovable pods stay, and a node accepts pods up to its slots if it is feasible for any movable class. All
+other rules are relaxed, so the bound is valid for every plan.
 """
 
 from __future__ import annotations
@@ -22,7 +24,10 @@ if TYPE_CHECKING:
 
 
 def min_squared_loads(problem: Problem, max_moves: int) -> list[int]:
-    """Bound the sum of squared loads after 0, 1, ... `max_moves` moves, for as long as it falls."""
+    """Return lower bounds on the sum of squared loads after 0, 1, ... `max_moves` moves.
+
+    The list ends early if a further move cannot lower the sum.
+    """
     cluster = problem.cluster
     movable = np.zeros(cluster.n_nodes, dtype=np.int64)
     for v in problem.victims:

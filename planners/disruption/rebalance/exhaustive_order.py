@@ -70,7 +70,7 @@ class ExhaustiveOrder:
         self._unbound_replacements: dict[int, list[int]] = {c.index: [] for c in problem.classes}
         self._bindings_left = Counter(target.counts)  # (pod class, node) -> the pods still to bind
         self._below_quorum: frozenset[int] = frozenset()  # bound replacements whose gang is not complete
-        # The victim classes that some constraint between pods counts.
+        # The victim classes that affect a constraint between pods, such as affinity or spread.
         self._counted_victims = relations_of(problem).component_of_victim.keys()
         # Whether, in each pod class, all pods to evict count against the same PodDisruptionBudgets.
         self._has_uniform_pdbs = all(
@@ -115,7 +115,7 @@ class ExhaustiveOrder:
         return chain(self._binds(state), self._evictions(state), self._marks(state))
 
     def _passes(self, state: State, pod: int, node: int) -> bool:
-        """Whether a pod passes every filter, and a replacement the move rules."""
+        """Whether a pod passes every filter on a node. A replacement must also pass the move rules."""
         return fits(self._cluster, state, pod, node) and (
             pod not in self._original_of or not self._rules.why_binding_refused(state, pod, node)
         )

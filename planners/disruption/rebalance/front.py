@@ -123,7 +123,10 @@ def _uses_aggregate_bound(full_search: MoveSearch) -> bool:
 def _aggregate_point(
     full_search: MoveSearch, capped: Problem, starts: list[Outcome], max_moves: int, seconds: float
 ) -> tuple[FrontPoint, Outcome]:
-    """Return a large round's point and its plan, from heuristics and the aggregate relaxation bound."""
+    """Return a large round's point and its plan, from heuristics and the aggregate relaxation bound.
+
+    `capped` is the problem with `max_moves` as its limit, and `starts` has plans whose prefixes are tried.
+    """
     relaxation, mobility = full_search.state.relaxation, capped.mobility
     assert mobility is not None
     # The relaxation admits only plans that are no worse than some tier values, so this limits the moves.
@@ -190,7 +193,7 @@ def _front_point(
 
 
 def _tightened(points: list[FrontPoint]) -> list[FrontPoint]:
-    """Bound the first tier of each point by that of the next ones: fewer moves gain no more."""
+    """Tighten each point's bound on its first tier: a bound for more moves also holds for fewer."""
     tightened: list[FrontPoint] = []
     bound: int | None = None
     for point in reversed(points):

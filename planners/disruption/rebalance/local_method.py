@@ -45,9 +45,9 @@ _START_SHARE: Final = 0.4
 # Seconds of a first turn: a base, and more for each pod.
 _FIRST_TURN_SECONDS: Final = 0.25
 _SECONDS_PER_POD: Final = 1e-4
-# The time that is left for the last plan, as a multiple of the time that the previous one took.
+# The time that is reserved for building the last plan, as a multiple of the time that the previous one took.
 _PLANNING_RESERVE: Final = 1.5
-# Pods up to which CP-SAT goes first, and the first placement does not wait for the compiled kernel.
+# With at most this many pods, CP-SAT goes first, and the first placement does not wait for the kernel.
 _FEW_PODS: Final = 150
 
 
@@ -134,7 +134,8 @@ class LocalMoves(Method):
                 if not search.has_pods_to_place:
                     break
         elif is_first_node_tier:
-            # The tier may count free nodes, so its bound need not be a price. Its gap is always a saving.
+            # The tier's cost is the price, or else counts nodes, each of which then has the price 1. Either
+            # way, the distance to its bound is the most by which the price can still fall.
             max_saving = search.costs[modelled_tier] - lower_bound
             # No plan has more moves than pods, so only the price decides when to stop.
             if not _exchange_until(search, deadline, price=price - max_saving, n_moves=self._n_pods):
@@ -145,9 +146,10 @@ class LocalMoves(Method):
     def _improve_moves(
         self, search: MoveLocalSearch, tier: int, lower_bound: int, deadline: Deadline
     ) -> None:
-        """Lower the moves, by local steps and by trying the relaxation's nodes.
+        """Lower the moves, by local steps and by trying the set of nodes that the relaxation finds best.
 
-        Those nodes go first if the higher tiers have changed since the last turn, and otherwise last.
+        That set is tried before the local steps if the higher tiers have changed since the last turn, and
+        otherwise after them.
         """
         higher_costs = self.state.costs[:tier]
         have_higher_tiers_changed = higher_costs != self._costs_above_moves

@@ -11,8 +11,9 @@ A node is *in use* if it may hold pods, and then costs its price. To *close* a n
 *open* it is to put it back in use. The base class `NodeExchange` proposes nodes to close and open.
 
 The *kernel* is the compiled search behind `Placement`. It inserts a pod by overloading a node, and *repairs*
-the overload by relocating other pods. A step's *effort* sets how many pods a repair may relocate, and its
-*patience*: the number of tries without a gain after which it gives up.
+the overload by relocating other pods. A repair gives up after a number of tries without a gain, its
+*patience*. A step's *effort* is a number from 0 up. Each unit doubles the patience, and the extra moves that
+a repair may spend (`_escalation`).
 """
 
 from __future__ import annotations
@@ -47,11 +48,11 @@ _PATIENCE: Final = 64
 _MAX_EFFORT: Final = 8
 # The effort of the first placement.
 _FIRST_EFFORT: Final = 4
-# Sets of nodes that are tried at the start, if cohorts cannot leave some of them.
+# How often `_best_start` may ask for nodes to free. It asks again if a cohort cannot leave a suggested node.
 _MAX_STARTS: Final = 4
 # The patience of the repair after a pod returns to its node, at effort 0.
 _RETURN_PATIENCE: Final = 256
-# Share of the returns in which all pods of that node return, and the pods that came to it leave.
+# The chance that returning one pod restores its whole origin: all its pods return, and all others leave.
 _WHOLE_NODE_SHARE: Final = 0.2
 
 
@@ -175,6 +176,7 @@ class MoveLocalSearch(NodeExchange):
             tiers.MOVES: placement.n_moves,
         }
         placed = np.bincount(placement.rank[placement.node != OUT], minlength=len(placement.n_absent_by_rank))
+        # `placed` is by rank. Rank 0, the running pods, has no tier.
         costs.update(zip(placement.scheduled_tiers, (-placed[1:]).tolist(), strict=True))
         return tuple(costs.get(name, 0) for name in self.names)
 
@@ -315,7 +317,8 @@ class MoveLocalSearch(NodeExchange):
     def _tie_costs(self) -> Ints:
         """Return the cost of using each node, which decides between sets of nodes of equal price.
 
-        A pod that can be on its origin needs no move, so a node with 3 such pods costs -3.
+        The cost is minus the moves that using the node saves. A node in use costs -3 if 3 movable pods are
+        still on it as in the input, and a closed node costs -3 if 3 could return to it.
         """
         placement = self.placement
         is_running = (placement.origin != OUT) & placement.kernel_may_move
@@ -367,7 +370,10 @@ class MoveLocalSearch(NodeExchange):
     # -- moves --
 
     def try_returning_pods(self, deadline: Deadline) -> int:
-        """Try once to put each moved pod back on its origin, if that is in use; count the pods that could."""
+        """Try once to put each moved pod, and each cohort, back on its origin if that is in use.
+
+        Return the number of such pods outside cohorts, whether or not they returned.
+        """
         placement = self.placement
         effort = self._next_effort()
         moved = np.flatnonzero(placement.moved & self._in_use[placement.origin] & placement.kernel_may_move)
@@ -421,7 +427,10 @@ class MoveLocalSearch(NodeExchange):
         return np.flatnonzero((placement.node == OUT) & (placement.rank == rank) & placement.kernel_may_move)
 
     def _reinsert(self, before: _Checkpoint, effort: int, deadline: Deadline) -> None:
-        """Insert absent pods, the large ones first, until as many of each rank are placed as before."""
+        """Insert absent pods, the large ones first, until as many of each rank are placed as `before`.
+
+        The placement may end with more moves than `before` only if its nodes are cheaper.
+        """
         placement = self.placement
         is_cheaper = self.prices @ self._in_use < self.prices @ before.in_use
         max_moves = self._mobility.max_moves if is_cheaper else before.n_moves

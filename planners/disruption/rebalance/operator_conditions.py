@@ -47,6 +47,8 @@ def operator_conditions(
 
     Parameters
     ----------
+    tiers : sequence
+        The tiers of the best plan of the first search.
     solve : callable or None
         Returns the tiers of the same request for another cluster; None if there may be no second search.
     start : float

@@ -114,7 +114,7 @@ class MoveOrder:
         return pending[0] if pending and self._bindings_left[class_index] > n_needed else None
 
     def passes(self, pod: int, node: int) -> bool:
-        """Whether a pod passes every filter on a node now, and a replacement the move rules."""
+        """Whether a pod passes every filter on a node now. A replacement must also pass the move rules."""
         return fits(self.cluster, self.state, pod, node) and (
             pod not in self._original_of or not self.rules.why_binding_refused(self.state, pod, node)
         )
@@ -156,8 +156,8 @@ class _GreedyOrder:
     def __init__(self, order: MoveOrder, *, in_batches: bool) -> None:
         self._order, self._in_batches = order, in_batches
         self._relations = relations_of(order.problem)
-        # The stale places, which must be checked again: single ones, those of some components of classes
-        # that constrain each other, or all.
+        # A place is *stale* if it must be checked again. That is recorded for single places, for all places
+        # of a *component* (a set of classes that constrain each other), or for all places at once.
         self._stale = set(order.places)
         self._stale_components: set[int] = set()
         self._all_stale = False
@@ -296,7 +296,10 @@ class _GreedyOrder:
         return first is not None
 
     def _blocking_pods(self, victims: Sequence[int]) -> Iterator[int]:
-        """Yield evictable pods: those on nodes that a pod waits for, then on any target node, then all."""
+        """Yield the `victims` that may be evicted now, those most likely to unblock a binding first.
+
+        First come those on a node for which a pod is waiting, then those on any node with a place, then all.
+        """
         order, initial_node = self._order, self._order.problem.state.node_of
         awaited = {n for c, n in order.places if order.candidate(c, n) is not None}
         destinations = {n for _, n in order.places}

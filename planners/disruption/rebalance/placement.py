@@ -52,7 +52,8 @@ if TYPE_CHECKING:
     from ....solver.deadline import Deadline
     from ....solver.kernel.compiler import Kernel
 
-# While the kernel is not compiled: the limit on the patience of a repair, and the relative work of a step.
+# Until the kernel is compiled, it runs as plain Python. A repair then gives up after at most
+# `_INTERPRETED_PATIENCE` steps without a gain, and each step counts as `_INTERPRETED_SLOWDOWN` compiled ones.
 _INTERPRETED_PATIENCE: Final = 32
 _INTERPRETED_SLOWDOWN: Final = 100
 # The entry of the kernel's `cost` array that counts the absent pods of rank 0.
@@ -121,7 +122,7 @@ class Placement:
         """Return each position's class in the input: a running pod's victim class, or else `pod_class`.
 
         A running pod has its victim class while it is on its original node. It then counts for the
-        constraints of other pods, but its own are not checked.
+        constraints of other pods, but its own constraints are not checked.
         """
         n_positions = len(self.pods)
         running_pods, victim_classes = model.pods[n_positions:], model.item_class[n_positions:]

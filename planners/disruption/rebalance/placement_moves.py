@@ -67,7 +67,7 @@ class _PlanBuilder:
         self._planned: dict[int, Counter[int]] = defaultdict(Counter)
         for position in np.flatnonzero(placement.node != placement.origin).tolist():
             self._planned[placement.pod_class[position]][int(placement.node[position])] += 1
-        self._taken: list[tuple[int, int]] = []  # the planned bindings in use, as (pod, node), newest last
+        self._taken: list[tuple[int, int]] = []  # (pod, node) of each one that is used up, newest last
         # The running pods that have yet to move, by cohort.
         self._cohorts: dict[int, list[int]] = defaultdict(list)
         original_of = {replacement: pod for pod, replacement in problem.mobility.replacement_by_pod.items()}

@@ -168,7 +168,7 @@ def _capacity_needed(cls: PodClass) -> list[int]:
 
 
 def _group_minima(problem: Problem, offers: Mapping[int, int]) -> Iterator[Limit]:
-    """Yield the minimum size of each node group, as far as the offers reach it."""
+    """Yield each node group's minimum size as a `Limit`, capped at the nodes that exist or can be bought."""
     assert problem.mobility is not None
     for nodes, max_emptied in problem.mobility.max_emptied_by_group:
         n_available = sum(offers.get(node, 1) for node in nodes)  # an existing node is one copy

@@ -44,7 +44,8 @@ class AggregateBounds(Method):
 
     def __init__(self, state: MoveState) -> None:
         super().__init__(state)
-        self._bounded: set[tuple[int, ...]] = set()  # the costs above each tier that has been bounded
+        # `costs[:tier]` at each bound so far. The length identifies the tier that was bounded.
+        self._bounded: set[tuple[int, ...]] = set()
 
     def applies(self, tier: int) -> bool:
         """Whether the tier has yet to be bounded."""

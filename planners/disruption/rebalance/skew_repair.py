@@ -129,7 +129,10 @@ class Descent:
         return self._moves
 
     def _descend(self, step: Callable[[int, Ints], bool], deadline: Deadline) -> None:
-        """Apply a step to the candidates of each constraint, until it fails for all of them."""
+        """Apply `step` to the candidates of each constraint, until it fails for all of them.
+
+        `step` takes a pod and its `_excess_changes`, and returns whether it has moved the pod.
+        """
         n_moved_before = -1
         while n_moved_before < len(self._moved):
             n_moved_before = len(self._moved)
@@ -140,7 +143,7 @@ class Descent:
                         break
 
     def _candidates(self, k: int) -> Iterator[tuple[int, Ints]]:
-        """Yield pods of the fullest domains, each with the change of the total excess on every node."""
+        """Yield pods that constraint k counts, the fullest domains first, each with its `_excess_changes`."""
         skew, counts = self._skews[k], np.append(self._counts[k], 0)
         victims = sorted(skew.matching.victims, key=lambda v: -counts[skew.domain_of[v.node]])
         unmoved = (next((pod for pod in v.pods if pod not in self._moved), None) for v in victims)
@@ -283,8 +286,9 @@ class SkewBounds:
     def min_moves(self, total_excess: int) -> int:
         """Bound the moves of every plan whose total excess is at most `total_excess`."""
         needed = []
-        # For each possible final minimum, the domains below it need arrivals, and those too far above it need
-        # evictions, less the excess that may remain.
+        # Suppose that a constraint ends with some minimum count. Domains below it need arrivals. Domains more
+        # than maxSkew above it need evictions, except for the excess that may remain. One move can be both,
+        # so the larger number counts. The arrays have an entry for each minimum, and the best one is taken.
         for skew, minima, min_excess in zip(self._skews, self._minima, self._min_excesses, strict=True):
             arrivals = np.maximum(minima - skew.running, 0).sum(axis=1)
             evictions = np.maximum(skew.running - minima - skew.constraint.max_skew, 0).sum(axis=1)

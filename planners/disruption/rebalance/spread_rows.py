@@ -78,7 +78,8 @@ def _add_rows(context: Context, group: SpreadGroup) -> None:
     model, max_skew = context.model, group.constraint.max_skew
     # A movable pod is counted through its replacement, which is in `matching.classes`.
     n_pods = int(group.matching.fixed.sum()) + sum(cls.size for cls in group.matching.classes)
-    # At the binding of the proof, every domain has `level` pods, and one has maxSkew more.
+    # After the binding that the module's proof takes, each domain has at least `level` pods, and one has at
+    # least maxSkew more.
     max_level = max(n_pods - max_skew, 0) // group.n_existing_domains
     level = Terms().add(model.new_int_var(0, max_level, "level"), upper=max_level) if max_level else Terms()
     deficits_minus_growth = Terms()

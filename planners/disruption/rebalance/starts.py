@@ -78,7 +78,8 @@ def try_moving(
 ) -> tuple[State, list[Move] | None]:
     """Move all of these pods or none.
 
-    Return the state afterwards, which may be the same object, and the steps; those are None on failure.
+    Return the state afterwards and the steps, or None for the steps on failure. Continue from the returned
+    state, which is either `state` itself, changed in place, or a copy.
     """
     assert problem.mobility is not None
     devices = device_index(problem.cluster)
