@@ -63,7 +63,11 @@ def has_ordering_rules(cluster: Cluster, i: int) -> bool:
 
 
 def related_workloads(cluster: Cluster, workloads: Mapping[int, str]) -> dict[str, tuple[str, ...]]:
-    """Return, for each workload, those whose pods have to be bound in the planned order with its own."""
+    """Map each workload to its *related* workloads, with which it must keep the planned order of bindings.
+
+    Two workloads are related if a pod of one counts for the hard spread or required affinity of a pod of the
+    other. A workload can be related to itself. `workloads` has the workload of each pod that the plan binds.
+    """
     # One pod stands for all pods of its workload that differ only in their claims.
     samples = {
         (workload, cluster.pods[i].cls_ignoring_claims): i for i, workload in workloads.items()
@@ -124,7 +128,7 @@ class _Conflicts:
         self._on_node: dict[int, list[int]] = {}
         self._holders: dict[object, list[int]] = {}
         self._by_class: dict[int, list[tuple[int, int]]] = {}
-        self._linked: dict[int, list[_AffinityLink]] = {}
+        self._linked: dict[int, list[_AffinityLink]] = {}  # the cache of `_linked_by_affinity`, for one batch
 
     def begin_batch(self, leaving: Iterable[tuple[int, int]]) -> None:
         """Index the pods that leave, each given with its node."""
@@ -137,7 +141,10 @@ class _Conflicts:
         self._linked.clear()
 
     def blockers(self, pod: int, node: int, *, full: bool) -> list[int]:
-        """Return the leaving pods that block a binding; `full` means that they make the node too full."""
+        """Return the leaving pods that block the binding of `pod` to `node`.
+
+        `full` means that the node lacks capacity while its leaving pods still run, so all of those block it.
+        """
         local, domains = self._uses_node_local_resources(pod), self._cluster.domains
         blockers = {
             other

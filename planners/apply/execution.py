@@ -195,7 +195,8 @@ def _cordons_suffice(
 ) -> bool:
     """Whether the moves can be steered by cordons alone.
 
-    That requires that cordons keep every placed pod pending, and that the moves are valid one at a time.
+    No pod to bind may belong to a group, tolerate cordons, or lose spread domains to them. The moves must
+    also be valid one at a time. `cordoned` has the nodes of a rolling drain that are cordoned in the input.
     """
     cluster, by_name = move_cluster.cluster, pods_by_step_name(pods)
     # The script leaves these pending pods to their queue (Kueue or Volcano), so it need not steer them.

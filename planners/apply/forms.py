@@ -35,6 +35,8 @@ def patch_request(
     ----------
     body : object
         A strategic merge patch that names the uid, or a JSON patch that tests it.
+    if_refused : bool
+        Whether to send the patch only if the API server has refused the last eviction.
     """
     return Request(
         step=step,
@@ -73,7 +75,7 @@ def status_json_patch(
 
 
 def wait_request(step: int, description: str, place: Place, until: Until, uid: str) -> Request:
-    """Return a wait for an object."""
+    """Return a request that polls the object with this `uid` for the condition `until`."""
     return Request(
         step=step,
         action="wait",

@@ -44,8 +44,11 @@ def unsteered_workloads(
     """Map each workload that needs no steering to some nodes, one of which always has room for its pods.
 
     The test is sufficient, not necessary, and applies only if all moves leave nodes that stay cordoned. A
-    workload qualifies if it interacts with other moved pods only through capacity, those pods cannot fill all
-    its nodes, and it cannot take the capacity that a steered pod needs.
+    workload qualifies if:
+
+    - its moved pods are equivalent, and interact with other moved pods only through capacity;
+    - the moved pods are too few to fill all target nodes that accept it;
+    - it cannot take the capacity that a steered pod needs.
 
     `changes` are the plan's steps, and `workloads` has the workload of each pod that they bind.
     """
@@ -100,7 +103,8 @@ def unsteered_workloads(
 def _pods_to_fill(free: Ints, size: Ints, max_size: Ints) -> Ints:
     """Return, for each node, how many other pods must arrive before a pod of `size` may no longer fit.
 
-    With 10 CPUs free, a pod of 3 still fits after one arrival of at most 4, but perhaps not after two: 2.
+    No arrival is larger than `max_size`. With 10 CPUs free, a size of 3 and a `max_size` of 4, the result is
+    2: the pod fits after one arrival, but perhaps not after two. `free` is by resource and node.
     """
     requested = size > 0
     spare = free[requested] - size[requested, None]
@@ -111,6 +115,7 @@ def _roomiest_columns(to_fill: Ints, n_moved: int) -> Ints:
     """Return a few nodes that the moved pods cannot all fill. The script checks that one still has room.
 
     If possible, they have room for twice the moved pods, as a margin for changes since the snapshot.
+    `to_fill` is the result of `_pods_to_fill`, and the nodes are returned as indices into it.
     """
     by_room = np.argsort(-to_fill, kind="stable")[: np.count_nonzero(to_fill)]
     n_needed = np.searchsorted(np.cumsum(to_fill[by_room]), 2 * n_moved) + 1
@@ -122,9 +127,12 @@ def _harmless_workloads(
 ) -> set[str]:
     """Return the workloads of `reachable` that cannot take the capacity that a steered pod needs.
 
-    `bindings` has each workload's planned pods, as the node's column in `free` and the pod's size. In the
-    worst case, all pods of an unsteered workload choose the same reachable node. A workload that could harm a
-    steered pod is steered too, which may expose its own pods, so the test repeats until nothing changes.
+    `free` is by resource and node. `bindings` has each workload's planned pods, as the node's column in
+    `free` and the pod's size. `reachable` has the nodes that each candidate workload might choose, as a mask.
+
+    In the worst case, all pods of an unsteered workload choose the same reachable node. A workload that could
+    then harm a steered pod is steered too. Its pods now need their planned capacity in turn, so the test
+    repeats until nothing changes.
     """
     unsteered = set(reachable)
     while unsteered:

@@ -195,8 +195,8 @@ class MoveOperations:
 
     def _prepare(self) -> None:
         """Add batch 0, which recreates pending pods with a gate and waits for terminating pods."""
-        # The test of `_steering` only excludes steering by cordons. With gates, a pending pod that can be
-        # recreated is always gated, since an answer that binds a pending pod has no unsteered workloads.
+        # With cordons, `_steering` is "hold", and no pod is recreated. With gates, it is "gate" for each pod
+        # that can be recreated, since an answer that binds a pending pod has no unsteered workloads.
         to_recreate = [
             pod
             for pod in self._execution.pods
@@ -347,7 +347,8 @@ class MoveOperations:
         """Return the pods that can keep running until their blockers are gone.
 
         Pods that wait for each other in a cycle cannot. Neither can members of groups, nor pods of workloads
-        that must be bound in the planned order (`Execution.related`).
+        that must be bound in the planned order (`Execution.related`). `blockers` has the blockers of each pod
+        that the batch binds.
         """
         waiting = {
             pod: others - {pod}

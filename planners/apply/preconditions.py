@@ -27,7 +27,11 @@ def with_preconditions(plan: Plan, snapshot: Snapshot) -> Plan:
 def preconditions(
     snapshot: Snapshot, steps: Iterable[Step], drained: Collection[str] = (), new: Collection[str] = ()
 ) -> tuple[NodePrecondition, ...]:
-    """Describe the target nodes of the steps, and the drained nodes."""
+    """Describe the nodes to which the steps bind pods, and the `drained` nodes.
+
+    A drained node that receives no pod is described only by its pods. `new` has the nodes that are yet to be
+    bought, whose pods cannot be known.
+    """
     bindings = [step for step in steps if step.bind]
     placed, targets = {step.bind for step in bindings}, {step.node for step in bindings}
     keys = {key for pod in snapshot.pods if pod.key in placed for key in _label_keys(pod.spec)}

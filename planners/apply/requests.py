@@ -4,6 +4,7 @@ Every request names the object by its uid, so that nothing happens to another on
 
 In a step, `mark` starts a pod's eviction, `leave` waits until it is gone, and `bind` places a pod. *Deferred*
 pods get no request: they stay pending until Kueue or Volcano admits them, and kube-scheduler binds them.
+`number` is always the index in `plan.steps` of the step to which a request belongs.
 
 Sources: policy/v1 Eviction (registry/core/pod/storage/eviction.go); kube-scheduler framework/preemption
 (prepareCandidate) for deletions and nominations; plugins/defaultbinder for the binding.
@@ -109,7 +110,10 @@ class _RequestBuilder:
         )
 
     def _nominate(self, number: int, key: str | None) -> Iterator[Request]:
-        """Yield a pod's nomination, the first time that one of its victims is evicted or it is bound."""
+        """Yield the request that nominates the pod `key`, if the plan has one and it has not been sent.
+
+        It thus precedes the first step of one of the pod's victims, or else the pod's own binding.
+        """
         node = self._unsent_nominations.pop(key, None) if key is not None else None
         if key is None or node is None or key in self._deferred:
             return

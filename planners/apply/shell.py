@@ -21,7 +21,10 @@ def library(*names: str) -> str:
 
 
 def guarded_library(name: str, *programs: str) -> str:
-    """Return the functions of a script that checks the cluster, and its awk programs as `NAME_AWK`."""
+    """Return the library of a script that checks the cluster: the common shell files, and `name`.sh.
+
+    The common awk programs and `programs` follow as shell variables: advance.awk becomes `ADVANCE_AWK`.
+    """
     awk = (
         assignment(f"{each.upper()}_AWK", _read(f"{each}.awk")) for each in ("records", "stale", *programs)
     )
@@ -42,7 +45,10 @@ def header(instance: str, sections: Mapping[str, Sequence[str]]) -> str:
 
 
 def slot_record(slot: int, **fields: str) -> str:
-    """Return the first line of a slot in the script's journal (records.awk)."""
+    """Return a slot's first line in the script's journal (records.awk), such as `3|pod=ns/a|role=pending`.
+
+    A *slot* is the number under which the script tracks a pod and its replacements. Empty fields are omitted.
+    """
     return "|".join((str(slot), *(f"{name}={value}" for name, value in fields.items() if value)))
 
 

@@ -84,8 +84,8 @@ def describe_deviation(
                     state.mark_terminating(pod)
                     replacement = move_cluster.replacement_of(pod)
                     queue[replacement] = None
-                    # A pod and all its successors have only two indices. So if a replacement moves again, its
-                    # own replacement has the same index, and cannot be scheduled until it has left.
+                    # If a replacement moves again, the next replacement reuses its index, and so can be
+                    # scheduled only after the `Leave`.
                     reuses_index = replacement == pod
                     # A StatefulSet creates the replacement only once the old pod is gone.
                     owner = cluster.pods[pod].pod.metadata.controller

@@ -1,5 +1,7 @@
 """Build the requests that bind a pod's PersistentVolumeClaims before the pod itself is bound.
 
+In all functions, `number` is the index of the plan's step that binds the pod. It becomes `Request.step`.
+
 Source: kube-scheduler plugins/volumebinding/binder.go (BindPodVolumes), component-helpers
 storage/volume/pv_helpers.go (GetBindVolumeToClaim).
 """
@@ -44,6 +46,8 @@ def _reserve_volume(number: int, claim: TouchedVolumeClaim) -> Request:
         "uid": claim.uid,
     }
     names = ("namespace", "name")
+    # `claim.reserved` means that the volume's claimRef named this very claim when the plan was made. The
+    # patch then requires that it still does. Otherwise it requires that the volume still has no claimRef.
     claim_ref_tests = (
         [{"op": "test", "path": f"/spec/claimRef/{name}", "value": reference[name]} for name in names]
         if claim.reserved
@@ -59,6 +63,7 @@ def _reserve_volume(number: int, claim: TouchedVolumeClaim) -> Request:
 
 
 def _select_node(number: int, claim: TouchedVolumeClaim) -> Request:
+    """Annotate a claim with its pod's node, which makes the provisioner create a volume for that node."""
     place = Place.of("persistentvolumeclaims", claim.claim)
     description = f"provision a volume for volume claim {claim.claim} on node {claim.node}"
     body = {"metadata": {"uid": claim.uid, "annotations": {_SELECTED_NODE: claim.node}}}
