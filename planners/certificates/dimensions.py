@@ -46,7 +46,10 @@ class Dimension(NamedTuple):
 
 
 class DeviceSelection(NamedTuple):
-    """A set of (node, device) pairs, and the pods' requests that only these devices can satisfy."""
+    """A set of devices, and the requests that only these devices can satisfy.
+
+    `devices` has pairs (node, device), and `requests` has pairs (pod, the alternatives of one request).
+    """
 
     devices: list[tuple[int, Device]]
     requests: list[tuple[int, list[Alternative]]]
@@ -83,7 +86,8 @@ def _resources(cluster: Cluster, state: State) -> Iterator[Dimension]:
             amounts[i] = 0
             slots[i] = 0
         else:
-            # The filter checks a pod's demand, but later pods see its usage. The smaller is safe for both.
+            # The filter checks a pod's `demand`, but once bound the pod occupies its `cluster.usage`. If they
+            # differ, only the smaller is sure not to be overstated.
             amounts[i] = np.minimum(amounts[i], demand)
         # A node that lacks an extended resource in its allocatable may provide it through DRA devices. If
         # there is such a node, the pod may not need any of the allocatable amount.
@@ -133,7 +137,7 @@ def _volumes(cluster: Cluster, state: State) -> Iterator[Dimension]:
 def _requests(
     cluster: Cluster, index: DeviceIndex, claims: ClaimState
 ) -> Iterator[tuple[int, list[Alternative]]]:
-    """Yield a pod and a request's alternatives for each request of a fixed number of devices.
+    """Yield (pod, alternatives) for each device request of a pending pod that asks for a fixed number.
 
     Only unallocated ResourceClaims that a single pod uses are considered.
     """
@@ -199,7 +203,7 @@ def _devices(cluster: Cluster, state: State) -> Iterator[Dimension]:
 
 
 def _exclusive(cluster: Cluster, claims: ClaimState, devices: list[tuple[int, Device]]) -> tuple[Ints, Ints]:
-    """Return the free devices by node, and the devices that each eviction releases.
+    """Return how many of some unshared devices are free on each node, and how many each pod holds.
 
     A device in use is attributed to one pod that holds it on that node. Without such a pod it counts as free.
     """

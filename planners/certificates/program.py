@@ -64,14 +64,18 @@ class Program:
     def limit_cost(self, tier: str, cost: int) -> None:
         """Restrict the program to plans whose cost in `tier` is at most `cost`."""
         terms = self.costs.get(tier, Counter())
-        if cost == 0 and all(a > 0 for a in terms.values()):
+        if cost == 0 and all(a > 0 for a in terms.values()):  # then each of its variables must be 0
             for x in terms:
                 self.upper[x] = 0
         elif terms:
             self.rows[tier] = Row(terms, cost)
 
     def lower_bound(self, tier: str, multiplied: list[tuple[Row, Fraction]]) -> int:
-        """Minimise `cost + Σ multiplier·(terms − limit)` over the blocks. Multipliers are non-negative."""
+        """Return a lower bound on a tier's cost. `multiplied` has rows with their non-negative multipliers.
+
+        The bound is the minimum of `cost + Σ multiplier·(terms − limit)`, subject only to the limits of the
+        variables and blocks. It is valid because no added term is positive in a plan that satisfies the rows.
+        """
         scale = math.lcm(*(y.denominator for _, y in multiplied))
         reduced = [0] * len(self.upper)  # each variable's reduced cost, times the scale
         total = 0

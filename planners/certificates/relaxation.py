@@ -8,7 +8,8 @@ priority of the pods that it serves (`framework.rules.victim_levels`).
 
 A certificate names the *version* of the rows that it refers to:
 
-1. Every victim needs a preemptor of higher priority. It is only verified, for stored certificates.
+1. Every victim needs a preemptor of higher priority. Stored certificates of this version can be verified, but
+   no new ones are written.
 2. A preemptor may also wait for a terminating pod of any priority, and pods are classified only by the labels
    that selectors read. This is `POOL_RELAXATION_VERSION`.
 3. A different relaxation, with one knapsack for each node, in the package `by_node`.
@@ -50,7 +51,11 @@ MAX_POOLS: Final = 32
 
 @dataclass(eq=False)
 class PendingClass:
-    """Equivalent pending pods: how many each node can take, and their variable in each pool."""
+    """Equivalent pending pods.
+
+    `limit[n]` is the most of them that node n can take. `variables` maps each pool that can take any to the
+    variable that counts those placed in it.
+    """
 
     pods: list[int]
     limit: Ints
@@ -174,8 +179,8 @@ class Relaxation(Program):
     def _pools(self) -> Ints:
         """Return the pool of each node.
 
-        Any partition is valid. This one is refined by the distinctions between nodes that affect the most
-        pods, as long as the number of pools allows.
+        Any partition is valid. Start with one pool, and split the pools by each of `_weighted_partitions`,
+        heaviest first. Skip a split that would give more than `MAX_POOLS`.
         """
         n_nodes = self.cluster.n_nodes
         if n_nodes <= MAX_POOLS:
@@ -232,7 +237,7 @@ class Relaxation(Program):
                 self.costs[tiers.weight(info.priority)].update(dict.fromkeys(variables, -weight))
 
     def _exceedable_budgets(self, victims: list[int]) -> dict[int, list[int]]:
-        """Return the indices of each victim's PDBs, except those that allow evicting all their victims."""
+        """Return the indices of each victim's PDBs, omitting PDBs that hold even if all victims leave."""
         cluster, all_budgets = self.cluster, budgets(self.cluster)
         charged = {
             v: [b.index for b in budgets_of(cluster, v) if b.charges(cluster, v)]
@@ -276,7 +281,7 @@ class Relaxation(Program):
             member_budgets = [all_budgets[b] for b in charged[members[0]]]
             # None if no priority of the round is above the victim's, so that it can at most be waited for.
             level = charged_level(cluster.levels, info.priority)
-            violation_level = None  # stays None if it has no PDB, or no pod may violate that
+            violation_level = None  # stays None if the victims have no PDB, or no pod may violate it
             if member_budgets:
                 violation_level = charged_level(
                     cluster.levels, info.priority, info.min_priority_to_violate_pdb
@@ -318,6 +323,8 @@ class Relaxation(Program):
             # Both map a variable to one of the pods that it counts.
             incoming = {cls.variables[pool]: cls.pod for cls in self.classes if pool in cls.variables}
             outgoing = {x: v for x, v in victims.items() if self.pools[self.initial_nodes[v]] == pool}
+            # By variable and dimension, the change in the pool's usage: positive for a placed pod, and
+            # negative for an evicted one.
             signed = np.concatenate(
                 (self.amounts[list(incoming.values())], -self.amounts[list(outgoing.values())])
             )
@@ -339,6 +346,7 @@ class Relaxation(Program):
             if members and (needed := (group.min_count or 0) - len(group.running)) > 0:
                 [starts] = self.add_variables(f"starts[{group.key}]", max_total=1, uppers=[1])
                 placed = self.placed(class_of[i] for i in members)
+                # needed · starts <= placed members <= len(members) · starts
                 self.rows[f"minCount[{group.key}]"] = Row({starts: needed, **dict.fromkeys(placed, -1)}, 0)
                 self.rows[f"members[{group.key}]"] = Row({starts: -len(members), **placed}, 0)
                 if members[0] in gang_tiers:

@@ -2,9 +2,12 @@
 
 `relaxation` adds up the capacity of the nodes of a pool, although a pod must fit on one of them.
 
-Choose a *size*, which has an amount for each dimension, and measure capacities and demands in whole units of
-it. Choose a priority, and call the victims at or above it *counted*. Let m_n(j) be an upper bound on the
-units that node n holds after evicting j counted victims and all its other ones. Then for every slope s >= 0,
+Choose a *size*, which has an amount for each dimension, and measure capacities and demands in whole *units*
+of it. With the size "2 CPUs", a node with 3 free CPUs holds one unit, and a pod of 5 CPUs takes two.
+
+Choose a priority, and call the victims at or above it *counted*. Let m_n(j) be an upper bound on the units
+that node n holds after evicting j of its counted victims and all its victims of lower priority. Then for
+every *slope* s >= 0, the units credited for each counted eviction,
 
 `Σ units(pod)·placed − s·(counted evictions) <= Σ_n max_j (m_n(j) − s·j)`.
 
@@ -68,8 +71,8 @@ class Rounding:
                 free[model.initial_nodes[v]] += model.amounts[v]
         coefficients = model.negated_eviction_terms(v for victims in counted.values() for v in victims)
         self.evicted = list(coefficients.keys())
-        # `_free[n, j]` bounds node n's free capacity after j counted evictions. Each dimension gets its own j
-        # largest amounts, which may belong to different victims.
+        # `_free[n, j]` bounds the free capacity of the pool's n-th node after j counted evictions. In each
+        # dimension it adds the j largest amounts, which may belong to different victims.
         steps = np.zeros((len(counted), 1 + max(map(len, counted.values())), free.shape[1]), dtype=np.int64)
         for row, (node, victims) in zip(steps, counted.items(), strict=True):
             row[0] = free[node]

@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
 _MAX_CASES: Final = 16
 _CUT_ROUNDS: Final = 8
-# The slopes that are tried, in units of 1 / `SCALE` = 1 / 120. At 60, two evictions free the size once.
+# The slopes that are tried, times `SCALE` = 120. For example, 60 credits half a unit for each eviction.
 _SLOPES: Final = (0, 5, 10, 12, 15, 20, 24, 30, 40, 60, 80, 120, 240, 480, 960)
 # The effort of the search for cuts. For each pool, the lowest few priorities of victims are tried.
 _MAX_PRIORITIES: Final = 4
@@ -166,10 +166,11 @@ class _BranchAndCut:
                     yield rounding.name(cut.size, cut.slope), rounding.row(cut.size, cut.slope)
 
     def _branch(self, values: Floats) -> tuple[str, int] | None:
-        """Return the name of a sum with a fractional value, and that value rounded down, or None.
+        """Choose a sum of variables to branch on; return its name and its value rounded down.
 
-        Whether a gang starts is decided first, then the sums of whole blocks, then single variables. Among
-        equals, the fractional part closest to 1/2 wins.
+        Only sums with a fractional value qualify, and the result is None if there is none. Whether a gang
+        starts is decided first, then the sums of whole blocks, then single variables. Among equals, the
+        fractional part closest to 1/2 wins.
         """
         value_of = values.tolist()
         totals = {

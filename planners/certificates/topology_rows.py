@@ -37,7 +37,10 @@ if TYPE_CHECKING:
 
 
 def _anti_affinity_carriers(model: Relaxation) -> dict[AffinityTerm, list[PendingClass]]:
-    """Return each term's carriers that match it, and whose feasible nodes all have its topology key."""
+    """Return, for each anti-affinity term, the carriers of which a domain can take at most one.
+
+    Such a carrier matches the term itself, and all nodes that it can use have the term's topology key.
+    """
     cluster = model.cluster
     terms: dict[AffinityTerm, list[PendingClass]] = defaultdict(list)
     for cls in model.classes:
@@ -109,13 +112,13 @@ def _unevictable(model: Relaxation, running: list[int]) -> list[int]:
 def _anti_affinity(
     model: Relaxation, label: str, term: AffinityTerm, classes: list[PendingClass], running: list[int]
 ) -> None:
-    """Add the rows of one term: a domain takes at most one pod, once its matching pods are evicted.
+    """Add the rows of one term: a domain takes at most one carrier, once its matching pods are evicted.
 
-    `classes` are the term's carriers, and `running` are the running pods that it matches. For all pools
-    together, and for each pool alone:
+    `label` identifies the term in row names. `classes` are its carriers, and `running` are the running pods
+    that it matches. For all pools together, and for each pool alone:
 
-        domains:        placed            <= the domains whose matching pods can all be evicted
-        vacantDomains:  placed − evicted  <= the domains that have no matching pod
+        domains:        placed            <= the number of domains whose matching pods can all be evicted
+        vacantDomains:  placed − evicted  <= the number of domains that have no matching pod
     """
     ids = model.cluster.domains(term.topology_key).ids
     staying = _unevictable(model, running)

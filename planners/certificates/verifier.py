@@ -48,7 +48,10 @@ def signed_cost(tier: Tier, value: int) -> int:
 
 
 def certifiable(cluster: Cluster, tier: Tier) -> bool:
-    """Whether the relaxation describes a tier of a round."""
+    """Whether a certificate can prove a bound on this tier.
+
+    The tier must belong to one priority level, and the cluster must have nodes and fit 64-bit integers.
+    """
     return (
         cluster.dtype is np.int64
         and cluster.n_nodes > 0
@@ -110,7 +113,10 @@ class Verifier:
 
 
 def _exhaustive(cases: Sequence[Case]) -> bool:
-    """Whether the cases are the leaves of a tree of complementary conditions, `<=` before `>`."""
+    """Whether the cases cover every plan, because they are the leaves of a tree of branches, in order.
+
+    For example, these conditions do: `(a<=1,)`, then `(a>1, b<=0)`, then `(a>1, b>0)`.
+    """
     # The stack has the conditions of complete subtrees. A `>` subtree and its sibling make their parent.
     stack: list[tuple[str, ...]] = []
     for case in cases:

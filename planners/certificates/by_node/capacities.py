@@ -1,7 +1,8 @@
 """Build the capacity dimensions of each node's knapsack.
 
-These are the dimensions of `certificates.dimensions`, plus local PersistentVolumes and the capacities of
-shared devices, counted device by device.
+A *dimension* is one kind of capacity, such as CPU: each node has a `free` quantity of it, and each pod takes
+an `amount`. This module adds two kinds to those of `certificates.dimensions`: local PersistentVolumes, and
+the capacities of shared devices, counted device by device.
 """
 
 from __future__ import annotations
@@ -74,7 +75,8 @@ def _local_volumes(cluster: Cluster) -> Iterator[Dimension]:
                 # A verdict is a node's reason against dynamic provisioning, or 0 if there is none.
                 if takes_own_volume and provisioning_verdicts(cluster, claim.requirements).all():
                     users[claim.requirements].append(pod)
-    # The volumes that satisfy each claim. Those of one group are accessible from the same nodes.
+    # The volumes that satisfy each claim, as pairs (group, volume). The volumes of one group are accessible
+    # from the same nodes.
     volumes = {}
     for requirements in users:
         by_group = unbound.matching_volumes_by_group(requirements).items()
@@ -94,7 +96,7 @@ def _local_volumes(cluster: Cluster) -> Iterator[Dimension]:
 def _shares(
     cluster: Cluster, claims: ClaimState, selection: DeviceSelection, evictable: Bools
 ) -> Iterator[Dimension]:
-    """Yield dimensions for each capacity of a set of shared devices, one for each of several units.
+    """Yield a dimension for each capacity of a set of shared devices, such as memory, and each of `_units`.
 
     Each device's capacity and each pod's share are rounded down to whole units before they are added up. The
     shares that fit a device still fit it after rounding, so the dimension is valid.
@@ -142,7 +144,10 @@ def _shares(
 def _share_requests(
     selection: DeviceSelection, devices: Collection[Device], capacity: str
 ) -> Iterator[_ShareRequest]:
-    """Yield the least that each request takes of one capacity, over all its alternatives and the devices."""
+    """Yield the least that each request takes, whichever of its alternatives and of `devices` is chosen.
+
+    `capacity` is the name of the capacity to measure, such as "memory".
+    """
     for pod, alternatives in selection.requests:
         min_count = min(alternative.count for alternative in alternatives)
         min_share = min(
@@ -156,9 +161,10 @@ def _share_requests(
 def _units(requested_shares: list[Fraction], capacity: Fraction) -> list[Fraction]:
     """Return the units in which to count shares of devices; `requested_shares` is in ascending order.
 
-    The first unit measures every share exactly. The others are the smallest share above 1/2, 1/3 and 1/4 of
-    the `capacity`. They capture fragmentation: two devices of capacity 10 seem to hold three shares of 6,
-    but in units of 6 they hold only two.
+    Every share is a multiple of the first unit, so that one loses nothing by rounding. The other units are
+    the smallest shares that exceed 1/2, 1/3 and 1/4 of `capacity`, which is that of the largest device. They
+    capture fragmentation: two devices of capacity 10 seem to hold three shares of 6, but in units of 6 they
+    hold only two.
     """
     units = [Fraction(1, math.lcm(*(share.denominator for share in requested_shares)))]
     for divisor in (2, 3, 4):
@@ -171,7 +177,7 @@ def _units(requested_shares: list[Fraction], capacity: Fraction) -> list[Fractio
 def _allocated_shares(
     claims: ClaimState, capacity: str, evictable: Bools
 ) -> Iterator[tuple[int, DeviceId, Fraction]]:
-    """Yield a pod, a device and the pod's share of one capacity, for each allocated device.
+    """Yield a pod, a device and the pod's share of the capacity named `capacity`, for each allocation.
 
     A claim with several consumers is attributed to one of them, if possible one that cannot be evicted.
     """

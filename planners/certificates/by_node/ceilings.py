@@ -33,13 +33,14 @@ if TYPE_CHECKING:
 class Ceiling:
     """A limit on the matching pods in each domain that receives a carrier.
 
-    Such a domain ends with at most `limit` counted pods. For topology spread, it may have `limit` more than
-    the minimum count over all domains.
+    Such a domain ends with at most `limit + minimum` counted pods. For topology spread, the *minimum* is the
+    lowest count of any domain. For anti-affinity it is 0.
 
     Attributes
     ----------
     name : str
-        The key of a carrier and the position of its constraint; empty if no certificate row refers to it.
+        The name in certificates, such as `default/web-0,spread=0` for that pod's first hard spread
+        constraint. It is empty for the anti-affinity of running pods, to which no certificate refers.
     domain : int32[N]
         Each node's domain, as a number for its value of the topology `key`; -1 if the node is not counted.
     carriers, counted : list of int
@@ -70,7 +71,7 @@ class Ceiling:
         return set(self.carriers) <= set(self.counted)
 
     def by_domain(self, nodes: Ints) -> Ints:
-        """Count the entries of `nodes` in each domain.
+        """Count how many of `nodes` lie in each domain. A node counts as often as it is listed.
 
         The result has an extra last entry of zero, so that it can be indexed with the domain -1.
         """
@@ -101,7 +102,7 @@ def _anti_affinity(model: NodeModel) -> Iterator[Ceiling]:
     The order of bindings does not matter: whichever of two conflicting pods is bound later is rejected, by
     its own term or by that of the other pod.
     """
-    cluster, pods = model.cluster, [members[0] for members in model.classes]
+    cluster, pods = model.cluster, [members[0] for members in model.classes]  # one pod for each class
     runs_filter = [cluster.profile(pod).filters(names.INTER_POD_AFFINITY) for pod in pods]
     classes_with_term, running_with_term = defaultdict(list), defaultdict(list)
     for cls, pod in enumerate(pods):
@@ -153,7 +154,8 @@ def _spread(model: NodeModel) -> Iterator[Ceiling]:
     When the last carrier is bound in a domain, its filter counts all earlier carriers. Matching pods without
     the constraint may be bound after it, so they do not count toward the limit.
     """
-    cluster, pods = model.cluster, [members[0] for members in model.classes]
+    cluster, pods = model.cluster, [members[0] for members in model.classes]  # one pod for each class
+    # Each distinct constraint, with the classes that carry it.
     groups: dict[Hashable, tuple[SpreadConstraint, dict[int, None]]] = {}
     for cls, pod in enumerate(pods):
         for constraint in hard_constraints(cluster, pod):

@@ -5,8 +5,9 @@ A certificate names them after pods, nodes and domains instead, so that the veri
 modules `lagrangian` and `gangs` of this package have the formula of each row.
 
 The solver describes its rows with `RowLabel`s. A label covers one row for each domain of a topology key
-(`label.key`), starting at row `label.first`. Its `kind` says what the rows express, and decides the type of
-its `subject`. Each `_*_rows` method below translates one family of kinds.
+(`label.key`), starting at row `label.first`. Its `kind` says what the rows express, and its `subject` what
+they are about: for example, the number of a PodDisruptionBudget if the kind is "pdb". `_rows` translates one
+label.
 
 An error here cannot prove a false bound, because every certificate is verified before it is written.
 """
@@ -45,7 +46,7 @@ _CEILING_ROWS: Final = ("total", "ceiling", "skew", "minimum", "lastStep")
 def certificate_of(tier: str, multipliers: Mapping[str, float], margin: float, n_pods: int) -> Certificate:
     """Build a certificate, with the dual values rounded to as few decimals as possible.
 
-    `margin` is the amount by which the unrounded values exceed what the bound needs.
+    The unrounded `multipliers` prove the bound with `margin` to spare, in units of the tier's cost.
     """
     # The rounding error of a multiplier can enter the bound once for each pod.
     allowed_error = _ROUNDING_SHARE * max(margin, 1e-9) / n_pods
@@ -100,7 +101,9 @@ class PriceTranslator:
         return result
 
     def _multipliers_that_force_placement(self, tier: str, pod_values: Sequence[float]) -> Iterator[float]:
-        """Yield, for each class, the multiplier that a tier above needs to pay for the value of its pods.
+        """Yield, for each class, the multiplier that `tier` needs so that the verifier accepts its value.
+
+        `tier` is above the one to certify, and `pod_values` has the solver's price of one pod of each class.
 
         If the plan places all of a tier's pods that have a feasible node, the solver simply requires them to
         be placed, and the tier's own price may be 0. The verifier instead lets a pod's value be at most

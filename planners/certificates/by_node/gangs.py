@@ -1,6 +1,7 @@
 """Certificate rows for a pod group whose new members must all be in one topology domain.
 
-With `starts[d]` = 1 if the group's new members are in domain d, for each domain, class c and node n of d:
+A *row* is a linear inequality that every plan satisfies. Let `starts[d]` be 1 if the group's new members are
+in domain d, and 0 otherwise. For each domain d, class c of members and node n of d, the rows are:
 
     quorum:         needed · starts[d] − new members in d        <= 0
     members:        pods of c in d − size[c] · starts[d]         <= 0
@@ -10,7 +11,8 @@ With `starts[d]` = 1 if the group's new members are in domain d, for each domain
 is the number of members that the group lacks for its quorum. It is at least 1, because a group starts in a
 domain only by placing a member there.
 
-A row is named by a pod of the class and a node; for the first two kinds, any node of the domain.
+A row's name has its kind, a member and a node, as in `members[default/job-0,node=n1]`. The member stands for
+its group and class. In the first two kinds, the node stands for its domain.
 """
 
 from __future__ import annotations
@@ -40,8 +42,9 @@ def gang_terms(
 ) -> tuple[int, dict[int, Ints]]:
     """Return the contribution of these rows to the Lagrangian.
 
-    The first value is the minimum cost of the `starts` variables. The second maps each affected class to the
-    additional profit of one of its pods on each node.
+    `multipliers` is keyed by row name. The first result is the lowest total that the `starts` variables can
+    add to the cost. The second maps each affected class to the additional profit of one of its pods on each
+    node.
     """
     cluster = model.cluster
     by_group = defaultdict(list)

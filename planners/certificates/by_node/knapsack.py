@@ -1,8 +1,9 @@
 """Upper bounds on one node's bounded multidimensional knapsack, in integer arithmetic.
 
-The dimensions are added up with non-negative weights into one *surrogate* dimension. Dynamic programming over
-the items then keeps the partial solutions (*states*) that no other dominates, and whose linear bound in that
-dimension beats the best known profit.
+The dimensions are added up with non-negative weights into one *surrogate* dimension, and an item's *size* is
+its demand in it. Filling the surrogate greedily, with a fraction of the last item, gives the *linear bound*.
+Dynamic programming over the items then keeps the partial solutions (*states*) that no other dominates, and
+whose linear bound beats the best known profit.
 
 Profits and surrogate sizes are rounded to 30 bits, so that their products fit in 64. The bound stays valid:
 
@@ -25,21 +26,23 @@ if TYPE_CHECKING:
     from ....framework.definitions.arrays import Bools, Ints
 
 _BITS: Final = 30
-# How many states successive searches keep. One that drops none is exact; the others raise the best profit.
+# The most states that the first, second and third search keep. A search that drops no state is exact. One
+# that drops some may still find a better solution, which lets the next search prune more.
 _WIDTHS: Final = (2**8, 2**12, 2**18)
 # Dominated states are removed only if there are more states than this.
 _MIN_STATES_FOR_DOMINANCE: Final = _WIDTHS[0] // 4
 # Work is measured in states. A step of the search has a fixed overhead, and so has its preparation.
 _STEP_WORK: Final = 300
 _PREPARATION_WORK: Final = 4 * _STEP_WORK
-# A state counts once more for every so many of its entries.
+# A state costs one unit of work, and one more for every so many of its entries.
 _ENTRIES_PER_WORK: Final = 8
 
 # For the simplex method in `dimension_weights`.
 _MAX_PIVOTS: Final = 50
 _TOLERANCE: Final = 1e-9
 _UNBOUNDED: Final = 1e12
-# The status of a variable. The signs are used: a variable leaves its bound in the direction of minus this.
+# The status of a variable. Minus the status is the direction in which it can move: down from its upper bound,
+# and up from zero.
 _AT_UPPER: Final = 1
 _AT_ZERO: Final = -1
 _BASIC: Final = 0
@@ -48,7 +51,8 @@ _BASIC: Final = 0
 class Items(NamedTuple):
     """The items of a knapsack. Each has a positive profit and fits by itself.
 
-    `profit` and `copies` (the number available) are int64[J]. `demand` is int64[J, D], for D dimensions.
+    `profit` and `copies` (the number available) are int64[J]. `demand` is int64[J, D], for J items and D
+    dimensions.
     """
 
     profit: Ints
@@ -60,7 +64,7 @@ class ConditionalLimits(NamedTuple):
     """Conditional limits among the items, from anti-affinity and topology spread.
 
     If an item that `carries` rule r is selected, at most `spare[r]` items that the rule `counts` may be
-    selected. `counts` and `carries` are int64[J, R].
+    selected. `counts` and `carries` are int64[J, R] of 0 and 1, for J items and R rules.
     """
 
     counts: Ints
@@ -69,7 +73,7 @@ class ConditionalLimits(NamedTuple):
 
 
 class _StateParts(NamedTuple):
-    """The positions of the entries of a state. Selecting an item subtracts from all three parts.
+    """The layout of a state, which is a vector of three parts. Selecting an item subtracts from each part.
 
     Attributes
     ----------
@@ -100,7 +104,7 @@ class _LinearBound:
     """The greedy fractional solution of items in order of decreasing profit per size."""
 
     def __init__(self, profit: Ints, size: Ints, copies: Ints) -> None:
-        # A last item without profit is the critical one if all others fit.
+        # Append an item without profit, which `critical_item` returns if all real items fit.
         self.profit, self.size = np.append(profit, 0), np.append(size, 1)
         self._profit_before = np.append(0, np.cumsum(profit * copies))
         self._size_before = np.append(0, np.cumsum(size * copies))
@@ -120,7 +124,8 @@ class _LinearBound:
 class Knapsack:
     """One node's knapsack, with an upper `bound` that `tighten` lowers step by step.
 
-    The bound starts as that of the linear relaxation. `rules` is called only when the rules are first needed.
+    The bound starts as that of the linear relaxation. `rules` returns the limits among the items, and is
+    called by the first `tighten`.
 
     Attributes
     ----------
@@ -129,7 +134,8 @@ class Knapsack:
     """
 
     def __init__(self, items: Items, capacity: Ints, rules: Callable[[], ConditionalLimits]) -> None:
-        binding = items.copies @ items.demand.astype(float) > capacity  # other dimensions hold all items
+        # Keep only the dimensions in which all items together exceed the capacity.
+        binding = items.copies @ items.demand.astype(float) > capacity
         demand, capacity = items.demand[:, binding], capacity[binding]
         divisor = np.gcd.reduce(demand, axis=0)
         self._capacity, self._demand = capacity // divisor, demand // divisor
@@ -204,7 +210,8 @@ class Knapsack:
         """Drop dimensions without weight that the surrogate implies, and sort the others by capacity.
 
         A solution that fits the dimensions with weight also fits the surrogate, which is their weighted sum.
-        It then fits every dimension of which no item takes a larger share than of the surrogate.
+        Take a further dimension. If every item uses at most as large a fraction of it as of the surrogate,
+        the solution fits that dimension too, which is therefore *implied*.
 
         `_undominated` compares states only if they differ in just the last dimension. It removes the most
         states if that dimension has the most possible values, that is, the largest capacity.
@@ -220,8 +227,8 @@ class Knapsack:
     def _copies_above(self, target: int) -> tuple[Ints, Ints]:
         """Return the fewest and most copies of each item in a solution whose profit exceeds `target`.
 
-        This is reduced-cost fixing: each copy that differs from the linear solution lowers the linear bound
-        by the item's `loss`.
+        Both arrays follow `_order`. This is reduced-cost fixing: each copy that differs from the linear
+        solution lowers the linear bound by the item's `loss`.
         """
         copies = self._copies[self._order]
         linear = self._linear_bound(self._order, copies)
@@ -249,6 +256,7 @@ class Knapsack:
         min_copies, max_copies = self._copies_above(threshold)
         parts = _StateParts.of(n_rules=len(rules.spare))
         uses = np.hstack((rules.carries, rules.counts, self._demand))  # what an item subtracts from a state
+        # The first state is the empty knapsack with the `min_copies` already selected.
         start = np.concatenate((np.zeros_like(rules.spare), rules.spare, self._capacity))
         start = start - min_copies @ uses[self._order].astype(object)  # the sum may exceed 64 bits
         if not _is_feasible(start[:, None], parts).all():

@@ -59,8 +59,8 @@ class Lagrangian:
         The right-hand side of each tier's row, `cost <= limit`. For the tiers above, it is the plan's cost.
         The tier to certify has the limit 0 and the multiplier `scale`, which adds the objective itself.
     multipliers : mapping
-        Integers by row name, whose absolute values add up to less than 2^60. The entries `pod[POD]` are an
-        exception: they are profits, from which `_add_pods` derives the multipliers.
+        Integers by row name, whose absolute values add up to less than 2^60. An entry `pod[POD]` is not a
+        multiplier but the profit of placing a pod of POD's class, from which `_add_pods` derives one.
     """
 
     def __init__(
@@ -76,10 +76,10 @@ class Lagrangian:
         self._model = model
         self._placement_limits = placement_limits
         self._unused = dict(multipliers)  # each step below removes the rows that it adds
-        # A pod's profit is that of its class, plus a local profit by class and node.
+        # Placing a pod of class c on node n earns `_class_profit[c] + _local_profit[c][n]`.
         self._class_profit = np.zeros(len(model.classes), dtype=np.int64)
         self._local_profit: dict[int, Ints] = defaultdict(lambda: np.zeros(len(model.free), np.int64))
-        self._eviction_cost = np.zeros(len(model.initial_nodes), dtype=np.int64)
+        self._eviction_cost = np.zeros(len(model.initial_nodes), dtype=np.int64)  # by pod
         # Add the rows of the tiers and of the limits on evictions.
         limits = {**model.limits, **tier_limits}
         limit_multipliers = {name: self._unused.pop(name, 0) for name in limits}
@@ -103,7 +103,7 @@ class Lagrangian:
         profits = np.repeat(self._class_profit[classes, None], model.cluster.n_nodes, axis=1)
         for cls, local in self._local_profit.items():
             profits[np.searchsorted(classes, cls)] += local
-        copies = (placement_limits.copies[classes] * (profits > 0)).T
+        copies = (placement_limits.copies[classes] * (profits > 0)).T  # by node, then position in `classes`
         first_pods = np.array([model.classes[cls][0] for cls in classes.tolist()], dtype=np.int64)
         victims = placement_limits.victims[self._eviction_cost[placement_limits.victims] > 0]
         victims = victims[np.argsort(model.initial_nodes[victims], kind="stable")]
@@ -127,8 +127,9 @@ class Lagrangian:
     def _add_pods(self, tier_multipliers: Mapping[str, int]) -> None:
         """Add the row `placed <= placeable` of each class, where `placeable` is the most pods that fit.
 
-        A placed pod earns its *gain* in the tiers, and pays the multiplier of this row. The certificate
-        states the difference, which is the pod's profit, as `pod[POD]`.
+        A placed pod earns its *gain*: the amount that it adds to each tier, times that tier's multiplier. It
+        pays the multiplier of this row. The difference is the pod's profit, which the certificate states as
+        `pod[POD]`.
         """
         model = self._model
         gains = [0] * len(model.classes)
@@ -144,7 +145,8 @@ class Lagrangian:
     def _add_gangs(self, tier_multipliers: Mapping[str, int]) -> None:
         """Add the rows `needed·started − placed <= 0`, so that a gang counts only with its quorum.
 
-        The variable `started` is 0 or 1, and is the gang's contribution to its tier.
+        `needed` is the number of members that the gang lacks for its quorum. The variable `started` is 0 or
+        1, and is the gang's contribution to its tier.
         """
         for gang in weights_of(self._model.cluster).gangs:
             multiplier = self._pop_multiplier("gang", gang.members[0])
@@ -202,8 +204,9 @@ class Lagrangian:
     def _add_ceiling(self, ceiling: Ceiling, cap: Ints, skew: Ints, minimum: Ints, last_step: int) -> None:
         """Add a ceiling's rows, which are of the four kinds listed below.
 
-        `cap` has the multipliers of the kind `ceiling`, and the other parameters those of their own name. The
-        arrays have an entry for each domain, and a last one for the nodes that the ceiling does not count.
+        The parameters `cap`, `skew`, `minimum` and `last_step` are the multipliers of these four kinds, in
+        that order. The arrays have an entry for each domain, and a last one for the nodes that the ceiling
+        does not count.
 
         A domain that receives a carrier may end with `limit` more counted pods than the minimum over all
         domains. That minimum is between `low` and `high`, so a variable t in [0, 1] gives it as
@@ -220,8 +223,9 @@ class Lagrangian:
         skew:     new − evicted                  <= (1 − t)·free(low) + t·free(high)
         minimum:  t·(high − low) − raising       <= running − low
 
-        `free(minimum)` is max(limit + minimum − running, 0). It is convex, so its chord is above it. One more
-        row holds for the sum over all domains, with the line of `_last_step_line`:
+        `free(m)` is max(limit + m − running, 0), the places left in the domain if the minimum is m. It is
+        convex, so the straight line from free(low) to free(high) is never below it. One more row holds for
+        the sum over all domains, with the line of `_last_step_line`:
 
         lastStep: new − evicted                  <= intercept + slope·t·(high − low)
         """

@@ -49,12 +49,14 @@ class NodeModel:
     ----------
     classes : list of list of int
         Equivalent pending pods. The first pod names the class.
+    sizes, demand : int64[K], int64[K, D]
+        The number of pods in each class, and the demand of one of them.
     masks : bool[K, N]
         The nodes that pass a class's static filters.
     initial_nodes : int64[P]
         The node of each running pod.
     evictable : bool[P]
-        The running pods that some pending pod could preempt, or wait for.
+        The running pods that some pending pod could preempt or, if they are terminating, wait for.
     free, amounts : int64[N, D], int64[P, D]
         Each node's free capacity, and each pod's demand or the amount that its eviction releases.
     gains : dict
@@ -62,7 +64,8 @@ class NodeModel:
     evictions : dict
         The possible victims, grouped by the ways in which they can be evicted.
     limits : dict
-        The limit of each row that counts evictions, other than tiers; never negative.
+        The most evictions that each of the rows `pdb[…]`, `maxEvictions` and `maxViolations` allows, by name;
+        never negative.
     """
 
     def __init__(self, cluster: Cluster) -> None:
@@ -87,7 +90,7 @@ class NodeModel:
             "maxViolations": cluster.snapshot.limits.violations,
         }
         self.limits = limits | {name: limit for name, limit in overall.items() if limit is not None}
-        # For each label class, its running pods and only the first pod of each class of pending pods.
+        # The running pods and the first pod of each class, grouped by labels that no selector tells apart.
         self._by_labels: dict[int, list[int]] = defaultdict(list)
         for pod in (*cluster.bound, *(pods[0] for pods in self.classes)):
             self._by_labels[cluster.pods[pod].label_class].append(pod)
@@ -109,7 +112,10 @@ class NodeModel:
         return classes, [pod for pod in pods if pod not in self.class_of]
 
     def possible_evictions(self, zero_tiers: Collection[str]) -> dict[tuple[EvictionWay, ...], list[int]]:
-        """Return the `evictions` without the ways that count in one of `zero_tiers` or in a limit of 0."""
+        """Return the `evictions` without the ways that count in a row whose limit is 0.
+
+        `zero_tiers` names the tiers whose value must be 0. A pod that has no way left is omitted.
+        """
         forbidden = {*zero_tiers, *(name for name, limit in self.limits.items() if limit == 0)}
         ways_of = {}
         for ways, pods in self.evictions.items():
@@ -158,8 +164,8 @@ class NodeModel:
     def _evictions(self) -> dict[tuple[EvictionWay, ...], list[int]]:
         """Group the evictable pods by the ways to evict them; a way lists the rows that it counts in.
 
-        An eviction either uses up the pod's PDBs or counts as a violation. Its tier is that of its *level*,
-        the lowest priority of the round that may evict the pod in this way.
+        An eviction either uses up the pod's PDBs or counts as a violation. It counts in the tiers of its
+        *level*, which is the lowest priority of pending pods that may evict the pod in this way.
         """
         cluster, every_budget = self.cluster, budgets(self.cluster)
         equivalent = defaultdict(list)
@@ -188,7 +194,10 @@ class NodeModel:
 
 
 def _evictable(cluster: Cluster, masks: dict[int, Bools]) -> Bools:
-    """Return the running pods that some pending pod could preempt, or wait for."""
+    """Return which pods some pending pod could preempt or, if they are terminating, wait for.
+
+    `masks` maps each pending pod to the nodes that pass its static filters.
+    """
     max_preemptor_priority = np.full(cluster.n_nodes, -(2**40))  # below every priority
     # Equivalent pods share one mask object, so keying by its `id` handles each priority and mask only once.
     preemptors = {

@@ -47,7 +47,7 @@ class Occupancy(NamedTuple):
     running: Ints
     """The number of counted running pods in each domain."""
     staying: Ints
-    """The number of those that cannot be evicted."""
+    """The number of counted running pods in each domain that cannot be evicted."""
 
 
 class PlacementLimits:
@@ -56,7 +56,7 @@ class PlacementLimits:
     Attributes
     ----------
     capacity : int64[N, D]
-        Each node's free capacity without its victims, which is the capacity of its knapsack.
+        Each node's free capacity once all its victims are evicted, which is the capacity of its knapsack.
     copies : int64[K, N]
         The maximum number of pods of each class on each node.
     placeable : int64[K]
@@ -150,10 +150,11 @@ class PlacementLimits:
             has_feasible_node = ceiling.by_domain(np.flatnonzero(self.copies[cls])) > 0
             max_counts[has_feasible_node] += model.sizes[cls]
         # A carrier is filtered before it is bound, so it does not count itself.
-        max_earlier_pods = model.sizes[ceiling.raising_classes].sum()
+        max_earlier_pods = model.sizes[ceiling.raising_classes].sum()  # placed before the last carrier
         if ceiling.counts_every_carrier:
             max_earlier_pods -= 1
-        # For each k, the minimum is at most the mean of the k lowest domains with all these pods in them.
+        # For each k, the minimum is at most the mean count of the k lowest domains if they got all these
+        # pods. With counts 0, 1 and 9 and 3 pods, the means are 3, 2 and 4, so the minimum is at most 2.
         sorted_counts = np.sort(running[exists])
         means = (np.cumsum(sorted_counts) + max_earlier_pods) // np.arange(1, len(sorted_counts) + 1)
         max_minimum = min(means.min(), max_counts[exists].min())

@@ -1,8 +1,9 @@
 """Find certificates with the solver's node relaxation, which has one knapsack for each node.
 
 The relaxation keeps its best dual values, or *prices*, for each tier as a *cut*: a bound on the tier's cost
-that is linear in the costs of the tiers above, which are called `given`. `export` renames and rounds a cut's
-prices, which makes them the *multipliers* of a certificate.
+that is linear in the costs of the tiers above. Here, `given` has the plan's costs in those tiers, and
+`target` is the cost to prove. `export` renames and rounds a cut's prices, which makes them the *multipliers*
+of a certificate.
 
 An error here cannot prove a false bound, because every certificate is verified before it is returned.
 """
@@ -112,7 +113,7 @@ class Prover:
         return tuple(self._plan.tiers[: self._plan.tiers.index(tier)])
 
     def _costs(self, relaxation: NodeRelaxation, tier: Tier) -> list[int]:
-        """Return the array model's costs of the plan's values above a tier, and of the tier's bound."""
+        """Return the plan's value in each tier above `tier`, then the bound of `tier`, all as costs."""
         model = _array_model_of(relaxation)
         values = (*(other.value for other in self._above(tier)), tier.bound or 0)
         return [model.costs.cost_of_value(position, value) for position, value in enumerate(values, start=1)]

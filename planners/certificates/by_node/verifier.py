@@ -60,8 +60,9 @@ class NodeVerifier:
         above: Sequence[Tier],
         spend: Callable[[int], None] = lambda _: None,
     ) -> None:
-        """Raise InvalidCertificate unless the bound holds for all plans as good in the tiers `above`.
+        """Raise InvalidCertificate unless the certificate proves the tier's bound.
 
+        The bound need hold only for plans that are at least as good as this one in the tiers `above`.
         `spend` receives the work done, and may raise an exception to stop it.
         """
         if tier.bound is None or not certifiable(self.model.cluster, tier):
@@ -93,8 +94,9 @@ class NodeVerifier:
 
     def _lagrangian(self, tier: Tier, above: Sequence[Tier], multipliers: Mapping[str, int]) -> Lagrangian:
         """Build the relaxation of a tier, given the plan's values in the tiers above."""
-        # A tier above becomes the row `cost <= the plan's cost` if the model can express its cost: if it is
-        # certifiable, or else has gains, like `tiers.KEPT`. Omitting a row is safe.
+        # A tier above becomes the row `cost <= the plan's cost` if the model can express its cost. It can for
+        # certifiable tiers, and for others that placed pods add to, like `tiers.KEPT`. Omitting a row only
+        # weakens the bound.
         modelled = [
             each for each in above if certifiable(self.model.cluster, each) or each.name in self.model.gains
         ]
@@ -112,7 +114,8 @@ class NodeVerifier:
         """Return a number that divides the tier's value in every plan.
 
         It is the greatest common divisor of the gains, the amounts that placing a pod adds to the tier. A
-        gang that needs all its members for its quorum is placed completely or not at all, so it has one gain.
+        gang that needs all its members for its quorum is placed completely or not at all, so only the sum of
+        its members' gains enters the divisor.
         """
         model = self.model
         # Such a tier gains 1 for each gang that starts, instead of an amount for each pod.
@@ -161,8 +164,9 @@ def _limited(spend: Callable[[int], None]) -> Callable[[int], None]:
 def _profit_is_at_most(knapsacks: list[Knapsack], limit: int, spend: Callable[[int], None]) -> bool:
     """Try to prove that the knapsacks' total profit is at most `limit`.
 
-    Each pass asks every unfinished knapsack to lower its bound by twice its share of the excess, because
-    some will not manage it. The requested amount never shrinks, which keeps the number of passes low.
+    The `excess` is the amount by which the sum of their bounds is above `limit`. Each pass asks every
+    unfinished knapsack to lower its bound by twice an equal share of the excess, because some will not manage
+    it. The requested amount never shrinks, which keeps the number of passes low.
     """
     excess = sum(knapsack.bound for knapsack in knapsacks) - limit
     amount = 0
