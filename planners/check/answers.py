@@ -107,7 +107,7 @@ def _unchecked_fields(document: Mapping[str, Any]) -> Iterator[Finding]:
 def _check_evidence(snapshot: Snapshot, document: Mapping[str, Any]) -> Iterator[Finding]:
     """Check that the answer's subject matches the input, and then check its plan or its cores."""
     cluster = build_cluster(snapshot)
-    name = document["subject"].partition(" ")[2]
+    name = document["subject"].partition(" ")[2]  # "Pod default/web" gives "default/web"
     subject = find_subject(cluster, name)
     pods = [info.key for info in subject.infos]
     if (document["subject"], document["pods"]) != (subject.name, pods):
@@ -211,7 +211,7 @@ def _check_rule_is_needed(
     *,
     undecided: bool,
 ) -> Finding:
-    """Replay the steps that place the subject once one rule of the core is lifted."""
+    """Replay the steps that place the subject once `reason`, the core's rule in `row`, is lifted."""
     evidence = row["without"]
     if evidence["others"] == "standing":  # the rules outside the core stay in force
         to_lift = [rule for rule in all_rules if rule is reason]
@@ -245,14 +245,18 @@ def _check_core_blocks(
 
 
 def _matches_row(subject: Subject, reason: Reason, row: Mapping[str, Any]) -> bool:
-    """Whether the facts and the counts of a rule are those of the input."""
+    """Whether a row's `facts` and spread `counts` equal those that the input gives for its rule, `reason`."""
     counts = spread_counts_field(subject, reason).get("counts")
-    facts = json.loads(json.dumps(dict(reason.facts)))
+    facts = json.loads(json.dumps(dict(reason.facts)))  # turns tuples into lists, as in the row
     return row.get("facts", {}) == facts and row.get("counts") == counts
 
 
 def _check_placement(query: Snapshot, subject: Subject, document: Mapping[str, Any]) -> Iterator[Finding]:
-    """Check that a plan places the pods, and check its stated cost if both plans are given."""
+    """Check that the answer's plan places the subject.
+
+    An "atACost" answer may also give the round's best plan, which leaves the subject pending. The stated cost
+    of placing the subject is then checked against the difference between the two plans.
+    """
     claim = f"{subject.name} can be placed"
     finding = _check_by_replay(claim, query, document["evidence"])
     yield finding
@@ -294,6 +298,7 @@ def _check_by_replay(
 
 
 def _plan(cluster: Cluster, evidence: Mapping[str, Any]) -> Plan:
+    """Wrap the evidence's steps and allocations in a `Plan`, whose other fields are placeholders."""
     return Plan(
         instance=cluster.snapshot.name,
         scheduler="optimal",
@@ -313,7 +318,7 @@ def _outcome(cluster: Cluster, evidence: Mapping[str, Any]) -> Outcome:
 def _step_error(cluster: Cluster, evidence: Mapping[str, Any]) -> str:
     """Return the first error in the steps, or an empty string.
 
-    If the cluster has queried pods, the steps must place one of them.
+    If the cluster has queried pods (`Snapshot.asked`), the steps must place one of them.
     """
     outcome = _outcome(cluster, evidence)
     stated_allocations = sorted(evidence["allocations"], key=lambda item: item["claim"])
@@ -443,11 +448,13 @@ def cost_mismatch(snapshot: Snapshot, best: Outcome, forced: Outcome, document: 
         if document[name] != pods:
             return f"{name} is {', '.join(pods) or 'nothing'} by the steps of both plans"
     pairs = zip(evaluate_outcome(cluster, best).tiers, evaluate_outcome(cluster, forced).tiers, strict=True)
-    first = next(((one, other) for one, other in pairs if one.value != other.value), None)
+    first_difference = next(((one, other) for one, other in pairs if one.value != other.value), None)
     tier = document["tier"]
-    if first is None or tier is None:
-        return "" if first is None and tier is None else "the plans do not differ in that tier first"
-    in_best, in_forced = first
+    if first_difference is None or tier is None:
+        return (
+            "" if first_difference is None and tier is None else "the plans do not differ in that tier first"
+        )
+    in_best, in_forced = first_difference
     reported = (tier["name"], tier["sense"], tier["best"], tier["with"])
     counted = (in_best.name, in_best.sense, in_best.value, in_forced.value)
     return "" if reported == counted else f"the first tier that differs is {in_best.name}: {counted[2:]}"

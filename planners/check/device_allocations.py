@@ -78,7 +78,9 @@ class AllocationEnumerator:
         )
 
     def of(self, state: State, pod: int, node: int) -> Iterator[dict[str, Allocation]]:
-        """Yield the possible allocations of a pod's claims on a node; one empty one if it has no claims.
+        """Yield each way to allocate all of a pod's claims on a node, as allocations by claim key.
+
+        A pod without claims has one way, the empty dict.
 
         Raises
         ------
@@ -113,7 +115,7 @@ class AllocationEnumerator:
         )
 
     def _of_claim(self, claim: api.DeviceClaim, node: int) -> Iterator[Allocation]:
-        """Yield a claim's possible allocations among its selected devices, ignoring other holders."""
+        """Yield a claim's possible allocations on a node, even of devices that are in use."""
         assert self._index is not None
         device_of = {device.id: device for device in self._index.inventory.devices}
         accessible = self._checker.devices.accessible(self._cluster.snapshot.nodes[node])

@@ -148,6 +148,7 @@ def _check_equal(claim: str, stated: object, actual: object) -> Finding:
 def _check_plan_without_evictions(
     snapshot: Snapshot, comparison: Comparison, without: WithoutEvictions
 ) -> Iterator[Finding]:
+    """Check the plan that a comparison gives for evicting no pod, and its table of the preemptors."""
     if comparison.optimal.evictions:
         snapshot = replace(snapshot, limits=replace(snapshot.limits, evictions=0))
     yield from check_plan(snapshot, without.plan)

@@ -40,8 +40,8 @@ MAX_TRIALS = 10_000
 def places_any(cluster: Cluster) -> bool | None:
     """Whether an admissible plan places a pod of `Snapshot.asked`; None if the round is too large.
 
-    Each step chooses its claims' devices. Claims that `device_allocations` does not cover, and resources that
-    devices serve, are not searched.
+    Each binding also tries every allocation of devices to the pod's claims. The result is None, too, if a pod
+    has claims that `device_allocations` does not support, or extended resources that DRA devices provide.
     """
     if cluster.n_nodes > MAX_NODES or any(device_backed_resources(cluster, i) for i in cluster.pending):
         return None
@@ -103,6 +103,7 @@ class _ExhaustiveSearch:
         return any(self._evict(state, moves, allocations, v) for v in self.victims if v not in evicted)
 
     def _bind(self, state: State, moves: tuple[Move, ...], allocations: _Allocations, pod: int) -> bool:
+        """Bind a pod to each feasible node in turn, and search on; return whether a plan is found."""
         check = framework_for(self.cluster, pod).filter_node
         for n in range(self.cluster.n_nodes):
             self._count_trial()
@@ -122,6 +123,7 @@ class _ExhaustiveSearch:
             raise _SearchTooLarge
 
     def _evict(self, state: State, moves: tuple[Move, ...], allocations: _Allocations, v: int) -> bool:
+        """Take the next step of evicting victim v, and search on; return whether a plan is found."""
         after, steps = state.copy(), moves
         if not after.terminating[v]:
             after.mark_terminating(v)
@@ -133,14 +135,17 @@ class _ExhaustiveSearch:
         return self.visit(after, (*steps, Leave(v)), allocations)
 
     def _state_key(self, moves: tuple[Move, ...]) -> tuple[object, ...]:
-        """Return the state that later steps depend on: new placements, and victims with their preemptors."""
+        """Return a key that is equal for sequences of steps that are equivalent for the rest of the search.
+
+        It has the nodes of each class's new pods, and each eviction step with the bindings that follow it.
+        """
         placed = bound_nodes(moves)
         placements = tuple(
             tuple(sorted(placed[i] for i in members if i in placed)) for members in self.classes.values()
         )
-        # A preemptor must be bound after its victim left, so each eviction records the bindings after it.
+        # The later bindings matter because a victim's preemptor must be bound after the victim has left.
         evictions = []
-        later: list[tuple[int, int]] = []  # the class and the node of each
+        later: list[tuple[int, int]] = []  # the class and the node of each binding after `move`
         for move in reversed(moves):
             if isinstance(move, Bind):
                 later.append((self.cluster.pods[move.pod].cls, move.node))

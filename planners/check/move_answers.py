@@ -71,7 +71,8 @@ def move_cluster_for_steps(
 ) -> MoveCluster:
     """Index a cluster with a replacement for each pod that the steps evict.
 
-    Nodes that the steps uncordon are indexed as uncordoned, because the replay tracks cordons itself.
+    A *replacement* is the pending pod that a controller creates for an evicted one. Nodes that the steps
+    uncordon are indexed as uncordoned, because the replay tracks cordons itself.
     """
     evicted, uncordoned_later = {step.leave for step in steps}, {step.uncordon for step in steps}
     cordoned = [

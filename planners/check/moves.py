@@ -90,10 +90,12 @@ def _why_not_emptied(
     names = set(nodes)
     if missing := names - {node.name for node in snapshot.nodes}:
         return f"node {min(missing)} does not exist"
-    expected = {*staying, *(step.leave for step in steps)}
+    accounted_for = {*staying, *(step.leave for step in steps)}
     kinds = KindTable(snapshot.custom_resources)
     for pod in snapshot.pods:
-        remains = pod.spec.node_name in names and pod.key not in expected and not stops_with_node(kinds, pod)
+        remains = (
+            pod.spec.node_name in names and pod.key not in accounted_for and not stops_with_node(kinds, pod)
+        )
         if remains and not (pod.is_terminal or pod.is_terminating or is_daemon(pod) or is_mirror(pod)):
             return f"{pod.spec.node_name} is not emptied: {pod.key} stays on it"
     return ""
@@ -122,8 +124,8 @@ def _drain_findings(snapshot: Snapshot, document: Drain) -> Iterator[Finding]:
         yield Finding(_EVERY_STEP, None, "--never-move is not in the document")
         return
     options = _options_allowing(reasons)
-    # The task normally moves only the pods of the drained nodes. The steps may also evict their gangs'
-    # members on other nodes (`companions`).
+    # A drain's task normally lets only the pods of the drained nodes move. The steps may also evict members
+    # of the same gangs from other nodes, so pass every evicted pod as one of the `companions`.
     evicted = {step.mark for step in document.steps if step.mark}
     task = task_of(
         snapshot,
@@ -174,7 +176,10 @@ def check_rebalance(snapshot: Snapshot, document: Rebalance) -> list[Finding]:
 def _check_rebalance_plan(
     snapshot: Snapshot, document: Rebalance, plan: Rebalancing, name: str
 ) -> Iterator[Finding]:
-    """Replay one of the two plans of a rebalance `document`, and compare its summary with its steps."""
+    """Replay one of the two plans of a rebalance `document`, and compare its summary with its steps.
+
+    `name` says which plan it is, and starts the claim of each finding.
+    """
     move_cluster = move_cluster_for_steps(snapshot, plan.steps)
     cluster = move_cluster.cluster
     try:

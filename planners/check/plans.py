@@ -181,7 +181,11 @@ def _check_certificate(
 
 
 def _greedy_where_better(cluster: Cluster, plan: Plan, prefer: str) -> dict[str, int]:
-    """Return greedy's value of the first tier in which it differs from the plan, if it is better there."""
+    """Return `{tier name: greedy's value}` for the first tier in which greedy differs from the plan.
+
+    The result is empty unless greedy is better in that tier. No later tier is compared, because its bound
+    assumes the plan's values in the tiers above.
+    """
     values = greedy_outcome(cluster, prefer)[1].by_name()
     tier = next((t for t in plan.tiers if values.get(t.name, t.value) != t.value), None)
     if tier is None or signed_cost(tier, values[tier.name]) > signed_cost(tier, tier.value):
@@ -190,7 +194,11 @@ def _greedy_where_better(cluster: Cluster, plan: Plan, prefer: str) -> dict[str,
 
 
 def _is_proven_by_counting(cluster: Cluster, plan: Plan, tier: Tier) -> bool:
-    """Whether a bound is trivial: a cost of zero, or at least all pods that have a feasible node."""
+    """Whether a bound holds without a certificate.
+
+    A minimised tier is never below 0. A weight is at most that of all pending pods. A number of scheduled
+    pods is at most that of the pods that no counting proof excludes from every node.
+    """
     assert tier.bound is not None
     if tier.sense == "min":
         return tier.bound <= 0
@@ -204,8 +212,9 @@ def _is_proven_by_counting(cluster: Cluster, plan: Plan, tier: Tier) -> bool:
 def _at_most_placeable(cluster: Cluster, plan: Plan, priority: int, bound: int) -> bool:
     """Whether counting proofs show that at most `bound` pending pods of a priority can be placed.
 
-    A counting proof reads the whole cluster, so it is tried only while it can change the answer, and not for
-    a class that the plan places or for which a scheduling cycle finds a node.
+    A *counting proof* names, for each node, a rule that excludes a pod from it in every plan. Finding one
+    reads the whole cluster, so it is tried only while it can change the answer, and not for a class that the
+    plan places or for which a scheduling cycle finds a node.
     """
     classes: dict[int, list[int]] = {}
     for i in cluster.pending:

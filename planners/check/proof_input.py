@@ -25,7 +25,7 @@ T = TypeVar("T")
 
 
 class ProofInput:
-    """A snapshot, the core and the counting proof to check against it.
+    """A snapshot, with the core and the counting proof to check against it. `key` names the proof's pod.
 
     Attributes
     ----------
@@ -37,8 +37,10 @@ class ProofInput:
         The kinds of the core's reasons.
     gates : FeatureGates
         The feature gates of the release.
-    staying, unknown
-        The pods that the proof says can never be evicted, and the keys of those that the input lacks.
+    staying : list of Pod
+        The pods that the proof says can never be evicted.
+    unknown : frozenset of str
+        The keys that the proof lists as staying, but that name no pod of the input.
     """
 
     def __init__(
@@ -78,7 +80,8 @@ class ProofInput:
             for pod in self.other_pending()
             if pod.spec.preemption_policy != "Never" and not pod.spec.scheduling_gates
         ]
-        # The proof must hold with all rules outside the core lifted, including the pod's own policy.
+        # The proof must hold even if all rules outside the core are removed. The pod's own preemptionPolicy
+        # therefore counts only if the core has it.
         never_preempts = self.pod.spec.preemption_policy == "Never" and "preemptionPolicy" in self.kinds
         if not never_preempts:
             priorities.append(self.pod.priority)
@@ -143,7 +146,11 @@ class ProofInput:
 def _selects(
     owner: Pod, term: PodAffinityTerm, other: Pod, labels: Mapping[str, str] | None, *, try_empty_labels: bool
 ) -> bool:
-    """Whether an affinity term of `owner` selects `other`; `labels` are those of the latter's namespace."""
+    """Whether an affinity term of `owner` selects `other`.
+
+    `labels` are those of the namespace of `other`, or None if they are unknown. With `try_empty_labels`, a
+    namespace selector that matches empty labels selects every namespace.
+    """
     namespace_selector = term.namespace_selector
     listed = term.namespaces or (() if namespace_selector is not None else (owner.namespace,))
     in_namespaces = other.namespace in listed or (

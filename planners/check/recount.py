@@ -45,11 +45,11 @@ def counting_errors(
     Parameters
     ----------
     key : str
-        The pod.
+        The pod's `namespace/name`.
     core : sequence of mapping
         The reasons, as `explain --why -o json` writes them.
     proof : mapping
-        `staying` and `nodes`.
+        `staying` has the keys of the staying pods, and `nodes` has the rows.
     """
     proof_input = ProofInput(snapshot, key, core, proof)
     yield from _staying_pod_errors(proof_input)
@@ -105,9 +105,10 @@ def _will_terminate(proof_input: ProofInput, pod: Pod) -> bool:
 
 
 def _is_guarded(proof_input: ProofInput, pod: Pod, max_priority: int) -> bool:
-    """Whether a running pod is protected by an exhausted PDB and by its guard, both reasons of the core.
+    """Whether a running pod is safe from eviction because its PDB is exhausted and no pod may violate that.
 
-    A *guard* is the lowest priority that may violate the pod's PDB (KEP-4664).
+    The pod's *guard* is the lowest priority that may violate its PDB (KEP-4664), and must exceed
+    `max_priority`, that of the highest preemptor. The PDB and the guard must both be reasons of the core.
     """
     guard = pod.spec.allow_disruption_by_priority_greater_than_or_equal
     if guard is None or max_priority >= guard or pod.is_terminating:
@@ -167,7 +168,7 @@ def _of_selector(
 def _of_affinity(
     proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]
 ) -> str:
-    """Return why the node affinity does not exclude the node as claimed, or the empty string."""
+    """Check that the pod's required node affinity, or one requirement of it, rejects the node."""
     affinity = proof_input.pod.spec.affinity.node_affinity if proof_input.pod.spec.affinity else None
     if affinity is None or affinity.required is None:
         return "the pod has no required node affinity"
@@ -210,7 +211,10 @@ def _of_slot(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row
 
 
 def _amount_error(row: Mapping[str, Any], resource: str, requested: int, offered: int, used: int) -> str:
-    """Compare the numbers of a row with those that were added up here."""
+    """Check that a row states these amounts, and that the request exceeds the node's free amount.
+
+    `offered` is the node's allocatable amount, and `used` is the total of the pods that stay on it.
+    """
     if row.get("resource") != resource:
         return f"the sums are of {resource}, not of {row.get('resource')}"
     numbers = {"wanted": requested, "allocatable": offered, "held": used, "free": offered - used}
@@ -225,7 +229,7 @@ def _amount(resource: str, number: int) -> str:
 
 
 def _of_port(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]) -> str:
-    """Return why the host port does not exclude the node as claimed, or the empty string."""
+    """Check that a pod that stays on the node uses the host port."""
     facts = reason["facts"]
     requested = (facts["port"], facts["protocol"])
     everywhere = {"", "0.0.0.0"}
@@ -272,7 +276,7 @@ def _of_scheduler(
 def _of_running_term(
     proof_input: ProofInput, node: Node, reason: Mapping[str, Any], row: Mapping[str, Any]
 ) -> str:
-    """Look for a pod that stays in the node's domain and whose term selects the pod."""
+    """Check that a pod that stays in the node's domain has required anti-affinity to the pending pod."""
     key = reason["facts"]["topologyKey"]
 
     def repelling_domains() -> Iterator[str | None]:

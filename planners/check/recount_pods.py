@@ -57,7 +57,7 @@ def of_pod_affinity(
 def _matches_by_domain(
     proof_input: ProofInput, term: PodAffinityTerm, pods: Iterable[Pod]
 ) -> dict[str | None, str]:
-    """Return the key of the first running pod that a term selects in each domain."""
+    """Return, for each domain, the key of the first of `pods` in it that the term selects."""
     matches: dict[str | None, str] = {}
     for pod in pods:
         if proof_input.own_term_selects(term, pod):
@@ -115,7 +115,11 @@ def of_spread(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], ro
 def _max_minimum(
     proof_input: ProofInput, constraint: TopologySpreadConstraint, eligible_domains: frozenset[str]
 ) -> int | None:
-    """Return an upper bound on the minimum count over the domains; None if no domain is eligible."""
+    """Return an upper bound on the minimum count over the domains; None if no domain is eligible.
+
+    The bound assumes that no pod is evicted, and that all other matching pending pods go to the domain with
+    the lowest count.
+    """
     key, gates = constraint.topology_key, proof_input.gates
     # kube-scheduler compares minDomains with the eligible domains. Comparing it with all domains gives the
     # minimum 0 less often, so the result is still an upper bound.

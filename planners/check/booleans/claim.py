@@ -35,7 +35,7 @@ class RequestChoice:
     amounts : dict
         For each shareable device, the amounts consumed of its capacities.
     max_uses : int
-        How many times one device may serve it.
+        How many of the requested devices may be shares of one and the same device.
     """
 
     parent: str
@@ -57,6 +57,9 @@ class RequestChoice:
 class ClaimVariables:
     """The variables and constraints that allocate devices to one claim.
 
+    `pods` are the pending pods that use the claim. `nodes` are the nodes for which it may be allocated; by
+    default, every node that can take one of those pods.
+
     Attributes
     ----------
     key : str
@@ -64,7 +67,7 @@ class ClaimVariables:
     on_node : dict
         For each node, whether the claim is allocated for a pod on that node.
     choices : dict
-        The choices for its requests, by their names in an allocation.
+        The choices for its requests, by their names in an allocation: `REQUEST` or `REQUEST/SUBREQUEST`.
     uses : dict
         For each choice name and device, the number of times that the device is allocated to that choice.
     """
@@ -120,7 +123,7 @@ class ClaimVariables:
                 yield f"{request.name}/{other.name}", RequestChoice(request.name, other, max_uses)
 
     def _add_device_variables(self, name: str, choice: RequestChoice) -> None:
-        """Add a variable for each device that can serve a choice, given a node that can access it."""
+        """Add a variable for each device that can serve a choice. The claim's node must have access to it."""
         booleans = self._booleans
         for id_, published in self._published.items():
             if not self._may_serve(choice, published):
@@ -174,9 +177,10 @@ class ClaimVariables:
                 model.add(sum(devices) == choice.request.count * chosen[name])
 
     def _require_all(self, name: str, choice: RequestChoice, chosen: cp_model.IntVar) -> None:
-        """Require an `All` request to take every matching device of a node with complete pools.
+        """Require an `All` request, if `chosen`, to take every matching device of the claim's node.
 
-        Shared devices are not required, because one that is full may be skipped.
+        It cannot be chosen on a node with an incomplete pool. Shared devices are not required, because one
+        that is full may be skipped.
         """
         booleans, devices = self._booleans, self._devices
         for n, on_node in self.on_node.items():
@@ -189,7 +193,7 @@ class ClaimVariables:
                 )
                 if is_selected and not devices.allows_shares(published.device):
                     required.append(self.uses.get((name, id_), 0))
-            for uses in required:
+            for uses in required:  # if both `chosen` and `on_node` are 1, `uses` must be at least 1
                 booleans.model.add(chosen + on_node <= 1 + uses)
 
     def _add_constraint_rows(self, constraint: api.DeviceConstraint) -> None:
@@ -205,12 +209,13 @@ class ClaimVariables:
             candidates.append((times, values, choice.max_uses))
             for value in values:
                 uses_by_value.setdefault(value, []).append(times)
-        if constraint.match_attribute is not None:
+        if constraint.match_attribute is not None:  # all devices must have one value in common
             agreed = {value: model.new_bool_var(f"{self.key} agrees in {value}") for value in uses_by_value}
             model.add_at_most_one(agreed.values())
             for times, values, max_uses in candidates:
                 model.add(times <= max_uses * sum(agreed[value] for value in values))
             return
+        # distinctAttribute: each device must have the attribute, and no two may have a value in common.
         for times, values, _ in candidates:
             if not values:
                 model.add(times == 0)

@@ -79,8 +79,8 @@ class _DeviceRows:
     def _release_variable(self, key: str) -> Linear:
         """Return an expression that is 1 if a claim's existing allocation is released.
 
-        That requires the eviction of all its running consumers. A claim without any must be *idle*, that is,
-        unreserved or reserved for only one pending pod.
+        That requires the eviction of all its running consumers. A claim that has no running consumer can be
+        released only if it is *idle*, that is, unreserved or reserved for only one pending pod.
         """
         booleans = self._booleans
         consumers = self._claims.reserved.get(key, frozenset())
@@ -165,7 +165,8 @@ class _DeviceRows:
     def _extended_resource_claims(self) -> Iterator[ClaimVariables]:
         """Yield the claims that the scheduler generates for extended resources.
 
-        A pod gets one candidate claim for each set of its resources that devices serve on some nodes.
+        Which of a pod's extended resources come from devices, rather than from the node's allocatable,
+        depends on the node. The pod gets one possible claim for each set of nodes that agree in this.
         """
         booleans, cluster = self._booleans, self._booleans.cluster
         for i in cluster.pending:
@@ -189,7 +190,10 @@ class _DeviceRows:
     # -- devices --
 
     def _holders(self, id_: Id, *, shares: bool) -> Iterator[tuple[str, DeviceResult]]:
-        """Yield the claims that hold a device in the input, exclusively or in shares."""
+        """Yield the key and result of each claim that holds a device in the input, without admin access.
+
+        `shares` selects the claims that hold a share of it, rather than the whole device.
+        """
         for key, allocation in self._claims.allocations.items():
             for result in allocation.results:
                 is_share = bool(result.share) and self._devices.sharing_enabled
@@ -199,6 +203,7 @@ class _DeviceRows:
     def _add_exclusive_rows(self, id_: Id, users: list[tuple[ClaimVariables, str]]) -> None:
         """Allocate an exclusive device to at most one claim."""
         model = self._booleans.model
+        # Within one claim, a device serves at most one request, even with admin access.
         distinct_claims = dict.fromkeys(claim for claim, _ in users)
         for claim in distinct_claims:
             model.add(sum(claim.uses[name, id_] for name in claim.choices_for(id_)) <= 1)
@@ -216,6 +221,7 @@ class _DeviceRows:
             for claim, name in users
             if not claim.choices[name].admin
         ]
+        # A claim that holds the whole device must be released before any share is allocated.
         for key, _ in self._holders(id_, shares=False):
             for n_uses, choice in uses:
                 booleans.model.add(n_uses <= choice.max_uses * self._released[key])
@@ -239,7 +245,7 @@ class _DeviceRows:
         totals, consumers = _counters_of(self._devices.slices)
         ids = {id_ for devices in consumers.values() for _, id_ in devices}
         used = {id_: model.new_bool_var(f"{'/'.join(id_)} is used") for id_ in ids}
-        retained: dict[Id, cp_model.IntVar] = {}
+        retained: dict[Id, cp_model.IntVar] = {}  # whether an allocation of the input still holds the device
         for id_ in ids:
             for key, _ in (*self._holders(id_, shares=False), *self._holders(id_, shares=True)):
                 if id_ not in retained:

@@ -78,19 +78,19 @@ class BooleanModel:
         self.evicted = {v: self.model.new_bool_var(f"{v} leaves") for v in self.victims}
 
     def placed(self, pods: Iterable[int], nodes: Iterable[int] | None = None) -> Linear:
-        """Count the pods that are bound, on some nodes or on any."""
+        """Return an expression for how many of `pods` are bound to one of `nodes`, by default any node."""
         candidates = range(self.cluster.n_nodes) if nodes is None else list(nodes)
         return sum(self.placement[i, n] for i in pods for n in candidates if (i, n) in self.placement)
 
     def nodes_of(self, i: int) -> list[int]:
-        """Return the nodes on which a pod may be."""
+        """Return the nodes to which pod i may be bound."""
         return [n for n in range(self.cluster.n_nodes) if (i, n) in self.placement]
 
     def at_most(self, terms: Sequence[tuple[Fraction | int, Linear]], limit: Fraction | int) -> None:
         """Add the row `Σ coefficient·expression <= limit`, for non-negative expressions.
 
-        Fractions are scaled to integers. A row that is too wide for CP-SAT's presolve (google/or-tools#5293)
-        is scaled down; rounding makes it weaker, never invalid.
+        Fractions are scaled to integers. Coefficients that are too large for CP-SAT's presolve
+        (google/or-tools#5293) are scaled down; rounding makes the row weaker, never invalid.
         """
         scale = reduce(lcm, (value.denominator for value in (limit, *(number for number, _ in terms))), 1)
         coefficients = [int(number * scale) for number, _ in terms]

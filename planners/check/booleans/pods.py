@@ -67,7 +67,10 @@ def _capacity_rows(booleans: BooleanModel) -> None:
 
 
 def _quota_rows(booleans: BooleanModel) -> None:
-    """Limit each quota's new charges to its available amount, plus what victims release in its tree."""
+    """Limit each quota's new charges to its available amount, plus the amount that victims release.
+
+    Quotas form trees, in which they may borrow from each other, so every victim under the same root counts.
+    """
     cluster, start = booleans.cluster, booleans.start.quotas
     after_all_evictions = booleans.state_without_victims.quotas
     if start is None or after_all_evictions is None:
@@ -155,6 +158,7 @@ def _group_rows(booleans: BooleanModel, group: Group) -> None:
     if group.waiting_reason is not None:  # the group cannot be scheduled in this round
         model.add(sum(is_placed.values()) == 0)
         return
+    # If any member is placed, the placed and the staying members together must reach the quorum.
     for member_placed in is_placed.values():
         model.add(group.quorum * member_placed <= sum(is_placed.values()) + sum(stays.values()))
     for key in group.topology_keys:
