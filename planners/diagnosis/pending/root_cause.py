@@ -92,7 +92,7 @@ def root_cause(cluster: Cluster, state: State, i: int) -> RootCause:
     nodes = (
         np.ones(cluster.n_nodes, dtype=np.bool_) if cycle.excluded_nodes is None else ~cycle.excluded_nodes
     )
-    if not nodes.any():
+    if not nodes.any():  # PreFilter limited the pod to nodes with certain names
         return RootCause("nodes", "the node that they name does not exist")
     # Apply the filters one after another. The cause is the filter that removes the last node.
     for plugin, data in sorted(cycle.active_filters, key=lambda entry: _rank(entry[0])):
@@ -157,7 +157,11 @@ def _cause_of(plugin: FilterPlugin, data: Any, state: State, i: int, nodes: Bool
 
 
 def _shortage(requests: ResourceRequests, state: State, i: int, nodes: Bools) -> RootCause:
-    """Name the resources that the eligible nodes lack, either altogether or as free capacity."""
+    """Name the resources of which `nodes`, those that passed the earlier filters, have too little.
+
+    A request above the allocatable amount of every such node is reported first. Otherwise the cause is a lack
+    of free capacity.
+    """
     cluster, eligible = state.cluster, _eligible(state.cluster, i)
     # Requests that devices serve are not checked against the node's allocatable amounts.
     checked = [
@@ -178,7 +182,8 @@ def _shortage(requests: ResourceRequests, state: State, i: int, nodes: Bools) ->
     pinned = _names_its_node(cluster, i) or any(map(_is_node, _locations(cluster, i)))
     kind: CauseKind = "pinned" if pinned else "capacity"
     if everywhere := [name for name, lacks in short.items() if lacks.all()]:
-        # Each is a sufficient cause. Pod slots and extended resources come last, and say more than cpu.
+        # Any one of these resources explains the failure. Name the last: pod slots and extended resources
+        # come after cpu, and are more informative.
         return RootCause(kind, f"not enough free {everywhere[-1]} on {eligible}")
     return RootCause(kind, f"none of the {eligible} has all their requests free at once")
 

@@ -42,7 +42,7 @@ def pending_causes(solved: SolvedRound, better: Plan | None = None) -> tuple[Pen
     gained = set() if better is None else _gained(cluster, solved.plan, better)
     cause_by_signature: dict[Hashable, RootCause] = {}
     pods: dict[RootCause, list[str]] = defaultdict(list)
-    for i, kind in unscheduled_pods(cluster, solved.outcome):
+    for i, kind in unscheduled_pods(cluster, solved.outcome):  # pods of one `kind` have the same cause
         key = cluster.pods[i].key
         if key not in gained and kind not in cause_by_signature:
             cause_by_signature[kind] = root_cause(cluster, state, i)
@@ -82,6 +82,7 @@ def pending_summary(
     """
     greedy = solve_greedy_round(options.applied_to(snapshot), watch=watch)
     plan, causes = greedy.plan, pending_causes(greedy)
+    # The summary is complete once it is known which further pods another order would place.
     complete = all(cause.kind in _ORDER_INDEPENDENT for cause in causes)
     interrupted = plan.stats.interrupted
     seconds = options.time_limit - plan.stats.wall_seconds
@@ -90,7 +91,7 @@ def pending_summary(
         options = replace(options, time_limit=seconds)
         best = solve_round(snapshot, options, progress, watch=watch, like=greedy.cluster).plan
         causes, interrupted = pending_causes(greedy, best), best.stats.interrupted
-        # The summary is complete if every tier is proven, down to the last one that counts placed pods.
+        # That is known if every tier is proven, down to the last one that counts placed pods.
         placements = [k for k, tier in enumerate(best.tiers) if tier.name.startswith("scheduled[")]
         complete = all(tier.proven for tier in best.tiers[: max(placements, default=-1) + 1])
     return PendingSummary(

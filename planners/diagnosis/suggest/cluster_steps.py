@@ -145,7 +145,7 @@ def _with_disruptions_allowed(key: str, allowed: int, snapshot: Snapshot) -> Sna
 
 
 def _add_node_steps(inputs: StepInputs) -> Iterator[Step]:
-    """Yield a step that adds one node, for each node group or else for each distinct existing node."""
+    """Yield a step that adds one node of each node group; without groups, a copy of each distinct node."""
     cost = inputs.costs.of(step_costs.ADD_NODE)
     if cost is None:
         return
@@ -179,7 +179,7 @@ def _add_node_steps(inputs: StepInputs) -> Iterator[Step]:
 
 
 def _distinct_nodes(snapshot: Snapshot) -> Iterator[str]:
-    """Yield one node for each combination of labels, taints, allocatable resources and devices."""
+    """Yield a node's name for each combination of labels, taints, allocatable resources and devices."""
     devices: dict[str, list[tuple[str, int]]] = {}
     for item in snapshot.resource_slices:
         if item.spec.node_name:

@@ -83,9 +83,10 @@ class IncrementalTrials:
         )
 
     def _extend_plan(self, cluster: Cluster, moved: Sequence[str]) -> dict[str, str] | None:
-        """Extend the plan by the subject, and then by the `moved` pods, which steps delete to be recreated.
+        """Extend the plan by the subject, and then by the `moved` pods.
 
-        Return the node of each placed pod, or None on failure.
+        Those are running pods that the steps delete, and that are pending again in `cluster`. Return the node
+        of each placed pod, or None on failure.
         """
         plan = start_from(self._before, cluster) or Outcome()  # the old plan, carried over to this cluster
         moves, allocations = plan.moves, dict(plan.allocations)
@@ -112,7 +113,7 @@ def _first_admissible_extension(
 ) -> Outcome | None:
     """Return a heuristic plan that places one of the pods `keys` after `moves`, which end in `state`.
 
-    Together, the two must follow the rules for preemption and pod groups.
+    `moves` and the new plan's moves must together follow the rules for preemption and pod groups.
     """
     indices = {cluster.pod_index[key] for key in keys if key in cluster.pod_index}
     targets = indices.intersection(cluster.pending)
@@ -135,8 +136,9 @@ def _first_admissible_extension(
 def candidates(inputs: StepInputs, menu: Menu, before: SolvedRound) -> list[tuple[Step, ...]]:
     """Return the sets of steps that are worth a trial, cheapest first.
 
-    There are two sorts. The first are small sets of changes to the pod's own spec, if the changed pod fits
-    after the best plan. The second are all other steps, one at a time, except those that need evictions.
+    Steps that change only the subject's own spec are combined into small sets, which are kept if the changed
+    pod fits after the best plan. Every other step is a set by itself. Steps that help only through evictions
+    are omitted, because extending a plan never evicts.
     """
     if not (pods := pods_with_profile(inputs)):
         return []

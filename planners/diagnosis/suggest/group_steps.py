@@ -72,7 +72,7 @@ def _with_min_count(count: int, spec: GroupSpec) -> dict[str, Any]:
 
 
 def _topology_steps(inputs: StepInputs, group: Group, key: str) -> Iterator[Step]:
-    """Yield the steps that widen and drop a topology key, if they have a cost."""
+    """Yield a step that replaces a topology key with a wider one, and a step that drops it, if enabled."""
     wider = _next_wider_key(inputs, key)
     drop_cost = inputs.costs.of(step_costs.TOPOLOGY_DROPPED)
     widen_cost = None if wider is None else inputs.costs.of(step_costs.TOPOLOGY_WIDER)
@@ -108,7 +108,8 @@ def _with_topology_key(key: str, new_key: str | None, spec: GroupSpec) -> dict[s
 def _next_wider_key(inputs: StepInputs, key: str) -> str | None:
     """Return the node label of the next wider topology level, such as the zone for a rack.
 
-    It is the label with the most domains among those whose domains are unions of this key's domains.
+    A label is wider if each of its domains is a union of domains of `key`. Of the wider labels, the one with
+    the most domains is chosen. The result is None if there is none.
     """
     labels = [
         node.metadata.labels for node in inputs.snapshot.nodes if node.metadata.labels.get(key) is not None
@@ -138,6 +139,8 @@ def priority_steps(inputs: StepInputs) -> Iterator[Step]:
     subject, pods = inputs.subject, inputs.subject.cluster.pods
     current = max(info.priority for info in subject.infos)
     others = [info for info in pods if info.key not in subject.keys]
+    # The values with which preemption compares a priority: those of the other pods, and the priorities that
+    # are needed to violate their PDBs.
     thresholds = sorted(
         {info.priority for info in others}
         | {
@@ -184,6 +187,10 @@ def priority_steps(inputs: StepInputs) -> Iterator[Step]:
 def _with_priority(
     keys: frozenset[str], group: Group | None, value: int, name: str | None, snapshot: Snapshot
 ) -> Snapshot:
+    """Give the pods `keys` the priority `value` and the PriorityClass `name`.
+
+    Their `group` gets them too, if its spec sets a priority.
+    """
     changed = {"priority": value, "priority_class_name": name}
 
     def in_spec(spec: PodSpec) -> dict[str, Any]:

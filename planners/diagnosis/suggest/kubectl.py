@@ -86,7 +86,7 @@ def _is_terminating(snapshot: Snapshot, target: str) -> bool:
 
 
 def _name_arguments(target: str) -> str:
-    """Write the name of an object `KIND/NAMESPACE/NAME` with its namespace as an option."""
+    """Convert `KIND/NAMESPACE/NAME` into the kubectl arguments `NAME -n NAMESPACE`."""
     _, namespace, name = target.split("/", 2)
     return f"{_name(name)} -n {_name(namespace)}"
 
@@ -234,7 +234,11 @@ def _toleration_command(pod: Pod, before: list[Any], after: list[Any]) -> str:
 def _workload_lines(
     workload: KubeObject, pod: Pod, patch: Mapping[str, Any], requests: Sequence[str]
 ) -> Iterator[str]:
-    """Yield the commands that patch a workload's pod template, and have the pending pod recreated."""
+    """Yield the commands that patch a workload's pod template, and have the pending pod recreated.
+
+    `patch` is a merge patch of the template's spec. `requests` has the arguments of one
+    `kubectl set resources` for each container whose requests change.
+    """
     target = _object(workload)
     if parent := workload.metadata.controller:
         yield f"# also change {_escape(f'{parent.kind}/{parent.name}')}, which manages {workload.name}"
@@ -263,7 +267,11 @@ def _workload_lines(
 
 
 def _replacement(item: KubeObject, patches: Sequence[Mapping[str, Any]], requests: Sequence[str]) -> str:
-    """Replace an object, if the server accepts the changed copy in a dry run under another name."""
+    """Return a shell line that replaces an object with a changed copy.
+
+    The copy gets the merge `patches`, and then `kubectl set resources` with each of `requests`. It replaces
+    the object only if the server first accepts it in a dry run under another name.
+    """
     edits = [f"kubectl get {_object(item)}"]
     edits += [f"kubectl patch --local -f - {_merge(patch)}" for patch in patches]
     edits += [f"kubectl set resources --local -f - {request}" for request in requests]
@@ -276,7 +284,7 @@ def _replacement(item: KubeObject, patches: Sequence[Mapping[str, Any]], request
 
 
 def _changed_requests(pod: Pod, spec: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
-    """Yield the requests of containers that change, as `kubectl set resources` takes them."""
+    """Yield each container whose requests the patch `spec` changes, such as `("app", "cpu=500m")`."""
     before = {item.name: item for item in (*pod.spec.containers, *pod.spec.init_containers)}
     for field in _CONTAINERS:
         for item in spec.get(field, ()):

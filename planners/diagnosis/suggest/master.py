@@ -7,8 +7,8 @@ cost are broken by the number of steps, then by their levels.
 A *trial* tests one set. If it fails, so does every set with the same or a lower level in each series, since
 that relaxes less. Some series are exceptions, because their steps can also make a pod harder to place, or
 change which plan is best: the trial's `fixed_series`. A set is ruled out only if it has exactly the trial's
-level in every one of those. For example, if maxSkew + 2 with a new node fails, and the new node is fixed,
-then maxSkew + 1 with the node is ruled out, but maxSkew + 1 without it is not.
+level in every one of those. For example, suppose that {maxSkew + 2, a new node} fails, and that the new
+node's series is fixed. Then {maxSkew + 1, a new node} is ruled out, but {maxSkew + 1} is not.
 """
 
 from __future__ import annotations
@@ -70,7 +70,10 @@ class MasterProblem:
         self._model.add_bool_or([self._selected[step] for step in steps])
 
     def rule_out(self, levels: StepLevels, fixed_series: Collection[str]) -> None:
-        """Rule out the sets with no higher level than a trial, and the same level in `fixed_series`."""
+        """Rule out the sets that exceed a failed trial's `levels` in no series.
+
+        A set is ruled out only if it also has exactly the trial's level in each of `fixed_series`.
+        """
         # A remaining set takes a higher step in any series, or omits the trial's step of a fixed series.
         differences: list[cp_model.LiteralT] = []
         for step, selected in self._selected.items():
@@ -82,7 +85,10 @@ class MasterProblem:
         self._model.add_bool_or(differences)
 
     def require_cheaper_than(self, steps: Sequence[Step]) -> None:
-        """Require later sets to cost less than `steps` in at least one of the kinds of step that it uses."""
+        """Require each later set to spend less than `steps` on at least one kind of step.
+
+        For example, after a set that adds one node and one toleration, a set must do without one of the two.
+        """
         cheaper_in_kind: list[cp_model.LiteralT] = []
         for kind, cost in costs_by_kind(steps).items():
             cheaper = self._model.new_bool_var("")

@@ -65,13 +65,14 @@ def move_steps(inputs: StepInputs) -> Iterator[Step]:
 def _blocking_pods(cluster: Cluster, state: State, i: int) -> list[int]:
     """Return the running pods whose removal alone frees enough capacity for pod i, smallest first."""
     request = np.array(cluster.pods[i].request)[:, None]
+    # By resource and node, the amount by which the request exceeds the free capacity.
     shortage = np.where(request > 0, request - (cluster.allocatable - state.requested), 0)
-    full = framework_for(cluster, i).static_mask(i) & (shortage > 0).any(axis=0)
+    lacks_capacity = framework_for(cluster, i).static_mask(i) & (shortage > 0).any(axis=0)
     running = (cluster.pods[v] for v in cluster.bound)
     sufficient = (
         info
         for info in running
-        if full[info.initial_node]
+        if lacks_capacity[info.initial_node]
         and not info.terminating
         and (np.asarray(cluster.usage[info.index]) >= shortage[:, info.initial_node]).all()
     )
@@ -79,7 +80,7 @@ def _blocking_pods(cluster: Cluster, state: State, i: int) -> list[int]:
 
 
 def _can_move(cluster: Cluster, state: State, v: int) -> bool:
-    """Whether pod v may be evicted, and another node that it selects has the capacity for it.
+    """Whether pod v may be evicted, and another node that matches its nodeSelector has capacity for it.
 
     This is only a quick screen; the trial checks the other filters.
     """

@@ -141,7 +141,10 @@ def _selects_flavor(inputs: StepInputs, reason: Reason) -> bool:
 
 
 def _may_be_soft(info: PodInfo, index: int) -> bool:
-    """Whether a pod's constraint may become soft: the API allows one soft constraint per topology key."""
+    """Whether a pod's spread constraint at `index` may become soft (ScheduleAnyway).
+
+    The API allows only one soft constraint for each topology key.
+    """
     constraints = info.pod.spec.topology_spread_constraints
     key = constraints[index].topology_key if index < len(constraints) else ""
     return not any(item.topology_key == key and not item.is_hard for item in constraints)
@@ -182,7 +185,11 @@ def _max_skew_steps(inputs: StepInputs, info: PodInfo) -> Iterator[Step]:
 
 
 def _narrower_count_steps(inputs: StepInputs, info: PodInfo) -> Iterator[Step]:
-    """Yield the steps that keep a constraint hard, but count only this revision or only usable nodes."""
+    """Yield the steps that keep a spread constraint hard, but narrow what it counts.
+
+    One counts only the pods of this Deployment revision. The other counts only the nodes whose taints the pod
+    tolerates.
+    """
     cluster, spec = inputs.subject.cluster, info.pod.spec
     if info.scheduler not in cluster.profiles or not spec.topology_spread_constraints:
         return

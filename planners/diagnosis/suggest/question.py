@@ -128,9 +128,9 @@ def suggest(
         return was_interrupted
 
     if len(subjects) > 1 and before.cluster.n_nodes > _SMALL_NODES:
-        # With zero seconds, no trial starts, and `core_of` is called with `counting_only`, as always for a
-        # large cluster with little time. That shows for many subjects that no step can help, at a fraction
-        # of the cost of one trial.
+        # Screen all subjects first. With zero seconds, no trial starts, and a core is sought only by
+        # counting. For many subjects that already shows that no step can help, at a fraction of the cost of
+        # one trial.
         screening = cutoff.fraction(_SCREENING_SHARE)
         for k in largest_first:
             if interrupted or screening.expired:
@@ -173,7 +173,11 @@ def _unexamined(subject: Subject, equivalent_pods: tuple[str, ...], placed: Mapp
 def subjects_of(
     before: SolvedRound, names: Sequence[str] | None
 ) -> Iterator[tuple[Subject, tuple[str, ...]]]:
-    """Yield the subjects, each with the keys of its equivalent pods."""
+    """Yield each subject with the keys of the other unscheduled pods that it stands for.
+
+    Without `names`, the subjects cover all pods that the plan in `before` leaves unscheduled. A named subject
+    stands for no other pods.
+    """
     cluster = before.cluster
     if names is not None:
         for name in names:
@@ -224,6 +228,7 @@ def question_of(
     """
     plan, cluster = before.plan, before.cluster
     running = frozenset(cluster.pods[v].key for v in cluster.bound if not cluster.pods[v].terminating)
+    # The pods that are on a node after the best plan. A change must not harm them, unless they may wait.
     on_nodes = (running - {item.pod for item in plan.evictions}) | plan.placed().keys()
     protected = frozenset[str]() if options.others_may_wait else on_nodes - subject.keys
     group_names = _group_names(options.node_groups)
@@ -266,7 +271,7 @@ class SuggestQuestion:
     ----------
     before : Plan
         The best plan of the unchanged round.
-    inputs : MenuInputs
+    inputs : StepInputs
     equivalent_pods : tuple of str
         Keys of the other pending pods of the same class.
     menu : Menu

@@ -40,7 +40,7 @@ def quota_steps(inputs: StepInputs) -> Iterator[Step]:
     pods = pods_starting_together(cluster, inputs.subject.pods[0])
     all_demands = demands(cluster, cluster.pending)
     for demand in demands(cluster, pods):
-        # The roots of the demand's quota trees identify the series.
+        # Quotas form trees. The roots above the quotas of this demand identify its series.
         roots = {_root(quotas.usage, name) for name in demand}
         for_subject = tuple(increases_for(quotas.usage, demand))
         for_all = _increases_for_all_pending(quotas.usage, demand, all_demands)
@@ -77,9 +77,10 @@ def _increases_for_all_pending(
         return sum(name in total for name in demand)
 
     total_demand = max(all_demands, key=n_shared_quotas, default=demand)
-    # The total normally includes the subject, but not if that is gated or uses a quota that the total lacks.
+    # The total normally includes the subject's demand. It does not if the subject is gated, or uses a quota
+    # that the total lacks, so take the larger of the two.
     on_own_quotas = Counter({name: max(amount, total_demand.get(name, 0)) for name, amount in demand.items()})
-    # What the pending pods charge to other quotas counts as used, because it fills common ancestors.
+    # Count the pending pods' charges to other quotas as used, because they fill common ancestors.
     usage_with_others = usage.copy()
     usage_with_others.charge((name, amount) for name, amount in total_demand.items() if name not in demand)
     return tuple(increases_for(usage_with_others, on_own_quotas))

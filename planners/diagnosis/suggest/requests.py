@@ -66,7 +66,8 @@ def _lowering_steps(inputs: StepInputs, info: PodInfo) -> Iterator[Step]:
     cost = inputs.costs.of(step_costs.REQUEST)
     if cost is None:
         return
-    min_share = inputs.costs.request  # of the part of a request that can change
+    # A request may fall to this fraction of its value. Its fixed part (see `_amounts`) is not lowered.
+    min_share = inputs.costs.request
     for resource, measure in _MEASURES.items():
         unit = measure.unit
         requested, fixed_part = _amounts(inputs, info, resource)

@@ -65,7 +65,7 @@ class StepSetSearch:
 
     Parameters
     ----------
-    inputs : MenuInputs
+    inputs : StepInputs
     menu : Menu
     runner : TrialRunner or IncrementalTrials
         Runs the trials. `IncrementalTrials` is quicker, but its failures prove nothing.
@@ -99,7 +99,7 @@ class StepSetSearch:
     def run(self, alternatives: int) -> None:
         """Find up to `alternatives` sets that help.
 
-        Each must be cheaper than every earlier one in some kind of step.
+        Compared with each earlier one, a new set must spend less on some kind of step.
         """
         results = self._results
         while len(results.helpful_trials) < alternatives:
@@ -149,8 +149,8 @@ class StepSetSearch:
     def _strengthen_cut(self, trial: StepTrial) -> tuple[Step, ...]:
         """Return the largest set found that contains a failed trial's steps and fails for the same reason.
 
-        The cut of a larger set rules out more. The highest step of every series outside `fixed_series` is
-        added, in chunks; a chunk that breaks the proof is split in half.
+        The cut of a larger set rules out more. The candidates to add are the highest step of every series
+        outside `fixed_series`. They are added in chunks, and a chunk that breaks the proof is split in half.
         """
         steps = {step.series: step for step in trial.steps}
         open_series = self._menu.series.keys() - trial.fixed_series
@@ -159,7 +159,7 @@ class StepSetSearch:
         used_series = {step.series for step in trial.steps}
         chunks = [
             [step for step in extra_steps if step.kind not in kinds],
-            # Tried first, because the master would propose these next.
+            # The last chunk is tried first. It has the kinds of step that the master would propose next.
             [step for step in extra_steps if step.kind in kinds],
         ]
         while chunks and self._runner.seconds_left() > 0:
@@ -172,12 +172,18 @@ class StepSetSearch:
             elif len(chunk) > 1:
                 half = len(chunk) // 2
                 chunks += [chunk[half:], chunk[:half]]
-            elif chunk[0].series in used_series:  # the master would go on with its next level
+            elif chunk[0].series in used_series:
+                # The highest step of one of the trial's own series breaks the proof. The master would try
+                # the levels below it one by one, so rule out as many of them as possible now.
                 steps = self._furthest_ruled_out(trial, steps, chunk[0])
         return self._in_menu_order(steps.values())
 
     def _furthest_ruled_out(self, trial: StepTrial, steps: dict[str, Step], last: Step) -> dict[str, Step]:
-        """Bisect for the highest level of a series at which the proof still holds; return that set."""
+        """Return `steps` with one series raised to the highest level at which the trial's proof holds.
+
+        `steps` is a failing set, by series. `last` is the highest step of the series to raise, and is known
+        to break the proof. The levels in between are bisected.
+        """
         current_level = steps[last.series].level
         series = [step for step in self._menu.steps if step.series == last.series]
         between = [step for step in series if current_level < step.level < last.level]
@@ -197,7 +203,8 @@ class StepSetSearch:
             feasibility = self._runner.feasibility(steps)
             if feasibility is Feasibility.NEVER:  # none does, whichever other pods are pending
                 return True
-            # INFEASIBLE depends on this round's other pending pods, so it can repeat only the same proof.
+            # INFEASIBLE is weaker than NEVER: it holds only with this round's other pending pods. It
+            # therefore suffices only if the trial's own check was no stronger.
             if feasibility is Feasibility.INFEASIBLE and trial.feasibility is Feasibility.INFEASIBLE:
                 return True
             if trial.feasibility is not Feasibility.FEASIBLE:  # the trial rested on that check alone
@@ -243,7 +250,7 @@ class StepSetSearch:
         """Return the helpful trial in which a step lowers its request as little as possible.
 
         Requests are counted in the units of `step.request`. The given trial has the minimum, and helps. The
-        bisection first tries the largest request with which any plan places the subject.
+        bisection first tries the largest request with which any plan, even a poor one, places the subject.
         """
         assert step.request is not None
         if self._runner.seconds_left() <= 0:
@@ -268,7 +275,10 @@ class StepSetSearch:
     def _largest_feasible(
         self, request: RequestRange, trial: StepTrial, steps_with: Callable[[int], tuple[Step, ...]]
     ) -> int:
-        """Return the largest request, in units, with which any plan places the subject."""
+        """Return the largest request, in units, with which any plan places the subject.
+
+        `steps_with(n)` returns the trial's steps with the request set to n units.
+        """
         low, high = request.min_units, request.max_units
         guess = estimate_largest_request(self._inputs, request, self._runner.unvalidated_round(trial.steps))
         for n_units in (guess, guess + 1):  # if the guess is right, these two checks confirm it

@@ -53,12 +53,12 @@ class Step:
     may_harm_subject : bool
         Whether it may make the subject itself harder to place, ignoring other pending pods.
     request : RequestRange or None
-        The range of a lowered request, between its minimum and its current value.
+        If the step lowers a request, the amounts to which it may be lowered.
     increases : tuple of Increase
         The quotas that are raised.
     moved_pod : str
-        The key of a pod that is deleted, and whose replacement must be placed. The steps of its series are
-        alternatives.
+        The key of a pod that is deleted, and whose replacement must be placed. In a series of such steps,
+        each moves a different pod, so a higher level does not include a lower one.
     """
 
     kind: str
@@ -138,7 +138,7 @@ class Menu:
 
     @property
     def series(self) -> dict[str, Step]:
-        """Maps each series to one of its steps, which all have the same flags."""
+        """Maps each series to one of its steps, which all have the same `subject_only` and harm flags."""
         return {step.series: step for step in self.steps}
 
 

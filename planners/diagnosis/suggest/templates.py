@@ -35,6 +35,7 @@ def owner_of(snapshot: Snapshot, pod: Pod) -> Owner | None:
     owner, reference = None, pod.metadata.controller
     while reference is not None:
         key = f"{pod.namespace}/{reference.name}"
+        # `pop` uses each kind only once, so that a cycle of references ends the loop.
         parent = next((item for item in workloads.pop(reference.kind, ()) if item.key == key), None)
         if parent is None or parent.spec.template is None:
             break
@@ -73,7 +74,9 @@ def patch_for_template(
 ) -> dict[str, Any]:
     """Convert a merge patch of a pod into a merge patch of its template.
 
-    Each list of the template gains and loses the same items as the pod's list.
+    `pod` and `template` are the two objects before the change. Each list of the template gains and loses the
+    same items as the pod's list. If the patch changes the pod's [a, injected] to [a, injected, b], the
+    template's [a] becomes [a, b].
     """
     result = {}
     for key, value in patch.items():

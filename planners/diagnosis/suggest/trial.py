@@ -160,7 +160,7 @@ class TrialRunner:
         self._all_series = frozenset(step.series for step in steps)
         running = {pod.key for pod in snapshot.pods if pod.spec.node_name}
         self._menu_steps = frozenset(menu.steps)
-        self._feasible_sets: list[StepLevels] = []
+        self._feasible_sets: list[StepLevels] = []  # sets after which some plan places the subject
         self._protected_running = protected & running
 
     def seconds_left(self) -> float:
@@ -282,10 +282,10 @@ class TrialRunner:
         return replace(self._options, time_limit=max(self.seconds_left(), _MIN_SECONDS))
 
     def _feasibility_in(self, changed: Snapshot, running: frozenset[str]) -> Feasibility:
+        """Return whether any plan places the subject without evicting a pod of `running`."""
         if self.cutoff.expired:
             return Feasibility.OPEN
         self.rounds += 1
-        # Ask for the subject, and forbid evicting the protected pods that are running.
         snapshot = replace(changed, asked=self._subject_keys, kept=tuple(sorted(running)))
         answer = placeable(snapshot, self._options_for_remaining_time(), self._cluster)
         match answer.verdict:
@@ -306,7 +306,10 @@ class TrialRunner:
         return plan
 
     def _helps(self, plan: Plan, protected: Sequence[str], running: frozenset[str]) -> bool:
-        """Whether a plan places the subject and harms no protected pod."""
+        """Whether a plan places the subject and harms no protected pod.
+
+        The protected pods in `running` must not be evicted, and the other protected pods must be placed.
+        """
         placed = plan.placed()
         evicted = {item.pod for item in plan.evictions}
         if placed.keys().isdisjoint(self._subject_keys):

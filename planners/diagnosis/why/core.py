@@ -107,8 +107,8 @@ class CoreSearch:
         self._snapshot = snapshot
         self.reasons = tuple(reasons)
         self._options, self._deadline = options, Deadline.after(options.time_limit)
-        self._answers: dict[frozenset[int], Placeability] = {}
-        # If no rule counts pods by domain, lifting a rule never makes a pod less placeable.
+        self._answers: dict[frozenset[int], Placeability] = {}  # by the `id` of each reason that applies
+        # Whether lifting a rule never makes a pod less placeable.
         self.monotone = not any(reason.kind in NON_MONOTONE_KINDS for reason in reasons)
 
     @property
@@ -146,6 +146,8 @@ class CoreSearch:
 
     def _witness(self, reason: Reason, remaining: Sequence[Reason]) -> Witness | None:
         """Return the witness of a reason, or None if the `remaining` reasons are a core without it."""
+        # Prefer a witness with only this reason lifted. If the search is monotone, the pod is then placeable
+        # under the fewer `remaining` reasons too, so the second query is not needed.
         without_this = self.query([item for item in self.reasons if item is not reason])
         if without_this.verdict is Verdict.YES and self.monotone:
             return Witness(without_this, only_this_lifted=True)
@@ -212,6 +214,7 @@ def other_cores(search: CoreSearch, first: Core, max_cores: int) -> OtherCores:
     seen, complete = {frozenset[int]()}, search.monotone and bool(first.reasons)
     while queue and len(cores) <= max_cores:
         lifted_ids = queue.popleft()
+        # A known core that loses no rule by this choice still blocks the pod, which saves a query.
         core = next((item for item in cores if lifted_ids.isdisjoint(map(id, item.reasons))), None)
         if core is None:
             if not search.in_time:

@@ -51,7 +51,7 @@ class FixedPods:
     pods : tuple of int
         Running pods that no pod of the round may evict.
     used : int[R, N]
-        Their resource usage.
+        Their total usage, by resource and node.
     count : int64[N]
         Their number on each node.
     """
@@ -107,7 +107,7 @@ def fixed_pods_of(subject: Subject, active: Collection[Reason]) -> FixedPods:
 
 
 def excluded_nodes(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools | None:
-    """Return the nodes that a reason excludes for a pod in every plan, bool[N]; None if unknown."""
+    """Return the nodes that a reason excludes in every plan, bool[N]; None if counting cannot tell."""
     exclusion = _EXCLUSIONS.get(reason.kind)
     if reason.kind in EVERYWHERE:
         return np.ones(subject.cluster.n_nodes, dtype=np.bool_)
@@ -117,7 +117,7 @@ def excluded_nodes(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools 
 def core_by_counting(subject: Subject, reasons: Sequence[Reason]) -> list[Reason] | None:
     """Return a minimal set of reasons that excludes every node for a single pod, or None.
 
-    Reasons are dropped in list order, as in the search for a core.
+    Redundant reasons are dropped in list order, so of two that exclude the same nodes, the later one remains.
     """
     if len(subject.pods) != 1:
         return None

@@ -78,11 +78,11 @@ class SpreadBounds:
     names : sequence of str
         The domains' values.
     low : int64[D]
-        Pods that are counted in each domain in every plan.
+        For each domain, the number of matching pods that count there in every plan.
     minimum : int
         An upper bound on the smallest count.
     rejects : bool[N]
-        The nodes that it rules out.
+        The nodes that the constraint excludes in every plan.
     """
 
     ids: Any
@@ -100,9 +100,10 @@ class SpreadBounds:
 
 
 def spread_bounds(subject: Subject, reason: Reason, fixed_pods: tuple[int, ...]) -> SpreadBounds | None:
-    """Return the bounds of a pod's own constraint.
+    """Return the bounds of the spread constraint that `reason` names.
 
-    Return None for default constraints, after a fallback, and if no eligible domain gives a minimum.
+    Return None if it is a default constraint of the scheduler, if a constraint of the pod has become soft
+    through its `fallbackCriteria`, or if there is no eligible domain to give a minimum.
     """
     index = reason.facts.get("constraint")
     cluster, i = subject.cluster, subject.pods[0]

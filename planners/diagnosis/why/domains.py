@@ -38,10 +38,14 @@ def domain_counts(subject: Subject, core: Sequence[Reason]) -> list[dict[str, An
     Returns
     -------
     list of dict
-        `key`, `domain`, `needed` (minCount), `running` (members there), `room` (the most pending members that
-        fit; 0 if a member that cannot be evicted runs in another domain), `short` (the shortfall, with at
-        least one new member required; 0 if counting shows none), `limitedBy` (the most limiting resource, or
-        null).
+        With these fields:
+
+        - `key`, `domain`: the topology key and its value.
+        - `needed`: the gang's minCount.
+        - `running`: the members that run in the domain.
+        - `room`: the most pending members that fit; 0 if a member that cannot be evicted runs elsewhere.
+        - `short`: the new members needed (at least one) minus `room`; 0 if there is enough room.
+        - `limitedBy`: the most limiting resource, or None.
     """
     group = subject.group
     if group is None or group.min_count is None or not subject.whole:  # the subject is not a whole gang
@@ -126,7 +130,10 @@ def _rows(
 
 
 def _member_capacity(subject: Subject, core: Collection[Reason], fixed: FixedPods) -> tuple[Ints, list[Ints]]:
-    """Return an upper bound on the members that fit on each node, int64[N], and one for each resource."""
+    """Return an upper bound on the members that fit on each node, int64[N].
+
+    The second result has such a bound for each resource, as if that were the only limit.
+    """
     cluster = subject.cluster
     # A reason names a request by its resource and its formatted amount, such as ("cpu", "500m").
     core_requests = {
@@ -163,7 +170,7 @@ def _member_capacity(subject: Subject, core: Collection[Reason], fixed: FixedPod
 def _limiting_resource(
     resources: Sequence[str], by_resource: Sequence[Ints], inside: Any, n_members: int
 ) -> str | None:
-    """Return the resource that most limits the members in a domain; None if none limits them."""
+    """Return the resource of which the nodes marked `inside` hold the fewest members; None if all fit."""
     totals = [(int(fitting[inside].sum()), r) for r, fitting in enumerate(by_resource)]
     fewest, r = min(totals, default=(n_members, 0))
     return resources[r] if fewest < n_members else None

@@ -125,7 +125,7 @@ class _PodDependencies:
         if max_priority is None:
             return []
         evictable = [v for v in self._cluster.bound if v not in self._cluster.protected_pods]
-        # The priorities from which another pod can do something that pod i cannot.
+        # Each threshold is a priority with which another pod could evict a pod that pod i cannot evict.
         thresholds = []
         for v in evictable:
             priority_to_preempt = min_preemptor_priority(self._cluster, v)

@@ -87,7 +87,10 @@ def _better(one: Tier, other: Tier) -> bool:
 
 
 def _placed(plan: Plan, status: str, greedy: Plan, keys: frozenset[str]) -> dict[str, Any]:
-    """Return the answer's fields for pods that a plan places: their nodes, victims and greedy's outcome."""
+    """Return the answer's fields for the pods among `keys` that a plan places.
+
+    These are their nodes, their victims, and their outcome in `greedy`, which is kube-scheduler's plan.
+    """
     messages = {item.pod: item.message for item in greedy.unschedulable}
     victims = {item.pod: list(item.victims) for item in plan.nominations}
     placed = {pod: node for pod, node in plan.placed().items() if pod in keys}

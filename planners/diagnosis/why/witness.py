@@ -105,7 +105,7 @@ def plans_after_another_pod(
     others : iterable of int
         Pods of the queue that could help; one of each class is tried.
     dependencies : collection of int
-        The subset that the pod's own rules count; these are tried first.
+        Those of `others` that the pod's affinity terms or spread constraints select; they are tried first.
     """
     initial = State.initial(cluster)
     pod_by_class: dict[int, int] = {}
@@ -134,7 +134,7 @@ class _WitnessBuilder:
         self._never_evict = never_evict_mask(cluster)
 
     def with_steps(self, victims: Sequence[int], bindings: Sequence[tuple[int, int]]) -> Outcome | None:
-        """Return the plan with the given evictions and placements; None if a pod does not fit."""
+        """Return the plan that evicts `victims` and then binds each (pod, node); None if one does not fit."""
         cluster, state = self._cluster, self._initial.copy()
         moves: list[Move] = []
         chosen: dict[str, Allocation] = {}
@@ -157,7 +157,10 @@ class _WitnessBuilder:
     def place_in_order(
         self, subject_pods: Sequence[int], inside: Bools, *, evicting: bool
     ) -> Iterator[Outcome]:
-        """Yield the plan that places each pod in turn on a feasible node, if there is such a plan."""
+        """Yield at most one plan, which places each pod in turn on the first feasible node marked `inside`.
+
+        With `evicting`, a pod that finds no such node may preempt. A pod that still finds none is skipped.
+        """
         cluster, state = self._cluster, self._initial.copy()
         pdb_tracker = PdbTracker(cluster)
         evicted: list[int] = []
@@ -212,7 +215,7 @@ class _WitnessBuilder:
             free[:, self._cluster.pods[v].initial_node] += self._cluster.usage[v]
 
     def place_pair(self, first: int, node: int, pod: int) -> Iterator[Outcome]:
-        """Yield the plan that binds one pod to a given node and another to any node that then fits."""
+        """Yield the plan that binds `first` to `node`, and then `pod` to any feasible node, if it has one."""
         framework, state = framework_for(self._cluster, first), self._initial.copy()
         state.place(first, node, framework.reserve(state, first, node))
         nodes = framework_for(self._cluster, pod).bindable(state, pod)
@@ -231,9 +234,10 @@ class _WitnessBuilder:
         return [int(n) for n in np.flatnonzero(fits)]
 
     def _possible_victims(self, preemptor: int) -> list[int]:
-        """Return the pods that a pod may evict, ignoring PodDisruptionBudgets.
+        """Return the running pods that a preemptor may evict, even if their PodDisruptionBudgets are used up.
 
-        A victim's *guard* is the priority needed to violate its budget; if that is too high, it is omitted.
+        A pod's *guard* is the priority needed to violate its budget. Pods whose guard exceeds the preemptor's
+        priority are therefore omitted, unless they are terminating.
         """
         pods, never_evict = self._cluster.pods, self._never_evict
         priority = pods[preemptor].priority

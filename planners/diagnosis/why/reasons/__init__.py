@@ -25,8 +25,8 @@ _MODULES = (evictions, volumes, pods, devices, nodes, capacity, quotas, queue)
 
 def reasons_of(subject: Subject) -> list[Reason]:
     """Return all rules of the round that apply to the pods, each once."""
-    # The same rule in the specs of several of the subject's pods is one reason, so its key has no owner. A
-    # reason whose facts list `pods` is a rule of other, running pods.
+    # The same rule in the specs of several of the subject's pods is one reason, so its key omits the pod. A
+    # rule of other, running pods keeps its owner; it is recognised by the entry `pods` in its facts.
     by_identity: dict[tuple[str, str, str], Reason] = {}
     for module in _MODULES:
         for reason in module.reasons(subject):

@@ -32,7 +32,7 @@ class Reason:
     Attributes
     ----------
     kind : str
-        The kind of rule; one of `KINDS`.
+        The kind of rule, such as `taint` or `request`.
     object : str
         The kind and name of the object that has the rule, such as `Pod shop/web-0`.
     field : str
@@ -42,9 +42,10 @@ class Reason:
     lift : function
         Returns a snapshot without the rule.
     location : str
-        The nodes that the rule allows, as a selector. It is not part of the rule's identity.
+        For a volume that only some nodes can access, those nodes as a selector. It is not part of the rule's
+        identity.
     facts : mapping
-        Names and numbers of the rule, as JSON values.
+        The rule's parameters as JSON values, such as `{"key": "zone", "value": "a"}` for a nodeSelector.
     permanent : bool
         Whether it excludes every node, including new ones, whatever other pods do.
     translated_rule : Reason or None
@@ -169,7 +170,7 @@ def listed(names: Sequence[str], max_names: int = 4) -> str:
 
 
 def is_filtered_by(subject: Subject, info: PodInfo, plugin: str) -> bool:
-    """Whether a plugin filters a pod; the first profile applies if none has its schedulerName."""
+    """Whether a plugin filters a pod. If no profile has the pod's schedulerName, the first one applies."""
     profiles = subject.cluster.profiles
     profile = profiles.get(info.scheduler) or next(iter(profiles.values()))
     return profile.filters(plugin)

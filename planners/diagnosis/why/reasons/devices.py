@@ -138,7 +138,7 @@ def _alternatives(request: DeviceRequest) -> tuple[ExactDeviceRequest | DeviceSu
 
 
 def _describe(request: DeviceRequest) -> str:
-    """Describe a request: `2 of gpu`, `all of gpu`, alternatives with `or`."""
+    """Describe a request, such as "2 of class gpu or all of class small-gpu"."""
     return " or ".join(
         f"{'all' if alternative.allocation_mode == 'All' else alternative.count} "
         f"of class {alternative.device_class_name}"
@@ -173,11 +173,16 @@ def _on_devices(key: str, change: Callable[[DeviceClaim], dict[str, Any]], snaps
 
 
 def _without_claim_request(key: str, name: str, snapshot: Snapshot) -> Snapshot:
-    """Remove a request; removing the last one detaches the claim, since a claim needs a request."""
+    """Remove the request `name` from the claim `key`.
+
+    A claim needs a request, so if that was its last one, also remove the claim from the pending pods' specs.
+    """
     changed = _on_devices(key, partial(_without_request, name), snapshot)
     claim = next(item for item in changed.resource_claims if item.key == key)
     if claim.spec.devices.requests:
         return changed
+    # An entry of a pod's `spec.resourceClaims` names the claim directly, or through the status of the pod or
+    # of its group. These are the names of the entries that each group's status resolves to the claim.
     group_entries = {
         item.key: {each.name for each in item.status.resource_claim_statuses if _refers_to(each, claim)}
         for item in changed.pod_groups
@@ -220,6 +225,8 @@ def _without_request(name: str, devices: DeviceClaim) -> dict[str, Any]:
 def _changed_alternatives(
     name: str, change: Callable[[Any], dict[str, Any]], devices: DeviceClaim
 ) -> dict[str, Any]:
+    """Return the requests, with the fields from `change` set in each alternative of the request `name`."""
+
     def apply(request: DeviceRequest) -> DeviceRequest:
         if request.name != name:
             return request

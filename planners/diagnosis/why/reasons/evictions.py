@@ -56,6 +56,7 @@ def _preemptible(snapshot: Snapshot) -> Snapshot:
 def _limits(subject: Subject) -> Iterator[Reason]:
     """Yield each limit that the round was given."""
     limits = subject.cluster.snapshot.limits
+    # For each limit: its command-line option, its description, and the field value that removes it.
     active_limits: list[tuple[str, str, dict[str, Any]]] = []
     if limits.evictions is not None:
         active_limits.append(
@@ -97,7 +98,10 @@ def _preemption_policies(subject: Subject) -> Iterator[Reason]:
 
 
 def _guards(subject: Subject) -> Iterator[Reason]:
-    """Yield each guard of running pods that a PDB covers, and those PDBs."""
+    """Yield a reason for each guard value among the running pods that have a PDB, and one for each such PDB.
+
+    A PDB of unguarded pods is not listed, because every preemptor has the priority to violate it.
+    """
     cluster = subject.cluster
     guarded: dict[int, list[PodInfo]] = {}
     for v in cluster.bound:

@@ -73,7 +73,7 @@ def _spread(subject: Subject, info: PodInfo) -> Iterator[Reason]:
 
 
 def _hard_constraints(subject: Subject, info: PodInfo) -> tuple[SpreadConstraint, ...]:
-    """Return a pod's hard constraints; the first profile applies if none has its schedulerName."""
+    """Return a pod's hard constraints. If no profile has the pod's schedulerName, the first one applies."""
     cluster = subject.cluster
     if info.scheduler not in cluster.profiles:
         first_profile = next(iter(cluster.profiles))

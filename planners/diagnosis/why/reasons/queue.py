@@ -93,7 +93,8 @@ def _group(subject: Subject, group: Group) -> Iterator[Reason]:
             lift=on_specs(members, _without_group),  # no pod refers to the missing group any more
         )
         return
-    # Two causes of waiting have reasons of their own: too few members, and too few groups in its tree.
+    # Skip two causes of waiting that other reasons cover: too few members (`minCount` below), and too few
+    # groups in its tree (`minGroupCount`).
     if group.waiting_reason not in (None, TOO_FEW) and not _waits_for_more_groups(subject, group):
         yield Reason(
             kind="podGroup",
@@ -187,7 +188,10 @@ def _spec_of(snapshot: Snapshot, key: str, reference: Any) -> GroupSpec | None:
 
 
 def on_group(key: str, change: Callable[[GroupSpec], dict[str, Any]], snapshot: Snapshot) -> Snapshot:
-    """Change the spec of a PodGroup, a CompositePodGroup or a Workload's template by its group's key."""
+    """Return the snapshot with the fields that `change` returns set in the spec of the group `key`.
+
+    That spec belongs to a PodGroup, a CompositePodGroup or a template of a Workload.
+    """
 
     def apply(item: Any) -> Any:
         if item.key != key:

@@ -84,7 +84,10 @@ def _of_claim(
     claim: PersistentVolumeClaim | None,
     volumes: dict[str, PersistentVolume],
 ) -> Iterator[Reason]:
-    """Yield the reasons of a claim: it is missing or unbound, limited to some nodes, or exclusive."""
+    """Yield the reasons of a claim: it is missing or unbound, limited to some nodes, or exclusive.
+
+    The pod's `volume` refers to the claim by `name`. `claim` is None if the input lacks it.
+    """
     if claim is None or claim.metadata.deletion_timestamp is not None:
         text = f"PersistentVolumeClaim {name} {'is being deleted' if claim else 'is not in the input'}"
         yield replace(_volume(info, volume, "volumeClaim", text), permanent=True)
