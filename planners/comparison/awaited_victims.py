@@ -1,8 +1,8 @@
 """Determine which victims must terminate before each pod of a plan can be bound.
 
 A round is instantaneous, but in a simulation pods take time to terminate. A pod that fits only after an
-eviction is *nominated*, and has to wait. If greedy (kubestow's model of kube-scheduler) places a pod and
-evicts it again in the same round, that pod never runs, so its victims are attributed to its own preemptor.
+eviction is *nominated*, and has to wait. Greedy (kubestow's model of kube-scheduler) may place pod A and
+preempt it for pod B in the same round. A then never runs, so its victims are attributed to B.
 """
 
 from __future__ import annotations
@@ -56,8 +56,9 @@ def awaited_victims(solved: SolvedRound) -> AwaitedVictims:
                 *victims_by_preemptor.get(move.pod, ()),
                 *(victim for victim in departed_from_node if victim in without_preemptor),
             ]
-            # A nominated pod without victims of its own depends on those of another pod. It uses capacity
-            # that they leave over on its node, or else they blocked it from afar, as by anti-affinity.
+            # A nominated pod without victims of its own depends on another pod's victims. If some of them
+            # were on its node, it waits for those. Otherwise one blocked it from another node, for example
+            # by anti-affinity, so it waits for all that have left so far.
             awaited_by_pod[move.pod] = own_victims or departed_from_node or list(departed)
 
     def by_key(victims_by_pod: Mapping[int, list[int]]) -> dict[str, tuple[str, ...]]:
@@ -74,8 +75,8 @@ def _nominated_pods(solved: SolvedRound) -> set[int]:
     cluster, outcome = solved.cluster, solved.outcome
     if solved.plan.stats.admissible:
         return set(outcome.nominations)
-    # Only greedy's plans can be inadmissible. Its outcome also has the nominations of pods that it evicted
-    # again later, so derive them from the moves that last.
+    # Only greedy's plans can be inadmissible. Their nominations include pods that were evicted again later,
+    # so derive new nominations from the moves that were not undone.
     final_moves = [move for move in outcome.moves if not _is_undone(move, outcome.placed, cluster)]
     final = derive_nominations(cluster, State.initial(cluster), final_moves, outcome.allocations)
     return set(final.nominations)

@@ -126,11 +126,11 @@ def regressions(earlier: Comparison, now: Comparison) -> list[str]:
 
 
 def _first_worse(before: Sequence[Tier], after: Sequence[Tier]) -> str | None:
-    """Describe the first tier that got worse, or return None.
+    """Describe the first tier that changed, if it got worse; otherwise return None.
 
-    If the tier of a priority no longer exists, a drop in the total of placed pods also counts as worse. For
-    example, if 5 pods of priority 0 were placed and now only 1 of priority 9 is, the first tier that changed
-    has improved, although 4 fewer pods are placed.
+    If a priority no longer occurs, so that its tier `scheduled[P]` is gone, a drop in the total of placed
+    pods also counts as worse. For example, if 5 pods of priority 0 were placed and now only 1 of priority 9
+    is, the first tier that changed has improved, although 4 fewer pods are placed.
     """
     names = {tier.name for tier in after}
     removed_tiers = [

@@ -80,7 +80,10 @@ def score_given(snapshot: Snapshot, given: Placements | Plan, options: SolveOpti
 
 
 def _group_violation(cluster: Cluster, placed: Mapping[int, int], evicted: Collection[int]) -> str:
-    """Return a message if the placements break a rule of a pod group both with and without the evictions."""
+    """Return a message if the placements break a rule of a pod group, or else an empty string.
+
+    They must do so both with and without the evictions.
+    """
     # A rule that only the evictions break is tolerated, because kube-scheduler itself evicts gang members.
     violation_without_evictions = next(group_violation_messages(cluster, placed, victims=()), "")
     # The evictions may also repair a group, for example by removing a member from another topology domain.
@@ -95,11 +98,17 @@ def _steps(
     deadline: Deadline,
     notes: list[str],
 ) -> list[Move]:
-    """Return the best order found. If it is invalid, its replay fails at the first rejected pod."""
+    """Return moves that produce the given placements, and append any remarks to `notes`.
+
+    If no valid order is found, the pods that could not be bound come last, so that the replay names one.
+    """
     placed, victims = _decisions(cluster, given, notes)
 
     def try_order(victims: frozenset[int]) -> tuple[GivenOrder, list[Move] | None]:
-        """Return the direct order, and valid moves: its own, or else those of a search, or None."""
+        """Try `GivenOrder`, and search if that leaves a pod unbound.
+
+        Return the `GivenOrder`, and the moves of a valid order, or None if neither finds one.
+        """
         order = GivenOrder(cluster, placed, victims, devices)
         if not order.unbound_placements:
             return order, order.moves
@@ -121,7 +130,11 @@ def _steps(
 def _decisions(
     cluster: Cluster, given: Placements, notes: list[str]
 ) -> tuple[dict[int, int], frozenset[int]]:
-    """Return the placements and victims that belong to the round, by index."""
+    """Return the node of each placed pod, and the victims, as indices. Append any remarks to `notes`.
+
+    Placements that were observed in a later snapshot may include pods outside this round, which are ignored.
+    In other placements, such a pod is an error.
+    """
     is_from_later_snapshot = given.observed
     pending = {cluster.pods[i].key: i for i in cluster.pending}
     if outside := [key for key in given.nodes if key not in pending]:

@@ -78,8 +78,9 @@ class GivenOrder:
     def _victims(self, pod: int, earlier_victims: set[int], *, may_evict_running: bool) -> set[int]:
         """Return the victims that kube-scheduler would choose for a pod on its given node.
 
-        All candidates are removed, and then reprieved one by one, starting with those that violate a PDB.
-        The result is empty if the pod needs no victims, and also if it does not fit even without them all.
+        All candidates are removed. Each is then put back (*reprieved*) if the pod still fits, starting with
+        those that violate a PDB. `earlier_victims` were evicted for other pods, and have used up part of the
+        PDBs. The result is empty if the pod needs no victims, and also if evicting all would not help.
         """
         cluster, pods, node = self._cluster, self._cluster.pods, self.unbound_placements[pod]
         never_evict = never_evict_mask(cluster)

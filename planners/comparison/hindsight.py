@@ -132,9 +132,10 @@ def _with_replicas(cluster: Cluster, pods: set[int], among: Collection[int]) -> 
 
 
 def _cannot_return(cluster: Cluster, placed: Mapping[int, int], current: Placements) -> set[int]:
-    """Return pods that cannot be bound to their own nodes again: those that fail the first failing test.
+    """Return some pods that cannot be bound to their own nodes again; empty if all can.
 
-    `placed` has the pods and nodes of `current`, by index.
+    The pods must be in the round, pass the filters, and follow the rules of their groups. Only the first of
+    these tests that any pod fails is reported. `placed` has the pods and nodes of `current`, by index.
     """
     if outside_the_round := placed.keys() - set(cluster.pending):
         return outside_the_round
@@ -148,7 +149,8 @@ def _cannot_return(cluster: Cluster, placed: Mapping[int, int], current: Placeme
 def _free_to_move(snapshot: Snapshot, keys: Collection[str]) -> Snapshot:
     """Return a snapshot of only the running pods, without PDBs, in which only `keys` are movable.
 
-    Their annotations are dropped, because one might forbid a move. So is `weight_by`, as no pod is pending.
+    The annotations of those pods are dropped, because one might forbid a move. All other pods are marked as
+    not safe to evict. `weight_by` is cleared, because no pod is pending.
     """
 
     def marked(pod: Pod) -> Pod:

@@ -120,6 +120,7 @@ class _RolloutState:
 
     @property
     def keeps_names(self) -> bool:
+        """Whether a replacement has the name of the pod that it replaces."""
         return isinstance(self.workload, StatefulSet)
 
     def recreated(self, created: Iterable[str]) -> Iterator[str]:
@@ -130,6 +131,7 @@ class _RolloutState:
 def _initial_state(
     changed: ChangedCluster, item: RollingWorkload, up_to_date: Collection[str]
 ) -> _RolloutState:
+    """Split a workload's pods into old and current ones. Only the keys in `up_to_date` can be current."""
     rollout = _RolloutState(item, [], [])
     for pod in active_pods(changed.snapshot, item):
         if pod.key in up_to_date and updates_pod(item, pod):
@@ -157,7 +159,7 @@ class _RolloutSimulator:
     objects : dict
         For each new pod, the pod and its claims.
     created, deleted : dict
-        The keys of the pods so far, in order.
+        The keys of the pods that have been created and deleted so far, as ordered sets.
     """
 
     def __init__(self, snapshot: Snapshot, rollouts: Sequence[_RolloutState]) -> None:
@@ -179,7 +181,8 @@ class _RolloutSimulator:
         self._cluster = cluster = build_cluster(self._factory.result())
         self._state, self._pdb_tracker = State.initial(cluster), PdbTracker(cluster)
         self._queue = [i for i in cluster.pending if cluster.pods[i].key not in self.objects]
-        self._failures: dict[str, str] = {}  # by unbound pod: why it is not bound, as the end of a sentence
+        # Why each unbound pod is not bound, as words that follow its key, such as "is rejected: ...".
+        self._failures: dict[str, str] = {}
         self._schedule()
 
     def _prepare(self, rollout: _RolloutState) -> None:
@@ -228,6 +231,7 @@ class _RolloutSimulator:
             self._roll_stateful_set(item, rollout)
         else:
             self._roll_daemon_set(item, rollout)
+        # `stuck` are new pods without a node, and `unready` are pods that were up to date from the start.
         stuck = [key for key in rollout.new if not self._is_bound(key)]
         unready = self._unready(rollout.current)
         unbound_reasons = [
@@ -266,13 +270,14 @@ class _RolloutSimulator:
         progress = None
         while progress != (len(old), target_new, len(self.created)):
             progress = (len(old), target_new, len(self.created))
-            max_updated = min(desired, max_total - len(old))
+            max_updated = min(desired, max_total - len(old))  # the most up-to-date pods within maxSurge
             target_new = max(target_new, max_updated - len(rollout.current))
             for key in rollout.new[:target_new]:
                 if not self._create(key):
                     break
             self._schedule()
-            # Pods that are not ready go first, but count against maxUnavailable like the others.
+            # Delete as many old pods as maxUnavailable allows, counting all of them as if they were ready.
+            # Those that are not ready go first.
             ready = sum(map(self._is_ready, rollout.current))
             ready += sum(map(self._is_bound, rollout.new[:target_new]))
             surplus = len(old) + ready - min_available
@@ -301,9 +306,11 @@ class _RolloutSimulator:
         replaced = {pod.key for pod in rollout.replaces.values()}
         for pod in (pod for pod in rollout.old if pod.key not in replaced):
             self._delete(pod)
+        # The new pods whose node still has a ready old pod.
         serving = {key for key, pod in rollout.replaces.items() if self._is_ready(pod)}
         stuck = len(self._unready(rollout.current))
-        # Nodes without a ready old pod come first, and are updated regardless of the limit.
+        # The other nodes come first, and are updated regardless of the limit on stuck pods. That limit is
+        # maxSurge if it is set, and otherwise maxUnavailable.
         for key in sorted(rollout.new, key=serving.__contains__):
             if key in serving and stuck >= (surge or unavailable):
                 return

@@ -1,7 +1,7 @@
 """A scheduler for simulations that solves optimal rounds, in place of kube-scheduler's loop.
 
-At fixed intervals, a round takes every pod that the queue would pop: those in activeQ, and those in backoffQ
-as an idle scheduler would. The solver plans them together. The plan's pods are bound, its victims are
+At fixed intervals, a round takes every pod that the queue would pop: those in activeQ, and those in backoffQ,
+which an idle scheduler pops too. The solver plans them together. The plan's pods are bound, its victims are
 evicted, and the pods that need the victims' capacity are nominated. The other pods return to the queue, as
 after any failed attempt. A previously nominated pod is bound first if its node accepts it, and is otherwise
 planned like any other.
@@ -190,7 +190,7 @@ class OptimalScheduler:
     def _nominate_waiting_pods(
         self, targets: Mapping[str, str], plan_victims: AwaitedVictims, items: Mapping[str, QueuedPod]
     ) -> None:
-        """Nominate the pods that must wait for victims to their `targets` nodes, and evict the victims."""
+        """Nominate each pod that must wait for victims, and evict them. `targets` has each pod's node."""
         waiting = [key for key in targets if key in plan_victims.awaited_by_pod]
         # Preemptors come first, since the other pods wait for victims that are terminating by then.
         preemptors = [key for key in waiting if key in plan_victims.preempted_by_pod]
@@ -239,7 +239,7 @@ class OptimalScheduler:
     ) -> None:
         """Record whether each group is scheduled. The `delayed_groups` still wait for their victims."""
         placed = {groups[binding.pod] for binding in plan.bindings if binding.pod in groups} - delayed_groups
-        # In a tree of groups, only the groups that have a member among these count as scheduled.
+        # In a tree of groups, only the groups that have a member among `bound_pods` count as scheduled.
         bound_pods = [items[binding.pod].pod for binding in plan.bindings]
         for name in dict.fromkeys(groups.values()):
             status, reason = ("True", "Scheduled") if name in placed else ("False", "Unschedulable")
@@ -258,7 +258,11 @@ class OptimalScheduler:
         items: Mapping[str, QueuedPod],
         groups: Mapping[str, UnitName],
     ) -> set[UnitName]:
-        """Evict for groups whose members bind together once the last victim has left; return those groups."""
+        """Evict the victims of pod groups, and nominate the members; return the groups that have victims.
+
+        Such a group is *delayed*: its members are bound together, once its last victim has left. `targets`
+        has the planned node of each pod, `items` its queue entry, and `groups` its group.
+        """
         delayed_groups: set[UnitName] = set()
         for name in dict.fromkeys(groups[key] for key in targets if key in groups):
             member_nodes = {key: node for key, node in targets.items() if groups.get(key) == name}

@@ -92,7 +92,7 @@ def _without_steps_of(moves: Sequence[Move], pods: set[int]) -> list[Move]:
 
 
 def _possible_moves(solved: SolvedRound, moves: Sequence[Move]) -> tuple[list[Move], State]:
-    """Apply the moves in order, skipping those that are impossible; return the others and the final state."""
+    """Apply the moves in order, skipping impossible ones; return the applied moves and the final state."""
     cluster, devices = solved.cluster, solved.outcome.allocations
     state, applied = State.initial(cluster), []
     for move in moves:

@@ -127,14 +127,18 @@ def _solve_scenario(
     """Solve the changed cluster, and compare it with `before`, the solved round of `snapshot`."""
     with_daemons, daemons = with_daemons_and_budgets(snapshot, changed)
     changed, rollouts = with_rollouts(replace(changed, snapshot=with_daemons))
-    cluster = changed.snapshot
-    after = before if cluster == snapshot else _solve_both(cluster, options, progress, watch, waited=0.0)
-    if with_fallbacks := _with_fallbacks(cluster, changed, after.optimal, after.greedy):
+    snapshot_after = changed.snapshot
+    after = (
+        before
+        if snapshot_after == snapshot
+        else _solve_both(snapshot_after, options, progress, watch, waited=0.0)
+    )
+    if with_fallbacks := _with_fallbacks(snapshot_after, changed, after.optimal, after.greedy):
         after = _solve_both(with_fallbacks, options, progress, watch, waited=0.0)
-    greedy_nodes = _final_nodes(cluster, after.greedy, changed.unreachable)
+    greedy_nodes = _final_nodes(snapshot_after, after.greedy, changed.unreachable)
     outage_notes = _outage_notes(snapshot, changed, greedy_nodes, options)
     changed = replace(changed, notes=(*changed.notes, *outage_notes))
-    scenario = _scenario_result(snapshot, changed, cluster, daemons, before, after)
+    scenario = _scenario_result(snapshot, changed, snapshot_after, daemons, before, after)
     return scenario.model_copy(update={"rollouts": rollouts})
 
 
@@ -150,7 +154,7 @@ def _solve_both(
 
 
 def _with_fallbacks(snapshot: Snapshot, changed: ChangedCluster, *plans: Plan) -> Snapshot | None:
-    """Return the snapshot with the new pods that stayed pending marked as having failed an attempt.
+    """Return the snapshot with a failed attempt recorded on each new or recreated pod that stayed pending.
 
     A spread constraint with `fallbackCriteria` becomes soft after a failed attempt, so the caller must solve
     that snapshot again. Return None if no constraint becomes soft.
