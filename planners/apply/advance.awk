@@ -1,11 +1,20 @@
 # One cycle of a batch: records what has happened, and prints the next requests as lines ACTION|ARGUMENT|...
-# A slot goes through the states queued (or refused), evicted, created, nominated, released and landed.
-# `listed` has the namespaces whose bound pods are up to date, or is "*".
+# `listed` has the namespaces whose bound pods are up to date, or is "*". A slot goes through these states:
+#   queued, refused   the pod awaits its eviction; refused means that the API server rejected the last attempt
+#   evicted           its replacement has not appeared yet
+#   created           the replacement exists, and a gate or a closed node keeps it pending
+#   nominated         it is nominated to its target, and waits for its turn and its blockers
+#   released          kube-scheduler may bind it
+#   landed            it is bound, and not ready yet; after that, the state is empty
+# Other fields of a slot: `uid` is its current pod, and `leaving` its old pod until that is gone. `turn` is
+# its position among the evictions, and `rank` among the bindings. `blockers` are the slots whose old pods
+# must be gone before it is bound. `held` is 1 if its target is closed to kube-scheduler.
 function stop(text) { if (!stopped++) print "fail|" text }
 function namespace_of(s) { return substr(slot[s, "pod"], 1, index(slot[s, "pod"], "/") - 1) }
 function is_current(s) { return listed == "*" || index(" " listed " ", " " namespace_of(s) " ") }
 function awaits_eviction(s) { return slot[s, "state"] ~ /^(queued|refused)$/ }
 function enter(s, state) { set(s, "state", state); set(s, "since", now) }
+# Drops the hash of a ReplicaSet: ns/ReplicaSet/web-5d4 gives ns/ReplicaSet/web. Other workloads give "".
 function deployment_of(workload) { return workload ~ /\/ReplicaSet\// && sub(/-[^-]*$/, "", workload) ? workload : "" }
 
 # A replacement has the same controller and name or, except in a StatefulSet, the same generateName, which
@@ -20,6 +29,7 @@ function find_replacement(s,  candidates, count, n, u, match_by_prefix) {
   }
   return match_by_prefix
 }
+# Skips an eviction that is no longer needed, and clears `leaving` once the old pod and its devices are gone.
 function observe_departure(s,  u) {
   u = slot[s, "uid"]
   if (awaits_eviction(s) && (has_ended(u) || pod[u, "DELETED"] != "" || pod[u, "NODE"] != slot[s, "source"])) {
@@ -32,6 +42,7 @@ function observe_departure(s,  u) {
   if (slot[s, "devices"]) print "devices|" s "|" slot[s, "pod"] "|" u
   else set(s, "leaving", "")
 }
+# Follows a replacement until it is ready. Stops if it fails, or is unschedulable for `patience` seconds.
 function observe_landing(s,  u, node) {
   u = slot[s, "uid"]; node = pod[u, "NODE"]
   if (pod[u, "PHASE"] == "Succeeded" || slot[s, "state"] == "landed" && !((u, "UID") in pod) && is_job(slot[s, "workload"])) {
@@ -54,6 +65,7 @@ function land(s, u, node) {
   }
   set(s, "node", slot[s, "target"]); enter(s, "landed")
 }
+# Whether the controller has already deleted or replaced the pod, as it does when its group restarts.
 function was_restarted(s,  u) {
   if (is_current(s) && (has_ended(u = slot[s, "uid"]) || pod[u, "DELETED"] != "")) return 1
   return (u = find_replacement(s)) != "" && key_of(u) == slot[s, "pod"]
@@ -69,6 +81,7 @@ function observe(s,  u) {
   if (slot[s, "state"] ~ /^(created|nominated|released|landed)$/ && slot[s, "target"] != "") observe_landing(s)
 }
 
+# With `others_only`, the old pod of slot s itself does not count as a blocker.
 function blockers_are_gone(s, others_only,  blockers, n) {
   for (n = split(slot[s, "blockers"], blockers, " "); n; n--)
     if (!(others_only && blockers[n] == s) && (awaits_eviction(blockers[n]) || slot[blockers[n], "leaving"] != "")) return 0
@@ -81,6 +94,8 @@ function has_turn(s,  related, n) {
       return 0
   return 1
 }
+# Collects what `steer` needs to know of all slots: the workloads with a `queued` eviction, the `first_rank`
+# that each workload has yet to bind, and the targets that must stay `closed`.
 function note_dependencies(s,  state, workload, target) {
   state = slot[s, "state"]; workload = slot[s, "workload"]; target = slot[s, "target"]
   if (state == "queued") queued[workload]
@@ -106,6 +121,7 @@ function steer(s,  u, target) {
   }
 }
 # Only a few pods are evicted per cycle, so that no replacement waits for the requests of a large batch.
+# `state` selects the slots to evict: "queued" or "refused".
 function evict(state,  n, s, u) {
   for (n = 1; n <= queue_length && evictions < parallel; n++) {
     s = queue[n]; u = slot[s, "uid"]
@@ -116,6 +132,7 @@ function evict(state,  n, s, u) {
     if (state == "queued") busy = 1
   }
 }
+# Completes the message "wait until POD ...". The result is "" if the slot has finished.
 function awaited(s,  state) {
   state = slot[s, "state"]
   if (state == "refused") return "may be evicted"
@@ -124,6 +141,8 @@ function awaited(s,  state) {
   if (state != "" && slot[s, "target"] != "") return state == "landed" ? "is ready" : "is scheduled"
   return slot[s, "leaving"] == "" ? "" : "is gone"
 }
+# `known` has the pods of earlier cycles, and `taken` those that belong to a slot. `rolled_out` has the
+# Deployments with a ReplicaSet that had no pod when the script began.
 END {
   while ((getline line <"initial") > 0) { split(line, row, "|"); known[row[1]]; initial_workloads[row[2] "/" row[7]] }
   while ((getline line <"known") > 0) known[line]

@@ -1,4 +1,13 @@
 # Reads the plan and the latest lists. The journal has lines SLOT|FIELD=VALUE|...; later lines win.
+# Every other awk program starts with this one. In all of them, `s` is a slot (the number under which a pod
+# and its replacements are tracked), `u` is the UID of a pod, and parameters after two spaces are local.
+#   slot[s, FIELD]         the journal; `slots` is the number of slots
+#   pod[u, COLUMN]         the listed pods, which are uids[1] to uids[pod_count]
+#   facts, steps           what the plan expects of the cluster, and its steps
+#   alternatives[WORKLOAD] for a workload that is not steered, other nodes that may take its pods
+#   cordoned, taints, live the nodes now; live["label", NODE, KEY] and live["offers", NODE, RESOURCE]
+# PREFIX is the generateName. PEAKS has the requests of init containers and of the pod as a whole, which count
+# by their maximum. COUPLINGS is empty unless the pod has affinity, hard spread, a group or a nomination.
 BEGIN {
   split("UID NAMESPACE NAME NODE PHASE DELETED OWNER PREFIX READY GATES REASON " \
         "REQUESTS PEAKS CLAIMS PORTS ANTI_AFFINITY COUPLINGS", COLUMNS, " ")
@@ -22,7 +31,9 @@ FILENAME == "nodes" {
   for (i = 1; i <= NF; i++) pod[$1, COLUMNS[i]] = $i
   if (FILENAME == "unbound") unbound[$1]
 }
+# Changes a field of a slot, both for this run and in the journal.
 function set(s, field, value) { slot[s, field] = value; print s "|" field "=" value >>"journal"; changed = 1 }
+# Whether the plan has the fact FLAG|NODE. Some flags take a workload, or NODE|UID, instead of a node.
 function is(flag, node) { return (flag "|" node) in facts }
 function key_of(u) { return pod[u, "NAMESPACE"] "/" pod[u, "NAME"] }
 function workload_of(u) { return pod[u, "NAMESPACE"] "/" pod[u, "OWNER"] }

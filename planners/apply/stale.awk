@@ -1,11 +1,20 @@
 # Prints the first reason why the steps from `batch` on cannot be applied.
+# `mode` is "first" for the check before any change, `names` has the nodes to check, and `lenient` is
+# ALLOW_NEW_PODS. The steps are simulated on these arrays:
+#   used[NODE, RESOURCE]   the requests on a target node
+#   arrivals[NODE]         the UIDs of its pods that the plan does not know
+#   differs[NODE]          set if the node has such a pod, or takes a pod that was planned for another node
+#   location[s], size[s]   the node and the requests of the pod of a slot
+#   unplaced[s]            set if that pod has yet to be bound
 function report(text) { if (!reported++) print text }
+# Converts a Kubernetes quantity to a number: 500m is 0.5, and 2Ki is 2048.
 function amount(text,  unit) {
   if (!match(text, /[a-zA-Z]+$/)) return text + 0
   unit = substr(text, RSTART); text = substr(text, 1, RSTART - 1)
   if (unit ~ /^[mun]$/) return text / 1000 ^ index("mun", unit)
   return text * (unit ~ /i/ ? 1024 : 1000) ^ index("KMGTPE", toupper(substr(unit, 1, 1)))
 }
+# Adds the requests in `json` to `total`. With `as_peak`, each only raises the total to at least its amount.
 function read_amounts(json, total, as_peak,  pair) {
   while (match(json, /"[^"]+":"[^"]+"/)) {
     split(substr(json, RSTART, RLENGTH), pair, "\""); json = substr(json, RSTART + RLENGTH)
@@ -20,9 +29,11 @@ function requests_of(u,  total, name, text) {
   for (name in total) text = text sprintf(" %s=%.3f", name, total[name])
   return text
 }
+# Adds requests to a node, or with `sign` -1, removes them.
 function charge(node, requests, sign,  items, n, pair) {
   for (n = split(requests, items, " "); n; n--) { split(items[n], pair, "="); used[node, pair[1]] += sign * pair[2] }
 }
+# Returns a resource of which a node has too little left for some requests, or "".
 function shortage(node, requests,  items, n, pair) {
   for (n = split(requests, items, " "); n; n--) {
     split(items[n], pair, "=")
@@ -38,6 +49,7 @@ function conflicts(s, u,  ports, n) {
   for (n = split(pod[u, "PORTS"], ports, " "); n; n--) if (index(" " slot[s, "ports"] " ", " " ports[n] " ")) return 1
   return 0
 }
+# Returns why the pod of slot s cannot go to a node, or "".
 function obstacle(s, node,  others, n, resource) {
   for (n = split(arrivals[node], others, " "); n; n--)
     if (conflicts(s, others[n])) return "runs pod " key_of(others[n]) ", which may conflict with " slot[s, "pod"]
@@ -45,6 +57,7 @@ function obstacle(s, node,  others, n, resource) {
   return (split(arrivals[node], others, " ") ? "runs pod " key_of(others[1]) ", and " : "") \
     "has too little " resource " left for " slot[s, "pod"]
 }
+# Checks that the pods of the slots still exist where the plan expects them, and records their details.
 function identify_pods(  s, u, workloads, lost, present) {
   for (u = 1; u <= pod_count; u++) if (!has_ended(uids[u]) && pod[uids[u], "DELETED"] == "") workloads[workload_of(uids[u])]
   for (s = 0; s < slots; s++) {
@@ -108,6 +121,7 @@ function read_usage(  s, u, n, node, planned) {
       report("node " node " runs pod " key_of(u) ", which the plan does not expect")
   }
 }
+# Simulates a binding. If its node now has an obstacle, a pod that is not steered may take an alternative.
 function bind(s, node,  problem, others, count, n) {
   if (node in differs && (problem = obstacle(s, node)) != "") {
     count = split(alternatives[slot[s, "workload"]], others, " ")
@@ -117,6 +131,7 @@ function bind(s, node,  problem, others, count, n) {
   }
   charge(node, size[s] = slot[s, "requests"], 1); location[s] = node; delete unplaced[s]
 }
+# Simulates that a rolling drain has emptied a node: only the arrivals that belong to the node remain.
 function clear(node,  others, n) {
   n = split(arrivals[node], others, " "); arrivals[node] = ""
   for (; n; n--) {
