@@ -184,7 +184,7 @@ def _pod_class(
 def _preemptor_reach(
     cluster: Cluster, pods_by_key: dict[Hashable, list[int]], static_masks: dict[Hashable, Bools]
 ) -> _PreemptorReach:
-    """Return the reach of the pending pods, given the pods and the static mask of each class key."""
+    """Return which running pods the pending pods could preempt. Both dictionaries are by class key."""
     nodes_by_priority: dict[int, Bools] = {}
     queue_classes: set[str] = set()
     queue_limited = np.zeros(cluster.n_nodes, dtype=np.bool_)

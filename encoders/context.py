@@ -169,7 +169,10 @@ class Context:
         return self._placed_literals[key]
 
     def any_node_exists(self, nodes: Iterable[int]) -> cp_model.IntVar | None:
-        """Return a literal that is true exactly if one of the nodes exists; None if one always does."""
+        """Return a literal that is true exactly if one of the nodes is bought.
+
+        Return None if one of them exists without being bought.
+        """
         node_tuple = tuple(nodes)
         if not self.bought or any(n not in self.bought for n in node_tuple):
             return None

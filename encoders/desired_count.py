@@ -96,7 +96,10 @@ def _max_pods(ctx: Context, template: PodClass, node: int) -> int:
 
 
 def _limit_by_free_capacity(ctx: Context, template: PodClass, node: int, room: Terms) -> None:
-    """Bound room[g,n] by the capacity that the plan's pods leave free."""
+    """Bound `room`, the single variable room[g,n], by the capacity that the plan's pods leave free.
+
+    `template` is the class of the group's first pending member, which stands for the future members.
+    """
     problem = ctx.problem
     demand = resource_demand(problem.cluster, template.pod)
     if demand is None:

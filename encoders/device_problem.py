@@ -96,13 +96,13 @@ class DeviceProblem:
     private_claims : dict
         Pending pod -> its private claims, in the pod's order.
     common : dict
-        Claim key -> its pending pods for which devices are allocated or checked.
+        The key of a common claim -> the pending pods that use it and whose profile has the device filter.
     blocked : set
         Pending pods that wait for claims that do not exist.
     distinct_devices : bool
         Whether each device is its own kind, because it matters which one a claim gets (`devices.identity`).
     ignores_identity : bool
-        Whether that matters, but there are too many devices to give each its own kind.
+        Whether it matters which device a claim gets, but there are too many to give each its own kind.
     """
 
     cluster: Cluster
@@ -131,7 +131,7 @@ class DeviceProblem:
         return specs
 
     def private_keys(self, pod: int, node: int) -> tuple[str, ...]:
-        """Return the keys of the same claims, in the same order."""
+        """Return the keys of the claims that `private_specs` returns, in the same order."""
         keys = self.private_claims.get(pod, ())
         if served_resources(self.cluster, pod, node):
             keys += (f"{self.cluster.pods[pod].key}-extended-resources",)

@@ -12,8 +12,8 @@ preemptor needs to violate its PDB (KEP-4664).
 
 A *level* is a priority of pending pods. A victim is charged to the lowest level above its own priority; a
 guarded, violating victim to the lowest that is also >= A (`framework.rules.victim_levels`). Each level has a
-tier for violations and one for each victim priority. If a guarded victim's two levels differ, the first
-counts only evicted[v] − violating[v].
+tier for violations and one for each victim priority. If the guard raises the level of a violating victim,
+then violating[v] counts at that higher level, and only evicted[v] − violating[v] at the ordinary one.
 
 Terminating pods cost nothing, and need a preemptor of higher priority only if they are stuck. Eviction limits
 (`models.eviction_limits`) exclude protected pods from the victims, and add global rows:
@@ -76,7 +76,8 @@ class _Preemptors:
             preempts_by_priority(cluster, c.pod) for c in ctx.problem.classes
         )
         # If the preemptors have priorities 10 and 20, "at least 11" and "at least 15" both mean "at least
-        # 20", and share a literal. It is stored under (nodes, 20), and for quick lookup under each request.
+        # 20", and share a literal. The first dictionary has it under (nodes, 20). For quick lookup, the
+        # second has it under (nodes, 11) and (nodes, 15).
         self._by_lowest_priority: dict[tuple[tuple[int, ...], int], cp_model.IntVar] = {}
         self._by_requested_priority: dict[tuple[tuple[int, ...], int], cp_model.IntVar] = {}
 
@@ -132,7 +133,7 @@ def _preemptors_of(problem: Problem, v: VictimClass, classes: Iterable[PodClass]
 
 
 def _budget_rows(ctx: Context, preemptors: _Preemptors) -> dict[int, cp_model.IntVar]:
-    """Add the rows of the budgets; return the violating counts of the victim classes that may exceed one."""
+    """Add the rows of the PDBs; return violating[v] by index, for each class that may violate a PDB."""
     violating: dict[int, cp_model.IntVar] = {}
     for budget, victims in violable_budgets(ctx.problem):
         allowed_evictions = Terms()

@@ -34,9 +34,9 @@ class Relation:
     Attributes
     ----------
     carrier : PodClass
-        The class with the filter.
+        The class whose filter result depends on the order.
     classes, victims : sequence
-        The classes and victims on which its decision depends.
+        The classes and victims whose steps can change that result.
     supporting : bool
         Whether the filter may pass only while a victim is still running, as with pod affinity.
     choosing : bool

@@ -214,6 +214,7 @@ def deadlocked_classes(problem: Problem) -> set[int]:
     for terms, classes in _classes_by_terms(problem).items():
         matching = _matching(problem, *terms)
         if not (matching.victims or len(matching.fixed_nodes)):
+            # No match is running, so a class that does not match its own terms must wait for another class.
             pending = {cls.index for cls in matching.classes}
             awaited |= {cls.index: pending for cls in classes if cls.index not in pending}
     # A class is released once one of its matches is no longer waiting. Those that remain are deadlocked.

@@ -126,7 +126,7 @@ def add_min_group_sizes(
 
 
 def applies(problem: Problem) -> bool:
-    """Whether the family applies: if pods may move."""
+    """Whether the round moves pods."""
     return problem.mobility is not None
 
 

@@ -103,7 +103,7 @@ def start_literal(ctx: Context, group: Group) -> cp_model.IntVar:
 
 
 def chosen_domain(ctx: Context, group: Group, key: str) -> dict[int, cp_model.IntVar]:
-    """Return a literal for each required-key domain that pending members can use; at most one is true."""
+    """Return in[g,k,d] for each domain d of `key` that the pending members can use; at most one is true."""
     return ctx.memo(("in", group.index, key), partial(_new_domain_literals, ctx, group, key))
 
 
@@ -195,7 +195,11 @@ def _count_gangs(ctx: Context, gangs: Sequence[Group], cls: PodClass) -> None:
 
 
 def _count_with_other_pods(ctx: Context, gangs: Sequence[Group], members: Sequence[PodClass]) -> None:
-    """Bound equivalent gangs together with other new pods on their nodes, in units of one member."""
+    """Add the last cut of the module docstring, for each resource that the equivalent `gangs` request.
+
+    `members` has the class of each gang. Capacity and the requests of other new pods on the gangs' nodes are
+    counted in whole multiples of one member's request.
+    """
     problem, cls = ctx.problem, members[0]
     nodes = np.flatnonzero(cls.mask).tolist()
     member_indices = {c.index for c in members}
@@ -230,7 +234,10 @@ def restrict_to_domains(
     ids: npt.NDArray[np.int32],
     chosen: Mapping[int, cp_model.IntVar],
 ) -> None:
-    """Keep the pending pods of some classes in chosen domains (`ids`: each node's, int32[N])."""
+    """Let the classes' pods be placed only in a domain whose literal in `chosen` is true.
+
+    `ids` has the domain of each node.
+    """
     for cls in classes:
         for node in np.flatnonzero(cls.mask).tolist():
             variable = ctx.count(cls, node)

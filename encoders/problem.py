@@ -57,7 +57,8 @@ class PodClass:
         For each requested extended resource, by index, the nodes that provide it through DRA devices instead
         of through their allocatable resources (KEP-5004).
     limit : int array (N,)
-        An upper bound on its pods per node; 0 if `mask` is false. Shared between classes, like `mask`.
+        An upper bound on its pods per node; 0 if `mask` is false. Classes may share this array and `mask`, so
+        neither may be modified.
     """
 
     index: int
@@ -371,7 +372,10 @@ class _LabelGroup:
 
 @dataclass(frozen=True, eq=False)
 class Matching:
-    """The result of `Problem.select`: the nodes of non-evictable pods, victim classes and pending classes."""
+    """The pods that `Problem.select` finds: non-evictable pods, victim classes and pending classes.
+
+    `fixed_nodes` has one entry for each of the non-evictable pods, which is its node.
+    """
 
     fixed_nodes: Ints
     n_nodes: int

@@ -107,8 +107,9 @@ def _within_limit_or_not_raised(
 ) -> None:
     """If `when` holds (always if None), keep the usage within a limit, or let no placement raise it.
 
-    The usage is not raised if no pod is charged to the quota or to the descendants that pass all their usage
-    on, and each descendant with a retained amount stays within that amount or is itself not raised.
+    A descendant without a retained amount passes all its usage on, so no new pod may be charged to it, nor to
+    the quota itself. A descendant with a retained amount must stay within that amount, or else not be raised
+    either, which is the same condition one level down.
     """
     within = ctx.model.new_bool_var(f"within[{node.quota.name}]")
     not_raised = ctx.model.new_bool_var(f"unreached[{node.quota.name}]")

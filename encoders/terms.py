@@ -11,7 +11,10 @@ if TYPE_CHECKING:
 
 @dataclass
 class Terms:
-    """A linear expression under construction: Σ coefficient·variable + constant, with its range."""
+    """A linear expression under construction: Σ coefficient·variable + constant.
+
+    `variables[k]` lies in [0, `uppers[k]`]. `add` and `extend` change the expression in place and return it.
+    """
 
     variables: list[cp_model.IntVar] = field(default_factory=list)
     coefficients: list[int] = field(default_factory=list)

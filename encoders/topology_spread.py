@@ -259,7 +259,10 @@ def _build_groups(
 def _eligible_domains(
     domain_of: npt.NDArray[np.int32], eligible: Bools, exists: Bools
 ) -> tuple[tuple[int, ...], int]:
-    """Return the domains with eligible nodes, first those that need no purchase, and the number of those."""
+    """Return the domains with eligible nodes, and how many of them exist without buying a node.
+
+    The existing domains come first. `exists` marks the nodes that need not be bought.
+    """
     counted = eligible & (domain_of >= 0)
     existing = np.unique(domain_of[counted & exists])
     purchasable = np.setdiff1d(domain_of[counted], existing)

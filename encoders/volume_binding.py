@@ -156,7 +156,9 @@ class _VolumeCells:
             for cls, n_claims in classes
             for n in np.flatnonzero(cls.mask & ~provisionable).tolist()
         ]
-        regions: dict[tuple[int, ...], Terms] = {}
+        regions: dict[
+            tuple[int, ...], Terms
+        ] = {}  # the claims to serve, by the cells that the node can access
         for cls, node, n_claims in needing:
             cells = tuple(q for q in self._compatible_cells[requirements] if self._nodes_of_cell[q][node])
             regions.setdefault(cells, Terms()).extend(ctx.placed([cls], [node]), n_claims)
@@ -170,7 +172,7 @@ class _VolumeCells:
             ctx.model.add(demand.expression() <= supply.expression())
 
     def supply_shared_claim(self, item: _SharedClaim) -> None:
-        """Require one volume for each claim of several pods."""
+        """Give a claim that several pods use one volume, which the nodes of all placed users can access."""
         ctx, claim = self._ctx, item.claim
         provisionable = _provisionable_nodes(ctx.problem, claim.requirements)
         chosen: dict[int, cp_model.IntVar] = {}

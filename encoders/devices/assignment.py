@@ -22,7 +22,7 @@ matching attributes. has[j,w] means that constraint j uses the value w:
     Σ_{κ with value w} devices <= 1                              distinctAttribute
     devices[r,a,κ] <= count·Σ_{w of κ} has[j,w],  Σ_w has[j,w] <= 1      matchAttribute, constraint j
 
-In the model, active[v] is named `sharing`, and taken is named `alternative`.
+In an exported model, the variables active[v] are named `sharing[…]`, and taken[v,r,a] `alternative[…]`.
 
 A kind whose attribute is a list (KEP-5491) can serve each of its values.
 
@@ -115,7 +115,10 @@ class ClaimAssignment:
 def assign_devices(
     ctx: Context, devices: DeviceProblem, spec: ClaimSpec, node: int, active: Terms, label: str
 ) -> ClaimAssignment:
-    """Add the variables and rows of a claim on a node."""
+    """Add the variables and rows of a claim on a node.
+
+    `active` counts the pods that have the claim there, and `label` becomes part of the variables' names.
+    """
     return _AssignmentBuilder(ctx, devices, spec, node, active, label).build()
 
 

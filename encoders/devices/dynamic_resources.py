@@ -136,7 +136,10 @@ class _ClaimEncoder:
             self._limit_consumers(key, classes)
 
     def _allocate(self, key: str, classes: list[PodClass]) -> dict[int, cp_model.IntVar]:
-        """Return a literal for each node that the claim may be allocated for: that of its first user."""
+        """Add a new allocation of a common claim, and return the literals allocated[C,n] by node.
+
+        The claim can be allocated only for a node that receives a pod of `classes`, its users.
+        """
         ctx = self._ctx
         allocated: dict[int, cp_model.IntVar] = {}
         spec = self._devices.spec(key)

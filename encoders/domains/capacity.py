@@ -85,7 +85,10 @@ class DomainCapacity:
     def _limit_by_choice(
         self, option: DomainOption, placed: Sequence[PlacedPods], amounts: list[int], bound: int, label: str
     ) -> None:
-        """Bound a group's usage by the domain's capacity if it chooses the domain, and otherwise by 0."""
+        """Bound a group's usage by the domain's capacity if it chooses the domain, and otherwise by 0.
+
+        `amounts[k]` is the usage of one pod of `placed[k]`, and `bound` is the capacity.
+        """
         usage = Terms()
         for amount, pods in zip(amounts, placed, strict=True):
             if amount and pods.cls.pod in option.members:
@@ -101,7 +104,8 @@ class DomainCapacity:
     ) -> None:
         """Add Hall's condition: requests that can only use a set of devices need at most that many.
 
-        There is one such set of device numbers for each request. A *demand* is (placed pods, devices each).
+        Each request defines one such set, its `candidates`: the numbers of the devices that could serve it. A
+        *demand* pairs some placed pods with the number of devices that each of them requests.
         """
         demands_by_candidates: dict[frozenset[int], list[tuple[PlacedPods, int]]] = defaultdict(list)
         devices_on: dict[int, set[int]] = defaultdict(set)

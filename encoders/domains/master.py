@@ -82,7 +82,7 @@ class DomainMaster:
     scheduled : dict
         (type, parent CompositePodGroup or None) -> the number of scheduled groups.
     placed_members : dict
-        Priority -> placed group members.
+        Priority -> an expression for the number of placed group members.
     max_ungrouped_pods : dict
         Priority -> an upper bound on placed pods outside groups.
     placed_by_region : list
@@ -200,9 +200,10 @@ def domain_masters(problem: Problem) -> list[Callable[[], DomainMaster]]:
 
 
 def _alternative_regions(problem: Problem) -> list[Bools]:
-    """Return the alternative domains for all groups if an ancestor requires one; else the cluster.
+    """Return the node masks of which one must hold all groups.
 
-    If all groups have several common ancestors, the topmost one with a topology key decides.
+    If the groups have a common ancestor with a topology key, these are the domains of that key, and of the
+    topmost such ancestor if there are several. Otherwise there is one mask, the whole cluster.
     """
     cluster, classes_by_group = problem.cluster, pending_group_classes(problem)
     ancestries = [ancestors_of(cluster, groups(cluster)[index]) for index in classes_by_group]
@@ -278,7 +279,7 @@ def _by_parent(problem: Problem, group_type: GroupType) -> dict[int | None, list
 
 
 def _add_group_type(master: DomainMaster, t: int) -> Iterator[tuple[Bools, list[PlacedPods]]]:
-    """Add a type's variables and their linking rows; yield its newly scheduled pods by domain.
+    """Add the variables and rows of type t; yield each domain's node mask and the pods placed in it.
 
     Groups that are placed completely or not at all need no member counts.
     """

@@ -68,7 +68,10 @@ class ScheduledChildren(NamedTuple):
 
 
 class DomainOption(NamedTuple):
-    """A candidate domain of a CompositePodGroup, whose capacity its members can use only if it is chosen."""
+    """A domain that a CompositePodGroup may choose.
+
+    The group's pending pods, `members`, can use the capacity of `nodes` only if `literal` is true.
+    """
 
     literal: cp_model.IntVar
     nodes: Bools
@@ -124,6 +127,8 @@ def _domains(problem: Problem, composite: Composite, reachable: Bools) -> Iterat
 class TreeRows:
     """Adds the constraints of all trees, after their leaf groups have been added.
 
+    `domains` is the result of `domains_to_choose`.
+
     Attributes
     ----------
     options : list of DomainOption
@@ -164,7 +169,7 @@ class TreeRows:
             elif len(child.running) >= child.quorum:
                 n_scheduled.constant += 1
         for count in scheduled.get(composite.index, ()):
-            if not count.already_has_quorum:  # those that have are in the constant
+            if not count.already_has_quorum:  # the loop above has counted those that do
                 n_scheduled.add(count.variable, count.upper)
         has_quorum = self._model.new_bool_var(f"has_quorum[{composite.key}]")
         self._model.add(n_scheduled.expression() >= composite.needed_groups * has_quorum)
