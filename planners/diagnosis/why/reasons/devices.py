@@ -265,4 +265,10 @@ def _tolerating_all_taints(name: str, devices: DeviceClaim) -> dict[str, Any]:
 
 
 def _without_constraint(constraint: DeviceConstraint, devices: DeviceClaim) -> dict[str, Any]:
-    return {"constraints": tuple(item for item in devices.constraints if item != constraint)}
+    """Remove the constraints of this kind on this attribute.
+
+    Their `requests` are not compared, because removing a request may already have shortened that list.
+    """
+    rule = constraint.match_attribute, constraint.distinct_attribute
+    others = (item for item in devices.constraints if (item.match_attribute, item.distinct_attribute) != rule)
+    return {"constraints": tuple(others)}

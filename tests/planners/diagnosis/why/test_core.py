@@ -196,6 +196,16 @@ def test_core_names_device_claim_rules(objects, expected):
     assert (document["answer"], kinds(document)) == ("impossible", expected)
 
 
+@pytest.mark.parametrize("order", ["arb", "abr", "rab", "bra"])
+def test_core_keeps_device_constraint_that_also_names_lifted_requests(order):
+    """Four GPUs of four models serve all requests, unless the models must match."""
+    cards = slice_on("big", *(gpu(f"g{k}", model=f"m{k}") for k in range(4)))
+    requests = [request(name, count=2 if name == "r" else 1) for name in order]
+    matching = claim("c", *requests, match="model", over=("r", "a", "b"))
+    snapshot = cluster(BIG, device_class("gpu"), cards, matching, pod_with_claims("p", "c"))
+    assert "deviceConstraint" in kinds(why(snapshot, "p", OPTIONS))
+
+
 def test_exclusively_allocated_shareable_device_blocks_pod():
     """The device is allocated exclusively, so its remaining shares are unavailable."""
     objects = [
