@@ -5,6 +5,7 @@ import signal
 import socket
 import time
 from dataclasses import replace
+from multiprocessing.connection import Connection
 
 import pytest
 from support.assertions.plans import OPTIONS
@@ -101,6 +102,24 @@ def test_a_bug_in_a_process_keeps_its_traceback():
 @pytest.mark.slow
 def test_exited_process_is_reported():
     results = dict(Processes(1).run(exiting_first, None, [1, 2], lambda *_: None))
+    assert "exited with code 3" in str(results[0].error)
+    assert results[1] == 2
+
+
+def exiting_while_sending(shared, task, report):
+    """On the first task, exit after sending half of a message. The patch affects only the child process."""
+
+    def send_half(connection, data):
+        os.write(connection.fileno(), data[: len(data) // 2])
+        os._exit(3)
+
+    if task == 1:
+        pytest.MonkeyPatch().setattr(Connection, "_send", send_half)
+    return task
+
+
+def test_process_that_exits_while_sending_its_result_is_reported():
+    results = dict(Processes(1).run(exiting_while_sending, None, [1, 2], lambda *_: None))
     assert "exited with code 3" in str(results[0].error)
     assert results[1] == 2
 
