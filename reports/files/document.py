@@ -52,7 +52,10 @@ def read_document(file: str, data: bytes) -> dict[str, Any]:
 def _parse(data: bytes) -> Any:
     if data.lstrip()[:1] in (b"{", b"["):
         return orjson.loads(data)
-    return yaml.load(data, Loader=yaml.CSafeLoader)
+    try:
+        return yaml.load(data, Loader=yaml.CSafeLoader)
+    except (ValueError, KeyError, AttributeError):  # PyYAML raises these for a value such as 2024-13-45
+        raise yaml.YAMLError("a value is not a valid date, number or Boolean; put it in quotes") from None
 
 
 def comparison_in(name: str, document: Mapping[str, Any]) -> Comparison:
