@@ -46,7 +46,8 @@ class Shares:
     free : int64[N, G]
         The free capacity of each card.
     release : int64[V, G]
-        The capacity that evicting one pod of a victim class frees on each card of its node.
+        The capacity that evicting one pod of a victim class frees on each card of its node. It may be an
+        overestimate if several pods use one claim (see `_occupancy`).
     amount_per_card, n_cards : int64[C]
         One pod uses `amount_per_card` on each of `n_cards` cards.
     requests : mapping
@@ -61,12 +62,12 @@ class Shares:
     requests: Mapping[int, Alternative]
 
     def allocation(
-        self, problem: Problem, cls: int, pod: int, node: int, cards: int
+        self, problem: Problem, cls: int, pod: int, node: int, card_bits: int
     ) -> dict[str, Allocation]:
-        """Return a pod's allocation on the cards whose bits are set."""
+        """Return a pod's allocation on some cards of a node: bit k of `card_bits` selects its card k."""
         assert problem.devices is not None
         request, [claim] = self.requests[cls], problem.devices.private_claims[pod]
-        devices = [device for bit, device in enumerate(self.cards[node]) if cards >> bit & 1]
+        devices = [device for bit, device in enumerate(self.cards[node]) if card_bits >> bit & 1]
         picks = [Pick(request, device, request.consumption(device)) for device in devices]
         return {claim: allocation_from_picks(claim, picks, problem.cluster.node_names[node])}
 
@@ -129,12 +130,15 @@ def _requests(
 ) -> Iterator[tuple[int, tuple[Alternative, Fraction]]]:
     """Yield each supported class with its request and the size of its share."""
     sizes: dict[tuple[Hashable, int], Fraction | None] = {}
-    # The requests of the other classes are for exclusive devices, which `capacities` counts.
-    uncounted = [problem.classes[c] for c in sorted(capacities_of(problem).uncounted)]
-    for cls in problem.classes_filtered_by(names.DYNAMIC_RESOURCES, uncounted):
-        requests, are_all_countable = device_requests(devices, cls)  # each request is a list of alternatives
+    # `capacities_of` describes the requests for exclusive, node-local devices. It lists a class as
+    # `uncounted` if it may use other devices, such as cards, or if a request is not *plain*. A plain request
+    # asks for a fixed number of devices, without admin access, in a claim that no other pod uses. Of these
+    # classes, only those whose requests are all plain can be supported.
+    candidates = [problem.classes[c] for c in sorted(capacities_of(problem).uncounted)]
+    for cls in problem.classes_filtered_by(names.DYNAMIC_RESOURCES, candidates):
+        requests, are_all_plain = device_requests(devices, cls)  # each request is a list of alternatives
         has_single_request = len(requests) == 1 and len(requests[0]) == 1
-        if not are_all_countable or len(devices.private_claims[cls.pod]) != 1 or not has_single_request:
+        if not are_all_plain or len(devices.private_claims[cls.pod]) != 1 or not has_single_request:
             continue
         [claim], [[request]] = devices.private_claims[cls.pod], requests
         spec = devices.spec(claim)
@@ -168,7 +172,11 @@ def _occupancy(
 ) -> tuple[dict[tuple[int, int], Fraction], dict[tuple[int, int], Fraction]]:
     """Return the free capacity by node and card, and the releases by victim class and card.
 
-    Both may be overestimates: a claim without a running consumer on the node counts as deallocated.
+    Both may be overestimates: a claim without a running consumer on the node counts as deallocated, and
+    a claim with several consumers counts as released when one of them is evicted.
+
+    A release is the sum over one pod's claims, not over the pods of its class: each claim is added once, and
+    all pods of a victim class have the same reserved claims.
     """
     position, free = {}, {}
     for node, on_node in cards.items():
@@ -189,6 +197,8 @@ def _occupancy(
                 amount = sum((amount for _, amount in result.consumed), Fraction(0))
                 free[node, bit] -= amount
                 if all(i in victim_of for i in holders):
+                    # All holders must leave to free the share, so crediting any one of them is a relaxation.
+                    # `min` only makes the choice deterministic.
                     slot = victim_of[min(holders)], bit
                     released[slot] = released.get(slot, 0) + amount
     return free, released

@@ -48,6 +48,13 @@ _BATCH: Final = 8_000
 _CHUNK: Final = 2_000
 # A pass of insertions or of chains gets at least this many steps for each unit of patience.
 _MIN_STEPS_PER_PATIENCE: Final = 16
+# A pass of insertions also gets at least this many steps for each item that affects the tier.
+_MIN_STEPS_PER_CANDIDATE: Final = 4
+# While the costs of a hint are matched: the steps for each unit of patience, both for the insertions into a
+# tier that is still worse and for the chains.
+_REGAIN_STEPS_PER_PATIENCE: Final = 8
+# The steps of one call of the task `REPLACE`.
+_REPLACE_STEPS: Final = 4 * _BATCH
 # A call of the kernel is charged these extra steps, and one more for every `_ITEMS_PER_STEP` items.
 _STEPS_PER_CALL: Final = 10
 _ITEMS_PER_STEP: Final = 20
@@ -101,28 +108,34 @@ class TierItems:
         """Index the items of a round."""
         costs = model.costs
         # The classes whose absence can cost in each tier, or breach a hard limit (entry `HARD`).
-        classes: list[set[int]] = [set() for _ in range(len(costs.names) + 1)]
+        classes_by_tier: list[set[int]] = [set() for _ in range(len(costs.names) + 1)]
         for k, absence in enumerate(costs.absence_cost):
             for tier, _ in absence:
-                classes[tier].add(k)
+                classes_by_tier[tier].add(k)
         for budget in (*costs.budgets, *costs.eviction_limits):
             for tier, _ in budget.excess_cost:
-                classes[tier].update(budget.classes)
+                classes_by_tier[tier].update(budget.classes)
         for tier, members, _ in costs.gang_tiers:
-            classes[tier].update(members)
-        first_tier = np.full(len(model.class_size), len(classes))
-        parkable = np.ones(len(model.class_size), dtype=np.bool_)
-        for tier in reversed(range(1, len(classes))):
-            first_tier[list(classes[tier])] = tier
+            classes_by_tier[tier].update(members)
+        first_tier_by_class = np.full(len(model.class_size), len(classes_by_tier))
+        parkable_by_class = np.ones(len(model.class_size), dtype=np.bool_)
+        for tier in reversed(range(1, len(classes_by_tier))):
+            first_tier_by_class[list(classes_by_tier[tier])] = tier
         for counter in model.counters:
-            if counter.soft:  # added after `first_tier`, since their node costs and not their absence
-                classes[-1].update(counter.carriers)
+            if counter.soft:
+                # A carrier's node can cost, but not its absence, so this does not affect its first tier.
+                classes_by_tier[-1].update(counter.carriers)
             if not model.keys.is_per_node(counter.key):
-                parkable[counter.matching] = False
-        parkable[list(classes[HARD])] = False
-        parkable[: model.n_pod_classes] = True  # only victims are restricted
-        candidates = [np.array(model.items_of(sorted(each)), dtype=np.int64) for each in classes]
-        return cls(candidates, first_tier[model.item_class], parkable[model.item_class])
+                parkable_by_class[counter.matching] = False
+        parkable_by_class[list(classes_by_tier[HARD])] = False
+        parkable_by_class[: model.n_pod_classes] = True  # only victims are restricted
+        return cls(
+            affecting_tier=[
+                np.array(model.items_of(sorted(each)), dtype=np.int64) for each in classes_by_tier
+            ],
+            first_tier=first_tier_by_class[model.item_class],
+            parkable=parkable_by_class[model.item_class],
+        )
 
 
 @dataclass
@@ -205,27 +218,32 @@ class Walk:
         """Repair a nearly valid assignment of the first tiers, and rebuild the others.
 
         `costs_to_match` has one cost for each of those first tiers; a worse result gives None.
+
+        Two disjoint sets of movable items take part in the repair. The *upper items* are those whose absence
+        can cost in the first tiers. The *lower victims* are the other running pods, which are parked if
+        possible. The other pending pods stay parked until the rebuild.
         """
         s = self.state
         tier = len(costs_to_match)
         self._clear(hint, tier)
         is_running = s.initial_node != NONE
-        items = np.flatnonzero(s.movable & (self._items.first_tier <= tier))
+        upper_items = np.flatnonzero(s.movable & (self._items.first_tier <= tier))
         # Running pods go first. The others follow by decreasing share of a device, since each pod chooses its
         # devices when it is assigned.
-        items = items[np.lexsort((-s.share[s.item_class[items]], ~is_running[items]))]
+        upper_items = upper_items[np.lexsort((-s.share[s.item_class[upper_items]], ~is_running[upper_items]))]
         lower_victims = np.flatnonzero(s.movable & (self._items.first_tier > tier) & is_running)
-        # Victims of lower tiers that could not be parked follow the hint too, since its pods may need their
-        # place.
+        # 1. Follow the hint. The lower victims that could not be parked do so too, since the hint's pods may
+        # need their capacity.
         self._set_targets(hint)
-        self._run(search.ASSIGN, np.append(lower_victims[~s.parked[lower_victims]], items))
-        if not self._make_valid(np.append(lower_victims, items)):
+        self._run(search.ASSIGN, np.append(lower_victims[~s.parked[lower_victims]], upper_items))
+        # 2. Undo or repair the changes that break a rule.
+        if not self._make_valid(np.append(lower_victims, upper_items)):
             return None
-        # Of the unparked victims of lower tiers, the evicted ones return if they still fit.
+        # 3. Put back the lower victims that are evicted but not parked, if they still fit.
         self._fill(self._last_tier + 1, lower_victims[~s.parked[lower_victims]], deadline)
-        self._regain(
-            items[hint.nodes[items] != NONE], tuple(costs_to_match), deadline.fraction(_REGAIN_SHARE)
-        )
+        # 4. Search until the first tiers have recovered the losses of step 2.
+        placed_by_hint = upper_items[hint.nodes[upper_items] != NONE]
+        self._regain(placed_by_hint, tuple(costs_to_match), deadline.fraction(_REGAIN_SHARE))
         if self._costs()[:tier] > tuple(costs_to_match):
             return None
         return self._rebuild(tier, hint, deadline)
@@ -276,10 +294,10 @@ class Walk:
                 absent = absent[self._items.first_tier[absent] <= worse_tiers[0]]
                 others = self._items.affecting_tier[worse_tiers[0]]
                 others = self._random.permutation(others[(s.node[others] == NONE) & s.movable[others]])
-                self._run(search.INSERT, others, tier, patience, steps=8 * patience)
+                self._run(search.INSERT, others, tier, patience, steps=_REGAIN_STEPS_PER_PATIENCE * patience)
             absent = absent[s.node[absent] == NONE]
             if len(absent):
-                self._run(search.CHAINS, absent, tier, steps=8 * patience)
+                self._run(search.CHAINS, absent, tier, steps=_REGAIN_STEPS_PER_PATIENCE * patience)
             if deadline.expired:
                 return
             patience *= 2
@@ -288,8 +306,8 @@ class Walk:
         """Search for a solution that is better in a tier, or in one above it."""
         s = self.state
         effort = self._efforts[tier]
-        given = start.costs[:tier]
-        resumed = effort.plateau is not None and effort.plateau[0] == given
+        costs_to_beat = start.costs[:tier]  # of this tier and those above it
+        resumed = effort.plateau is not None and effort.plateau[0] == costs_to_beat
         self._assign(effort.plateau[1] if effort.plateau and resumed else start.assignment)
         self._park(tier)
         if not resumed:
@@ -297,7 +315,8 @@ class Walk:
             self._fill(tier, self._items.affecting_tier[tier], deadline)
         self._search(tier, deadline.fraction(_TIER_SHARE), effort, quick=False)
         effort.plateau = self._costs()[:tier], Assignment(s.node.copy(), s.cards.copy())
-        return self._rebuild(tier, start.assignment, deadline) if self._costs()[:tier] < given else None
+        is_better = self._costs()[:tier] < costs_to_beat
+        return self._rebuild(tier, start.assignment, deadline) if is_better else None
 
     def _run(self, task: int, items: Ints, tier: int = 0, patience: int = 0, steps: int = 0) -> int:
         """Run a task of the kernel, charge it to the work limit, and return its result, usually a count."""
@@ -376,7 +395,9 @@ class Walk:
         resources = slice(s.first_card)  # the dimensions without the shared devices
         demand = np.cumsum(s.demand[s.item_class[items], resources], axis=0)
         fitting = int((demand <= s.free[:, resources].sum(axis=0)).all(axis=1).sum())
-        are_pending = len(items) > 0 and s.class_when_moved[items[0]] != NONE  # judging by the first
+        # Judge by the first item. Only a victim has no `class_when_moved`, and the other items of a round are
+        # pending pods, so this test is equivalent to `initial_node == NONE`.
+        are_pending = len(items) > 0 and s.class_when_moved[items[0]] != NONE
         if are_pending:
             items[:fitting] = items[:fitting][::-1].copy()
         placed = 1
@@ -433,16 +454,17 @@ class Walk:
                 starts = candidates
             self._run(search.CHAINS, starts, tier, steps=min(_BATCH, int(last_step - s.scalars[STEPS])))
 
-    def _set_prices(self, given: Sequence[int]) -> bool:
-        """Load the capacities' dual values for the tier below the `given` costs; False if there are none."""
-        s, prices = self.state, self._prices(given)
+    def _set_prices(self, costs_above: Sequence[int]) -> bool:
+        """Load the capacities' dual values for the tier after `costs_above`; False if there are none."""
+        s, prices = self.state, self._prices(costs_above)
         if prices is not self._priced:
             self._priced = prices
             s.dual_price[:] = 0
             self._footprint[:] = 0
             if prices is not None:
                 # Scale them so that, on a mean node, load costs `_PRICE_WEIGHT` times as much as overload.
-                relative = (prices / s.initial_penalty[: prices.shape[1]]).sum(axis=1)
+                overload_price = s.initial_penalty[: prices.shape[1]]  # of one unit, by dimension
+                relative = (prices / overload_price).sum(axis=1)  # by node
                 s.dual_price[:, : prices.shape[1]] = prices * _PRICE_WEIGHT / relative[relative > 0].mean()
                 self._footprint = _min_footprints(s)
         return prices is not None
@@ -458,12 +480,14 @@ class Walk:
         misplaced = np.flatnonzero(is_misplaced & s.movable & (s.initial_node == NONE))
         pairs = [np.column_stack((misplaced, misplaced))]
         tiers_with_absent_items = np.flatnonzero(s.n_absent[1 : tier + 1]) + 1
-        for group in tiers_with_absent_items:
-            # Among the items of one tier, pair the largest present footprints with the smallest absent ones.
-            peers = s.peers[s.peer_start[group] : s.peer_start[group + 1]]  # the absent ones come first
+        for peer_tier in tiers_with_absent_items:
+            # Items are *peers* if the last tier in which their absence costs is the same. `s.peers` lists the
+            # items by that tier, the absent ones first, and `s.peer_start` says where each tier begins.
+            peers = s.peers[s.peer_start[peer_tier] : s.peer_start[peer_tier + 1]]
             absent, present = (
-                part[s.movable[part] & ~s.parked[part]] for part in np.split(peers, [s.n_absent[group]])
+                part[s.movable[part] & ~s.parked[part]] for part in np.split(peers, [s.n_absent[peer_tier]])
             )
+            # Pair the largest present footprints with the smallest absent ones.
             absent = absent[np.argsort(min_footprint[absent])][: len(present)]
             present = present[np.argsort(-footprint[present])][: len(absent)]
             n_gaining = int((footprint[present] > min_footprint[absent] + _FOOTPRINT_TOLERANCE).sum())
@@ -484,7 +508,7 @@ class Walk:
             if self._is_over(tier, deadline) or (first > 0 and n_gains == 0):
                 break
             n_gains += self._run(
-                search.REPLACE, pairs[first : first + batch].ravel(), tier, patience, steps=4 * _BATCH
+                search.REPLACE, pairs[first : first + batch].ravel(), tier, patience, steps=_REPLACE_STEPS
             )
         return n_gains > _MIN_SUCCESS_RATE * len(pairs)
 
@@ -496,7 +520,8 @@ class Walk:
         noise = self._random.random(len(s.size))[classes] + 0.5
         sizes = self._footprint[classes] + 1e-3 * s.size[classes]  # size decides if there are no dual values
         absent = absent[np.argsort(sizes * noise * np.sqrt(1 + s.failures[classes]), kind="stable")]
-        end = s.scalars[STEPS] + max(4 * len(candidates), _MIN_STEPS_PER_PATIENCE * patience)
+        pass_steps = max(_MIN_STEPS_PER_CANDIDATE * len(candidates), _MIN_STEPS_PER_PATIENCE * patience)
+        end = s.scalars[STEPS] + pass_steps
         while len(absent) and s.scalars[STEPS] < end and not self._is_over(tier, deadline):
             steps = min(_BATCH, int(end - s.scalars[STEPS]))
             tried = self._run(search.INSERT, absent, tier, patience, steps)
@@ -508,7 +533,9 @@ def _min_footprints(s: SearchArrays) -> FloatVector:
     demand = s.demand[:-1]  # without the row of zeros for `NONE`
     footprints = np.full(len(s.size), np.inf)
     for node in range(0, len(s.free), 1 + len(s.free) // _PRICED_NODES):
-        on_node = np.where(s.allowed[s.region, node], demand @ s.dual_price[node], np.inf)
+        # A class's *region* is the set of nodes that pass its static filters, and is a row of `s.allowed`.
+        is_allowed_by_class = s.allowed[s.region, node]
+        on_node = np.where(is_allowed_by_class, demand @ s.dual_price[node], np.inf)
         np.minimum(footprints, on_node, out=footprints)
     footprints = np.where(np.isinf(footprints), demand @ s.dual_price.mean(axis=0), footprints)
     is_running = s.initial_node != NONE  # such a pod can only be on its own node

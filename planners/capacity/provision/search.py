@@ -4,8 +4,10 @@ The cluster autoscaler's estimator gives a first purchase for each of its *expan
 strategies. The `methods` then take turns under the solver's scheduler. Finally, `UnsteeredSearch` looks for a
 purchase that works without steering pods to planned nodes.
 
-The best purchase is always an *evaluation*: its round has been solved and replayed. Local search works on
-*packings*, which give each pod a node without a replay.
+The best purchase is always an *evaluation*: its round has a replayed plan, which is either kube-scheduler's
+or the result of a search. Local search works on *packings*, which give each pod a node without a replay.
+
+`trial_seconds` is the measured time of one evaluation without a search.
 """
 
 from __future__ import annotations
@@ -51,6 +53,8 @@ _MAX_UNSTEERED_SHARE: Final = 0.15
 _MIN_UNSTEERED_SECONDS: Final = 1.0
 # The time that local search may take after the deadline.
 _EXTRA_SECONDS: Final = 2.0
+# With this time limit, an evaluation does not search, and takes kube-scheduler's plan.
+_NO_SEARCH_SECONDS: Final = 0
 
 
 @dataclass
@@ -103,15 +107,13 @@ def search(
     supply = Supply(provisioning, sample_offers(provisioning), limits)
     pods = supply.sample.problem.cluster.pods
     provisioning.set_placeable_pods(pods[i].key for placeable in supply.sample.placeable for i in placeable)
-    autoscaler_purchases, autoscaler_packing, evaluation_seconds = _autoscaler_purchases(
-        supply, deadline, begin
-    )
+    autoscaler_purchases, autoscaler_packing, trial_seconds = _autoscaler_purchases(supply, deadline, begin)
     # Keep time after the methods, for `UnsteeredSearch` and then for building the result document.
-    answer_seconds = evaluation_seconds / 2
-    unsteered_seconds = min(
-        _UNSTEERED_EVALUATIONS * evaluation_seconds, _MAX_UNSTEERED_SHARE * deadline.remaining
-    )
+    answer_seconds = trial_seconds / 2
+    unsteered_seconds = min(_UNSTEERED_EVALUATIONS * trial_seconds, _MAX_UNSTEERED_SHARE * deadline.remaining)
     reserve = answer_seconds + unsteered_seconds
+    # The state builds its own `covering`, the greedy heuristic that adds nodes for unplaced pods, and its own
+    # `local_search`, which is None if the problem has no array model.
     state = PurchaseState(
         supply.sample.problem,
         replace(provisioning.options, time_limit=max(deadline.remaining - reserve, 1e-6)),
@@ -120,7 +122,7 @@ def search(
         start=monotonic(),
         supply=supply,
         best=min(autoscaler_purchases.values(), key=lambda evaluation: evaluation.objective),
-        trial_seconds=evaluation_seconds,
+        trial_seconds=trial_seconds,
         announce_step=begin,
     )
     unsteered = None
@@ -132,14 +134,15 @@ def search(
                 deadline.reserving(answer_seconds), Deadline.after(_MIN_UNSTEERED_SECONDS)
             )
             unsteered = UnsteeredSearch(
-                supply, state.covering, state.best, unsteered_deadline, evaluation_seconds
+                supply, state.covering, state.best, unsteered_deadline, trial_seconds
             ).run()
     except BaseException as error:
         if not is_interrupt(error):
             raise
         state.interrupted = True
     if unsteered is not None and unsteered.objective <= state.best.objective:
-        # It is as good as the best purchase, so it replaces that one.
+        # It is as good as the best purchase, so it replaces that one. `unsteered` has only kube-scheduler's
+        # plan. The stored evaluation has the best plan found for the same purchase, which may be better.
         state.keep_unless_worse(provisioning.evaluations[unsteered.counts])
         unsteered = None
     bounds = {name: state.bound(name) for name in state.names}
@@ -171,12 +174,12 @@ def _autoscaler_purchases(
 ) -> tuple[dict[Expander, PurchaseEvaluation], Packing, float]:
     """Run the autoscaler's estimator with each expander.
 
-    Return each expander's purchase with kube-scheduler's plan, the estimator's best packing, and the seconds
-    that evaluating one purchase takes.
+    Return each expander's purchase with kube-scheduler's plan, the estimator's best packing, and
+    `trial_seconds`: the longest time that one of these evaluations took.
     """
     autoscaler_purchases = {}
     packings = []
-    seconds = 0.0
+    trial_seconds = 0.0
     for expander in EXPANDERS:
         begin(f"autoscaler scale-up ({expander})")
         start = monotonic()
@@ -184,11 +187,11 @@ def _autoscaler_purchases(
         counts, placed = estimator.choose_purchase(expander)
         packings.append(supply.packing_of_plan(counts, placed))
         evaluation_start = monotonic()
-        autoscaler_purchases[expander] = supply.provisioning.evaluate(counts, seconds=0)
-        seconds = max(seconds, monotonic() - evaluation_start)
+        autoscaler_purchases[expander] = supply.provisioning.evaluate(counts, seconds=_NO_SEARCH_SECONDS)
+        trial_seconds = max(trial_seconds, monotonic() - evaluation_start)
         if monotonic() - start > max(_SLOW_EXPANDER_SECONDS, _SLOW_EXPANDER_SHARE * deadline.remaining):
             break
-    return autoscaler_purchases, min(packings, key=supply.costs), seconds
+    return autoscaler_purchases, min(packings, key=supply.costs), trial_seconds
 
 
 def _improve(state: PurchaseState, autoscaler_packing: Packing) -> None:
@@ -198,8 +201,10 @@ def _improve(state: PurchaseState, autoscaler_packing: Packing) -> None:
         schedule(state, methods(state, starts))
     except KeyboardInterrupt:
         state.interrupted = True
-    is_untried = bool(starts)  # the autoscaler's packing is popped last, so it is untried if any is left
-    if is_untried and state.local_search is not None and not state.places_max_pods:
+    # `AggregateBounds` pushes onto `starts`, and `PurchaseLocalSearch` pops each packing that it tries. The
+    # autoscaler's is at the bottom of the stack, so it is untried if any is left.
+    is_autoscaler_packing_untried = bool(starts)
+    if is_autoscaler_packing_untried and state.local_search is not None and not state.places_max_pods:
         # It may place more pods than kube-scheduler did on the same purchase.
         state.local_search.keep_if_best(autoscaler_packing)
     state.commit_candidate()  # evaluate the best packing, so that it can become `state.best`

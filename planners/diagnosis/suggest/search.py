@@ -197,17 +197,27 @@ class StepSetSearch:
         return steps
 
     def _proof_holds(self, trial: StepTrial, steps: tuple[Step, ...]) -> bool:
-        """Whether a larger set of steps fails in the same way as the trial."""
+        """Whether a larger set of steps fails in the same way as the trial.
+
+        The cut of the larger set reuses the trial's `fixed_series`, so its proof must be at least as strong.
+
+        A `TrialOutcome` is the conclusion of a whole trial. A `Feasibility` is the result of its first, quick
+        check, which asks whether any plan places the subject and evicts no protected pod. The outcome
+        INFEASIBLE has three possible proofs, which `trial.feasibility` tells apart:
+
+        - NEVER: no such plan exists, whichever other pods are pending.
+        - INFEASIBLE: none exists with this round's other pending pods.
+        - FEASIBLE: such plans exist, but a later check found that each leaves a protected pod pending.
+        """
         if trial.outcome is TrialOutcome.INFEASIBLE:
-            # The quick check only asks whether any plan places the subject, and often settles the question.
             feasibility = self._runner.feasibility(steps)
-            if feasibility is Feasibility.NEVER:  # none does, whichever other pods are pending
+            if feasibility is Feasibility.NEVER:  # the strongest proof
                 return True
-            # INFEASIBLE is weaker than NEVER: it holds only with this round's other pending pods. It
-            # therefore suffices only if the trial's own check was no stronger.
+            # INFEASIBLE cannot replace NEVER. After NEVER, `fixed_series` omits the series that may harm only
+            # other pending pods. If the proof depended on those pods, the cut could exclude a set that helps.
             if feasibility is Feasibility.INFEASIBLE and trial.feasibility is Feasibility.INFEASIBLE:
                 return True
-            if trial.feasibility is not Feasibility.FEASIBLE:  # the trial rested on that check alone
+            if trial.feasibility is not Feasibility.FEASIBLE:  # the trial rested on the quick check alone
                 return False
             # The trial passed the quick check, and failed because it would displace other pending pods. Only
             # a full trial can show that again.
@@ -280,7 +290,9 @@ class StepSetSearch:
         `steps_with(n)` returns the trial's steps with the request set to n units.
         """
         low, high = request.min_units, request.max_units
-        guess = estimate_largest_request(self._inputs, request, self._runner.unvalidated_round(trial.steps))
+        # Apply the steps without checking that the API server would accept them: the trial has checked that.
+        changed_round = self._runner.unvalidated_round(trial.steps)
+        guess = estimate_largest_request(self._inputs, request, changed_round)
         for n_units in (guess, guess + 1):  # if the guess is right, these two checks confirm it
             if low < n_units <= high:
                 if self._runner.feasibility(steps_with(n_units)) is Feasibility.FEASIBLE:
