@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from .api.builders.policies import budget, composite, group, namespace, priority_class
     from .api.changes import consolidate, drain, provision, rebalance, suggest, what_if
     from .api.clusters import Cluster, cluster, generate, live, load
-    from .api.constraints import constraint, score_plugin
+    from .api.constraints import constraint, score_plugin, tier
     from .api.results import (
         Answer,
         Checked,
@@ -90,6 +90,7 @@ __all__ = [
     "simulate",
     "solve",
     "suggest",
+    "tier",
     "trace",
     "what_if",
     "why",
@@ -102,7 +103,7 @@ _EXPORTS = {
     "api.builders.policies": ("budget", "composite", "group", "namespace", "priority_class"),
     "api.changes": ("consolidate", "drain", "provision", "rebalance", "suggest", "what_if"),
     "api.clusters": ("Cluster", "cluster", "generate", "live", "load"),
-    "api.constraints": ("constraint", "score_plugin"),
+    "api.constraints": ("constraint", "score_plugin", "tier"),
     "api.results": (
         "Answer",
         "Checked",

@@ -1,46 +1,69 @@
-"""Register custom constraints and score plugins.
+"""Register custom constraints, tiers and plugins (docs/extend.md).
 
-A constraint is a filter, used by greedy and the replay, and an encoder, used by the model. See docs/python.md
-for an example.
+Each function builds an `Extension` whose `install` is a module-level function, so that a worker process that
+receives it fills its own tables.
 """
 
 from __future__ import annotations
 
-from contextlib import contextmanager
-from typing import TYPE_CHECKING
+import inspect
+import re
+from contextlib import ExitStack, contextmanager
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final, Literal, TypeVar, cast
+
+from ..encoders import ENCODERS
+from ..encoders.custom import constraint_family, tier_family
+from ..encoders.family import Family
+from ..framework.definitions import names
+from ..framework.definitions.default_plugins import FILTER, PLUGINS, PRE_FILTER, PRE_SCORE, SCORE
+from ..framework.definitions.registry import PluginEntry
+from ..framework.plugins import FACTORIES, check_factories
+from ..framework.plugins.base import FilterPlugin, Plugin, Scope, ScorePlugin, StaticFilter
+from ..models import tiers
+from ..models.errors import ExtensionError
+from ..models.extensions import Extension, attributed, registered
+from .arguments import require_integer
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Hashable, Iterator, Mapping
 
-    from ..encoders.family import Family
-    from ..framework.plugins.base import FilterPlugin, ScorePlugin
+    from ..encoders.context import Context
+    from ..framework.index.cluster import Cluster
+    from ..framework.index.podinfo import PodInfo
+
+T = TypeVar("T")
+
+# Hooks whose default raises NotImplementedError.
+_REQUIRED_HOOKS: Final = ("pre_filter", "filter_all", "fork", "check", "reasons", "score")
 
 
 @contextmanager
-def constraint(plugin: type[FilterPlugin], family: Family) -> Iterator[None]:
+def constraint(plugin: type[FilterPlugin], family: Family | None = None) -> Iterator[None]:
     """Enforce a custom constraint for the duration of a `with` block.
 
     Parameters
     ----------
     plugin : type of FilterPlugin
         The filter. Its `name` must be unique and equal the family's.
-    family : Family
-        The encoder, which adds the constraint to the model.
+    family : Family, optional
+        The encoder, which adds the constraint to the model. A `StaticFilter` needs none.
 
     Raises
     ------
     ValueError
         If the names differ or are already registered.
     """
-    from ..framework.definitions.default_plugins import FILTER, PRE_FILTER
-    from ..framework.definitions.registry import PluginEntry
-    from ..solver.extensions import Extension, registered
-
-    name = plugin.name
+    name = _plugin_name(plugin, FilterPlugin)
+    if family is None and issubclass(plugin, StaticFilter):
+        family = Family(name, lambda problem: False, lambda ctx: None)
+    if not isinstance(family, Family):
+        raise ExtensionError(f"constraint {name}: pass its Family; only a StaticFilter needs none")
     if name != family.name:
-        raise ValueError(f"the filter {name} and the family {family.name} must have the same name")
+        raise ExtensionError(f"the filter {name} and the family {family.name} must have the same name")
     entry = PluginEntry(name, frozenset({PRE_FILTER, FILTER}), hints=False)
-    with registered(Extension(entry, plugin, family)):
+    install = partial(_install_plugin, f"constraint {name}", entry, plugin, family)
+    with registered(Extension("constraint", name, install)), _shipped(entry, plugin, family):
         yield
 
 
@@ -55,12 +78,130 @@ def score_plugin(plugin: type[ScorePlugin], weight: int = 1) -> Iterator[None]:
     ValueError
         If the plugin's name is taken.
     """
-    from ..framework.definitions.default_plugins import PRE_SCORE, SCORE
-    from ..framework.definitions.registry import PluginEntry
-    from ..solver.extensions import Extension, registered
-    from .arguments import require_integer
-
+    name = _plugin_name(plugin, ScorePlugin)
     require_integer("weight", weight, 1)
-    entry = PluginEntry(plugin.name, frozenset({PRE_SCORE, SCORE}), hints=False, weight=weight)
-    with registered(Extension(entry, plugin)):
+    entry = PluginEntry(name, frozenset({PRE_SCORE, SCORE}), hints=False, weight=weight)
+    install = partial(_install_plugin, f"score plugin {name}", entry, plugin)
+    with registered(Extension("score plugin", name, install)), _shipped(entry, plugin):
+        yield
+
+
+@contextmanager
+def tier(
+    name: str,
+    sense: Literal["max", "min"],
+    value: Callable[[Cluster, Mapping[int, int], frozenset[int]], int],
+    encode: Callable[[Context], object] | None = None,
+    *,
+    before: str | None = None,
+    traits: Callable[[PodInfo], Hashable] | None = None,
+) -> Iterator[None]:
+    """Add a tier to the objective of a round for the duration of a `with` block.
+
+    Parameters
+    ----------
+    value : callable
+        Returns a plan's integer value from the cluster, the node of each newly placed pod, and the victims.
+    encode : callable, optional
+        Returns the same value as `Terms` or a linear CP-SAT expression. Without it, the tier has no bound.
+    before : str, optional
+        The tier that this one precedes, or `scheduled`, `violations` or `evicted` for the first tier of that
+        kind. By default it comes last.
+    traits : callable, optional
+        Returns what `value` reads of a pod besides labels, annotations and scheduling fields.
+    """
+    if not isinstance(name, str) or not re.fullmatch(r"[A-Za-z][\w.-]*", name):
+        raise ExtensionError(f"tier {name!r}: its name must be one word, such as onSpot")
+    if tiers.sense_of(name) or name in (*tiers.LEVEL_KINDS, *tiers.PREFERENCES, *names.BUILT_IN):
+        raise ExtensionError(f"tier {name}: the name is taken; choose another")
+    if sense not in ("max", "min"):
+        raise ExtensionError(f"tier {name}: sense must be max or min, not {sense!r}")
+    if not callable(value) or not all(each is None or callable(each) for each in (encode, traits)):
+        raise ExtensionError(f"tier {name}: value, encode and traits must be functions")
+    positions = (*tiers.LEVEL_KINDS, *tiers.BELOW_LEVELS, *tiers.CUSTOM_TIERS)
+    if before not in (None, *positions) and not tiers.LEVEL_TIER_PATTERN.fullmatch(str(before)):
+        raise ExtensionError(
+            f"tier {name}: before: unknown tier {before!r}; choose from {', '.join(positions)}, "
+            f"or a full name such as {tiers.scheduled(0)}"
+        )
+    custom = tiers.CustomTier(name, sense, value, encode, before, traits)
+    with registered(Extension("tier", name, partial(_install_tier, custom))):
+        yield
+
+
+@contextmanager
+def _shipped(*parts: Any) -> Iterator[None]:
+    """Make a plugin known to the solver's workers."""
+    from ..solver import extensions
+
+    module: Any = extensions
+    with ExitStack() as stack:
+        if getattr(module, "Extension", Extension) is not Extension:
+            module.ACTIVE.append(module.Extension(*parts))
+            stack.callback(module.ACTIVE.pop)
+        yield
+
+
+def _plugin_name(plugin: object, *bases: type) -> str:
+    """Return the name of a plugin class, which must derive from one of `bases` and be complete."""
+    if not (isinstance(plugin, type) and issubclass(plugin, bases)):
+        raise ExtensionError(f"{plugin!r}: must be a subclass of {' or '.join(b.__name__ for b in bases)}")
+    name = getattr(plugin, "name", None)
+    if not isinstance(name, str) or not name:
+        raise ExtensionError(f"{plugin.__name__}: set the class attribute `name`")
+    if missing := sorted(getattr(plugin, "__abstractmethods__", ())):
+        raise ExtensionError(f"{name}: implement {', '.join(missing)}")
+    return name
+
+
+def _with_attribution(label: str, plugin: type[T], **attributes: object) -> type[T]:
+    """Return a subclass whose hooks report their exceptions under `label`."""
+    for base in plugin.__mro__:
+        if base.__module__.startswith("kubestow.framework."):
+            for name, default in vars(base).items():
+                hook = inspect.getattr_static(plugin, name)
+                # Optional hooks stay as they are, because the framework tests whether they are overridden.
+                if inspect.isfunction(hook) and (hook is not default or name in _REQUIRED_HOOKS):
+                    attributes[name] = attributed(label, hook)
+    return cast("type[T]", type(plugin.__name__, (plugin,), attributes))
+
+
+@contextmanager
+def _listed(table: dict[str, T], name: str, entry: T) -> Iterator[None]:
+    if name in table or name in names.BUILT_IN:
+        raise ExtensionError(f"a plugin named {name} is already registered")
+    table[name] = entry
+    try:
+        yield
+    finally:
+        del table[name]
+
+
+@contextmanager
+def _encoded(family: Family) -> Iterator[None]:
+    ENCODERS.append(family)
+    try:
+        yield
+    finally:
+        ENCODERS.remove(family)
+
+
+@contextmanager
+def _install_plugin(
+    label: str, entry: PluginEntry, plugin: type[Plugin], family: Family | None = None
+) -> Iterator[None]:
+    with ExitStack() as stack:
+        stack.enter_context(_listed(PLUGINS, entry.name, entry))
+        stack.enter_context(_listed(FACTORIES, entry.name, _with_attribution(label, plugin)))
+        if family is not None:
+            stack.enter_context(
+                _encoded(constraint_family(family, is_local=plugin.scope is not Scope.CLUSTER))
+            )
+        check_factories(PLUGINS, FACTORIES)
+        yield
+
+
+@contextmanager
+def _install_tier(custom: tiers.CustomTier) -> Iterator[None]:
+    with _listed(tiers.CUSTOM_TIERS, custom.name, custom), _encoded(tier_family(custom)):
         yield

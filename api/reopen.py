@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ..models.progress import ProgressListener, ignore_progress
-from ..models.tiers import PREFERENCES
+from ..models.tiers import preference_among
 from ..solver.plans.device_allocations import chosen_devices
 from ..solver.plans.outcome import SolvedRound
 from ..solver.plans.replay import moves_of, outcome_of, replay
@@ -23,9 +23,6 @@ def reopen(cluster: Cluster, plan: Plan, watch: ProgressListener = ignore_progre
     ReplayFailure
         If the plan is not valid on this cluster: it was made for another one, or has been changed.
     """
-    # A plan does not store its `--prefer` option, but a preference is always its last tier.
-    last = plan.tiers[-1].name if plan.tiers else ""
-    prefer = last if last in PREFERENCES else "none"
-    end = replay(cluster, plan, prefer, watch)
+    end = replay(cluster, plan, preference_among(tier.name for tier in plan.tiers), watch)
     outcome = outcome_of(plan, moves_of(cluster, plan), chosen_devices(cluster, plan))
     return SolvedRound(plan, outcome, cluster, end)

@@ -37,7 +37,7 @@ from . import (
 )
 from .context import Context
 from .devices import dynamic_resources
-from .family import Family
+from .family import Family, Preference
 from .preferences import PREFERENCES
 from .problem import Problem
 
@@ -77,13 +77,18 @@ def encode(
     def report() -> None:
         watch("building the model: families", n_encoded, len(families))
 
+    def add(name: str, rule: Family | Preference) -> None:
+        first = len(ctx.model.proto.constraints)
+        rule.encode(ctx)
+        ctx.rows_by_rule.append((name, range(first, len(ctx.model.proto.constraints))))
+
     with bulk_allocation(), checking(report, with_outer=True):
         ctx = Context(problem)
         for family in families:
             report()
             if family.applies(problem):
-                family.encode(ctx)
+                add(family.name, family)
             n_encoded += 1
         if prefer in PREFERENCES:
-            PREFERENCES[prefer].encode(ctx)
+            add(prefer, PREFERENCES[prefer])
     return ctx

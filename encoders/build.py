@@ -18,6 +18,7 @@ from ..framework.cycle.runtime import framework_for
 from ..framework.definitions.arrays import ArrayPool
 from ..framework.dra.extended import device_backed_resources, nodes_with_allocatable
 from ..framework.index.signature import signature
+from ..framework.planning.measures.custom_tiers import custom_tiers
 from ..framework.planning.measures.weights import weights_of
 from ..framework.plugins.node_resources_fit import resource_demand
 from ..framework.rules.budgets import budgets, charged_budgets
@@ -28,6 +29,7 @@ from ..framework.rules.queue_preemption import queue_class_of
 from ..framework.state.state import State
 from ..framework.volumes.signature import VolumeSignatures
 from ..models.checkpoints import with_checkpoints
+from ..models.extensions import attributed
 from ..models.kubernetes.queueing import UNQUEUED
 from ..models.progress import ProgressListener, ignore_progress
 from . import ENCODERS
@@ -124,9 +126,22 @@ def _refined_class_key(
     # Each of these two sets has its own tier (`encoders.scheduled`).
     queried = cluster.queried_pods
     protected = cluster.protected_pods
-    if not (queried or protected or move_keys or weights):
+    if not (queried or protected or move_keys or weights or custom_tiers(cluster)):
         return class_key
-    return lambda i: (i in queried, i in protected, move_keys.get(i), weights.get(i), class_key(i))
+    return lambda i: (
+        i in queried,
+        i in protected,
+        move_keys.get(i),
+        weights.get(i),
+        _tier_traits(cluster, i),
+        class_key(i),
+    )
+
+
+def _tier_traits(cluster: Cluster, i: int) -> Hashable:
+    """Return the further fields of pod i that custom tiers read."""
+    tiers = custom_tiers(cluster).values()
+    return tuple([attributed(f"tier {t.name}", t.traits)(cluster.pods[i]) for t in tiers if t.traits])
 
 
 def _class_key(cluster: Cluster, devices: DeviceProblem | None) -> Callable[[int], Hashable]:
@@ -243,6 +258,7 @@ def _preemptible_classes(
             info.terminating,
             min_evictor_priority,
             claims.get(i, ()),
+            _tier_traits(cluster, i),
         )
         pods_by_key.setdefault(_VictimKey(node, atomic_group, charged_pdbs, traits), []).append(i)
     return _victim_classes(cluster, pods_by_key)

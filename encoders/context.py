@@ -42,6 +42,10 @@ class Context:
         self.problem = problem
         self.model = cp_model.CpModel()
         self.goals: list[Goal] = []
+        self.nonlinear_rules: list[str] = []
+        """The custom rules that rows cannot express exactly (`custom.is_row`), as `constraint NAME`."""
+        self.rows_by_rule: list[tuple[str, range]] = []
+        """The name of each encoded family or preference, with the indices of its constraints."""
         names = problem.cluster.node_names
         pods = problem.cluster.pods
         self.counts: dict[tuple[int, int], cp_model.IntVar] = {}

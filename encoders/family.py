@@ -86,7 +86,7 @@ class Family:
     applies : function
         Whether the round uses the family at all.
     encode : function
-        Add its variables, constraints and tiers.
+        Add its variables and constraints. Only a built-in family may add tiers.
     limit : function
         An upper bound on the pods of a class on each node, int64[N], or None. It is called while the classes
         are built: `cls.limit` holds the limits of earlier families, and `problem.classes` is still empty.

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ..models.extensions import ACTIVE
 from ..models.memory import bulk_allocation
 from ..models.progress import ProgressListener, ignore_progress
 from ..models.snapshot import Snapshot
@@ -93,14 +94,16 @@ class _CountClasses:
 
     def assign(self, info: PodInfo) -> None:
         """Set a pod's `label_class` and `count_class`."""
-        object_ids = (info.namespace, id(info.labels), id(info.terms), info.ports)
+        annotations = frozenset(info.pod.metadata.annotations.items()) if ACTIVE else None  # for extensions
+        object_ids = (info.namespace, id(info.labels), id(info.terms), info.ports, annotations)
         replica = self._pod_by_object_ids.setdefault(object_ids, info)
         if replica is not info:
             info.label_class = replica.label_class
             info.count_class = replica.count_class
             return
 
-        info.label_class = _number_in(self._label_numbers, self._label_usage.key(info.namespace, info.labels))
+        labels = self._label_usage.key(info.namespace, info.labels)
+        info.label_class = _number_in(self._label_numbers, (labels, annotations))
         if info.label_class == len(self._label_classes):  # a new label class
             self._label_classes.append(LabelClass(info.namespace, info.labels))
 

@@ -4,6 +4,7 @@
 
     Exception
     ├── KubestowError            a user error: one line, exit code 2
+    │   ├── ExtensionError       a mistake in a user's plugin or tier, which it names
     │   └── InputError           an error in an input: file, object, field, remedy
     └── InternalError            a bug in kubestow, exit code 70; carries a dump
         └── BoundContradiction   a bound that a known plan disproves
@@ -31,6 +32,10 @@ class KubestowError(Exception):
         if len(line) > 2 * _KEPT_PER_END:
             line = f"{line[:_KEPT_PER_END]} … {line[-_KEPT_PER_END:]}"
         super().__init__(line)
+
+
+class ExtensionError(KubestowError, ValueError):
+    """A mistake in a user's plugin or tier. The message names it."""
 
 
 class InputError(KubestowError):

@@ -86,6 +86,8 @@ class Snapshot:
     quotas : tuple of Quota
         The quotas of job queues, which the reader derives from `custom_resources`, unless
         `ignores_quotas` is set.
+    ignores_custom_tiers : bool
+        Whether the tiers of `kubestow.tier` are left out, as by planners that have their own objective.
     original_templates : mapping
         By kind and key, the template that a workload had before `what-if` edited it.
     """
@@ -105,6 +107,7 @@ class Snapshot:
     expanded: frozenset[str] = field(default=frozenset(), compare=False, kw_only=True)
     weight_by: str = ""
     ignores_quotas: bool = False
+    ignores_custom_tiers: bool = False
     original_templates: Mapping[tuple[str, str], PodTemplateSpec] = field(default_factory=dict)
 
     nodes: tuple[Node, ...] = ()

@@ -7,7 +7,11 @@ priority together with its tiers, such as `scheduled[priority=100]`.
 from __future__ import annotations
 
 import re
-from typing import Literal
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Literal
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Hashable, Iterable
 
 #: Maximised: whether any of the pending pods that a query asks about (`Snapshot.asked`) is placed. It
 #: precedes the ordinary tiers.
@@ -41,6 +45,26 @@ SKEW = "skew"
 
 #: Values of ``--prefer``; the last tier carries the name of the preference, `none` adds no tier.
 PREFERENCES = ("none", SCORES, "pack", "spread")
+
+#: The kinds of tiers that each level has, and the tiers of a round that follow the levels, both in order.
+LEVEL_KINDS = ("weight", "scheduled", "violations", "evicted")
+BELOW_LEVELS = (FALLBACK, FIRST_AVAILABLE, DESIRED_COUNT, PREFERRED_TOPOLOGY, *PREFERENCES[1:])
+
+
+@dataclass(frozen=True)
+class CustomTier:
+    """A user's tier; the fields are the arguments of `kubestow.tier`."""
+
+    name: str
+    sense: Literal["max", "min"]
+    value: Callable[..., object]
+    encode: Callable[..., object] | None
+    before: str | None
+    traits: Callable[..., Hashable] | None
+
+
+CUSTOM_TIERS: dict[str, CustomTier] = {}
+"""The custom tiers that are registered in this process, in order of registration."""
 
 
 def weight(priority: int) -> str:
@@ -88,12 +112,11 @@ def sense_of(name: str) -> Literal["max", "min"] | None:
     if match := LEVEL_TIER_PATTERN.fullmatch(name):
         kind = match[1]
         return "max" if kind in ("weight", "scheduled") else "min"
+    if name in CUSTOM_TIERS:
+        return CUSTOM_TIERS[name].sense
     if name in _MAXIMISED:
         return "max"
     return "min" if name in _MINIMISED else None
-
-
-_ORDER_WITHIN_LEVEL = ("weight", "scheduled", "violations", "evicted")
 
 
 def importance(name: str) -> tuple[int, int, int, int]:
@@ -106,4 +129,32 @@ def importance(name: str) -> tuple[int, int, int, int]:
     if match is None:
         return (1, 0, 0, 0)
     kind, priority, victim = match.groups(default="0")
-    return (0, -int(priority), _ORDER_WITHIN_LEVEL.index(kind), -int(victim))
+    return (0, -int(priority), LEVEL_KINDS.index(kind), -int(victim))
+
+
+def in_order(names: Iterable[str]) -> list[str]:
+    """Move each custom tier among `names` to its position. The other tiers must be in order."""
+    present = list(names)
+    order = [name for name in present if name not in CUSTOM_TIERS]
+    for tier in CUSTOM_TIERS.values():
+        if tier.name in present:
+            later = (k for k, name in enumerate(order) if tier.before and _is_from(name, tier.before))
+            order.insert(next(later, len(order)), tier.name)
+    return order
+
+
+def _is_from(name: str, position: str) -> bool:
+    """Whether a tier is at or after a position, which may name a tier that the round lacks."""
+    if name in (KEPT, ASKED, *CUSTOM_TIERS) or position in CUSTOM_TIERS:
+        return name == position
+    if position in LEVEL_KINDS:
+        kinds = ("weight[", "scheduled[") if position in LEVEL_KINDS[:2] else (f"{position}[",)
+        return name.startswith(kinds) or name in BELOW_LEVELS
+    if position in BELOW_LEVELS:
+        return name in (*BELOW_LEVELS[BELOW_LEVELS.index(position) :], *PREFERENCES)
+    return importance(name) >= importance(position)
+
+
+def preference_among(names: Iterable[str]) -> str:
+    """Return the `--prefer` option of a plan that has these tiers."""
+    return next((name for name in names if name in PREFERENCES), "none")

@@ -6,6 +6,7 @@ A *tier* is one term of the lexicographic objective. The higher tiers are fixed 
 from __future__ import annotations
 
 import re
+from itertools import takewhile
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING
@@ -15,6 +16,8 @@ import numpy as np
 from ..encoders.build import build_problem
 from ..encoders.linear import HIGHEST, LOWEST
 from ..models.errors import KubestowError
+from ..models.extensions import ACTIVE
+from ..models.tiers import CUSTOM_TIERS
 from ..solver.bounds.lp_relaxation import linearise, row_origins
 from ..solver.model.round_model import RoundModel
 
@@ -41,12 +44,25 @@ def exported(solved: SolvedRound, options: SolveOptions, tier: str | None, path:
     tier = tier or names[0]
     if tier not in names:
         raise KubestowError(f"the model has no tier {tier!r}; choose one of {', '.join(names)}")
+    for above in takewhile(lambda each: each.name != tier, solved.plan.tiers):
+        if above.name in CUSTOM_TIERS and above.name not in model.goals:
+            raise KubestowError(f"{path}: tier {above.name} precedes {tier} but has no encoder; give it one")
     cp = model.context.model
     goal = model.goals[tier]
     for name in names[: names.index(tier)]:
         model.fix(name, values[name])
         cp.proto.constraints[model.constraints - 1].name = name  # the constraint that `fix` has just added
+    for rule, rows in model.context.rows_by_rule:
+        is_custom = any(extension.name == rule for extension in ACTIVE)
+        for number, index in enumerate(rows):
+            row = cp.proto.constraints[index]
+            if is_custom or not row.name:
+                row.name = f"{rule}[{row.name or number}]"
     if path.endswith(".mps"):
+        if rules := model.context.nonlinear_rules:
+            raise KubestowError(
+                f"{path}: {', '.join(rules)} is not linear, as MPS requires; use .pb or .pbtxt"
+            )
         return "".join(f"{line}\n" for line in _mps(model, tier)).encode()
     (cp.maximize if goal.sense == "max" else cp.minimize)(goal.terms.expression())
     with TemporaryDirectory() as folder:

@@ -7,6 +7,7 @@ reads that label.
 from collections.abc import Hashable, Iterable, Mapping
 from typing import TYPE_CHECKING, cast
 
+from ...models.extensions import ACTIVE
 from ...models.kubernetes.label_index import Scope, index_scopes
 from ...models.kubernetes.label_selectors import CompiledSelector
 from ..definitions import names
@@ -20,7 +21,7 @@ if TYPE_CHECKING:
 class LabelUsage:
     """The labels that affinity terms, spread constraints, PDBs and eviction limits read, by namespace.
 
-    A custom plugin may read any label, so all labels count if a profile has one.
+    A custom plugin or tier may read any label, so all labels count if there is one.
     """
 
     def __init__(self, cluster: "Cluster") -> None:
@@ -31,7 +32,7 @@ class LabelUsage:
         self._presence_keys: set[tuple[str | None, str]] = set()
         # `Gt`, `Lt` and `matchLabelKeys` may distinguish every value of the key.
         self._any_value_keys: set[tuple[str | None, str]] = set()
-        self._reads_all = any(
+        self._reads_all = bool(ACTIVE) or any(
             not names.BUILT_IN.issuperset(plugins)
             for profile in cluster.profiles.values()
             for plugins in profile.points.values()

@@ -17,6 +17,7 @@ from kubestow.models.tiers import PREFERENCES as NAMES_OF_PREFERENCES
 SHARED_MODULES = {
     "cliques",
     "context",
+    "custom",
     "build",
     "device_problem",
     "devices.assignment",

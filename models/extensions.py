@@ -1,0 +1,80 @@
+"""The extensions that a user has registered, and the attribution of errors to them (docs/extend.md)."""
+
+from __future__ import annotations
+
+from contextlib import AbstractContextManager, contextmanager
+from dataclasses import dataclass, field
+from functools import wraps
+from typing import TYPE_CHECKING, Literal, ParamSpec, TypeVar
+from uuid import UUID, uuid4
+
+from .errors import ExtensionError, InternalError, is_interrupt
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+ExtensionKind = Literal["constraint", "score plugin", "tier", "placement plugin"]
+
+
+@dataclass(frozen=True)
+class Extension:
+    """A user's plugin or tier.
+
+    `install` adds it to the tables of the calling process for the duration of a block. `identity` makes a
+    copy in another process compare equal to the original.
+    """
+
+    kind: ExtensionKind
+    name: str
+    install: Callable[[], AbstractContextManager[object]] = field(compare=False)
+    identity: UUID = field(default_factory=uuid4)
+
+    def __str__(self) -> str:
+        return f"{self.kind} {self.name}"
+
+
+ACTIVE: list[Extension] = []
+"""The extensions that are registered in this process."""
+
+
+@contextmanager
+def registered(extension: Extension) -> Iterator[None]:
+    """Register an extension for the duration of a block."""
+    with extension.install():
+        ACTIVE.append(extension)
+        try:
+            yield
+        finally:
+            ACTIVE.remove(extension)
+
+
+def attributed(label: str, function: Callable[P, T]) -> Callable[P, T]:
+    """Wrap a user's function, so that its exceptions become an `ExtensionError` that starts with `label`."""
+
+    @wraps(function)
+    def call(*arguments: P.args, **keywords: P.kwargs) -> T:
+        try:
+            return function(*arguments, **keywords)
+        except Exception as error:
+            # kubestow's own exceptions, such as that of a deadline, pass through the user's code.
+            if is_interrupt(error) or type(error).__module__.startswith("kubestow."):
+                raise
+            name = getattr(function, "__name__", "its function")
+            raise ExtensionError(f"{label}: {name} raised {type(error).__name__}: {error}") from error
+
+    return call
+
+
+def blamed(error: InternalError) -> Exception:
+    """Attribute a disagreement between the model and the replay to the custom rules, if there are any."""
+    rules = [each for each in ACTIVE if each.kind in ("constraint", "tier")]
+    if not rules:
+        return error
+    suspects = [each for each in rules if each.name in str(error).replace(":", " ").split()] or rules
+    return ExtensionError(
+        f"{' or '.join(map(str, suspects))}: the encoder contradicts the replay ({error}); "
+        "make it agree with the filter or value function (docs/extend.md)"
+    )
